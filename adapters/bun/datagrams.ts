@@ -4,8 +4,8 @@ import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { fromSocketHost, toSocketHost } from "../node-api/datagrams.ts";
-import { datagramsOver, type Reuse } from "../node-api/every-address.ts";
-import { bindErrorCode, errnoOf, goText } from "../node-api/go-errors.ts";
+import { datagramsOver, type ReuseOptions } from "../node-api/every-address.ts";
+import { bindErrorCode, errnoOf, goErrorText } from "../node-api/go-errors.ts";
 
 /** The part of Bun's own sockets that is used here. No installed package declares it. */
 interface BunSocket {
@@ -43,7 +43,7 @@ const sendAttemptsMax = 4;
 /** The flag with which Bun sets SO_REUSEPORT: sockets of the same user may share the port. */
 const reusePort = 4;
 /** A server's answers of one turn leave with one call of the system, up to this many. */
-const answersPerBatchMax = 32;
+const repliesPerBatchMax = 32;
 
 /**
  * `Datagrams` over Bun's own sockets. Receiving one packet and sending another takes 5.4 µs of
@@ -52,7 +52,7 @@ const answersPerBatchMax = 32;
 export function createDatagrams(clock: Clock): Datagrams {
   return {
     bind(at, receive, options) {
-      const batchMax = options?.answers === true ? answersPerBatchMax : 1;
+      const batchMax = options?.repliesFromDestination === true ? repliesPerBatchMax : 1;
       return datagramsOver(clock, (...socket) => open(clock, batchMax, ...socket)).bind(at, receive, options);
     },
   };
@@ -63,7 +63,7 @@ async function open(
   batchMax: number,
   at: Address,
   receive: (packet: Packet) => void,
-  reuse: Reuse,
+  reuse: ReuseOptions,
 ): Promise<DatagramSocket> {
   try {
     const socket = await bunSockets().udpSocket({
@@ -82,7 +82,7 @@ async function open(
     return new BunDatagramSocket(socket, batchMax);
   } catch (error) {
     const code = bindErrorCode(error, at.port);
-    throw new AgentError(code, { message: `listen udp ${formatAddress(at)}: bind: ${goText(error)}`, cause: error });
+    throw new AgentError(code, { message: `listen udp ${formatAddress(at)}: bind: ${goErrorText(error)}`, cause: error });
   }
 }
 

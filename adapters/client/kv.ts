@@ -44,7 +44,7 @@ export interface Kv {
 }
 
 /** An entry as Consul sends it. */
-export interface Row {
+export interface RawKvPair {
   readonly Key: string;
   readonly Value: string | null;
   readonly Flags: number;
@@ -54,8 +54,8 @@ export interface Row {
 
 export const keyPath = (key: string): string => pathTo("/v1/kv/", key);
 const prefixPath = (prefix: string): string => `${prefix ? keyPath(prefix) : "/v1/kv/"}?recurse`;
-const all = (rows: readonly Row[] = []): Entry[] => rows.map(entryOf);
-const first = (rows?: readonly Row[]): Entry | undefined => all(rows)[0];
+const all = (rows: readonly RawKvPair[] = []): Entry[] => rows.map(entryOf);
+const first = (rows?: readonly RawKvPair[]): Entry | undefined => all(rows)[0];
 
 export function createKv(transport: Transport): Kv {
   const { send } = transport;
@@ -80,7 +80,7 @@ export function createKv(transport: Transport): Kv {
   return kv;
 }
 
-function entryOf(row: Row): Entry {
+function entryOf(row: RawKvPair): Entry {
   const binary = atob(row.Value ?? "");
   const bytes = () => new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
   const text = new TextDecoder().decode(bytes());

@@ -1,10 +1,10 @@
 /** The lease of core/time/lease.ts, over the client's transport and the platform's timers. */
-import { type Extend, type Lease, type LeaseOptions, startLease } from "../../core/time/lease.ts";
+import { type LeaseExtender, type Lease, type LeaseOptions, startLease } from "../../core/time/lease.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import type { RequestOptions, Transport } from "./transport.ts";
 
 /** A second session expires unused, and all other writes of a session do no harm twice. */
-export const sessionWrite: RequestOptions = { method: "PUT", repeatable: true };
+export const sessionWriteOptions: RequestOptions = { method: "PUT", repeatable: true };
 
 export interface ClientLease extends Lease {
   /** Aborts with "lock-lost" when the lease ends. From then on, `verify` throws that error. */
@@ -23,9 +23,9 @@ const clock: LeaseOptions["clock"] = {
 export async function createLease(transport: Transport, key: string, ttl: number, cancel: AbortSignal): Promise<ClientLease> {
   const living = new AbortController();
   const { signal } = living;
-  const send = (extend: Extend, path: string, options: RequestOptions) =>
+  const send = (extend: LeaseExtender, path: string, options: RequestOptions) =>
     transport.failOver((address) =>
-      extend(() => transport.sendTo<{ ID: string }>(address, `/v1/session/${path}`, { ...sessionWrite, ...options })),
+      extend(() => transport.sendTo<{ ID: string }>(address, `/v1/session/${path}`, { ...sessionWriteOptions, ...options })),
     );
   const lease = await startLease({
     clock,

@@ -1,10 +1,10 @@
 /** A lock that is held for as long as a function runs. Its lease makes it safe. */
-import { fenceOf, lockFlags as flags, retryInterval, ttlDefault } from "../../core/time/lease.ts";
+import { fencingTokenOf, lockFlags as flags, retryInterval, ttlDefault } from "../../core/time/lease.ts";
 import { ConsulError } from "./errors.ts";
-import { createKv, keyPath, type Row, type Value } from "./kv.ts";
-import { type ClientLease, createLease, sessionWrite } from "./lease.ts";
-import { persist, type Transport } from "./transport.ts";
-import { abortAfter, pause, scope } from "./waiting.ts";
+import { createKv, keyPath, type RawKvPair, type Value } from "./kv.ts";
+import { type ClientLease, createLease, sessionWriteOptions } from "./lease.ts";
+import { retryUntilAborted, type Transport } from "./transport.ts";
+import { abortAfter, pause, linkedAbortController } from "./waiting.ts";
 
 /** Consul cuts a lock-delay to a minute, and the lease relies on one as long as the TTL. */
 const ttlMax = 60_000;
@@ -33,15 +33,15 @@ export async function lock<Result>(
   if (!(ttl > 0 && ttl <= ttlMax)) throw new ConsulError("invalid", `The ttl of a lock must be from 1 to ${ttlMax} ms`);
   const path = keyPath(key);
   const kv = createKv(transport);
-  const waiting = scope(options.signal);
+  const waiting = linkedAbortController(options.signal);
   let hasWaited = false;
 
   /** Resolves with the fence. */
   async function acquire({ session }: ClientLease, signal: AbortSignal): Promise<number> {
     for (;;) {
-      await transport.send(path, { ...sessionWrite, query: { acquire: session, flags }, body: value, signal });
+      await transport.send(path, { ...sessionWriteOptions, query: { acquire: session, flags }, body: value, signal });
       const entry = await kv.get(key, { consistency: "consistent", signal });
-      const fence = fenceOf(session, entry);
+      const fence = fencingTokenOf(session, entry);
       if (fence !== undefined) return fence;
       if (!hasWaited && wait < Infinity)
         abortAfter(waiting, wait, () => new ConsulError("contended", `The lock "${key}" is taken`));
@@ -53,7 +53,7 @@ export async function lock<Result>(
     for await (const entry of kv.watch(key, { consistency: "consistent", signal })) if (entry?.session !== session) return;
   }
   async function hold(lease: ClientLease, fence: number): Promise<Result> {
-    const { signal } = scope(options.signal, lease.signal);
+    const { signal } = linkedAbortController(options.signal, lease.signal);
     untilLeft(lease.session, lease.signal).then(() => lease.end("its key or its session was removed"), lease.end);
     try {
       return await work(signal, fence);
@@ -64,19 +64,19 @@ export async function lock<Result>(
   /** Frees the key first, because the end of a session that holds it begins a lock-delay. */
   async function release({ session, end }: ClientLease): Promise<void> {
     end("it was released");
-    await transport.send(path, { ...sessionWrite, query: { release: session, flags } });
-    await transport.send(`/v1/session/destroy/${session}`, sessionWrite);
+    await transport.send(path, { ...sessionWriteOptions, query: { release: session, flags } });
+    await transport.send(`/v1/session/destroy/${session}`, sessionWriteOptions);
   }
 
   const newLease = () => createLease(transport, key, ttl, waiting.signal);
   try {
     await refuseData(transport, key, waiting.signal);
     // The first failure goes to the caller, because Consul also answers a wrong TTL with 500.
-    for (let lease = await newLease(); ; lease = await persist(transport, waiting.signal, newLease)) {
-      const { signal } = scope(waiting.signal, lease.signal);
+    for (let lease = await newLease(); ; lease = await retryUntilAborted(transport, waiting.signal, newLease)) {
+      const { signal } = linkedAbortController(waiting.signal, lease.signal);
       let hasBegun = false;
       try {
-        const fence = await persist(transport, signal, () => acquire(lease, signal));
+        const fence = await retryUntilAborted(transport, signal, () => acquire(lease, signal));
         lease.verify();
         hasBegun = true;
         return await hold(lease, fence);
@@ -94,7 +94,7 @@ export async function lock<Result>(
 
 /** Taking and releasing a lock overwrite the value of its key, so the key must not hold data. */
 async function refuseData(transport: Transport, key: string, signal: AbortSignal): Promise<void> {
-  const [row] = (await transport.send<Row[] | undefined>(keyPath(key), { signal })) ?? [];
+  const [row] = (await transport.send<RawKvPair[] | undefined>(keyPath(key), { signal })) ?? [];
   if (row?.Value && !row.Session && row.Flags !== Number(flags))
     throw new ConsulError("invalid", `A lock would erase the value of "${key}". Lock "${key}/.lock"`);
 }

@@ -1,6 +1,6 @@
 /** Requests: their time limit, their token, and the choice of an agent. */
 import { ConsulError, isTemporary } from "./errors.ts";
-import { abortable, abortAfter, backOff, scope } from "./waiting.ts";
+import { abortable, abortAfter, backOff, linkedAbortController } from "./waiting.ts";
 
 /** Longer than the 7 s for which an agent holds a request during an election. */
 const timeoutDefault = 10_000;
@@ -46,7 +46,7 @@ export interface RequestOptions extends ReadOptions {
   readonly repeatable?: boolean;
 }
 
-interface Answer<Body> {
+interface ApiResponse<Body> {
   readonly body: Body;
   readonly index: string | null;
 }
@@ -56,7 +56,7 @@ export interface Transport {
   readonly timeout: number;
   report(error: unknown): void;
   /** Sends one request to one agent. */
-  sendTo<Body>(address: string, path: string, options: RequestOptions): Promise<Answer<Body>>;
+  sendTo<Body>(address: string, path: string, options: RequestOptions): Promise<ApiResponse<Body>>;
   /** Tries each agent at most once, beginning with the one that is in use. */
   failOver<Result>(attempt: (address: string) => Promise<Result>): Promise<Result>;
   /** Sends a request to an agent that answers. */
@@ -118,7 +118,7 @@ async function exchange<Body>(
   url: URL,
   token: ClientOptions["token"],
   { method = "GET", query, body, datacenter, consistency, signal, timeout }: RequestOptions & { readonly timeout: number },
-): Promise<Answer<Body>> {
+): Promise<ApiResponse<Body>> {
   signal?.throwIfAborted();
   const subject = `${method} ${url.origin}${url.pathname}`;
   for (const [name, values] of Object.entries<unknown>({ dc: datacenter, ...(consistency && { [consistency]: "" }), ...query }))
@@ -132,7 +132,7 @@ async function exchange<Body>(
     // The cache of a browser makes equal requests wait for each other.
     cache: "no-store",
   };
-  const limit = scope(signal);
+  const limit = linkedAbortController(signal);
   abortAfter(limit, timeout, () => new Error(`no answer in ${timeout} ms`));
   let response: Response;
   let text: string;
@@ -169,7 +169,7 @@ async function headersOf(token: ClientOptions["token"]): Promise<Record<string, 
 }
 
 /** Repeats `attempt` while it fails for temporary reasons, until `signal` aborts. */
-export async function persist<Result>(
+export async function retryUntilAborted<Result>(
   transport: Transport,
   signal: AbortSignal,
   attempt: () => Promise<Result>,

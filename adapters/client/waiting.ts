@@ -9,7 +9,7 @@ const delayMax = 2 ** 31 - 1;
  * A controller that also aborts with any of `parents`. Its owner aborts it in the end, which
  * detaches it. `AbortSignal.any` would leak on Node 20 under a parent that lives long.
  */
-export function scope(...parents: readonly (AbortSignal | undefined)[]): AbortController {
+export function linkedAbortController(...parents: readonly (AbortSignal | undefined)[]): AbortController {
   const controller = new AbortController();
   for (const parent of parents) {
     if (!parent) continue;
@@ -41,13 +41,13 @@ export function abortAfter(controller: AbortController, millis: number, reason?:
 
 /** Resolves after a time, or when `signal` aborts. */
 export function pause(millis: number, signal?: AbortSignal): Promise<void> {
-  const over = scope(signal);
+  const over = linkedAbortController(signal);
   abortAfter(over, millis);
   return new Promise((resolve) => whenAborted(over.signal, resolve));
 }
 
 /** Settles as `promise` does, or resolves to undefined after a time. */
-export function within<Result>(promise: Promise<Result>, millis: number): Promise<Result | undefined> {
+export function waitAtMost<Result>(promise: Promise<Result>, millis: number): Promise<Result | undefined> {
   const waiting = new AbortController();
   return Promise.race([promise, pause(millis, waiting.signal).then(() => undefined)]).finally(() => waiting.abort());
 }

@@ -1,7 +1,7 @@
 /** Blocking queries as an async iterator. */
 import { ConsulError } from "./errors.ts";
-import { persist, type RequestOptions, type Transport } from "./transport.ts";
-import { pause, scope } from "./waiting.ts";
+import { retryUntilAborted, type RequestOptions, type Transport } from "./transport.ts";
+import { pause, linkedAbortController } from "./waiting.ts";
 
 /** Shorter than the minute after which many proxies end a silent request. */
 const waitMax = 30_000;
@@ -23,11 +23,11 @@ export function watch<Body, State>(
   options: RequestOptions,
   shape: (body: Body) => State,
 ): Watch<State> {
-  const watching = scope(options.signal);
+  const watching = linkedAbortController(options.signal);
   const { signal } = watching;
   let known: { readonly address: string; readonly index: number } | undefined;
 
-  async function ask(address: string): Promise<Body> {
+  async function poll(address: string): Promise<Body> {
     // The first query after a failure or at another agent does not block: the cluster may have
     // restarted, with lower indexes.
     const since = known?.address === address ? known.index : 0;
@@ -36,20 +36,20 @@ export function watch<Body, State>(
       query: { ...options.query, index: since, wait: `${waitMax}ms` },
       timeout: waitMax + jitterMax + transport.timeout,
     };
-    const answer = await transport.sendTo<Body>(address, path, { ...options, ...blocking, signal });
-    if (!answer.index)
+    const response = await transport.sendTo<Body>(address, path, { ...options, ...blocking, signal });
+    if (!response.index)
       throw new ConsulError("invalid", `${path} cannot be watched: X-Consul-Index is missing, or CORS does not expose it`);
     // Consul's rules: an index of 0 would never block, and one that went back must be dropped.
-    const index = Number(answer.index) || 1;
+    const index = Number(response.index) || 1;
     if (index >= since) known = { address, index };
-    return answer.body;
+    return response.body;
   }
 
   async function* states(): Watch<State> {
     try {
       for (let last = ""; ; ) {
         const interval = pause(intervalMin, signal);
-        const state = shape(await persist(transport, signal, () => transport.failOver(ask)));
+        const state = shape(await retryUntilAborted(transport, signal, () => transport.failOver(poll)));
         const json = JSON.stringify([state]);
         if (json !== last) yield state;
         last = json;

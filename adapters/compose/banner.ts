@@ -1,6 +1,6 @@
 /** The table that `consul agent` prints at its start. */
 import type { AgentConfig, ListenAddress } from "../../core/config/config.ts";
-import { isAny } from "../../core/config/network.ts";
+import { isAnyAddress } from "../../core/config/network.ts";
 import { formatAddress } from "../../core/ports/net.ts";
 import { proconsulVersion } from "../../core/version.ts";
 
@@ -44,6 +44,6 @@ function uiLocation({ ui, uiDir, uiContentPath, httpAddrs, httpsAddrs }: AgentCo
   const { scheme, at } = chosen;
   if ("path" in at) return `${uiContentPath} at unix://${at.path}`;
   // Browsers refuse 0.0.0.0 and [::].
-  const host = !isAny(at.host) ? at.host : at.host.includes(":") ? "::1" : "127.0.0.1";
+  const host = !isAnyAddress(at.host) ? at.host : at.host.includes(":") ? "::1" : "127.0.0.1";
   return `${scheme}://${formatAddress({ host, port: at.port })}${uiContentPath}`;
 }

@@ -5,11 +5,11 @@ import type { Logger, Runtime } from "../../core/ports/mod.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { type DiscoveryProvider, discoveryProviders } from "../../core/plugin/discovery.ts";
 import type { LoadedPlugin } from "./loading/loading.ts";
-import { full } from "./presets.ts";
+import { fullPlugins } from "./presets.ts";
 
 /** Imports plugins and reads their sections, but sets none up. Rejects with `config-invalid`. */
 export async function checkPlugins(entries: readonly PluginEntry[], runtime: Runtime): Promise<readonly LoadedPlugin[]> {
-  return (await import("./loading/loading.ts")).loadForCommand(entries, { runtime, others: full });
+  return (await import("./loading/loading.ts")).loadForCommand(entries, { runtime, others: fullPlugins });
 }
 
 const noAgent = new Proxy({} as never, {
@@ -24,7 +24,7 @@ export async function providersOf(
   runtime: Runtime,
   logger: Logger,
 ): Promise<readonly DiscoveryProvider[]> {
-  const { setUpAtOnce } = await import("./loading/guard.ts");
+  const { setUpSync } = await import("./loading/guard.ts");
   const providers: DiscoveryProvider[] = [];
   const idle = {
     runtime,
@@ -38,7 +38,7 @@ export async function providersOf(
   };
   for (const { plugin, config } of await checkPlugins(entries, runtime)) {
     try {
-      setUpAtOnce(plugin, {
+      setUpSync(plugin, {
         ...idle,
         config,
         extend(point, extension) {

@@ -15,18 +15,23 @@ interface PluginDefaultsOptions extends Pick<ConfigDefaultsContext, "runtime" | 
 /** The first load of the returned sources asks the plugins. Reloads reuse their answers. */
 export function withPluginDefaults(sources: ConfigSources, options: PluginDefaultsOptions): ConfigSources {
   const { plugins, joinCode, runtime, print } = options;
-  const ask = async (settings: Settings): Promise<Settings> => {
+  const collectDefaults = async (settings: Settings): Promise<Settings> => {
     // Otherwise the agent would start outside its cluster, without the code's ACLs and TLS.
     if (settings.get("join_code") || sources.scalars.has("join_code")) requirePlugin("join-codes", "join_code", plugins);
-    const answers: Settings[] = [];
+    const results: Settings[] = [];
     // Only a user's own `connect.enabled` demands the plugin.
-    if (!plugins.some(({ name }) => name === "connect")) answers.push(new Map([["connect.enabled", false]]));
+    if (!plugins.some(({ name }) => name === "connect")) results.push(new Map([["connect.enabled", false]]));
     for (const plugin of plugins)
-      if (plugin.configDefaults !== undefined) answers.push(await plugin.configDefaults({ runtime, sources, settings, print }));
-    return mergeSettings(answers);
+      if (plugin.configDefaults !== undefined) results.push(await plugin.configDefaults({ runtime, sources, settings, print }));
+    return mergeSettings(results);
   };
   let defaults: Promise<Settings> | undefined;
   // Every other source overrides `lists`.
   const lists = joinCode ? new Map(sources.lists).set("join_code", joinCode) : sources.lists;
-  return { ...sources, lists, sections: sectionKeys(plugins), defaultsFor: (settings) => (defaults ??= ask(settings)) };
+  return {
+    ...sources,
+    lists,
+    sections: sectionKeys(plugins),
+    defaultsFor: (settings) => (defaults ??= collectDefaults(settings)),
+  };
 }

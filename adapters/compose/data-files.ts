@@ -9,13 +9,13 @@ import { WalLog } from "../shared/wal-log.ts";
 import { markName } from "../shared/wal-mark.ts";
 import { saltBytes } from "../shared/wal.ts";
 import { defaultSectorBytes } from "../shared/wal-tear.ts";
-import { builtin } from "../node-api/builtin.ts";
+import { lazyBuiltin } from "../node-api/builtin.ts";
 import { type DirectoryLock, lockDirectory, requireUnlocked } from "../node-api/directory-lock.ts";
-import { closing, nodeFileSystem, openFile } from "../node-api/file-system.ts";
-import { isGranted, optionalText } from "../node-api/permissions.ts";
+import { withFileHandle, nodeFileSystem, openFile } from "../node-api/file-system.ts";
+import { isGranted, readOptionalText } from "../node-api/permissions.ts";
 import { lockName } from "../node-api/storage.ts";
 
-const fs = builtin<typeof import("node:fs")>("node:fs");
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
 /** Implements `DataFiles` of the command line. */
 export function dataFiles({ host, clock }: { readonly host: Host; readonly clock: Clock }) {
@@ -33,7 +33,7 @@ export function dataFiles({ host, clock }: { readonly host: Host; readonly clock
       const { dev, ino } = await fs().promises.stat(path, { bigint: true });
       const device = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
       const file = [...device.map((number) => number.toString(16).padStart(2, "0")), ino].join(":");
-      return new RegExp(`FLOCK +ADVISORY +WRITE +(\\d+) ${file} `).exec(optionalText("/proc/locks") ?? "")?.[1];
+      return new RegExp(`FLOCK +ADVISORY +WRITE +(\\d+) ${file} `).exec(readOptionalText("/proc/locks") ?? "")?.[1];
     },
 
     async isForeign(path: string): Promise<boolean> {
@@ -47,7 +47,7 @@ export function dataFiles({ host, clock }: { readonly host: Host; readonly clock
     },
 
     async readPart(path: string, at: number, length: number): Promise<Bytes> {
-      return closing(await openFile(nodeFileSystem, path, "read"), async (file) => {
+      return withFileHandle(await openFile(nodeFileSystem, path, "read"), async (file) => {
         const bytes = new Uint8Array(length);
         return bytes.subarray(0, (await file.read(bytes, 0, length, at)).bytesRead);
       });

@@ -5,10 +5,10 @@ import { CancelSource } from "../../core/time/cancel-source.ts";
 import { loadProvider, providerNames } from "../../plugins/auto-join/built-in.ts";
 import { openSource } from "../../plugins/auto-join/source.ts";
 import type { CliDiscovery } from "../../plugins/cli/context.ts";
-import { warningsOf } from "./warnings.ts";
+import { createWarningLogger } from "./warnings.ts";
 
 export async function cliDiscovery(runtime: Runtime, plugins: readonly PluginEntry[]): Promise<CliDiscovery> {
-  const logger = warningsOf(runtime);
+  const logger = createWarningLogger(runtime);
   const added = plugins.length === 0 ? [] : await (await import("./command-plugins.ts")).providersOf(plugins, runtime, logger);
   return {
     names: providerNames(added),

@@ -28,7 +28,7 @@ import type { RootLogger } from "../shared/logger.ts";
 import { Composition } from "./container.ts";
 import { requestFor } from "../shared/request-for.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
-import { type GivenCheck, type GivenService, parseCheck, parseService } from "./given-definitions.ts";
+import { type CheckDefinitionInput, type ServiceDefinitionInput, parseCheck, parseService } from "./given-definitions.ts";
 import { exactJson, refuseUnknownOptions } from "./known-options.ts";
 import { asPlugin } from "./loading/forms.ts";
 import { type NodeHandle, nodeHandle } from "./repair.ts";
@@ -91,9 +91,9 @@ export interface AgentHandle {
    * they were registered over HTTP.
    */
   readonly local: {
-    registerService(definition: GivenService & { readonly name: string }): Promise<void>;
+    registerService(definition: ServiceDefinitionInput & { readonly name: string }): Promise<void>;
     deregisterService(id: string): Promise<void>;
-    registerCheck(definition: GivenCheck & { readonly name: string }): Promise<void>;
+    registerCheck(definition: CheckDefinitionInput & { readonly name: string }): Promise<void>;
     deregisterCheck(id: string): Promise<void>;
     updateTtl(checkId: string, status: "passing" | "warning" | "critical", output?: string): Promise<void>;
   };
@@ -253,13 +253,13 @@ function changesOf(agent: AgentApi, options: ChangesOptions = {}): ReturnType<Ag
 async function sinceOf(store: StoreApi, of: Parameters<AgentHandle["since"]>[0] = {}): ReturnType<AgentHandle["since"]> {
   refuseUnknownOptions("since", of, ["node", "service", "datacenter", "token"]);
   const { node = "", service = "", ...where } = of;
-  return (await store.read<"checksSince">({ kind: "checksSince", node, service }, { ...where, consistency: "default" })).answer;
+  return (await store.read<"checksSince">({ kind: "checksSince", node, service }, { ...where, consistency: "default" })).result;
 }
 
 async function historyOf(store: StoreApi, key: string, where: Where = {}): ReturnType<AgentHandle["history"]> {
   refuseUnknownOptions("history", where, ["datacenter", "token"]);
-  const { answer } = await store.read<"kvHistory">({ kind: "kvHistory", key }, { ...where, consistency: "default" });
-  return answer.map((version) => ({ ...version, isDeletion: isDeletion(version) }));
+  const { result } = await store.read<"kvHistory">({ kind: "kvHistory", key }, { ...where, consistency: "default" });
+  return result.map((version) => ({ ...version, isDeletion: isDeletion(version) }));
 }
 
 /**
@@ -289,9 +289,7 @@ async function configure(
       inMemory: options.dataDir === undefined,
       freePorts: listen !== "configured",
       fragmentsName: "the config of createAgent",
-      fragments: [defaults(options, listen), settings, options.config ?? {}].map((fragment) =>
-        exactJson(fragment, configRefusal),
-      ),
+      fragments: [defaults(options, listen), settings, options.config ?? {}].map((fragment) => exactJson(fragment, configError)),
     },
     { runtime, plugins, joinCode: options.joinCode, print: (sentence) => runtime.logger.child("agent").log("info", sentence) },
   );
@@ -300,8 +298,8 @@ async function configure(
   return { config: others === "none" && config.server ? { ...config, bootstrap: true } : config, others };
 }
 
-function configRefusal(problem: string): AgentError {
-  return new AgentError("config-invalid", { message: `Cannot use the config of createAgent: ${problem}` });
+function configError(reason: string): AgentError {
+  return new AgentError("config-invalid", { message: `Cannot use the config of createAgent: ${reason}` });
 }
 
 function othersOf(config: AgentConfig): Others {

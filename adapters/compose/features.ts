@@ -16,12 +16,12 @@ export { followPlugin };
 export { joinCodesPlugin };
 export { preparedQueriesPlugin };
 export { repairPlugin };
-/** The web UI. It is not among `features`, because it is larger than all of them. */
+/** The web UI. It is not among `featurePlugins`, because it is larger than all of them. */
 export { uiPlugin } from "../../plugins/ui/plugin.ts";
 
 /** All of them, in the order in which their leader routines run. */
 // biome-ignore format: one line for each plugin
-export const features: readonly AnyPlugin[] = [
+export const featurePlugins: readonly AnyPlugin[] = [
   aclPlugin,
   connectPlugin,
   followPlugin,

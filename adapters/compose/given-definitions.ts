@@ -19,48 +19,48 @@ type InBothCases<Fields> = { readonly [Key in keyof Fields as Key | SnakeCase<Ke
 type Duration = "ttl" | "interval" | "timeout" | "deregisterCriticalServiceAfter";
 
 /** A check as in a configuration file. A duration is a text such as "10s", or milliseconds. */
-export type GivenCheck = InBothCases<Omit<CheckDefinition, Duration> & Record<Duration, string | Millis>>;
+export type CheckDefinitionInput = InBothCases<Omit<CheckDefinition, Duration> & Record<Duration, string | Millis>>;
 
 /** A service as in a configuration file. */
-export interface GivenService
+export interface ServiceDefinitionInput
   extends InBothCases<Omit<ServiceDefinition, "checks" | "ports" | "connectNative" | "sidecar" | "isSidecar">> {
-  readonly check?: GivenCheck | undefined;
-  readonly checks?: readonly GivenCheck[] | undefined;
+  readonly check?: CheckDefinitionInput | undefined;
+  readonly checks?: readonly CheckDefinitionInput[] | undefined;
   readonly ports?: readonly { readonly name: string; readonly port: number; readonly default?: boolean }[];
   /** `{ sidecar_service: {} }` registers a sidecar with all defaults. */
-  readonly connect?: InBothCases<{ native: boolean; sidecarService: GivenService }>;
+  readonly connect?: InBothCases<{ native: boolean; sidecarService: ServiceDefinitionInput }>;
 }
 
 /** Throws `bad-request`. */
-export function parseService(given: GivenService): ServiceDefinition {
-  return parse("service", given, (settings, problems) => {
-    const service = serviceFromFile(settings, problems);
+export function parseService(given: ServiceDefinitionInput): ServiceDefinition {
+  return parse("service", given, (settings, errors) => {
+    const service = serviceFromFile(settings, errors);
     const kind = settings.get("kind") ?? "";
-    if (kind !== service.kind) problems.push(`unknown kind "${kind}". Leave it out for a service that is no proxy or gateway`);
+    if (kind !== service.kind) errors.push(`unknown kind "${kind}". Leave it out for a service that is no proxy or gateway`);
     return service;
   });
 }
 
 /** Throws `bad-request`. */
-export function parseCheck(given: GivenCheck): CheckDefinition {
+export function parseCheck(given: CheckDefinitionInput): CheckDefinition {
   return parse("check", given, checkFromFile);
 }
 
 function parse<Definition>(
   kind: "service" | "check",
   given: object,
-  build: (settings: Settings, problems: string[]) => Definition,
+  build: (settings: Settings, errors: string[]) => Definition,
 ): Definition {
-  const refusal = (problem: string) => new AgentError("bad-request", { message: `Cannot register the ${kind}: ${problem}` });
-  if (!isObject(given as Json)) throw refusal("its definition must be an object");
-  const decoded = decodeDefinition(kind, JSON.parse(exactJson(given, refusal)));
-  const problems = [
-    ...decoded.problems,
+  const createError = (reason: string) => new AgentError("bad-request", { message: `Cannot register the ${kind}: ${reason}` });
+  if (!isObject(given as Json)) throw createError("its definition must be an object");
+  const decoded = decodeDefinition(kind, JSON.parse(exactJson(given, createError)));
+  const errors = [
+    ...decoded.errors,
     ...decoded.unknown.map((key) => `unknown key "${key}". The keys are those of a ${kind} in a configuration file`),
     // A file gets a warning for these, but an embedded agent may have no log.
     ...decoded.ignored.map((key) => `"${key}" has no effect in this agent. Leave it out`),
   ];
-  const definition = build(decoded.settings, problems);
-  if (problems.length > 0) throw refusal(problems.join("; "));
+  const definition = build(decoded.settings, errors);
+  if (errors.length > 0) throw createError(errors.join("; "));
   return definition;
 }

@@ -3,12 +3,12 @@
  * because most commands only ask an agent something.
  */
 import { runCommandLine } from "../../plugins/cli/command-line.ts";
-import { becomeProgram } from "../node-api/program.ts";
+import { setProcessIdentity } from "../node-api/program.ts";
 import type { FullRuntime } from "../node-api/runtime.ts";
 
 /** Runs the command with which the runtime's host was started, then exits. */
 export async function runConsul(runtime: FullRuntime): Promise<void> {
-  becomeProgram("consul", runtime.host.argv);
+  setProcessIdentity("consul", runtime.host.argv);
   const code = await runCommand(runtime);
   await runtime.host.outputWritten();
   runtime.host.exit(code);
@@ -24,8 +24,11 @@ function runCommand(runtime: FullRuntime): Promise<number> {
     certificates: runtime.certificates,
     tls: runtime.tls,
     openStorage: async (dataDirectory) => {
-      const [{ openStorage }, { warningsOf }] = await Promise.all([import("../node-api/storage.ts"), import("./warnings.ts")]);
-      return openStorage({ ...runtime, dataDirectory, logger: warningsOf(runtime) });
+      const [{ openStorage }, { createWarningLogger }] = await Promise.all([
+        import("../node-api/storage.ts"),
+        import("./warnings.ts"),
+      ]);
+      return openStorage({ ...runtime, dataDirectory, logger: createWarningLogger(runtime) });
     },
     dataFiles: async () => (await import("./data-files.ts")).dataFiles(runtime),
     streams: runtime.streams,
@@ -43,12 +46,12 @@ function runCommand(runtime: FullRuntime): Promise<number> {
     crypto: runtime.crypto,
     compression: runtime.compression,
     processes: runtime.processes,
-    builtInPlugins: async () => (await import("./presets.ts")).full,
+    builtInPlugins: async () => (await import("./presets.ts")).fullPlugins,
     checkPlugins: async (entries) => void (await (await import("./command-plugins.ts")).checkPlugins(entries, runtime)),
     discovery: async (plugins) => (await import("./discover.ts")).cliDiscovery(runtime, plugins),
     runAgent: async ({ flags }) => {
-      const [{ runAgent }, { full }] = await Promise.all([import("./run-agent.ts"), import("./presets.ts")]);
-      return runAgent({ runtime, flags, plugins: full });
+      const [{ runAgent }, { fullPlugins }] = await Promise.all([import("./run-agent.ts"), import("./presets.ts")]);
+      return runAgent({ runtime, flags, plugins: fullPlugins });
     },
   });
 }

@@ -15,14 +15,14 @@ import { telemetryPlugin } from "../../plugins/telemetry/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { watchesPlugin } from "../../plugins/watches/plugin.ts";
 import type { Preset } from "./embed.ts";
-import { features } from "./features.ts";
+import { featurePlugins } from "./features.ts";
 import { network } from "../../core/agent/network.ts";
 
 /** `consul agent`, and an embedded agent with sockets. */
 // biome-ignore format: one line for each plugin
-export const full: readonly AnyPlugin[] = [
+export const fullPlugins: readonly AnyPlugin[] = [
   telemetryPlugin,
-  ...features,
+  ...featurePlugins,
   grpcPlugin,
   dnsPlugin,
   httpPlugin,
@@ -38,10 +38,10 @@ export const full: readonly AnyPlugin[] = [
 const needsSockets = ({ name }: AnyPlugin): boolean => ["telemetry", "grpc", "summaries", "dns", "auto-join"].includes(name);
 
 /** `createAgent`. */
-export const embedded: Omit<Preset, "createRuntime"> = {
+export const embeddedPreset: Omit<Preset, "createRuntime"> = {
   network,
-  plugins: full.filter((plugin) => !needsSockets(plugin)),
-  socketPlugins: full.filter(needsSockets),
+  plugins: fullPlugins.filter((plugin) => !needsSockets(plugin)),
+  socketPlugins: fullPlugins.filter(needsSockets),
   loadPlugins: async (entries, runtime, others) =>
     (await import("./loading/loading.ts")).loadForAgent(entries, { runtime, others, ownsProcess: false }),
 };

@@ -1,6 +1,6 @@
 /** Repairs as an embedding application asks for them: `agent.on("web-3").runCheck("disk")`. */
 import type { CheckRuns } from "../../core/api/local.ts";
-import type { Repair, RepairApi, Repaired } from "../../core/api/repair.ts";
+import type { Repair, RepairApi, RepairResult } from "../../core/api/repair.ts";
 import type { WriteOptions } from "../../core/api/store.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { refuseUnknownOptions } from "./known-options.ts";
@@ -14,7 +14,7 @@ export interface NodeHandle {
   /** Begins or ends the maintenance of one service or, without `serviceId`, of the whole node. */
   setMaintenance(enable: boolean, options?: { readonly serviceId?: string; readonly reason?: string }): Promise<void>;
   /** Resolves with the place from which the service was removed. */
-  deregisterService(serviceId: string): Promise<Repaired["at"]>;
+  deregisterService(serviceId: string): Promise<RepairResult["at"]>;
 }
 
 export function nodeHandle(repair: RepairApi | undefined, node: string, where: WriteOptions = {}): NodeHandle {

@@ -1,5 +1,5 @@
 /** A feature that the configuration enables must not be silently missing. */
-import { isPrimary } from "../../core/config/acl.ts";
+import { isPrimaryDatacenter } from "../../core/config/acl.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -17,7 +17,7 @@ const requirements: readonly Requirement[] = [
   { plugin: "connect", key: "connect.enabled", isSet: (config) => config.connect.isEnabled },
   { plugin: "connect", key: "config_entries.bootstrap", isSet: (config) => config.bootstrapEntries.length > 0 },
   // Without replication, clients would be told that no intentions and config entries exist.
-  { plugin: "connect", key: "primary_datacenter", isSet: (config) => config.server && !isPrimary(config) },
+  { plugin: "connect", key: "primary_datacenter", isSet: (config) => config.server && !isPrimaryDatacenter(config) },
   { plugin: "exec", key: "disable_remote_exec = false", isSet: (config) => !config.disableRemoteExec },
   {
     plugin: "telemetry",

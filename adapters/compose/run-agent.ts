@@ -34,7 +34,7 @@ import { metricsText } from "../shared/metrics-text.ts";
 import { banner } from "./banner.ts";
 import { Composition } from "./container.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
-import { ServiceStates } from "./service-state.ts";
+import { SystemdNotifier } from "./service-state.ts";
 import { network } from "../../core/agent/network.ts";
 
 const gracefulLeaveMax: Millis = 15_000;
@@ -42,7 +42,7 @@ const gracefulLeaveMax: Millis = 15_000;
  * If stopping takes longer than this after another signal, it hangs. Shells and process managers
  * often send the same signal twice.
  */
-const hurriedStopMax: Millis = 300;
+const forcedStopMax: Millis = 300;
 
 export interface RunAgentOptions {
   readonly runtime: Runtime & {
@@ -62,8 +62,8 @@ export interface RunAgentOptions {
  */
 export function runAgent(options: RunAgentOptions): Promise<number> {
   return run(options).catch((error: unknown) => {
-    const isRefusal = error instanceof AgentError && error.code === "config-invalid";
-    throw isRefusal ? new AgentError(error.code, { message: withRemedy(error.message), cause: error }) : error;
+    const isConfigError = error instanceof AgentError && error.code === "config-invalid";
+    throw isConfigError ? new AgentError(error.code, { message: withRemedy(error.message), cause: error }) : error;
   });
 }
 
@@ -100,7 +100,7 @@ async function run(options: RunAgentOptions): Promise<number> {
   // Loading has left garbage. Later, a full collection would hold up clients and heartbeats.
   runtime.releaseMemory?.();
   let running: Agent | undefined;
-  const states = new ServiceStates(host, log);
+  const states = new SystemdNotifier(host, log);
   states.feedWatchdog(runtime.clock);
   const signals = followSignals(runtime, states, () => running);
   try {
@@ -114,7 +114,7 @@ async function run(options: RunAgentOptions): Promise<number> {
   const outcome = await signals.ended;
   states.stopping();
   const left = await leave(agent, outcome, options);
-  const code = await untilHurried(runtime, async () => {
+  const code = await untilForced(runtime, async () => {
     await agent.stop();
     if (config.pidFile !== "") await host.removeFile(config.pidFile).catch(() => undefined);
     return exit(states.isManaged && outcome.kind === "signal" ? 0 : left);
@@ -129,7 +129,7 @@ async function run(options: RunAgentOptions): Promise<number> {
  * takes effect after it. SIGHUP has no effect until then, as a starting agent reads its
  * configuration anyway.
  */
-function followSignals(runtime: RunAgentOptions["runtime"], states: ServiceStates, running: () => Agent | undefined) {
+function followSignals(runtime: RunAgentOptions["runtime"], states: SystemdNotifier, running: () => Agent | undefined) {
   const { host, logger, metrics, clock } = runtime;
   const log = logger.child("agent");
   let end: (outcome: Outcome) => void = () => {};
@@ -154,7 +154,7 @@ interface Start {
   readonly sources: ConfigSources;
   readonly config: AgentConfig;
   readonly files: LogFiles;
-  readonly states: ServiceStates;
+  readonly states: SystemdNotifier;
   readonly onEnd: (code: number) => void;
 }
 
@@ -186,16 +186,16 @@ async function start({ runtime, plugins }: RunAgentOptions, { sources, config, f
 }
 
 /** Undefined when the stop failed, or was not over soon after another signal. */
-async function untilHurried(
+async function untilForced(
   { host, clock, logger }: RunAgentOptions["runtime"],
   stop: () => Promise<number>,
 ): Promise<number | undefined> {
-  const hurried = async (): Promise<never> => {
+  const forced = async (): Promise<never> => {
     const signal = await nextSignal(host);
-    await new Promise<void>((resolve) => clock.after(hurriedStopMax, resolve));
+    await new Promise<void>((resolve) => clock.after(forcedStopMax, resolve));
     throw new Error(`Caught another signal (${nameOf(signal)}) while waiting for the disk`);
   };
-  return Promise.race([stop(), hurried()]).catch((error: unknown) => {
+  return Promise.race([stop(), forced()]).catch((error: unknown) => {
     logger.child("agent").log("error", "Exiting without a complete shutdown", { reason: messageOf(error) });
     return undefined;
   });
@@ -228,7 +228,7 @@ async function leave(agent: Agent, outcome: Outcome, { runtime }: RunAgentOption
   const interrupted = nextSignal(runtime.host).then((signal) => {
     if (!over) log.log("info", "Caught second signal, Exiting", { signal: nameOf(signal) });
   });
-  const late = new Promise<void>((resolve) => {
+  const timedOut = new Promise<void>((resolve) => {
     runtime.clock.after(gracefulLeaveMax, () => {
       if (!over) log.log("info", "Timeout on graceful leave. Exiting");
       resolve();
@@ -241,7 +241,7 @@ async function leave(agent: Agent, outcome: Outcome, { runtime }: RunAgentOption
       return "refused" as const;
     },
   );
-  const first = await Promise.race([left, interrupted, late]);
+  const first = await Promise.race([left, interrupted, timedOut]);
   over = true;
   return first === "left" ? 0 : 1;
 }
@@ -278,7 +278,7 @@ async function openLogFile(config: AgentConfig, { host, logger, clock }: RunAgen
     host,
     clock,
     missing: (lines) => logger.line("warn", "agent", "Dropped log lines", { lines }),
-    onProblem: (problem) => host.stderr(`consul: cannot write the log file: ${problem}\n`),
+    onError: (reason) => host.stderr(`consul: cannot write the log file: ${reason}\n`),
   });
   await file.begin().catch((cause: unknown) => {
     if (isDiskFailure(cause)) return; // the first line reports it

@@ -14,7 +14,7 @@ type ManagedHost = Pick<Host, "notifyServiceManager" | "env" | "pid">;
  * when the agent runs and has joined the others that its configuration names. Keep-alive pings for
  * `WatchdogSec=` show only that the thread turns: a restart would not fix a missing leader.
  */
-export class ServiceStates {
+export class SystemdNotifier {
   readonly #host: ManagedHost;
   readonly #log: Logger;
   #runs = false;

@@ -1,7 +1,7 @@
-import { builtin } from "../node-api/builtin.ts";
+import { lazyBuiltin } from "../node-api/builtin.ts";
 import { isGranted } from "../node-api/permissions.ts";
 
-const inspector = builtin<typeof import("node:inspector")>("node:inspector");
+const inspector = lazyBuiltin<typeof import("node:inspector")>("node:inspector");
 
 /** Deno opens its debugger some milliseconds after the signal, whatever else listens to it. */
 const openingMax = 2_000;

@@ -1,10 +1,10 @@
 import type { Bytes } from "../../core/types/bytes.ts";
-import type { OutputDescriptor } from "../node-api/outlet.ts";
+import type { OutputDescriptor } from "../node-api/output-sink.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
 import { aesGcm } from "../shared/aes-gcm.ts";
-import { lastingListeners } from "./lasting-listener.ts";
+import { selfHealingListeners } from "./self-healing-listener.ts";
 
-const outlet = { write, hidesPartialWrites: true };
+const outputSink = { write, hidesPartialWrites: true };
 
 /**
  * The runtime on Deno. All ports are those of node-api, which pass their contracts here.
@@ -13,7 +13,7 @@ const outlet = { write, hidesPartialWrites: true };
  * request, and supports neither client certificates nor limits.
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
-  return createNodeApiRuntime({ name: "deno", aes192: aesGcm, createListeners: lastingListeners, outlet }, options);
+  return createNodeApiRuntime({ name: "deno", aes192: aesGcm, createListeners: selfHealingListeners, outputSink }, options);
 }
 
 /** The part of Deno's own API that is used here. No installed package declares it. */

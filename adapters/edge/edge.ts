@@ -2,7 +2,7 @@
  * `proconsul/edge`: Consul as a Durable Object. docs/guides/edge.md explains how to deploy it.
  *
  *   request ─► /rendezvous/… ─► the rendezvous server, which has tokens of its own
- *          └─► the token ─► on-demand-agent.ts ─► the agent ─► sql-cells.ts    its log, snapshots and files
+ *          └─► the token ─► on-demand-agent.ts ─► the agent ─► sql-store.ts    its log, snapshots and files
  *   alarm ─────────────────────┘              └──────► sql-alarms.ts   its deadlines, and the alarm
  *
  * The platform may evict the object at any moment. It holds each answer back until all writes
@@ -20,12 +20,12 @@ import { createEmbeddedAgent } from "../compose/embed.ts";
 import { override, tokens } from "../compose/tokens.ts";
 import { createClock } from "../web/clock.ts";
 import { createRuntimeWithFetch } from "../web/runtime.ts";
-import { uncompressed } from "../web/uncompressed.ts";
+import { withoutCompression } from "../web/uncompressed.ts";
 import type { ObjectState } from "./platform.ts";
 import { agentDefaults, configOf, type ConsulVariables, tokenOf } from "./settings.ts";
 import { OnDemandAgent } from "./on-demand-agent.ts";
 import { SqlAlarms } from "./sql-alarms.ts";
-import { sqlCells } from "./sql-cells.ts";
+import { createSqlStore } from "./sql-store.ts";
 
 export type { ConsulVariables } from "./settings.ts";
 
@@ -64,17 +64,17 @@ export class Consul {
     this.#variables = variables;
     this.#hasUi = plugins.some(({ name }) => name === "ui");
     const alarms = new SqlAlarms(state.storage);
-    const openCells = async () => sqlCells(state.storage);
+    const openStore = async () => createSqlStore(state.storage);
     const start = () =>
       createEmbeddedAgent(
         {
-          createRuntime: (logging) => createRuntimeWithFetch({ ...logging, openCells }),
+          createRuntime: (logging) => createRuntimeWithFetch({ ...logging, openStore }),
           overrides: [override(tokens.port("alarms"), () => alarms)],
           settings: { ...agentDefaults, ui: this.#hasUi },
           plugins: [httpPlugin],
         },
         { listen: "none", dataDir: "durable-object", config: configOf(variables), plugins, log: (line) => console.log(line) },
-      ).then(uncompressed);
+      ).then(withoutCompression);
     this.#agent = new OnDemandAgent({ clock: createClock(), alarms, idleTime, start });
   }
 

@@ -15,7 +15,7 @@ import type { SqlAlarms } from "./sql-alarms.ts";
 const catchUpMax: Millis = 10_000;
 const catchUpPause: Millis = 2;
 
-export interface SleeperOptions {
+export interface OnDemandAgentOptions {
   readonly clock: Clock;
   readonly alarms: SqlAlarms;
   readonly idleTime: Millis;
@@ -23,14 +23,14 @@ export interface SleeperOptions {
 }
 
 export class OnDemandAgent {
-  readonly #options: SleeperOptions;
+  readonly #options: OnDemandAgentOptions;
   #agent: Promise<AgentHandle> | undefined;
   /** Resolves when the last agent has let go of the storage. */
   #stopped: Promise<void> = Promise.resolve();
   #uses = 0;
   #idle: Timer | undefined;
 
-  constructor(options: SleeperOptions) {
+  constructor(options: OnDemandAgentOptions) {
     this.#options = options;
   }
 

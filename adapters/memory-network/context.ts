@@ -17,7 +17,7 @@ export interface Machine {
   readonly address: string;
   readonly up: boolean;
   /** The number of this life. Events that were planned in an earlier one do not happen. */
-  readonly life: number;
+  readonly bootId: number;
   readonly now: Millis;
   /** On its own clock. */
   monotonic(): Millis;

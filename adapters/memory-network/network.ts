@@ -1,6 +1,6 @@
 import type { DatagramSocket, Datagrams, Packet } from "../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
-import { below, randomBetween, type Random } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
 import type { StreamListener, Streams } from "../../core/ports/streams.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -63,7 +63,7 @@ export class Network {
   }
 
   breaks(): boolean {
-    return this.faults.streamCuts > 0 && below(this.#random, 1000) < this.faults.streamCuts;
+    return this.faults.streamCuts > 0 && randomBelow(this.#random, 1000) < this.faults.streamCuts;
   }
 
   isCut(from: Machine, to: Machine): boolean {
@@ -76,11 +76,11 @@ export class Network {
         const local = this.#claim(host, at, "udp", this.#sockets);
         const key = formatAddress(local);
         this.#sockets.set(key, { host, receive });
-        const life = host.life;
+        const bootId = host.bootId;
         return {
           local,
           send: (to, payload) => {
-            if (host.up && host.life === life && this.#sockets.has(key)) this.#post(host, local, to, payload);
+            if (host.up && host.bootId === bootId && this.#sockets.has(key)) this.#post(host, local, to, payload);
           },
           close: async () => void this.#sockets.delete(key),
         } satisfies DatagramSocket;
@@ -136,16 +136,16 @@ export class Network {
   }
 
   #post(from: Machine, local: Address, to: Address, payload: Uint8Array): void {
-    const copies = below(this.#random, 1000) < this.faults.duplication ? 2 : 1;
+    const copies = randomBelow(this.#random, 1000) < this.faults.duplication ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
-      if (below(this.#random, 1000) < this.faults.loss) continue;
+      if (randomBelow(this.#random, 1000) < this.faults.loss) continue;
       // The receiver's bytes are valid until it returns, and the sender gave them away: copied
       // once, at sending.
       const bytes = payload.slice();
       // Drawn only where it may happen, so that a fault that is off moves no history.
-      if (this.faults.corruption > 0 && bytes.length > 0 && below(this.#random, 1000) < this.faults.corruption) {
-        const at = below(this.#random, bytes.length);
-        bytes[at] = (bytes[at] as number) ^ (1 << below(this.#random, 8));
+      if (this.faults.corruption > 0 && bytes.length > 0 && randomBelow(this.#random, 1000) < this.faults.corruption) {
+        const at = randomBelow(this.#random, bytes.length);
+        bytes[at] = (bytes[at] as number) ^ (1 << randomBelow(this.#random, 8));
       }
       this.#context.at(this.delay(), () => {
         const target = this.#sockets.get(formatAddress(to));

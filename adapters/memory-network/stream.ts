@@ -32,7 +32,7 @@ export function connectPair(wire: Wire, near: End, far: End): readonly [SimStrea
   return [left, right];
 }
 
-type Parcel = { readonly kind: "bytes"; readonly bytes: Bytes } | { readonly kind: "end" };
+type Segment = { readonly kind: "bytes"; readonly bytes: Bytes } | { readonly kind: "end" };
 
 /**
  * One end of a connection. Parcels keep their order; each leaves when the one before has arrived.
@@ -45,8 +45,8 @@ export class SimStream implements ByteStream {
   onGone: () => void = () => {};
   readonly #wire: Wire;
   readonly #there: Machine;
-  readonly #life: number;
-  readonly #outgoing: Parcel[] = [];
+  readonly #bootId: number;
+  readonly #outgoing: Segment[] = [];
   readonly #incoming: Bytes[] = [];
   #travelling = false;
   /** Written here and not yet read there. */
@@ -60,7 +60,7 @@ export class SimStream implements ByteStream {
   constructor(wire: Wire, here: End, there: End) {
     this.#wire = wire;
     this.host = here.host;
-    this.#life = here.host.life;
+    this.#bootId = here.host.bootId;
     this.#there = there.host;
     this.local = here.address;
     this.remote = there.address;
@@ -113,7 +113,7 @@ export class SimStream implements ByteStream {
   }
 
   resetByPeer(): void {
-    if (this.host.up && this.host.life === this.#life)
+    if (this.host.up && this.host.bootId === this.#bootId)
       this.host.deliver(() => this.#fail(new AgentError("connection-closed", { message: "read tcp: connection reset by peer" })));
   }
 
@@ -123,10 +123,10 @@ export class SimStream implements ByteStream {
     this.#wake();
   }
 
-  arrive(parcel: Parcel): "taken" | "reset" {
-    if (!this.host.up || this.host.life !== this.#life || this.#failed !== undefined) return "reset";
-    if (parcel.kind === "end") this.#ended = true;
-    else this.#incoming.push(parcel.bytes);
+  arrive(segment: Segment): "taken" | "reset" {
+    if (!this.host.up || this.host.bootId !== this.#bootId || this.#failed !== undefined) return "reset";
+    if (segment.kind === "end") this.#ended = true;
+    else this.#incoming.push(segment.bytes);
     const reader = this.#reader;
     if (reader !== undefined) {
       this.#reader = undefined;
@@ -137,29 +137,29 @@ export class SimStream implements ByteStream {
   }
 
   #send(): void {
-    const parcel = this.#outgoing[0];
-    if (this.#travelling || parcel === undefined) return;
+    const segment = this.#outgoing[0];
+    if (this.#travelling || segment === undefined) return;
     this.#travelling = true;
-    this.host.plan(this.#wire.delay(), () => this.#deliver(parcel));
+    this.host.plan(this.#wire.delay(), () => this.#deliver(segment));
   }
 
-  #deliver(parcel: Parcel): void {
+  #deliver(segment: Segment): void {
     if (this.#failed !== undefined) return;
     // Power failure over there: nobody answers until the machine is back, and then it knows nothing
     // of us.
     if (!this.#there.up || this.#wire.isCut(this.host, this.#there)) {
-      this.host.plan(retryMillis, () => this.#deliver(parcel));
+      this.host.plan(retryMillis, () => this.#deliver(segment));
       return;
     }
     this.#travelling = false;
     if (this.#wire.breaks()) {
-      if (parcel.kind === "bytes")
-        this.peer?.arrive({ kind: "bytes", bytes: parcel.bytes.subarray(0, parcel.bytes.length >> 1) });
+      if (segment.kind === "bytes")
+        this.peer?.arrive({ kind: "bytes", bytes: segment.bytes.subarray(0, segment.bytes.length >> 1) });
       this.peer?.resetByPeer();
       this.resetByPeer();
       return;
     }
-    if (this.peer?.arrive(parcel) !== "taken") {
+    if (this.peer?.arrive(segment) !== "taken") {
       this.resetByPeer();
       return;
     }

@@ -1,5 +1,5 @@
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
-import type { Shortages } from "./shortage.ts";
+import type { ResourceExhaustion } from "./resource-exhaustion.ts";
 
 /**
  * Assumed maximum number of file descriptors where the system does not report it. Node and Deno
@@ -14,15 +14,15 @@ const keptBackMax = 1024;
  * descriptors. A third of all, up to 1,024, is kept back for the log, snapshots, health checks and
  * connections to others. And no client can take so many that none are left for another.
  */
-export class Admission {
+export class ConnectionAdmission {
   readonly #descriptorsMax: () => number | undefined;
-  readonly #shortages: Pick<Shortages, "log">;
-  #places: FairSemaphore | undefined;
-  #placesMax: number | undefined;
+  readonly #resourceExhaustion: Pick<ResourceExhaustion, "log">;
+  #semaphore: FairSemaphore | undefined;
+  #slotsMax: number | undefined;
 
-  constructor(descriptorsMax: () => number | undefined, shortages: Pick<Shortages, "log">) {
+  constructor(descriptorsMax: () => number | undefined, resourceExhaustion: Pick<ResourceExhaustion, "log">) {
     this.#descriptorsMax = descriptorsMax;
-    this.#shortages = shortages;
+    this.#resourceExhaustion = resourceExhaustion;
   }
 
   /**
@@ -30,9 +30,9 @@ export class Admission {
    * Otherwise `leave` must follow when it has ended.
    */
   take(client: string): boolean {
-    this.#places ??= new FairSemaphore(this.placesMax);
-    if (this.#places.take(client)) return true;
-    this.#shortages.log(
+    this.#semaphore ??= new FairSemaphore(this.slotsMax);
+    if (this.#semaphore.take(client)) return true;
+    this.#resourceExhaustion.log(
       "Closing connections, because too few file descriptors are left for their client. A higher limit may help (ulimit -n)",
       { client },
     );
@@ -40,19 +40,19 @@ export class Admission {
   }
 
   leave(client: string): void {
-    this.#places?.leave(client);
+    this.#semaphore?.leave(client);
   }
 
   get descriptorsMax(): number {
     return this.#descriptorsMax() ?? descriptorsAssumed;
   }
 
-  get placesMax(): number {
-    this.#placesMax ??= placesOf(this.descriptorsMax);
-    return this.#placesMax;
+  get slotsMax(): number {
+    this.#slotsMax ??= slotsOf(this.descriptorsMax);
+    return this.#slotsMax;
   }
 }
 
-function placesOf(descriptors: number): number {
+function slotsOf(descriptors: number): number {
   return descriptors - Math.min(Math.ceil(descriptors / 3), keptBackMax);
 }

@@ -8,10 +8,10 @@ import type { Clock, Timer } from "../../core/ports/clock.ts";
 import { RateLimit } from "../../core/time/rate-limit.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { type TakenLines, LineQueue } from "../shared/waiting-lines.ts";
+import { type DequeuedLines, LineQueue } from "../shared/waiting-lines.ts";
 
 /** Where output goes. */
-export interface Outlet {
+export interface OutputSink {
   /**
    * Returns how many bytes were taken; 0 if the reader takes none now. Returns a promise if a
    * thread of its own does the writing. Throws or rejects if there is no reader, or no space.
@@ -38,12 +38,12 @@ const stuckAfter: Millis = 1_000;
 
 export class BackgroundOutput {
   readonly #clock: Clock;
-  readonly #outlet: Outlet;
+  readonly #sink: OutputSink;
   readonly #waiting: LineQueue;
   readonly #atOnce: RateLimit;
   #gathering: Timer | undefined;
   /** The text that is being written, and its bytes that the outlet has not taken yet. */
-  #current: TakenLines | undefined;
+  #current: DequeuedLines | undefined;
   #rest: Bytes = emptyBytes;
   #retryDelay = retryDelays.first;
   #bytesTaken = 0;
@@ -51,9 +51,9 @@ export class BackgroundOutput {
   #inThread = false;
   #isStuck = false;
 
-  constructor(clock: Clock, outlet: Outlet, missing: (lines: number) => string) {
+  constructor(clock: Clock, sink: OutputSink, missing: (lines: number) => string) {
     this.#clock = clock;
-    this.#outlet = outlet;
+    this.#sink = sink;
     this.#atOnce = new RateLimit(atOncePerSecondMax, clock.monotonic());
     this.#waiting = new LineQueue(waitingCharactersMax, missing);
   }
@@ -110,7 +110,7 @@ export class BackgroundOutput {
       return false;
     }
     try {
-      const taken = this.#outlet.write(this.#rest);
+      const taken = this.#sink.write(this.#rest);
       if (typeof taken !== "number") this.#wait(taken);
       else if (taken === 0) this.#retryLater();
       else this.#took(taken);

@@ -8,7 +8,7 @@ const require = createRequire(import.meta.url ?? process.execPath);
  * `consul members` must answer before a person notices a delay. Loading crypto, net or
  * child_process takes 2 to 15 ms each, and many commands do not need them.
  */
-export function builtin<Module>(name: `${"node" | "bun"}:${string}`): () => Module {
+export function lazyBuiltin<Module>(name: `${"node" | "bun"}:${string}`): () => Module {
   let loaded: Module | undefined;
   return () => {
     loaded ??= require(name) as Module;

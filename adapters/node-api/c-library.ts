@@ -4,7 +4,7 @@
  */
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { createRequire, isBuiltin } from "node:module";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 import { type CFunctions, type CLibrary, type CType, signatures } from "./c-signatures.ts";
 
 let opened: CLibrary | undefined;
@@ -37,7 +37,7 @@ interface DenoFfi extends Ffi {
 }
 
 function openOnBun(): CLibrary {
-  const { dlopen, read } = builtin<BunFfi>("bun:ffi")();
+  const { dlopen, read } = lazyBuiltin<BunFfi>("bun:ffi")();
   const renamed = Object.entries(wanted).map(([name, { parameters, result }]) => [name, { args: parameters, returns: result }]);
   const { symbols } = dlopen(file, Object.fromEntries(renamed));
   const errnoAt = symbols.__errno_location();
@@ -53,10 +53,10 @@ function openOnDeno(): CLibrary {
 
 type Koffi = Pick<typeof import("koffi"), "load" | "errno">;
 
-const fs = builtin<typeof import("node:fs")>("node:fs");
-const os = builtin<typeof import("node:os")>("node:os");
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
+const os = lazyBuiltin<typeof import("node:os")>("node:os");
 // Deno has no types for this module.
-const sea = builtin<{ isSea(): boolean; getAsset(name: string): ArrayBuffer }>("node:sea");
+const sea = lazyBuiltin<{ isSea(): boolean; getAsset(name: string): ArrayBuffer }>("node:sea");
 
 const inC: Readonly<Record<CType, string>> = {
   i32: "int",

@@ -3,7 +3,7 @@ import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";
 import { type TimeZone, utc } from "../../core/types/time-zone.ts";
 import { PlatformTimer } from "../shared/platform-timer.ts";
 import { parseZoneRule, readZoneFile } from "../../core/codec/time-zone.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 import { grantedEnvironment, ifReadable } from "./permissions.ts";
 
 /**
@@ -30,7 +30,7 @@ export function createClock(): Clock {
   return clock;
 }
 
-const fs = builtin<typeof import("node:fs")>("node:fs");
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
 const zoneFolders = ["/usr/share/zoneinfo", "/usr/lib/zoneinfo", "/etc/zoneinfo"];
 

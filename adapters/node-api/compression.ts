@@ -1,8 +1,8 @@
 import type { Compression } from "../../core/ports/compression.ts";
 import { compression as overStreams } from "../shared/compression.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 
-const zlib = builtin<typeof import("node:zlib")>("node:zlib");
+const zlib = lazyBuiltin<typeof import("node:zlib")>("node:zlib");
 
 /** Compressing so much takes less than a millisecond. More goes to another thread. */
 const inOneTurnBytesMax = 64 * 1024;

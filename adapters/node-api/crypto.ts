@@ -10,9 +10,9 @@ import { type Crypto, nonceLength, type Sha256, tagLength } from "../../core/por
 import type { WebCrypto } from "../../core/ports/web-crypto.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 
-const crypto = builtin<typeof import("node:crypto")>("node:crypto");
+const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 
 /**
  * `aes192` serves keys of 24 bytes, which Deno's node:crypto lacks. The caller imports it, because

@@ -8,14 +8,14 @@ import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { Batches, type BatchMember } from "../shared/batches.ts";
 import { addressesOf, type LookupOptions } from "../shared/dial.ts";
-import { builtin } from "./builtin.ts";
-import { datagramsOver, type Reuse } from "./every-address.ts";
-import { bindErrorCode, errnoOf, goText, isShortage } from "./go-errors.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { datagramsOver, type ReuseOptions } from "./every-address.ts";
+import { bindErrorCode, errnoOf, goErrorText, isResourceExhaustion } from "./go-errors.ts";
 import { requireNetwork } from "./permissions.ts";
 import { libraryForReusePort, rebindWithReusePort } from "./reuse-port.ts";
 
-const dgram = builtin<typeof import("node:dgram")>("node:dgram");
-const net = builtin<typeof import("node:net")>("node:net");
+const dgram = lazyBuiltin<typeof import("node:dgram")>("node:dgram");
+const net = lazyBuiltin<typeof import("node:net")>("node:net");
 
 /**
  * How many packets the platform may still be sending. Further ones are dropped, as by a full socket
@@ -52,7 +52,7 @@ function open(
   clock: Clock,
   at: Address,
   receive: (packet: Packet) => void,
-  reuse: Reuse,
+  reuse: ReuseOptions,
   batches?: Batches,
 ): Promise<NodeDatagramSocket> {
   return new Promise((resolve, reject) => {
@@ -62,7 +62,7 @@ function open(
     const refuse = (error: Error): void => {
       socket.close();
       const code = bindErrorCode(error, at.port);
-      reject(new AgentError(code, { message: `listen udp ${formatAddress(at)}: bind: ${goText(error)}`, cause: error }));
+      reject(new AgentError(code, { message: `listen udp ${formatAddress(at)}: bind: ${goErrorText(error)}`, cause: error }));
     };
     socket.once("error", refuse);
     const library = reuse.reusePort === true ? libraryForReusePort() : undefined;
@@ -94,20 +94,20 @@ export async function joinGroup(
     return socket;
   } catch (cause) {
     await socket.close();
-    throw new AgentError("not-supported", { message: `join ${group.host} on ${via.name}: ${goText(cause)}`, cause });
+    throw new AgentError("not-supported", { message: `join ${group.host} on ${via.name}: ${goErrorText(cause)}`, cause });
   }
 }
 
-/** {@link Datagrams.ask}. Only a connected socket hears that nobody listens. */
-export async function ask(
+/** {@link Datagrams.exchange}. Only a connected socket hears that nobody listens. */
+export async function exchange(
   { clock, resolve }: LookupOptions,
   to: Address,
   payload: Bytes,
   { timeout, cancel }: { readonly timeout: Millis; readonly cancel?: Cancel },
 ): Promise<Bytes | undefined> {
   const refused = (error: unknown): AgentError =>
-    new AgentError(isShortage(error) ? "exhausted" : "connection-refused", {
-      message: `dial udp ${formatAddress(to)}: connect: ${goText(error)}`,
+    new AgentError(isResourceExhaustion(error) ? "exhausted" : "connection-refused", {
+      message: `dial udp ${formatAddress(to)}: connect: ${goErrorText(error)}`,
       cause: error,
     });
   const isAddress = net().isIP(to.host) !== 0;
@@ -127,7 +127,7 @@ export async function ask(
       cancel?.addEventListener("abort", onCancel);
       if (cancel?.aborted === true) onCancel();
       socket.on("error", (error) => reject(refused(error)));
-      socket.on("message", (answer) => resolve(answer));
+      socket.on("message", (reply) => resolve(reply));
       socket.connect(to.port, host, () => {
         // A socket that was closed meanwhile would throw.
         if (!over) socket.send(payload, (error) => error !== null && reject(refused(error)));
@@ -161,7 +161,7 @@ class NodeDatagramSocket implements DatagramSocket {
   #closed = false;
   #sendsInFlight = 0;
   /** The packet whose answer waits for the rest of its batch. */
-  #asking: Question | undefined;
+  #current: BatchedPacket | undefined;
 
   /** With `batches`, packets are questions, and their answers leave together. */
   constructor(socket: Socket, local: Address, clock: Clock, receive: (packet: Packet) => void, batches: Batches | undefined) {
@@ -175,22 +175,22 @@ class NodeDatagramSocket implements DatagramSocket {
       if (this.#closed) return;
       const packet = { from: { host: fromSocketHost(from.address), port: from.port }, payload, receivedAt: clock.monotonic() };
       if (batches === undefined) receive(packet);
-      else batches.add(new Question(this, packet));
+      else batches.add(new BatchedPacket(this, packet));
     });
   }
 
   /** Passes the packet on, and holds back the first packet that is sent meanwhile. */
-  work(question: Question): void {
+  work(batched: BatchedPacket): void {
     if (this.#closed) return;
-    this.#asking = question;
-    this.#receive(question.packet);
-    this.#asking = undefined;
+    this.#current = batched;
+    this.#receive(batched.packet);
+    this.#current = undefined;
   }
 
   send(to: Address, payload: Bytes): void {
-    if (this.#asking !== undefined) {
-      this.#asking.answer = { to, payload };
-      this.#asking = undefined;
+    if (this.#current !== undefined) {
+      this.#current.reply = { to, payload };
+      this.#current = undefined;
       return;
     }
     // The platform would look up a name for each packet.
@@ -231,10 +231,10 @@ class NodeDatagramSocket implements DatagramSocket {
 }
 
 /** A packet in a batch. */
-class Question implements BatchMember {
+class BatchedPacket implements BatchMember {
   readonly #socket: NodeDatagramSocket;
   readonly packet: Packet;
-  answer: { readonly to: Address; readonly payload: Bytes } | undefined;
+  reply: { readonly to: Address; readonly payload: Bytes } | undefined;
 
   constructor(socket: NodeDatagramSocket, packet: Packet) {
     this.#socket = socket;
@@ -246,6 +246,6 @@ class Question implements BatchMember {
   }
 
   send(): void {
-    if (this.answer !== undefined) this.#socket.send(this.answer.to, this.answer.payload);
+    if (this.reply !== undefined) this.#socket.send(this.reply.to, this.reply.payload);
   }
 }

@@ -26,10 +26,10 @@ import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { isDiskFailure } from "../shared/directory.ts";
-import { canSee, clearBeacon, isLit, openLivenessSocket } from "./liveness-socket.ts";
-import { closing, type FileSystem, openFile, storageFailed } from "./file-system.ts";
+import { canProbe, removeLivenessSocket, isOwnerAlive, openLivenessSocket } from "./liveness-socket.ts";
+import { withFileHandle, type FileSystem, openFile, storageFailed } from "./file-system.ts";
 import { errnoOf } from "./go-errors.ts";
-import { ifReadable, isGranted, optionalText } from "./permissions.ts";
+import { ifReadable, isGranted, readOptionalText } from "./permissions.ts";
 
 const attemptsMax = 10;
 /**
@@ -42,8 +42,8 @@ const unfinishedWaitsMax = 5;
  * Time between two checks whether the holder of the lock has ended. A killed process with much
  * memory still exists for a moment.
  */
-const endingWait: Millis = 50;
-const endingWaitsMax = 20;
+const exitPollInterval: Millis = 50;
+const exitPollsMax = 20;
 const contentBytesMax = 200;
 /** Error codes of `link` on file systems without hard links. */
 const noLinks = new Set(["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EMLINK", "EINVAL"]);
@@ -91,12 +91,12 @@ export async function requireUnlocked(path: string, fileSystem: FileSystem): Pro
 async function take(path: string, self: string, { clock, fileSystem, onTakenOver }: LockOptions): Promise<void> {
   const wait = (time: Millis): Promise<void> => new Promise((resolve) => void clock.after(time, resolve));
   let waits = 0;
-  let endingWaits = 0;
-  for (let attempt = 0; attempt < attemptsMax + unfinishedWaitsMax + endingWaitsMax; attempt++) {
+  let exitPolls = 0;
+  for (let attempt = 0; attempt < attemptsMax + unfinishedWaitsMax + exitPollsMax; attempt++) {
     if (held.has(path)) throw inUse(path, String(process.pid));
     let failure: AgentError | undefined;
     try {
-      if (await place(fileSystem, path, self)) {
+      if (await createLockFile(fileSystem, path, self)) {
         held.add(path);
         return;
       }
@@ -113,12 +113,12 @@ async function take(path: string, self: string, { clock, fileSystem, onTakenOver
       continue;
     }
     if (await isAlive(holder.trim(), path)) {
-      if (endingWaits++ === endingWaitsMax) throw inUse(path, pidOf(holder));
-      await wait(endingWait);
+      if (exitPolls++ === exitPollsMax) throw inUse(path, pidOf(holder));
+      await wait(exitPollInterval);
       continue;
     }
     if (!(await remove(fileSystem, path, holder))) continue;
-    await clearBeacon(dirname(path), holder.trim().split(" ")[3] ?? "", fileSystem);
+    await removeLivenessSocket(dirname(path), holder.trim().split(" ")[3] ?? "", fileSystem);
     onTakenOver(pidOf(holder));
     // The liveness socket may have failed, too. The next attempt has the room of the old one.
     if (failure !== undefined) throw failure;
@@ -127,7 +127,7 @@ async function take(path: string, self: string, { clock, fileSystem, onTakenOver
 }
 
 /** Creates the lock file. False if there is one already. */
-async function place(fileSystem: FileSystem, path: string, content: string): Promise<boolean> {
+async function createLockFile(fileSystem: FileSystem, path: string, content: string): Promise<boolean> {
   const aside = `${path}.${process.pid}-${++written}.new`;
   try {
     await write(fileSystem, aside, content);
@@ -157,7 +157,7 @@ async function place(fileSystem: FileSystem, path: string, content: string): Pro
 async function write(fileSystem: FileSystem, path: string, content: string): Promise<void> {
   const handle = await openFile(fileSystem, path, "new");
   try {
-    await closing(handle, (file) => file.writeFile(utf8(content)));
+    await withFileHandle(handle, (file) => file.writeFile(utf8(content)));
   } catch (error) {
     await fileSystem.unlink(path).catch(() => undefined);
     throw error;
@@ -203,7 +203,7 @@ async function remove(fileSystem: FileSystem, path: string, holder: string): Pro
 
 async function readHolder(fileSystem: FileSystem, path: string): Promise<string | undefined> {
   try {
-    return await closing(await openFile(fileSystem, path, "read"), async (file) => {
+    return await withFileHandle(await openFile(fileSystem, path, "read"), async (file) => {
       const bytes = new Uint8Array(contentBytesMax);
       const { bytesRead } = await file.read(bytes, 0, contentBytesMax, 0);
       return String.fromCharCode(...bytes.subarray(0, bytesRead));
@@ -223,7 +223,7 @@ async function isAlive(holder: string, path: string): Promise<boolean> {
   const number = Number(pid);
   if (!Number.isSafeInteger(number) || number <= 0) return false; // its writer was interrupted and never held the lock
   // The liveness socket comes first, because one of the two processes may not know its namespace.
-  if (await isLit(dirname(path), beacon)) return true;
+  if (await isOwnerAlive(dirname(path), beacon)) return true;
   const ours = namespace();
   if (itsNamespace !== undefined && itsNamespace !== "-" && ours !== undefined && itsNamespace !== ours) return false;
   if (hasEnded(number)) return false;
@@ -233,7 +233,7 @@ async function isAlive(holder: string, path: string): Promise<boolean> {
   if (number === process.pid) return now !== undefined && now === start;
   if (now !== undefined && start !== undefined && start !== "-") return now === start;
   if (!isGranted({ name: "run" })) {
-    if (canSee(beacon)) return false;
+    if (canProbe(beacon)) return false;
     throw new AgentError("storage-failed", {
       cause: directoryInUse,
       message: `Cannot tell whether process ${pid} still uses the data directory. Run again with the --allow-run flag, or remove ${path} if that process has ended`,
@@ -262,7 +262,7 @@ function hasEnded(pid: number): boolean {
  * does not report it.
  */
 function statOf(pid: number): readonly string[] | undefined {
-  const stat = optionalText(`/proc/${pid}/stat`);
+  const stat = readOptionalText(`/proc/${pid}/stat`);
   // The second field is the program's name in parentheses, which may contain anything.
   return stat?.slice(stat.lastIndexOf(")") + 2).split(" ");
 }
@@ -273,7 +273,7 @@ function statOf(pid: number): readonly string[] | undefined {
  */
 function startOf(pid: number): string | undefined {
   const ticks = statOf(pid)?.[19];
-  const boot = optionalText("/proc/sys/kernel/random/boot_id")?.trim();
+  const boot = readOptionalText("/proc/sys/kernel/random/boot_id")?.trim();
   return ticks === undefined || boot === undefined ? undefined : `${boot}:${ticks}`;
 }
 

@@ -11,7 +11,7 @@ import {
   openFile,
   storageFailed,
   syncDirectory,
-  syncedWrites,
+  syncWriteFlag,
 } from "./file-system.ts";
 
 export class NodeDirectory implements Directory {
@@ -33,8 +33,8 @@ export class NodeDirectory implements Directory {
     return this.#fileSystem.readdir(this.path);
   }
   async open(name: string, how: "create" | "change" | "read", forSyncedWrites = false): Promise<OpenFile> {
-    const writesSync = forSyncedWrites && syncedWrites !== undefined;
-    const handle = await openFile(this.#fileSystem, join(this.path, name), how, writesSync ? syncedWrites : 0);
+    const writesSync = forSyncedWrites && syncWriteFlag !== undefined;
+    const handle = await openFile(this.#fileSystem, join(this.path, name), how, writesSync ? syncWriteFlag : 0);
     return new NodeOpenFile(handle, writesSync);
   }
   rename(from: string, to: string): Promise<void> {

@@ -22,7 +22,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { isGranted } from "./permissions.ts";
 
 /** The other sockets that may have the port of a socket. The names are those of node:dgram. */
-export interface Reuse {
+export interface ReuseOptions {
   /** Members of a multicast group. On Linux: any socket of any user. */
   readonly reuseAddr?: boolean;
   /** Sockets of the same user. */
@@ -30,10 +30,10 @@ export interface Reuse {
 }
 
 /** For the sockets of one server. Each system has its own option for that. */
-const shared: Reuse = process.platform === "linux" ? { reusePort: true } : { reuseAddr: true };
+const sharedPort: ReuseOptions = process.platform === "linux" ? { reusePort: true } : { reuseAddr: true };
 
 /** Opens one socket. */
-export type OpenSocket = (at: Address, receive: (packet: Packet) => void, reuse: Reuse) => Promise<DatagramSocket>;
+export type OpenSocket = (at: Address, receive: (packet: Packet) => void, reuse: ReuseOptions) => Promise<DatagramSocket>;
 
 /** Beyond this, answers come from the address that the system chooses. */
 const addressesMax = 256;
@@ -49,7 +49,9 @@ export function datagramsOver(clock: Clock, open: OpenSocket): Datagrams {
   return {
     bind(at, receive, options) {
       const everywhere = (at.host === "0.0.0.0" || at.host === "::") && process.platform !== "win32";
-      return options?.answers === true && everywhere ? bindEverywhere(clock, open, at, receive) : open(at, receive, {});
+      return options?.repliesFromDestination === true && everywhere
+        ? bindEverywhere(clock, open, at, receive)
+        : open(at, receive, {});
     },
   };
 }
@@ -76,7 +78,7 @@ async function bindEverywhere(
 }
 
 /** The sender of a packet, together with the socket at which the packet arrived. */
-class Asker implements Address {
+class PacketSender implements Address {
   readonly host: string;
   readonly port: number;
   readonly #via: DatagramSocket | undefined;
@@ -118,19 +120,19 @@ class WildcardSocket implements DatagramSocket {
   async start(at: Address): Promise<this> {
     const deliver = (packet: Packet): void => this.#deliver(packet, undefined);
     // On a system that cannot share the port, this socket alone serves all addresses.
-    this.#any = await this.#open(at, deliver, shared).catch(() => this.#open(at, deliver, {}));
+    this.#any = await this.#open(at, deliver, sharedPort).catch(() => this.#open(at, deliver, {}));
     await this.#newSockets();
     return this;
   }
 
   send(to: Address, payload: Bytes): void {
-    const via = Asker.socketFor(to);
+    const via = PacketSender.socketFor(to);
     if (via !== undefined) via.send(to, payload);
     // Without sockets of single addresses, the runtime cannot share a port, and no search helps.
-    else if (!(to instanceof Asker) || this.#own.size === 0 || this.#searches >= searchesMax) this.#any?.send(to, payload);
+    else if (!(to instanceof PacketSender) || this.#own.size === 0 || this.#searches >= searchesMax) this.#any?.send(to, payload);
     else {
       this.#searches++;
-      void this.#whereAsked(to).then((socket) => {
+      void this.#replySocketFor(to).then((socket) => {
         this.#searches--;
         socket?.send(to, payload);
       });
@@ -143,14 +145,14 @@ class WildcardSocket implements DatagramSocket {
   }
 
   #deliver({ from, payload, receivedAt }: Packet, via: DatagramSocket | undefined): void {
-    this.#receive({ from: new Asker(from, via), payload, receivedAt });
+    this.#receive({ from: new PacketSender(from, via), payload, receivedAt });
   }
 
   /** Finds the socket for an answer to a packet that arrived at an address without one. */
-  async #whereAsked(client: Address): Promise<DatagramSocket | undefined> {
+  async #replySocketFor(client: Address): Promise<DatagramSocket | undefined> {
     const added = await this.#newSockets();
-    const asked = await addressAskedBy(client, this.local.port);
-    if (asked !== undefined) return (await this.#socketAt(asked)) ?? this.#any;
+    const destination = await destinationOf(client, this.local.port);
+    if (destination !== undefined) return (await this.#socketAt(destination)) ?? this.#any;
     const isV6 = client.host.includes(":");
     return added.find(({ local }) => local.host.includes(":") === isV6) ?? this.#any;
   }
@@ -184,7 +186,7 @@ class WildcardSocket implements DatagramSocket {
     const known = this.#own.get(host);
     if (known !== undefined || this.#own.size >= addressesMax || this.#closed) return known;
     const deliver = (packet: Packet): void => this.#deliver(packet, socket);
-    const socket = await this.#open({ host, port: this.local.port }, deliver, shared).catch(() => undefined);
+    const socket = await this.#open({ host, port: this.local.port }, deliver, sharedPort).catch(() => undefined);
     if (socket === undefined) return undefined;
     const other = this.#own.get(host);
     if (other !== undefined || this.#closed) await socket.close();
@@ -208,7 +210,7 @@ function machineAddresses(withV6: boolean): string[] {
  * listed. Clients there are on this machine, too, so the system can tell whom they asked: the other
  * end of their socket. Undefined elsewhere, and for sockets that send to many.
  */
-async function addressAskedBy(client: Address, port: number): Promise<string | undefined> {
+async function destinationOf(client: Address, port: number): Promise<string | undefined> {
   const hex = (value: number): string => value.toString(16).toUpperCase().padStart(4, "0");
   const row = new RegExp(`: ([0-9A-F]+):${hex(client.port)} ([0-9A-F]+):${hex(port)} `, "g");
   for (const table of ["/proc/net/udp", "/proc/net/udp6"]) {

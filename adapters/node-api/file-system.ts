@@ -6,8 +6,8 @@ import { closeSync, constants, fstatSync, openSync, promises as fs, readSync, ty
 import { dirname } from "node:path";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { errnoOf, goText } from "./go-errors.ts";
-import type { Shortages } from "./shortage.ts";
+import { errnoOf, goErrorText } from "./go-errors.ts";
+import type { ResourceExhaustion } from "./resource-exhaustion.ts";
 import { isGranted } from "./permissions.ts";
 
 export type FileSystem = Pick<typeof fs, "link" | "mkdir" | "open" | "readdir" | "rename" | "unlink"> & {
@@ -18,9 +18,9 @@ export type FileHandle = Awaited<ReturnType<FileSystem["open"]>>;
 export const nodeFileSystem: FileSystem = { ...fs, readSmall };
 
 /** The same calls, but they wait for a shortage of file descriptors or memory to pass. */
-export function retryingFileSystem(fileSystem: FileSystem, shortages: Shortages): FileSystem {
+export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: ResourceExhaustion): FileSystem {
   const retrying = <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) => {
-    return (...args: Args) => shortages.outlast(() => call.apply(fileSystem, args));
+    return (...args: Args) => resourceExhaustion.outlast(() => call.apply(fileSystem, args));
   };
   return {
     link: retrying(fileSystem.link),
@@ -73,7 +73,7 @@ const openFlags = {
  * One trip to a thread instead of two makes a small record durable in a seventh less time. On other
  * systems the flag promises less than fdatasync.
  */
-export const syncedWrites: number | undefined = process.platform === "linux" ? constants.O_DSYNC : undefined;
+export const syncWriteFlag: number | undefined = process.platform === "linux" ? constants.O_DSYNC : undefined;
 
 /**
  * Opens a regular file. Anything else with that name is refused, because reading a pipe could wait
@@ -128,7 +128,7 @@ async function readSmall(path: string, bytesMax: number): Promise<Bytes> {
 }
 
 /** Calls `use` with the file, then closes it. If both fail, the first error is thrown. */
-export async function closing<Result>(handle: FileHandle, use: (handle: FileHandle) => Promise<Result>): Promise<Result> {
+export async function withFileHandle<Result>(handle: FileHandle, use: (handle: FileHandle) => Promise<Result>): Promise<Result> {
   let result: Result;
   try {
     result = await use(handle);
@@ -147,7 +147,7 @@ export async function closing<Result>(handle: FileHandle, use: (handle: FileHand
 export async function syncDirectory(fileSystem: Pick<FileSystem, "open">, path: string): Promise<void> {
   if (process.platform === "win32") return;
   try {
-    await closing(await fileSystem.open(path, "r"), (handle) => handle.sync());
+    await withFileHandle(await fileSystem.open(path, "r"), (handle) => handle.sync());
   } catch (error) {
     if (!unsupportedSync.has(errnoOf(error) ?? "")) throw error;
   }
@@ -159,7 +159,7 @@ export async function syncDirectory(fileSystem: Pick<FileSystem, "open">, path: 
  * process that created them may have been killed before it could sync them.
  */
 export async function makeDirectory(fileSystem: FileSystem, path: string, root = path): Promise<void> {
-  const created = await makeMissing(fileSystem, path);
+  const created = await makeMissingDirectories(fileSystem, path);
   const top = created === undefined || created.length > root.length ? root : created;
   // A directory is durable when its parent has been synced.
   for (let at = path; ; at = dirname(at)) {
@@ -176,7 +176,7 @@ export async function makeDirectory(fileSystem: FileSystem, path: string, root =
  * own option for that is not used: if the system reports ENOENT in a directory that exists (in
  * /proc, or below an automounter's), Node never returns, and blocks a thread.
  */
-export async function makeMissing(fileSystem: Pick<FileSystem, "mkdir">, path: string): Promise<string | undefined> {
+export async function makeMissingDirectories(fileSystem: Pick<FileSystem, "mkdir">, path: string): Promise<string | undefined> {
   const make = async (): Promise<string | undefined> => {
     try {
       await fileSystem.mkdir(path, { mode: directoryMode });
@@ -192,7 +192,7 @@ export async function makeMissing(fileSystem: Pick<FileSystem, "mkdir">, path: s
     return await make();
   } catch (error) {
     if (errnoOf(error) !== "ENOENT" || dirname(path) === path) throw error;
-    const first = await makeMissing(fileSystem, dirname(path));
+    const first = await makeMissingDirectories(fileSystem, dirname(path));
     return (await make()) === undefined ? first : (first ?? path);
   }
 }
@@ -208,5 +208,5 @@ async function isDirectory(path: string): Promise<boolean> {
 export function storageFailed(what: string, cause: unknown): AgentError {
   if (cause instanceof AgentError) return cause;
   const full = ["ENOSPC", "EDQUOT"].includes(errnoOf(cause) ?? "") ? ". Free some space" : "";
-  return new AgentError("storage-failed", { cause, message: `Cannot ${what}: ${goText(cause)}${full}` });
+  return new AgentError("storage-failed", { cause, message: `Cannot ${what}: ${goErrorText(cause)}${full}` });
 }

@@ -1,22 +1,22 @@
 import type { Clock } from "../../core/ports/clock.ts";
 import type { FileWatch } from "../../core/ports/file-watch.ts";
 import { createFileWatch } from "../shared/file-watch.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf } from "./go-errors.ts";
-import type { Shortages } from "./shortage.ts";
+import type { ResourceExhaustion } from "./resource-exhaustion.ts";
 
-const fs = builtin<typeof import("node:fs")>("node:fs");
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
-export function createFileWatchOfDisk(clock: Clock, shortages: Shortages): FileWatch {
-  return createFileWatch(clock, (path) => look(path, shortages));
+export function createFileWatchOfDisk(clock: Clock, resourceExhaustion: ResourceExhaustion): FileWatch {
+  return createFileWatch(clock, (path) => look(path, resourceExhaustion));
 }
 
 /** Identity, size and times of the file, or of each file in the directory. */
-async function look(path: string, shortages: Shortages): Promise<string> {
+async function look(path: string, resourceExhaustion: ResourceExhaustion): Promise<string> {
   const own = await mark(path);
   if (own !== "directory") return own;
   // To open the directory takes a file descriptor. Without one, it would seem to be empty.
-  const names = await shortages.outlast(() => fs().promises.readdir(path)).catch(() => []);
+  const names = await resourceExhaustion.outlast(() => fs().promises.readdir(path)).catch(() => []);
   const marks = await Promise.all(names.sort().map((name) => mark(`${path}/${name}`)));
   return names.map((name, at) => `${name} ${marks[at]}`).join("\n");
 }

@@ -13,9 +13,9 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { unfinishedSuffix } from "../shared/directory.ts";
 import { checkedFileName } from "../shared/file-name.ts";
-import { isBeaconName } from "./liveness-socket.ts";
+import { isLivenessSocketName } from "./liveness-socket.ts";
 import {
-  closing,
+  withFileHandle,
   type FileHandle,
   type FileSystem,
   makeDirectory,
@@ -23,7 +23,7 @@ import {
   openFile,
   storageFailed,
   syncDirectory,
-  syncedWrites,
+  syncWriteFlag,
 } from "./file-system.ts";
 import { errnoOf } from "./go-errors.ts";
 
@@ -36,9 +36,9 @@ const unfinishedPattern = /\.proconsul-\d+-\d+\.tmp$/;
 async function replaceFile(fileSystem: FileSystem, path: string, content: Bytes): Promise<void> {
   const temporary = `${path}.proconsul-${process.pid}-${++temporaries}${unfinishedSuffix}`;
   try {
-    await closing(await openFile(fileSystem, temporary, "new", syncedWrites), async (handle) => {
+    await withFileHandle(await openFile(fileSystem, temporary, "new", syncWriteFlag), async (handle) => {
       await writeAll(handle, content);
-      if (syncedWrites === undefined || content.length === 0) await handle.sync();
+      if (syncWriteFlag === undefined || content.length === 0) await handle.sync();
     });
     await fileSystem.rename(temporary, path);
   } catch (error) {
@@ -103,7 +103,7 @@ export class NodeFileStore implements FileStore {
     const copy = content.slice();
     return this.#inTurn(name, "write", async (path) => {
       await this.#makeFolderOf(path);
-      await closing(await openFile(this.#fileSystem, path, "append"), async (handle) => {
+      await withFileHandle(await openFile(this.#fileSystem, path, "append"), async (handle) => {
         await writeAll(handle, copy);
         if (sync) await handle.sync();
       });
@@ -181,7 +181,7 @@ export class NodeFileStore implements FileStore {
       const name = folder + entry.name;
       if (!name.startsWith(prefix) || this.#reserved.has(name)) continue;
       if (entry.isDirectory()) await this.#collect(`${name}/`, prefix, names);
-      else if (!isBeaconName(entry.name) && !name.endsWith(unfinishedSuffix)) names.push(name);
+      else if (!isLivenessSocketName(entry.name) && !name.endsWith(unfinishedSuffix)) names.push(name);
     }
   }
 

@@ -1,20 +1,20 @@
 import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
 
-export const unknownAuthority = "x509: certificate signed by unknown authority";
-export const badTime = "x509: certificate has expired or is not yet valid";
+export const unknownAuthorityText = "x509: certificate signed by unknown authority";
+export const certificateExpiredText = "x509: certificate has expired or is not yet valid";
 
 /**
  * Go's texts for the platform's errors. They appear in the output of checks, on the command line
  * and in log lines, where people and scripts look for them.
  */
 const texts: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: badTime,
-  CERT_NOT_YET_VALID: badTime,
-  DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority,
-  SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority,
-  UNABLE_TO_GET_ISSUER_CERT: unknownAuthority,
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthority,
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthority,
+  CERT_HAS_EXPIRED: certificateExpiredText,
+  CERT_NOT_YET_VALID: certificateExpiredText,
+  DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthorityText,
+  SELF_SIGNED_CERT_IN_CHAIN: unknownAuthorityText,
+  UNABLE_TO_GET_ISSUER_CERT: unknownAuthorityText,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthorityText,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthorityText,
   EACCES: "permission denied",
   EADDRINUSE: "address already in use",
   EADDRNOTAVAIL: "cannot assign requested address",
@@ -59,7 +59,7 @@ export function errnoOf(error: unknown): string | undefined {
  * Go's text for an error: "no such file or directory" for ENOENT, and so on. The platform's own
  * text if the table has none.
  */
-export function goText(error: unknown): string {
+export function goErrorText(error: unknown): string {
   const code = errnoOf(error);
   const known = code === undefined ? undefined : texts[code];
   if (known !== undefined) return known;
@@ -76,17 +76,17 @@ export function goText(error: unknown): string {
  * Codes of system errors that mean: not now. This process, or the whole machine, has no file
  * descriptor, process, buffer or memory left for a moment. Nothing was done.
  */
-const shortages = new Set(["EMFILE", "ENFILE", "EAGAIN", "ENOBUFS", "ENOMEM"]);
+const exhaustionCodes = new Set(["EMFILE", "ENFILE", "EAGAIN", "ENOBUFS", "ENOMEM"]);
 
 /** True if the same could succeed a moment later. */
-export function isShortage(error: unknown): boolean {
+export function isResourceExhaustion(error: unknown): boolean {
   const code = errnoOf(error);
-  return code === "exhausted" || (code !== undefined && shortages.has(code));
+  return code === "exhausted" || (code !== undefined && exhaustionCodes.has(code));
 }
 
 /** The stable error code for a failed connection. */
 export function connectionErrorCode(error: unknown): ErrorCode {
-  if (isShortage(error)) return "exhausted";
+  if (isResourceExhaustion(error)) return "exhausted";
   switch (errnoOf(error)) {
     case "ECONNRESET":
     case "EPIPE":
@@ -107,7 +107,7 @@ export function connectionErrorCode(error: unknown): ErrorCode {
  */
 export function bindErrorCode(error: unknown, port: number): ErrorCode {
   if (errnoOf(error) === "EADDRINUSE") return port === 0 ? "exhausted" : "address-in-use";
-  return isShortage(error) ? "exhausted" : "connection-refused";
+  return isResourceExhaustion(error) ? "exhausted" : "connection-refused";
 }
 
 /**
@@ -117,10 +117,10 @@ export function bindErrorCode(error: unknown, port: number): ErrorCode {
 export function startError(file: string, cause: unknown): Error {
   const missing = errnoOf(cause) === "ENOENT";
   const message = file.includes("/")
-    ? `fork/exec ${file}: ${goText(cause)}`
+    ? `fork/exec ${file}: ${goErrorText(cause)}`
     : missing
       ? `exec: "${file}": executable file not found in $PATH`
-      : `exec: "${file}": ${goText(cause)}`;
-  const code = missing ? "not-found" : isShortage(cause) ? "exhausted" : "permission-denied";
+      : `exec: "${file}": ${goErrorText(cause)}`;
+  const code = missing ? "not-found" : isResourceExhaustion(cause) ? "exhausted" : "permission-denied";
   return new AgentError(code, { message, cause });
 }

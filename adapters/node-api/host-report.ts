@@ -1,9 +1,9 @@
 import type { HostReport } from "../../core/ports/host.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 
-const fs = builtin<typeof import("node:fs")>("node:fs");
-const os = builtin<typeof import("node:os")>("node:os");
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
+const os = lazyBuiltin<typeof import("node:os")>("node:os");
 
 /**
  * Measurements of the machine, named as in Consul's library. Linux has them in /proc, /sys and

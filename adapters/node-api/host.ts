@@ -4,30 +4,31 @@ import type { Host, ServiceState } from "../../core/ports/host.ts";
 import { type Bytes, concat, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { BackgroundOutput } from "./background-output.ts";
-import { builtin } from "./builtin.ts";
-import { errnoOf, goText } from "./go-errors.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { errnoOf, goErrorText } from "./go-errors.ts";
 import { interfaces } from "./interfaces.ts";
-import { grantedEnvironment, isGranted, optionalText } from "./permissions.ts";
+import { grantedEnvironment, isGranted, readOptionalText } from "./permissions.ts";
 import { localTime, utc } from "../../core/types/time-zone.ts";
 import { monotonicMicros, sendToSocket } from "./unix-datagrams.ts";
-import { openOutlet, type OutletOptions, type OutputDescriptor } from "./outlet.ts";
-import type { Shortages } from "./shortage.ts";
+import { openOutputSink, type OutputSinkOptions, type OutputDescriptor } from "./output-sink.ts";
+import type { ResourceExhaustion } from "./resource-exhaustion.ts";
 
-const fs = builtin<typeof import("node:fs")>("node:fs");
-const paths = builtin<typeof import("node:path")>("node:path");
-const os = builtin<typeof import("node:os")>("node:os");
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
+const paths = lazyBuiltin<typeof import("node:path")>("node:path");
+const os = lazyBuiltin<typeof import("node:os")>("node:os");
 
 /** `Host` over node:fs, node:os and process. */
-export function createHost(clock: Clock, shortages: Shortages, options: OutletOptions = {}): Host {
+export function createHost(clock: Clock, resourceExhaustion: ResourceExhaustion, options: OutputSinkOptions = {}): Host {
   let background: Record<OutputDescriptor, BackgroundOutput> | undefined;
-  let fault: Error | undefined; // why output of this process was lost
+  let outputError: Error | undefined; // why output of this process was lost
   const write = (descriptor: OutputDescriptor, written: string | Bytes): void => {
-    if (background === undefined) fault ??= writeAll(clock, descriptor, typeof written === "string" ? utf8(written) : written);
+    if (background === undefined)
+      outputError ??= writeAll(clock, descriptor, typeof written === "string" ? utf8(written) : written);
     else background[descriptor].write(typeof written === "string" ? written : text(written));
   };
   /** If the system has no descriptor to spare, the file is opened a moment later. */
   const inGoWords = <Result>(verb: string, path: PathLike, act: () => Promise<Result>): Promise<Result> =>
-    wordedLikeGo(verb, path, () => shortages.outlast(act));
+    wordedLikeGo(verb, path, () => resourceExhaustion.outlast(act));
   return {
     platform: process.platform,
     argv: process.argv.slice(2),
@@ -52,8 +53,8 @@ export function createHost(clock: Clock, shortages: Shortages, options: OutletOp
     readDirectory: (path) => inGoWords("open", path, async () => sortedByBytes(await fs().promises.readdir(path))),
     makeDirectory: (path) =>
       inGoWords("mkdir", path, async () => {
-        const { makeMissing } = await import("./file-system.ts");
-        const first = await makeMissing(fs().promises, path);
+        const { makeMissingDirectories } = await import("./file-system.ts");
+        const first = await makeMissingDirectories(fs().promises, path);
         if (first === undefined) return;
         for (let at = path; at.length > first.length; at = paths().dirname(at)) await syncName(at);
         await syncName(first);
@@ -65,7 +66,7 @@ export function createHost(clock: Clock, shortages: Shortages, options: OutletOp
     outputInBackground(missing) {
       if (background !== undefined) return;
       const open = (descriptor: OutputDescriptor): BackgroundOutput =>
-        new BackgroundOutput(clock, openOutlet(descriptor, options), missing);
+        new BackgroundOutput(clock, openOutputSink(descriptor, options), missing);
       const outputs = { 1: open(1), 2: open(2) };
       background = outputs;
       process.once("exit", () => {
@@ -82,7 +83,7 @@ export function createHost(clock: Clock, shortages: Shortages, options: OutletOp
     exit(code) {
       const stuck = background !== undefined && (background[1].isStuck || background[2].isStuck);
       if (stuck && options.exitWaitsForThreads === true) process.kill(process.pid, "SIGKILL");
-      return process.exit(code === 0 && fault !== undefined ? codeOfLostOutput(clock, fault) : code);
+      return process.exit(code === 0 && outputError !== undefined ? codeOfLostOutput(clock, outputError) : code);
     },
     endBy,
   };
@@ -121,9 +122,9 @@ const endBy: Host["endBy"] = (signal) => {
 const brokenPipeCode = 141;
 
 /** A reader that is gone knows what it has read. A full disk must be reported. */
-function codeOfLostOutput(clock: Clock, fault: Error): number {
-  if (errnoOf(fault) === "EPIPE") return brokenPipeCode;
-  writeAll(clock, 2, utf8(`consul: the output is incomplete: ${goText(fault)}\n`));
+function codeOfLostOutput(clock: Clock, outputError: Error): number {
+  if (errnoOf(outputError) === "EPIPE") return brokenPipeCode;
+  writeAll(clock, 2, utf8(`consul: the output is incomplete: ${goErrorText(outputError)}\n`));
   return 1;
 }
 
@@ -141,7 +142,7 @@ function stdin(bytesMax: number): Promise<Bytes> {
     });
     input.on("end", () => resolve(concat(parts)));
     input.on("error", (error) =>
-      reject(new AgentError("storage-failed", { message: `read /dev/stdin: ${goText(error)}`, cause: error })),
+      reject(new AgentError("storage-failed", { message: `read /dev/stdin: ${goErrorText(error)}`, cause: error })),
     );
   });
 }
@@ -170,7 +171,7 @@ function createMemoryGauge(): Host["memory"] {
 
 /** Read from /proc, because no runtime offers getrlimit. */
 function fileDescriptorsMax(): number | undefined {
-  const soft = /^Max open files\s+(\d+)/m.exec(optionalText("/proc/self/limits") ?? "")?.[1];
+  const soft = /^Max open files\s+(\d+)/m.exec(readOptionalText("/proc/self/limits") ?? "")?.[1];
   return soft === undefined ? undefined : Number(soft);
 }
 
@@ -239,7 +240,7 @@ async function wordedLikeGo<Result>(verb: string, path: PathLike, act: () => Pro
       errno === "ENOENT" ? "not-found" : errno === "EACCES" || errno === "EPERM" ? "permission-denied" : "storage-failed";
     // Go can open a directory, and fails when it reads it.
     const failedAt = errno === "EISDIR" && verb === "open" ? "read" : verb;
-    throw new AgentError(code, { message: `${failedAt} ${String(path)}: ${goText(error)}`, cause: error });
+    throw new AgentError(code, { message: `${failedAt} ${String(path)}: ${goErrorText(error)}`, cause: error });
   }
 }
 

@@ -7,19 +7,19 @@ import type { PeerCertificate, TlsOptions } from "../../core/ports/streams.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
-import { slotsWithin } from "../../core/time/unauthenticated.ts";
+import { capSlotsByDescriptors } from "../../core/time/unauthenticated.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
 import { Batches } from "../shared/batches.ts";
-import type { Admission } from "./admission.ts";
-import { builtin } from "./builtin.ts";
+import type { ConnectionAdmission } from "./admission.ts";
+import { lazyBuiltin } from "./builtin.ts";
 import { type AdmittedClient, Clients } from "./http-connection/clients.ts";
-import { type ConnectionOwner, HttpConnection, type Timed } from "./http-connection/http-connection.ts";
+import { type ConnectionOwner, HttpConnection, type TimeoutTarget } from "./http-connection/http-connection.ts";
 import { Exchange } from "./http-connection/exchange.ts";
-import { answerByFetch } from "./http-connection/fetch.ts";
+import { callFetchHandler } from "./http-connection/fetch.ts";
 import { createHttp2 } from "./http2.ts";
 import { SocketStream } from "./socket-stream.ts";
-import { removeLeftSocket } from "./stale-socket.ts";
+import { removeStaleSocket } from "./stale-socket.ts";
 import { type Listener, type OpenListener, openListener } from "./listener.ts";
 import { keepAliveDelay } from "./streams.ts";
 import { HttpsHandshakes } from "./https-handshake.ts";
@@ -60,9 +60,9 @@ const streamsMax = 65_536;
  * Most connections beyond a client's limit that get a handshake, only to be told so. A single
  * client can have at most half. Further ones are closed without a word.
  */
-const refusalsMax = 128;
+const rejectionsMax = 128;
 
-const net = builtin<typeof import("node:net")>("node:net");
+const net = lazyBuiltin<typeof import("node:net")>("node:net");
 
 /**
  * HTTP over node:net, for all runtimes. There is no other way in, so every request meets the same
@@ -82,7 +82,7 @@ const net = builtin<typeof import("node:net")>("node:net");
 export function createHttpServer(
   clock: Clock,
   logger: Logger,
-  admission: Admission,
+  admission: ConnectionAdmission,
   open: OpenListener = openListener,
 ): HttpServer {
   const clients = new Clients(admission);
@@ -92,9 +92,9 @@ export function createHttpServer(
   return {
     async serve(options) {
       const handshakes = new HttpsHandshakes(clock, admission.descriptorsMax);
-      const refusals = new FairSemaphore(slotsWithin(admission.descriptorsMax, refusalsMax));
-      const connections = new Connections(clock, options, logger, { clients, turns, http2, streams, handshakes, refusals });
-      if ("path" in options.at && (await removeLeftSocket(options.at.path)))
+      const rejections = new FairSemaphore(capSlotsByDescriptors(admission.descriptorsMax, rejectionsMax));
+      const connections = new Connections(clock, options, logger, { clients, turns, http2, streams, handshakes, rejections });
+      if ("path" in options.at && (await removeStaleSocket(options.at.path)))
         logger.child("agent").log("warn", "Replacing socket", { path: options.at.path });
       const listener = await open(
         "path" in options.at ? { ...options.at, access: options.socketAccess } : options.at,
@@ -121,7 +121,7 @@ interface Resources {
   readonly http2: Http2;
   readonly streams: FairSemaphore;
   readonly handshakes: HttpsHandshakes;
-  readonly refusals: FairSemaphore;
+  readonly rejections: FairSemaphore;
 }
 
 /** All connections of one listener. */
@@ -136,7 +136,7 @@ class Connections implements ConnectionOwner {
   readonly #logger: Logger;
   readonly #resources: Resources;
   /** Connections, and the streams of HTTP/2. */
-  readonly #open = new Set<Timed>();
+  readonly #open = new Set<TimeoutTarget>();
   readonly #shakingHands = new Set<Socket>();
   /** By the address of a connection, which is one object for all its requests. */
   readonly #peers = new WeakMap<Address, PeerCertificate>();
@@ -159,7 +159,7 @@ class Connections implements ConnectionOwner {
     this.#now = clock.monotonic();
     this.headerBytesMax = options.limits.headerBytesMax;
     this.fetch = (request) =>
-      answerByFetch(options, options.tls === undefined ? "http" : "https", request, this.#peers.get(request.from));
+      callFetchHandler(options, options.tls === undefined ? "http" : "https", request, this.#peers.get(request.from));
     this.direct = options.direct ?? (() => undefined);
   }
 
@@ -186,9 +186,9 @@ class Connections implements ConnectionOwner {
 
   /** The client's limit counts this connection already, so handshakes cannot pile up. */
   async #secure(socket: Socket, client: AdmittedClient, options: TlsOptions): Promise<void> {
-    const shaken = await this.#shakeHands(socket, options);
-    if (shaken === undefined) return client.left();
-    const { socket: secure, peer } = shaken;
+    const secured = await this.#handshake(socket, options);
+    if (secured === undefined) return client.left();
+    const { socket: secure, peer } = secured;
     this.#peers.set(client.address, peer);
     if (secure.alpnProtocol === "h2") return this.#serveStreams(secure, client);
     this.#serve(secure, client);
@@ -197,33 +197,33 @@ class Connections implements ConnectionOwner {
 
   /** The handshake is paid from the same budget of time as all others. */
   async #refuseSecure(socket: Socket, options: TlsOptions): Promise<void> {
-    const { refusals } = this.#resources;
+    const { rejections } = this.#resources;
     const { host } = addressOf(socket);
-    if (!refusals.take(host)) return void socket.destroy();
-    const shaken = await this.#shakeHands(socket, { ...options, protocols: ["http/1.1"] });
-    if (shaken === undefined) return refusals.leave(host);
-    const secure = shaken.socket;
+    if (!rejections.take(host)) return void socket.destroy();
+    const secured = await this.#handshake(socket, { ...options, protocols: ["http/1.1"] });
+    if (secured === undefined) return rejections.leave(host);
+    const secure = secured.socket;
     const forget = this.#track({ waitsFor: "end", since: this.#clock.monotonic(), destroy: () => secure.destroy() });
     secure.once("close", () => {
       forget();
-      refusals.leave(host);
+      rejections.leave(host);
     });
     secure.end(tooManyConnections);
     secure.resume();
   }
 
   /** Resolves with a paused socket. Closes the connection and returns undefined if that fails. */
-  async #shakeHands(socket: Socket, options: TlsOptions): Promise<Awaited<ReturnType<HttpsHandshakes["run"]>> | undefined> {
+  async #handshake(socket: Socket, options: TlsOptions): Promise<Awaited<ReturnType<HttpsHandshakes["run"]>> | undefined> {
     const from = socket.remoteAddress ?? "";
     this.#shakingHands.add(socket);
-    const shaken = await this.#resources.handshakes
+    const secured = await this.#resources.handshakes
       .run(socket, options)
       .catch((error: unknown) => this.#logger.log("debug", "TLS handshake error", { from, error: messageOf(error) }));
-    if (!this.#shakingHands.delete(socket) || !shaken || shaken.socket.destroyed) return void socket.destroy();
-    shaken.socket.on("error", ignored);
+    if (!this.#shakingHands.delete(socket) || !secured || secured.socket.destroyed) return void socket.destroy();
+    secured.socket.on("error", ignored);
     // A paused layer reads nothing, so it would not learn of a reset.
-    socket.once("error", () => shaken.socket.destroy());
-    return shaken;
+    socket.once("error", () => secured.socket.destroy());
+    return secured;
   }
 
   #serve(socket: Socket, client: AdmittedClient): void {
@@ -238,45 +238,45 @@ class Connections implements ConnectionOwner {
   async #serveStreams(socket: Socket, client: AdmittedClient): Promise<void> {
     const { http2, streams } = this.#resources;
     const { host } = client.address;
-    let answering = 0;
+    let activeRequests = 0;
     const session = http2.serve(new SocketStream(socket), {
       streamsMax: streamsPerConnectionMax,
       // So a client with somewhat too long headers gets a 431.
       headerBytesMax: 2 * this.headerBytesMax,
       headTimeout,
-      answer: async (stream) => {
+      handleRequest: async (stream) => {
         const exchange = new Exchange(this, stream, client);
         // Every stream ends, whereas a handler may ignore its cancellation.
         stream.cancel.addEventListener("abort", this.#track(exchange));
-        const hasPlace = streams.take(host);
-        answering++;
+        const hasSlot = streams.take(host);
+        activeRequests++;
         try {
-          await (hasPlace ? exchange.run() : exchange.refuse({ status: 429, body: tooManyRequestsText }));
+          await (hasSlot ? exchange.run() : exchange.refuse({ status: 429, body: tooManyRequestsText }));
         } finally {
-          answering--;
+          activeRequests--;
           connection.since = this.#now;
-          if (hasPlace) streams.leave(host);
+          if (hasSlot) streams.leave(host);
           if (exchange.closesConnection) session.close();
         }
       },
     });
-    const connection: Timed = {
+    const connection: TimeoutTarget = {
       get waitsFor() {
-        return answering === 0 ? "request" : "answer";
+        return activeRequests === 0 ? "request" : "response";
       },
       since: this.#clock.monotonic(),
       closeSoon: () => session.close(),
       destroy: () => socket.destroy(),
     };
     const forget = this.#track(connection);
-    const fault = await session.closed;
-    if (fault !== undefined) this.#logger.log("debug", "HTTP/2 error", { from: host, error: fault.message });
+    const error = await session.closed;
+    if (error !== undefined) this.#logger.log("debug", "HTTP/2 error", { from: host, error: error.message });
     client.left();
     forget();
   }
 
   /** Checks the time limits of a connection or a stream, until the result is called. */
-  #track(timed: Timed): () => void {
+  #track(timed: TimeoutTarget): () => void {
     this.#keepTime();
     this.#open.add(timed);
     return () => {
@@ -334,7 +334,7 @@ class Connections implements ConnectionOwner {
 }
 
 /** How long a connection may wait for this. */
-function allowance(waitsFor: Timed["waitsFor"]): Millis {
+function allowance(waitsFor: TimeoutTarget["waitsFor"]): Millis {
   switch (waitsFor) {
     case "request":
       return idleTimeout;
@@ -346,7 +346,7 @@ function allowance(waitsFor: Timed["waitsFor"]): Millis {
       return writeTimeout;
     case "end":
       return lingerTimeout;
-    case "answer":
+    case "response":
       return Infinity;
     default:
       return unreachable(waitsFor);

@@ -16,7 +16,7 @@ const framesAtOnceMax = 32;
 const continuationsMax = 8;
 
 /** A client may cancel all its requests at once, twice, and then a tenth of them each second. */
-export function resetsOf(streamsMax: number): { readonly burst: number; readonly perSecond: number } {
+export function resetRateLimitOf(streamsMax: number): { readonly burst: number; readonly perSecond: number } {
   return { burst: 2 * streamsMax, perSecond: Math.ceil(streamsMax / 10) };
 }
 
@@ -42,7 +42,7 @@ export class FrameMeter {
     this.#clock = clock;
     this.#limits = limits;
     this.#fail = fail;
-    this.#resets = new RateLimit(resetsOf(limits.streamsMax).burst, clock.monotonic());
+    this.#resets = new RateLimit(resetRateLimitOf(limits.streamsMax).burst, clock.monotonic());
     this.#awaitHead();
   }
 
@@ -80,7 +80,7 @@ export class FrameMeter {
     this.#left = this.#head.readUIntBE(0, 3);
     if (this.#left > frameBytesMax) this.#fail(`a frame has more than ${frameBytesMax} bytes`);
     if (type === frameType.resetStream) {
-      const { burst, perSecond } = resetsOf(this.#limits.streamsMax);
+      const { burst, perSecond } = resetRateLimitOf(this.#limits.streamsMax);
       if (!this.#resets.take(this.#clock.monotonic(), perSecond, burst)) this.#fail("the client resets too many streams");
     }
     if (type !== frameType.headers && type !== frameType.continuation) return;

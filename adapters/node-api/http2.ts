@@ -17,12 +17,12 @@ import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { builtin } from "./builtin.ts";
-import { FrameMeter, resetsOf } from "./http2-meter.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { FrameMeter, resetRateLimitOf } from "./http2-meter.ts";
 import { headersObject, NodeStream, ServerStream } from "./http2-stream.ts";
 
-const http2 = builtin<typeof import("node:http2")>("node:http2");
-const nodeStream = builtin<typeof import("node:stream")>("node:stream");
+const http2 = lazyBuiltin<typeof import("node:http2")>("node:http2");
+const nodeStream = lazyBuiltin<typeof import("node:stream")>("node:stream");
 
 /** The runtime refuses streams beyond this, and counts the unsent pieces of answers in it. */
 const sessionMegabytesMax = 512;
@@ -43,11 +43,11 @@ class ServerSession implements Http2Session {
   readonly #link: Link<NodeSession>;
   readonly #options: Http2ServeOptions;
   /** Answers go on for a moment after their streams were reset. */
-  #answering = 0;
+  #activeRequests = 0;
 
   constructor(connection: ByteStream, options: Http2ServeOptions, clock: Clock, turns: SharedTurns) {
     const { streamsMax, headerBytesMax } = options;
-    const resets = resetsOf(streamsMax);
+    const resets = resetRateLimitOf(streamsMax);
     const settings = {
       settings: { maxConcurrentStreams: streamsMax, maxHeaderListSize: headerBytesMax },
       maxHeaderListPairs: headersMax,
@@ -59,7 +59,7 @@ class ServerSession implements Http2Session {
     this.#options = options;
     this.#link = new Link(connection, { clock, turns, meter }, (duplex) => http2().performServerHandshake(duplex, settings));
     this.#link.session.on("stream", (stream: ServerHttp2Stream, _headers: unknown, flags: number, raw: string[]) => {
-      void this.#answer(new ServerStream(stream, raw, (flags & http2().constants.NGHTTP2_FLAG_END_STREAM) === 0));
+      void this.#handleRequest(new ServerStream(stream, raw, (flags & http2().constants.NGHTTP2_FLAG_END_STREAM) === 0));
     });
     this.closed = this.#link.closed;
   }
@@ -69,18 +69,18 @@ class ServerSession implements Http2Session {
   }
 
   /** A client must not start more work by resetting the streams that count (CVE-2023-44487). */
-  async #answer(stream: ServerStream): Promise<void> {
+  async #handleRequest(stream: ServerStream): Promise<void> {
     this.#link.adopt(stream);
     const { streamsMax, headerBytesMax } = this.#options;
     const { NGHTTP2_REFUSED_STREAM, NGHTTP2_ENHANCE_YOUR_CALM } = http2().constants;
     // A runtime may apply its settings only when the client has acknowledged them.
     if (stream.headers.reduce((sum, text) => sum + text.length, 0) > headerBytesMax)
       return stream.reset(NGHTTP2_ENHANCE_YOUR_CALM);
-    if (this.#answering >= 2 * streamsMax) return stream.reset(NGHTTP2_REFUSED_STREAM);
-    this.#answering++;
+    if (this.#activeRequests >= 2 * streamsMax) return stream.reset(NGHTTP2_REFUSED_STREAM);
+    this.#activeRequests++;
     // The client learns of a failure by the reset.
-    await this.#options.answer(stream).catch(() => {});
-    this.#answering--;
+    await this.#options.handleRequest(stream).catch(() => {});
+    this.#activeRequests--;
     stream.reset();
   }
 }
@@ -146,8 +146,8 @@ class Link<Session extends NodeSession> {
   readonly #pacing: Pacing;
   readonly #duplex: Duplex;
   readonly #streams = new Set<NodeStream | ServerStream>();
-  #fault: Error | undefined;
-  #isEnding = false;
+  #error: Error | undefined;
+  #isClosing = false;
   /** Settles when the peer has read what was written. */
   #drained: Promise<void> | undefined;
 
@@ -174,8 +174,8 @@ class Link<Session extends NodeSession> {
 
   /** Ends the session, because the peer has broken a rule. */
   fail(reason: string): void {
-    if (this.#isEnding) return;
-    this.#fault ??= new AgentError("connection-closed", { message: `http2: ${reason}` });
+    if (this.#isClosing) return;
+    this.#error ??= new AgentError("connection-closed", { message: `http2: ${reason}` });
     this.session.destroy();
     void this.#end();
   }
@@ -190,9 +190,9 @@ class Link<Session extends NodeSession> {
     const { meter, turns } = this.#pacing;
     try {
       for (let bytes = await this.#connection.read(); bytes !== undefined; bytes = await this.#connection.read())
-        for (let at = 0; at < bytes.length && !this.#isEnding; ) {
+        for (let at = 0; at < bytes.length && !this.#isClosing; ) {
           const length = meter?.take(bytes, at) ?? bytes.length;
-          if (!this.#isEnding) this.#duplex.push(bytes.subarray(at, at + length));
+          if (!this.#isClosing) this.#duplex.push(bytes.subarray(at, at + length));
           at += length;
           // A client that does not read must not make answers to its pings pile up.
           if (meter !== undefined) await this.#drained;
@@ -204,19 +204,19 @@ class Link<Session extends NodeSession> {
     } catch {
       // A broken connection ends the session like a closed one.
     }
-    this.#isEnding = true;
+    this.#isClosing = true;
     meter?.stop();
     for (const stream of this.#streams) stream.lost();
     this.session.destroy();
     this.#duplex.destroy();
     this.#connection.abort(closed());
-    return this.#fault;
+    return this.#error;
   }
 
   /** Closing at once could reset the connection before the peer has read why. */
   async #end(): Promise<void> {
-    if (this.#isEnding) return;
-    this.#isEnding = true;
+    if (this.#isClosing) return;
+    this.#isClosing = true;
     const { clock, turns } = this.#pacing;
     await turns.next();
     const finished = this.#connection.closeWrite().then(() => this.closed);

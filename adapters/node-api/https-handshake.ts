@@ -4,7 +4,7 @@ import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
 import { meteredHandshake } from "../../core/time/metered-handshake.ts";
 import {
   handshakeCost,
-  slotsWithin,
+  capSlotsByDescriptors,
   publicShare,
   UnauthenticatedSlots,
   unauthenticatedShare,
@@ -17,7 +17,7 @@ import { handshake, handshakeTimeoutOf } from "./tls.ts";
 /** The type of record with which every handshake begins. */
 const handshakeRecord = 22;
 /** Go's answer. Scripts look for its text. */
-const plainRefusal = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
+const plainHttpResponse = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
 
 /** Connections whose handshake has not ended. */
 const handshakesMax = 4096;
@@ -30,13 +30,13 @@ function protocolsOf({ cipherSuites = [] }: TlsOptions): readonly string[] {
 /** The handshakes of one listener, within the budgets of unauthenticated callers. */
 export class HttpsHandshakes {
   readonly #clock: Clock;
-  readonly #places: UnauthenticatedSlots;
+  readonly #slots: UnauthenticatedSlots;
   /** For handshakes that ask for a certificate, and for those that do not. A reload may switch. */
   readonly #time: Readonly<Record<"verified" | "public", TimeBudget>>;
 
   constructor(clock: Clock, descriptorsMax: number) {
     this.#clock = clock;
-    this.#places = new UnauthenticatedSlots(slotsWithin(descriptorsMax, handshakesMax));
+    this.#slots = new UnauthenticatedSlots(capSlotsByDescriptors(descriptorsMax, handshakesMax));
     this.#time = { verified: new TimeBudget(clock, unauthenticatedShare), public: new TimeBudget(clock, publicShare) };
   }
 
@@ -46,21 +46,24 @@ export class HttpsHandshakes {
     const stream = new SocketStream(socket);
     const { host } = stream.remote;
     const timer = clock.after(handshakeTimeoutOf(options), () => stream.abort(new Error("i/o timeout")));
-    const leave = this.#places.take(host, () => stream.abort(new Error("too many handshakes are under way")));
+    const leave = this.#slots.take(host, () => stream.abort(new Error("too many handshakes are under way")));
     try {
       const first = await stream.read();
       if (first === undefined) throw new Error("EOF");
       stream.unread(first);
       if (first[0] !== handshakeRecord) {
-        stream.write(utf8(plainRefusal));
+        stream.write(utf8(plainHttpResponse));
         await stream.closeWrite();
         throw new Error("the client does not speak TLS");
       }
       return await this.#time[options.verifyPeer ? "verified" : "public"].spend(host, handshakeCost, async (charge) => {
-        const shake = (over: ByteStream) => handshake(clock, over, "server", { protocols: protocolsOf(options), ...options });
-        const shaken = await (options.verifyPeer || options.asksPeer ? meteredHandshake(stream, charge, shake) : shake(stream));
+        const runHandshake = (over: ByteStream) =>
+          handshake(clock, over, "server", { protocols: protocolsOf(options), ...options });
+        const secured = await (options.verifyPeer || options.requestsPeerCertificate
+          ? meteredHandshake(stream, charge, runHandshake)
+          : runHandshake(stream));
         if (options.verifyPeer) charge.refund();
-        return shaken;
+        return secured;
       });
     } finally {
       leave();

@@ -1,8 +1,8 @@
 import type { NetworkAddress } from "../../core/ports/host.ts";
-import { builtin } from "./builtin.ts";
-import { optionalText } from "./permissions.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { readOptionalText } from "./permissions.ts";
 
-const os = builtin<typeof import("node:os")>("node:os");
+const os = lazyBuiltin<typeof import("node:os")>("node:os");
 
 /** The addresses of all interfaces that are up. The runtimes do not report others. */
 export function interfaces(): readonly NetworkAddress[] {
@@ -34,13 +34,13 @@ const flagBits: readonly (readonly [NetworkAddress["flags"][number], number])[] 
 ];
 
 function flagsOf(name: string, internal: boolean): NetworkAddress["flags"] {
-  const bits = optionalText(`/sys/class/net/${name}/flags`);
+  const bits = readOptionalText(`/sys/class/net/${name}/flags`);
   if (bits === undefined) return internal ? ["up", "loopback"] : ["up"]; // not on Linux, or an alias such as "eth0:1"
   return flagBits.filter(([, bit]) => (Number(bits) & bit) !== 0).map(([flag]) => flag);
 }
 
 /** The interface of the default route. Undefined if there is none, and outside Linux. */
 function defaultInterface(): string | undefined {
-  const routes = (optionalText("/proc/net/route") ?? "").split("\n").slice(1);
+  const routes = (readOptionalText("/proc/net/route") ?? "").split("\n").slice(1);
   return routes.map((line) => line.split("\t")).find(([, to, , , , , , mask]) => to === "00000000" && mask === "00000000")?.[0];
 }

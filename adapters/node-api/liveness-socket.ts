@@ -45,18 +45,18 @@ export async function openLivenessSocket(directory: string, fileSystem: FileSyst
 }
 
 /** True for the name of a liveness socket, which is not one of the agent's files. */
-export function isBeaconName(name: string): boolean {
+export function isLivenessSocketName(name: string): boolean {
   return namePattern.test(name);
 }
 
 /** True if the name is a liveness socket's, and this process may connect to it. */
-export function canSee(name: string): boolean {
+export function canProbe(name: string): boolean {
   return namePattern.test(name) && isGranted({ name: "net" });
 }
 
-/** Tells whether the socket's owner is alive. Never rejects. False unless {@link canSee}. */
-export function isLit(directory: string, name: string): Promise<boolean> {
-  if (!canSee(name)) return Promise.resolve(false);
+/** Tells whether the socket's owner is alive. Never rejects. False unless {@link canProbe}. */
+export function isOwnerAlive(directory: string, name: string): Promise<boolean> {
+  if (!canProbe(name)) return Promise.resolve(false);
   return new Promise((resolve) => {
     const socket = connect(join(directory, name));
     socket.on("connect", () => {
@@ -71,6 +71,6 @@ export function isLit(directory: string, name: string): Promise<boolean> {
  * Removes the socket of a dead process. Never rejects, because a leftover socket only takes up
  * space.
  */
-export async function clearBeacon(directory: string, name: string, fileSystem: FileSystem): Promise<void> {
+export async function removeLivenessSocket(directory: string, name: string, fileSystem: FileSystem): Promise<void> {
   if (namePattern.test(name)) await fileSystem.unlink(join(directory, name)).catch(() => undefined);
 }

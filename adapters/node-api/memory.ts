@@ -1,12 +1,12 @@
 /** The memory port on V8, and the limit of the container on every runtime. */
 import type { Memory } from "../../core/ports/memory.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { builtin } from "./builtin.ts";
-import { grantedEnvironment, isGranted, optionalText } from "./permissions.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { grantedEnvironment, isGranted, readOptionalText } from "./permissions.ts";
 
-const os = builtin<typeof import("node:os")>("node:os");
-const v8 = builtin<typeof import("node:v8")>("node:v8");
-const vm = builtin<typeof import("node:vm")>("node:vm");
+const os = lazyBuiltin<typeof import("node:os")>("node:os");
+const v8 = lazyBuiltin<typeof import("node:v8")>("node:v8");
+const vm = lazyBuiltin<typeof import("node:vm")>("node:vm");
 
 const mebibyte = 1024 * 1024;
 
@@ -47,7 +47,7 @@ export function totalLimit(): number {
       message: `CONSUL_MEMORY_MIB is "${given}"; set it to a number of mebibytes such as 2048, or unset it`,
     });
   const machine = isGranted({ name: "sys", kind: "systemMemoryInfo" }) ? os().totalmem() : 0;
-  return Math.min(machine || Number.POSITIVE_INFINITY, controlGroupLimit(optionalText));
+  return Math.min(machine || Number.POSITIVE_INFINITY, controlGroupLimit(readOptionalText));
 }
 
 /** The lowest limit of this process's control group and its parents, in version 2 or 1. */

@@ -2,10 +2,10 @@ import { readFile } from "node:fs/promises";
 import { DnsResolver, type DnsResolverOptions } from "../../core/dns/names.ts";
 import type { Host } from "../../core/ports/host.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 import { isGranted } from "./permissions.ts";
 
-const dns = builtin<typeof import("node:dns/promises")>("node:dns/promises");
+const dns = lazyBuiltin<typeof import("node:dns/promises")>("node:dns/promises");
 
 /**
  * On these systems, names also come from places that have no file. There the system's resolver is
@@ -16,20 +16,25 @@ const systemsWithOtherSources: readonly string[] = ["darwin", "win32"];
 const systemLookupsMax = 2;
 const resolverFile = "/etc/resolv.conf";
 
-export function createNames(
-  dependencies: Omit<DnsResolverOptions, "readText" | "askSystem"> & { readonly host: Host },
+export function createNameResolver(
+  dependencies: Omit<DnsResolverOptions, "readText" | "systemLookup"> & { readonly host: Host },
 ): DnsResolver {
   const readText = async (path: string): Promise<string | undefined> =>
     isGranted({ name: "read", path }) ? readFile(path, "utf8").catch(() => undefined) : undefined;
   // The system's resolver needs no permission to read its files.
-  const asksSystem =
+  const usesSystemResolver =
     systemsWithOtherSources.includes(dependencies.host.platform) || !isGranted({ name: "read", path: resolverFile });
   // These two only give the default search domain and the order of addresses.
   const host = {
     hostname: () => (isGranted({ name: "sys", kind: "hostname" }) ? dependencies.host.hostname() : ""),
     interfaces: () => (isGranted({ name: "sys", kind: "networkInterfaces" }) ? dependencies.host.interfaces() : []),
   };
-  return new DnsResolver({ ...dependencies, host, readText, ...(asksSystem ? { askSystem: new SystemResolver().resolve } : {}) });
+  return new DnsResolver({
+    ...dependencies,
+    host,
+    readText,
+    ...(usesSystemResolver ? { systemLookup: new SystemResolver().resolve } : {}),
+  });
 }
 
 /** Lets the system look up a few names at a time. The others wait in line. */

@@ -3,9 +3,9 @@ import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { splitCertificates } from "../../core/codec/pem.ts";
 import type { PeerCertificate, Tls } from "../../core/ports/streams.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 
-const crypto = builtin<typeof import("node:crypto")>("node:crypto");
+const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 
 const chainLengthMax = 8;
 /** A runtime may load a shorter key, and then fail each handshake. */
@@ -13,7 +13,7 @@ const rsaBitsMin = 2048;
 
 const parse = (certificate: string | Uint8Array): X509Certificate => new (crypto().X509Certificate)(certificate);
 
-export const inspection: Pick<Tls, "expiryOf" | "isPair" | "usageProblem"> = {
+export const certificateInspection: Pick<Tls, "expiryOf" | "isPair" | "validateKeyUsage"> = {
   expiryOf: (pem) => Date.parse(parse(pem).validTo),
   isPair({ certificatePem, keyPem }) {
     const key = crypto().createPrivateKey(keyPem);
@@ -21,9 +21,9 @@ export const inspection: Pick<Tls, "expiryOf" | "isPair" | "usageProblem"> = {
       throw new Error(`an RSA key needs at least ${rsaBitsMin} bits`);
     return parse(certificatePem).checkPrivateKey(key);
   },
-  async usageProblem(chainPem, authorities, sides) {
+  async validateKeyUsage(chainPem, authorities, sides) {
     if (sides.length === 0) return undefined;
-    const { usageProblem } = await import("../shared/x509-usage.ts");
+    const { validateKeyUsage } = await import("../shared/x509-usage.ts");
     const known = [...splitCertificates(chainPem).map(parse), ...parsedOnce(authorities)];
     let link = known[0];
     for (let depth = 0; link !== undefined && depth < chainLengthMax; depth++) {
@@ -31,11 +31,11 @@ export const inspection: Pick<Tls, "expiryOf" | "isPair" | "usageProblem"> = {
       const isSelfSigned = current.verify(current.publicKey);
       const issuers = known.filter((other) => other.subject === current.issuer && current.verify(other.publicKey));
       const issuer = issuers.find((other) => current.checkIssued(other));
-      const problem =
-        usageProblem(current.raw, sides, { isSelfSigned, isLeaf: depth === 0 }) ??
+      const reason =
+        validateKeyUsage(current.raw, sides, { isSelfSigned, isLeaf: depth === 0 }) ??
         (isSelfSigned || issuers.length === 0 || issuer !== undefined ? undefined : issuerMismatch);
-      if (problem !== undefined)
-        return depth === 0 ? problem : `its CA ${current.subject.replaceAll("\n", ", ")} is invalid: ${problem}`;
+      if (reason !== undefined)
+        return depth === 0 ? reason : `its CA ${current.subject.replaceAll("\n", ", ")} is invalid: ${reason}`;
       link = isSelfSigned ? undefined : issuer;
     }
     return undefined;
@@ -51,17 +51,18 @@ export const unverifiedPeer: PeerCertificate = { isFor: () => false, isFrom: () 
 /** Reads the chain at the first question, because most connections are asked none. */
 export function peerOf(socket: TLSSocket): PeerCertificate {
   let chain: readonly X509Certificate[] | undefined;
-  const ask = <Answer>(otherwise: Answer, question: (chain: readonly X509Certificate[]) => Answer): Answer => {
+  const withChain = <Result>(otherwise: Result, inspect: (chain: readonly X509Certificate[]) => Result): Result => {
     try {
       chain ??= chainOf(socket);
-      return question(chain);
+      return inspect(chain);
     } catch {
       return otherwise; // a certificate that cannot be read proves nothing
     }
   };
   return {
-    isFor: (name) => ask(false, ([leaf]) => leaf?.checkHost(name, { subject: "never", partialWildcards: false }) !== undefined),
-    isFrom: (authorities) => ask(false, (links) => pathTo(links, authorities) !== undefined),
+    isFor: (name) =>
+      withChain(false, ([leaf]) => leaf?.checkHost(name, { subject: "never", partialWildcards: false }) !== undefined),
+    isFrom: (authorities) => withChain(false, (links) => findTrustPath(links, authorities) !== undefined),
     uris() {
       try {
         // A proxy asks this of every peer, and parsing the chain costs as much as the handshake.
@@ -93,7 +94,7 @@ export function chainOf(socket: TLSSocket): readonly X509Certificate[] {
  * Returns the links from the first one up to one of the CAs, if there is such a path.
  * Checks every signature, because the peer chose the links, their names and their order.
  */
-export function pathTo(
+export function findTrustPath(
   chain: readonly X509Certificate[],
   authorities: readonly string[],
 ): readonly X509Certificate[] | undefined {

@@ -6,9 +6,9 @@
  */
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 
-const fs = builtin<typeof import("node:fs")>("node:fs");
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
 type Permission =
   | { readonly name: "read" | "write"; readonly path: string }
@@ -67,6 +67,6 @@ export function ifReadable<Result>(path: string, read: (path: string) => Result)
 }
 
 /** The text of a file that the caller can do without. */
-export function optionalText(path: string): string | undefined {
+export function readOptionalText(path: string): string | undefined {
   return ifReadable(path, () => fs().readFileSync(path, "utf8"));
 }

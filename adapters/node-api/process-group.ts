@@ -8,10 +8,10 @@ import type { Duplex } from "node:stream";
 import { type Clock, pause } from "../../core/ports/clock.ts";
 import type { ProcessExit, GroupCommand, RunningGroup } from "../../core/ports/process-runner.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf, startError } from "./go-errors.ts";
 
-const childProcess = builtin<typeof import("node:child_process")>("node:child_process");
+const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
 const shell = "/bin/sh";
 /** No event reports the end of a process that is not our child. */
@@ -104,7 +104,7 @@ export function startGroup(clock: Clock, { argv, env, stdin, grace }: GroupComma
 }
 
 async function endOf(child: ChildProcess, starter: Duplex, file: string): Promise<ProcessExit> {
-  const refusal = new Promise<string>((resolve) => {
+  const startFailure = new Promise<string>((resolve) => {
     starter.on("data", (line) => resolve(String(line).trim()));
     for (const event of ["end", "close", "error"]) starter.on(event, () => resolve(""));
   });
@@ -113,7 +113,7 @@ async function endOf(child: ChildProcess, starter: Duplex, file: string): Promis
       resolve(signal === null ? { kind: "exited", code: code ?? -1 } : { kind: "signalled", signal }),
     ),
   );
-  const code = end.kind === "exited" ? await refusal : "";
+  const code = end.kind === "exited" ? await startFailure : "";
   starter.destroy();
   return code === "" ? end : { kind: "failed", error: startError(file, Object.assign(new Error(code), { code })) };
 }

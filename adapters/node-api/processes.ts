@@ -5,19 +5,19 @@ import type {
   ProcessCommand,
   ProcessExit,
   ProcessResult,
-  LiveCommand,
+  StreamingCommand,
   ProcessRunner,
   RunningCommand,
 } from "../../core/ports/process-runner.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { builtin } from "./builtin.ts";
-import { isShortage, startError } from "./go-errors.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { isResourceExhaustion, startError } from "./go-errors.ts";
 import { startGroup } from "./process-group.ts";
-import type { Shortages } from "./shortage.ts";
+import type { ResourceExhaustion } from "./resource-exhaustion.ts";
 
-const childProcess = builtin<typeof import("node:child_process")>("node:child_process");
+const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
 /**
  * After a command has ended, its output is looked at in this interval. If nothing has come between
@@ -29,9 +29,9 @@ const strayQuietMillis = 1_000;
  * `ProcessRunner` over node:child_process. `run` gives the command a process group of its own, so
  * that its children can be killed with it.
  */
-export function createProcesses(clock: Clock, shortages: Shortages): ProcessRunner {
+export function createProcesses(clock: Clock, resourceExhaustion: ResourceExhaustion): ProcessRunner {
   return {
-    run: (command, cancel) => runWithRetries(clock, shortages, command, cancel),
+    run: (command, cancel) => runWithRetries(clock, resourceExhaustion, command, cancel),
     start: (command) => start(clock, command),
     ...(process.platform !== "win32" && { startGroup: (command) => startGroup(clock, command) }),
   };
@@ -40,17 +40,17 @@ export function createProcesses(clock: Clock, shortages: Shortages): ProcessRunn
 /** If the system cannot start another process at the moment, tries again until the timeout. */
 async function runWithRetries(
   clock: Clock,
-  shortages: Shortages,
+  resourceExhaustion: ResourceExhaustion,
   command: ProcessCommand,
   cancel: Cancel | undefined,
 ): Promise<ProcessResult> {
   const attempt = async (): Promise<ProcessResult> => {
     const result = await run(clock, command, cancel);
-    if (result.kind === "failed" && isShortage(result.error.cause)) throw result.error.cause;
+    if (result.kind === "failed" && isResourceExhaustion(result.error.cause)) throw result.error.cause;
     return result;
   };
   try {
-    return await shortages.outlast(attempt, command.timeout);
+    return await resourceExhaustion.outlast(attempt, command.timeout);
   } catch (error) {
     return { kind: "failed", error: startError(command.argv[0], error) };
   }
@@ -105,7 +105,7 @@ function run(clock: Clock, command: ProcessCommand, cancel: Cancel | undefined):
   });
 }
 
-function start(clock: Clock, { argv, env, stdin, output }: LiveCommand): RunningCommand {
+function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): RunningCommand {
   const [file, ...args] = argv;
   const out = output === "inherit" ? "inherit" : "pipe";
   let child: ChildProcess;

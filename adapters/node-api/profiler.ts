@@ -1,11 +1,11 @@
 /** `Profiler` over a session of node:inspector inside the process, which opens no port. */
 import type { Profiler } from "../../core/ports/profiler.ts";
 import type { JsonObject } from "../../core/types/json.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 
-const inspector = builtin<typeof import("node:inspector")>("node:inspector");
-const v8 = builtin<typeof import("node:v8")>("node:v8");
-const jsc = builtin<{ heapStats(): JsonObject }>("bun:jsc");
+const inspector = lazyBuiltin<typeof import("node:inspector")>("node:inspector");
+const v8 = lazyBuiltin<typeof import("node:v8")>("node:v8");
+const jsc = lazyBuiltin<{ heapStats(): JsonObject }>("bun:jsc");
 
 export const profiler: Profiler = {
   cpu: (end) => record(["Profiler.enable", "Profiler.start"], end, "Profiler.stop"),

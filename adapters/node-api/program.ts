@@ -1,8 +1,8 @@
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 import { isGranted } from "./permissions.ts";
 
-const fs = builtin<typeof import("node:fs")>("node:fs");
-const os = builtin<typeof import("node:os")>("node:os");
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
+const os = lazyBuiltin<typeof import("node:os")>("node:os");
 
 /**
  * Programs in Go go on after these signals. The runtimes end at most of them, and Node opens a
@@ -15,7 +15,7 @@ const shortName = "/proc/self/comm";
  * Makes this process look like a program in Go from outside: in lists of processes, where `pgrep`
  * and `killall` find it by its name, and to those who send signals.
  */
-export function becomeProgram(name: string, args: readonly string[]): void {
+export function setProcessIdentity(name: string, args: readonly string[]): void {
   const known = os().constants.signals;
   for (const signal of ignoredSignals) if (signal in known) process.on(signal, () => {});
   process.title = [name, ...args].join(" ");

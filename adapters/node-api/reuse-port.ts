@@ -7,12 +7,12 @@ import { networkInterfaces } from "node:os";
 import { parseIp } from "../../core/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { equalBytes } from "../../core/types/bytes.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 import { cLibrary } from "./c-library.ts";
 import type { CLibrary } from "./c-signatures.ts";
 import { isGranted } from "./permissions.ts";
 
-const util = builtin<typeof import("node:util")>("node:util");
+const util = lazyBuiltin<typeof import("node:util")>("node:util");
 
 /** The values of these names on Linux. */
 const inetFamily = 2;

@@ -19,28 +19,28 @@ import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
-import type { LogFollow, LogLevel } from "../../core/ports/telemetry.ts";
+import type { LogMonitor, LogLevel } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { certificates } from "../shared/certificates.ts";
 import { createHttpClient } from "../shared/http-client.ts";
 import { createRandom, seedFromBytes } from "../shared/random.ts";
 import { createTelemetry, type LogSink, type MetricsReader, type RootLogger } from "../shared/telemetry.ts";
-import { proxiesOf } from "../../core/go/http-proxy.ts";
-import { Admission } from "./admission.ts";
+import { proxyFromEnvironment } from "../../core/go/http-proxy.ts";
+import { ConnectionAdmission } from "./admission.ts";
 import { createClock } from "./clock.ts";
 import { compression } from "./compression.ts";
 import { createCrypto } from "./crypto.ts";
-import { ask, createDatagrams, joinGroup } from "./datagrams.ts";
+import { exchange, createDatagrams, joinGroup } from "./datagrams.ts";
 import { createFileWatchOfDisk } from "./file-watch.ts";
 import { createHttpServer } from "./http-server.ts";
 import { createHttp2 } from "./http2.ts";
 import { createHost } from "./host.ts";
 import { createV8Memory } from "./memory.ts";
-import { createNames } from "./names.ts";
-import type { OutletOptions } from "./outlet.ts";
+import { createNameResolver } from "./names.ts";
+import type { OutputSinkOptions } from "./output-sink.ts";
 import type { OpenListener } from "./listener.ts";
 import { createProcesses } from "./processes.ts";
-import { Shortages } from "./shortage.ts";
+import { ResourceExhaustion } from "./resource-exhaustion.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { connectSocket, createStreams } from "./streams.ts";
 import { createTls } from "./tls.ts";
@@ -62,7 +62,7 @@ export interface RuntimeOptions {
 export interface FullRuntime extends Runtime {
   readonly compression: Compression;
   readonly logger: RootLogger;
-  readonly logFollow: LogFollow;
+  readonly logFollow: LogMonitor;
   readonly metrics: MetricsReader;
   readonly datagrams: Datagrams;
   readonly streams: Streams;
@@ -83,7 +83,7 @@ export interface FullRuntime extends Runtime {
 export interface RuntimeDependencies {
   readonly name: string;
   /** How standard output is written without waiting. */
-  readonly outlet?: OutletOptions;
+  readonly outputSink?: OutputSinkOptions;
   /** AES-GCM for keys of 24 bytes. Default: node:crypto. */
   readonly aes192?: Pick<Crypto, "seal" | "open">;
   /** Default: node:dgram. */
@@ -95,8 +95,10 @@ export interface RuntimeDependencies {
 export function createNodeApiRuntime(parts: RuntimeDependencies, options: RuntimeOptions): FullRuntime {
   const clock = createClock();
   const crypto = createCrypto(parts.aes192);
-  const shortages = new Shortages(clock, { log: (level, message, fields) => logger.log(level, message, fields) });
-  const host = createHost(clock, shortages, parts.outlet);
+  const resourceExhaustion = new ResourceExhaustion(clock, {
+    log: (level, message, fields) => logger.log(level, message, fields),
+  });
+  const host = createHost(clock, resourceExhaustion, parts.outputSink);
   const telemetry = createTelemetry({
     clock,
     level: options.logLevel ?? "info",
@@ -108,23 +110,23 @@ export function createNodeApiRuntime(parts: RuntimeDependencies, options: Runtim
   const tls = createTls(clock);
   const sockets = parts.createDatagrams?.(clock) ?? createDatagrams(clock);
   const datagrams: Datagrams = {
-    bind: (at, receive, options) => shortages.outlast(() => sockets.bind(at, receive, options), bindTimeout),
+    bind: (at, receive, options) => resourceExhaustion.outlast(() => sockets.bind(at, receive, options), bindTimeout),
     joinGroup: (group, via, receive) => joinGroup(clock, group, via, receive),
-    ask: (to, payload, options) =>
-      shortages.outlast(
+    exchange: (to, payload, options) =>
+      resourceExhaustion.outlast(
         (timeout) =>
-          ask({ clock, resolve: (name, cancel) => names().resolve(name, cancel) }, to, payload, { ...options, timeout }),
+          exchange({ clock, resolve: (name, cancel) => names().resolve(name, cancel) }, to, payload, { ...options, timeout }),
         options.timeout,
       ),
   };
-  const admission = new Admission(host.fileDescriptorsMax, shortages);
+  const admission = new ConnectionAdmission(host.fileDescriptorsMax, resourceExhaustion);
   const listeners = parts.createListeners?.(clock);
   let known: DnsResolver | undefined;
   const names = (): DnsResolver => {
-    known ??= createNames({ clock, crypto, datagrams, streams, host });
+    known ??= createNameResolver({ clock, crypto, datagrams, streams, host });
     return known;
   };
-  const streams = createStreams({ clock, names, admission, shortages, open: listeners });
+  const streams = createStreams({ clock, names, admission, resourceExhaustion, open: listeners });
   return {
     name: parts.name,
     clock,
@@ -132,7 +134,7 @@ export function createNodeApiRuntime(parts: RuntimeDependencies, options: Runtim
     crypto,
     host,
     memory: createV8Memory(),
-    fileWatch: createFileWatchOfDisk(clock, shortages),
+    fileWatch: createFileWatchOfDisk(clock, resourceExhaustion),
     logger,
     logFollow: { follow: (options, take) => logger.addSink(take, options) },
     metrics,
@@ -141,15 +143,15 @@ export function createNodeApiRuntime(parts: RuntimeDependencies, options: Runtim
     compression,
     datagrams,
     streams,
-    processes: createProcesses(clock, shortages),
+    processes: createProcesses(clock, resourceExhaustion),
     httpServer: createHttpServer(clock, logger, admission, listeners),
     http2: createHttp2(clock),
     httpClient: createHttpClient({
       clock,
       tls,
-      proxies: proxiesOf(host.env),
+      proxies: proxyFromEnvironment(host.env),
       connect: async (to, options) =>
-        new SocketStream(await shortages.outlast(() => connectSocket(clock, names, to, options), options.waitMax)),
+        new SocketStream(await resourceExhaustion.outlast(() => connectSocket(clock, names, to, options), options.waitMax)),
     }),
     async openStorage(dataDirectory) {
       const { openStorage } = await import("./storage.ts");

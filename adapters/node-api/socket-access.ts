@@ -1,7 +1,7 @@
 import { chmod, chown, readFile } from "node:fs/promises";
 import type { SocketAccess } from "../../core/ports/http.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { goText } from "./go-errors.ts";
+import { goErrorText } from "./go-errors.ts";
 
 /** Gives the file of a Unix socket its owner, its group and its mode. Rejects in Consul's words. */
 export async function setSocketAccess(path: string, { user, group, mode }: SocketAccess): Promise<void> {
@@ -16,7 +16,7 @@ export async function setSocketAccess(path: string, { user, group, mode }: Socke
     }
     if (mode !== "") await chmod(path, Number.parseInt(mode, 8));
   } catch (error) {
-    throw error instanceof AgentError ? error : refused(`cannot set the owner or mode of ${path}: ${goText(error)}`, error);
+    throw error instanceof AgentError ? error : refused(`cannot set the owner or mode of ${path}: ${goErrorText(error)}`, error);
   }
 }
 
@@ -28,6 +28,6 @@ async function idOf(name: string, file: string): Promise<number | undefined> {
   return id === undefined ? undefined : Number(id);
 }
 
-function refused(problem: string, cause?: unknown): AgentError {
-  return new AgentError("config-invalid", { message: `Failed setting up socket: ${problem}`, cause });
+function refused(reason: string, cause?: unknown): AgentError {
+  return new AgentError("config-invalid", { message: `Failed setting up socket: ${reason}`, cause });
 }

@@ -3,7 +3,7 @@ import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { PeerCertificate, SecureStream } from "../../core/ports/streams.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
-import { goText } from "./go-errors.ts";
+import { goErrorText } from "./go-errors.ts";
 
 /**
  * How many bytes are read ahead before the socket is paused. The system's receive buffer then fills
@@ -148,7 +148,7 @@ export class SocketStream implements SecureStream {
   readonly #onError = (error: Error): void => {
     // Under TLS, the plain stream has described its failure already.
     const isDescribed = error instanceof AgentError && error.code === "connection-closed";
-    const message = `read tcp ${formatAddress(this.local)}->${formatAddress(this.remote)}: read: ${goText(error)}`;
+    const message = `read tcp ${formatAddress(this.local)}->${formatAddress(this.remote)}: read: ${goErrorText(error)}`;
     this.#fail(isDescribed ? error : new AgentError("connection-closed", { message, cause: error }));
   };
 

@@ -5,10 +5,10 @@
 import { connect } from "node:net";
 import { link, lstat, rename, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf } from "./go-errors.ts";
 
-const crypto = builtin<typeof import("node:crypto")>("node:crypto");
+const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 
 /**
  * Removes the socket at `path` if nobody listens there. Resolves with whether it did. Leaves all
@@ -20,9 +20,9 @@ const crypto = builtin<typeof import("node:crypto")>("node:crypto");
  * The second question is for two processes that start at the same time. One may have listened at
  * `path` already when the other renames what it takes for a leftover.
  */
-export async function removeLeftSocket(path: string): Promise<boolean> {
+export async function removeStaleSocket(path: string): Promise<boolean> {
   const found = await lstat(path).catch(() => undefined);
-  if (found === undefined || !found.isSocket() || (await isAnswered(path))) return false;
+  if (found === undefined || !found.isSocket() || (await hasListener(path))) return false;
   // A short name, because the path of a socket has 107 bytes at most.
   const aside = join(dirname(path), `~${crypto().randomBytes(2).toString("hex")}`);
   try {
@@ -30,7 +30,7 @@ export async function removeLeftSocket(path: string): Promise<boolean> {
   } catch {
     return false; // listening will fail, too, and tell why
   }
-  const alive = await isAnswered(aside);
+  const alive = await hasListener(aside);
   // A link does not replace what a third process may have put there meanwhile.
   if (alive) await link(aside, path).catch(() => undefined);
   await unlink(aside);
@@ -38,7 +38,7 @@ export async function removeLeftSocket(path: string): Promise<boolean> {
 }
 
 /** Only a refused connection proves that nobody listens. Other failures say nothing. */
-function isAnswered(path: string): Promise<boolean> {
+function hasListener(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(path);
     socket.on("connect", () => {

@@ -32,7 +32,7 @@ import {
 } from "./file-system.ts";
 import { NodeFileStore } from "./files.ts";
 import { errnoOf } from "./go-errors.ts";
-import { Shortages } from "./shortage.ts";
+import { ResourceExhaustion } from "./resource-exhaustion.ts";
 
 export const lockName = "proconsul.lock";
 
@@ -55,7 +55,7 @@ export async function openStorage(options: OpenStorageOptions): Promise<Storage>
   const { dataDirectory, clock, crypto, logger } = options;
   if (dataDirectory === undefined) return memoryStorage();
   const root = resolve(dataDirectory);
-  const unguarded = retryingFileSystem(options.fileSystem ?? nodeFileSystem, new Shortages(clock, logger));
+  const unguarded = retryingFileSystem(options.fileSystem ?? nodeFileSystem, new ResourceExhaustion(clock, logger));
   const lock = new DirectoryClaim(root, unguarded, options);
   try {
     let fileSystem = unguarded;

@@ -7,15 +7,15 @@ import type { Cancel } from "../../core/types/cancel.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { dial, type DialOptions } from "../shared/dial.ts";
-import type { Admission } from "./admission.ts";
-import { builtin } from "./builtin.ts";
-import { connectionErrorCode, errnoOf, goText } from "./go-errors.ts";
+import type { ConnectionAdmission } from "./admission.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { connectionErrorCode, errnoOf, goErrorText } from "./go-errors.ts";
 import { type OpenListener, openListener } from "./listener.ts";
 import { requireNetwork } from "./permissions.ts";
-import { lacksDescriptor, type Shortages } from "./shortage.ts";
+import { lacksDescriptor, type ResourceExhaustion } from "./resource-exhaustion.ts";
 import { SocketStream } from "./socket-stream.ts";
 
-const net = builtin<typeof import("node:net")>("node:net");
+const net = lazyBuiltin<typeof import("node:net")>("node:net");
 
 /** Where to connect: an address, or the path of a Unix socket. */
 export type Target = Address | { readonly path: string };
@@ -27,11 +27,14 @@ export type Target = Address | { readonly path: string };
 export const keepAliveDelay: Millis = 15_000;
 
 /** `Streams` over node:net, on Node, Bun and Deno. */
-export function createStreams({ clock, names, admission, shortages, open = openListener }: StreamsOptions): Streams {
+export function createStreams({ clock, names, admission, resourceExhaustion, open = openListener }: StreamsOptions): Streams {
   return {
     connect: async (to, options) =>
       new SocketStream(
-        await shortages.outlast((left) => connectSocket(clock, names, to, { ...options, timeout: left }), options.timeout),
+        await resourceExhaustion.outlast(
+          (left) => connectSocket(clock, names, to, { ...options, timeout: left }),
+          options.timeout,
+        ),
       ),
     resolve: (name) => names().resolve(name),
     portOf: (service, network) => names().port(service, network),
@@ -43,8 +46,8 @@ interface StreamsOptions {
   readonly clock: Clock;
   /** Called when there is a name for the first time. */
   readonly names: () => DnsResolver;
-  readonly admission: Admission;
-  readonly shortages: Shortages;
+  readonly admission: ConnectionAdmission;
+  readonly resourceExhaustion: ResourceExhaustion;
   /** Default: listeners of node:net. */
   readonly open?: OpenListener | undefined;
 }
@@ -113,7 +116,7 @@ function connectTo(
     const onError = (error: Error): void =>
       fail(
         new AgentError(isOutOfSlots(error, to, options.from) ? "exhausted" : connectionErrorCode(error), {
-          message: `${dialing}connect: ${goText(error)}`,
+          message: `${dialing}connect: ${goErrorText(error)}`,
           cause: error,
         }),
       );
@@ -148,7 +151,7 @@ function socketOptions(to: Address, from: string | undefined): TcpNetConnectOpts
 
 async function listen(
   at: Address,
-  admission: Admission,
+  admission: ConnectionAdmission,
   open: OpenListener,
   accept: (stream: ByteStream) => void,
 ): Promise<StreamListener> {

@@ -13,10 +13,10 @@ import { join } from "node:path";
 import { splitCertificates } from "../../core/codec/pem.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 import { isGranted } from "./permissions.ts";
 
-const tls = builtin<typeof import("node:tls")>("node:tls");
+const tls = lazyBuiltin<typeof import("node:tls")>("node:tls");
 
 /** Where distributions keep all CAs in one file. */
 const bundles: readonly string[] = [

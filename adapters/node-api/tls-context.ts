@@ -2,10 +2,10 @@
 import type { SecureContext, SecureContextOptions } from "node:tls";
 import type { TlsOptions } from "../../core/ports/streams.ts";
 import { deepEqual } from "../../core/types/same.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 
-const tls = builtin<typeof import("node:tls")>("node:tls");
-const crypto = builtin<typeof import("node:crypto")>("node:crypto");
+const tls = lazyBuiltin<typeof import("node:tls")>("node:tls");
+const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 
 /** An agent uses about six at a time. */
 const keptMax = 16;
@@ -45,7 +45,7 @@ export function contextFor(side: "client" | "server", options: TlsOptions): Secu
   return context;
 }
 
-export function offerOf({ protocols = [] }: TlsOptions): { readonly ALPNProtocols?: string[] } {
+export function alpnOptionsOf({ protocols = [] }: TlsOptions): { readonly ALPNProtocols?: string[] } {
   return protocols.length === 0 ? {} : { ALPNProtocols: [...protocols] };
 }
 

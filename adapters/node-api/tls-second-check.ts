@@ -11,12 +11,12 @@ import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { BoundedMap } from "../../core/types/bounded-map.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
-import { builtin } from "./builtin.ts";
-import { badTime, unknownAuthority } from "./go-errors.ts";
-import { chainOf, pathTo, peerOf } from "./peer-certificate.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { certificateExpiredText, unknownAuthorityText } from "./go-errors.ts";
+import { chainOf, findTrustPath, peerOf } from "./peer-certificate.ts";
 import { deepEqual } from "../../core/types/same.ts";
 
-const crypto = builtin<typeof import("node:crypto")>("node:crypto");
+const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 
 export const needsSecondCheck = "Deno" in globalThis;
 
@@ -26,16 +26,17 @@ const provenMax = 16_384;
 const proven = new BoundedMap<string, true>(provenMax);
 
 /** For a peer that the runtime has accepted. Rejects with the reason why it is not believed. */
-export async function checkAgain(socket: TLSSocket, authorities: readonly string[], now: EpochMillis): Promise<void> {
+export async function reverifyPeer(socket: TLSSocket, authorities: readonly string[], now: EpochMillis): Promise<void> {
   const isResumed = socket.isSessionReused();
-  const path = pathTo(chainOf(socket), authorities);
-  if (path === undefined) throw new Error(unknownAuthority);
-  if (!path.every((link) => Date.parse(link.validFrom) <= now && now <= Date.parse(link.validTo))) throw new Error(badTime);
+  const path = findTrustPath(chainOf(socket), authorities);
+  if (path === undefined) throw new Error(unknownAuthorityText);
+  if (!path.every((link) => Date.parse(link.validFrom) <= now && now <= Date.parse(link.validTo)))
+    throw new Error(certificateExpiredText);
   const fresh = path.filter((link) => proven.get(hashOf(link)) === undefined);
   if (fresh.length === 0) return;
   if (isResumed) throw new Error("the resumed session has no verified certificate");
-  const { strictFormOf, urisOf } = await import("../shared/x509-form.ts");
-  if (!fresh.every(({ raw }) => raw.length <= certificateBytesMax && raw.equals(strictFormOf(raw))))
+  const { canonicalDerOf, urisOf } = await import("../shared/x509-form.ts");
+  if (!fresh.every(({ raw }) => raw.length <= certificateBytesMax && raw.equals(canonicalDerOf(raw))))
     throw new Error("x509: Deno can verify only well-formed certificates of version 3");
   if (!deepEqual(peerOf(socket).uris(), urisOf((path[0] as X509Certificate).raw)))
     throw new Error(

@@ -10,10 +10,10 @@ import type { Duplex } from "node:stream";
 import type { SecureContext, Server, TLSSocket } from "node:tls";
 import type { TlsOptions } from "../../core/ports/streams.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { builtin } from "./builtin.ts";
-import { contextFor, offerOf } from "./tls-context.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { contextFor, alpnOptionsOf } from "./tls-context.ts";
 
-const tls = builtin<typeof import("node:tls")>("node:tls");
+const tls = lazyBuiltin<typeof import("node:tls")>("node:tls");
 
 const idleMax = 32;
 /** The most recently used one comes first. */
@@ -26,10 +26,10 @@ export function serverHandshake(connection: Duplex, options: TlsOptions, handsha
     if (options.certificatePem === undefined) return reject(new Error("no certificates configured"));
     const context = contextFor("server", options);
     const settings = {
-      requestCert: options.verifyPeer || options.asksPeer === true,
+      requestCert: options.verifyPeer || options.requestsPeerCertificate === true,
       rejectUnauthorized: options.verifyPeer,
       handshakeTimeout,
-      ...offerOf(options),
+      ...alpnOptionsOf(options),
     };
     const key = JSON.stringify(settings);
     const at = idle.findIndex((entry) => entry.context === context && entry.key === key);

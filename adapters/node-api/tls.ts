@@ -5,19 +5,19 @@ import type { ByteStream, PeerCertificate, Tls, TlsOptions } from "../../core/po
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { builtin } from "./builtin.ts";
-import { goText } from "./go-errors.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { goErrorText } from "./go-errors.ts";
 import { type Authorities, SystemRoots } from "./system-roots.ts";
-import { inspection, peerOf, unverifiedPeer } from "./peer-certificate.ts";
+import { certificateInspection, peerOf, unverifiedPeer } from "./peer-certificate.ts";
 import { grantedEnvironment } from "./permissions.ts";
 import { SocketStream } from "./socket-stream.ts";
-import { contextFor, offerOf, openSslName } from "./tls-context.ts";
-import { checkAgain, needsSecondCheck } from "./tls-second-check.ts";
+import { contextFor, alpnOptionsOf, openSslName } from "./tls-context.ts";
+import { reverifyPeer, needsSecondCheck } from "./tls-second-check.ts";
 import { serverHandshake } from "./tls-server.ts";
 
-const tls = builtin<typeof import("node:tls")>("node:tls");
-const net = builtin<typeof import("node:net")>("node:net");
-const nodeStream = builtin<typeof import("node:stream")>("node:stream");
+const tls = lazyBuiltin<typeof import("node:tls")>("node:tls");
+const net = lazyBuiltin<typeof import("node:net")>("node:net");
+const nodeStream = lazyBuiltin<typeof import("node:stream")>("node:stream");
 
 /** The same as Consul's `limits.https_handshake_timeout` and `rpc_handshake_timeout`. */
 const handshakeTimeoutDefault: Millis = 5_000;
@@ -38,7 +38,7 @@ const handsSocketsOver = !("Deno" in globalThis);
 export function createTls(clock: Clock, env = grantedEnvironment()): Tls {
   const trust = new SystemRoots(clock, env);
   return {
-    ...inspection,
+    ...certificateInspection,
     async wrap(stream, side, options) {
       const trustsMachine = side === "client" && options.verifyPeer && (options.caPem ?? []).length === 0;
       const { socket, peer } = await handshake(
@@ -86,8 +86,8 @@ export async function handshake(
     if (options.endsWithoutAlert) endWithoutAlert(socket, dependencies);
     demandSuite(socket, options);
     const peer = await verifiedPeer(clock, socket, options, trusted);
-    const refusal = options.verifyPeer ? options.refusal?.(peer) : undefined;
-    if (refusal !== undefined) throw new Error(refusal);
+    const rejectReason = options.verifyPeer ? options.rejectReason?.(peer) : undefined;
+    if (rejectReason !== undefined) throw new Error(rejectReason);
     if (socket.destroyed) throw new Error("EOF");
     return { socket, peer };
   } catch (error) {
@@ -95,7 +95,7 @@ export async function handshake(
     dependencies.destroy();
     const code = error instanceof AgentError ? error.code : "connection-closed";
     // All three runtimes read plain text as a record of an unknown version.
-    const reason = /wrong.version.number/i.test(goText(error)) ? "the other side does not speak TLS" : goText(error);
+    const reason = /wrong.version.number/i.test(goErrorText(error)) ? "the other side does not speak TLS" : goErrorText(error);
     throw new AgentError(code, { message: `tls: handshake failed: ${reason}`, cause: error });
   }
 }
@@ -114,10 +114,10 @@ async function verifiedPeer(
   options: TlsOptions,
   trusted?: Authorities,
 ): Promise<PeerCertificate> {
-  const { verifyPeer, asksPeer, caPem = [] } = options;
-  if (!verifyPeer && !(asksPeer && socket.authorized)) return unverifiedPeer;
+  const { verifyPeer, requestsPeerCertificate, caPem = [] } = options;
+  if (!verifyPeer && !(requestsPeerCertificate && socket.authorized)) return unverifiedPeer;
   try {
-    if (needsSecondCheck) await checkAgain(socket, trusted?.all ?? caPem, clock.wall());
+    if (needsSecondCheck) await reverifyPeer(socket, trusted?.all ?? caPem, clock.wall());
     return peerOf(socket);
   } catch (error) {
     if (verifyPeer) throw error;
@@ -132,7 +132,7 @@ function clientHandshake(dependencies: Duplex, options: TlsOptions, trusted: Aut
       secureContext: contextFor("client", trusted === undefined ? options : { ...options, caPem: trusted.given }),
       socket: dependencies,
       rejectUnauthorized: verifyPeer,
-      ...offerOf(options),
+      ...alpnOptionsOf(options),
       // An address is compared with the certificate, but TLS has no place to name it to the server.
       ...(serverName === undefined ? {} : net().isIP(serverName) === 0 ? { servername: serverName } : { host: serverName }),
       // If there is no name to compare with, only the certificate chain is verified. That is

@@ -4,10 +4,10 @@
  */
 import { concat, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { builtin } from "./builtin.ts";
+import { lazyBuiltin } from "./builtin.ts";
 import { cLibrary } from "./c-library.ts";
 
-const util = builtin<typeof import("node:util")>("node:util");
+const util = lazyBuiltin<typeof import("node:util")>("node:util");
 
 /** The values of these names on Linux. */
 const unixFamily = 1;
@@ -24,10 +24,10 @@ export function sendToSocket(path: string, text: string): void {
   const address = socketAddress(path);
   const descriptor = socket(unixFamily, datagramSocket | closeOnExec, 0);
   const sent = sendto(descriptor, message, message.length, dontWait | noSignal, address, address.length);
-  const fault = Number(sent) === message.length ? undefined : errno();
+  const errorCode = Number(sent) === message.length ? undefined : errno();
   close(descriptor);
-  if (fault !== undefined)
-    throw new AgentError("not-supported", { message: `cannot write to ${path}: ${util().getSystemErrorName(-fault)}` });
+  if (errorCode !== undefined)
+    throw new AgentError("not-supported", { message: `cannot write to ${path}: ${util().getSystemErrorName(-errorCode)}` });
 }
 
 /** The system's monotonic clock, which other programs have, too. */

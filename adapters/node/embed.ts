@@ -1,14 +1,14 @@
 /** The library `proconsul` on Node. */
 import type { ClusterHandle, CreateClusterOptions } from "../compose/cluster/cluster.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
-import { embedded } from "../compose/presets.ts";
+import { embeddedPreset } from "../compose/presets.ts";
 import { createRuntime } from "./runtime.ts";
 
 export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
 export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
 export type { ClusterHandle, ClusterMember, CreateClusterOptions } from "../compose/cluster/cluster.ts";
 
-const parts = { createRuntime, ...embedded };
+const parts = { createRuntime, ...embeddedPreset };
 
 /** Starts an agent in this process. Resolves when it is ready. */
 export function createAgent(options?: CreateAgentOptions): Promise<AgentHandle> {

@@ -1,13 +1,13 @@
 import type { Socket } from "node:net";
-import { builtin } from "../node-api/builtin.ts";
+import { lazyBuiltin } from "../node-api/builtin.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
-import type { OutputDescriptor } from "../node-api/outlet.ts";
+import type { OutputDescriptor } from "../node-api/output-sink.ts";
 
-const net = builtin<typeof import("node:net")>("node:net");
+const net = lazyBuiltin<typeof import("node:net")>("node:net");
 
 /** The runtime on Node 20 or later. All ports are those of node-api. */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
-  return createNodeApiRuntime({ name: "node", outlet: { unblock, exitWaitsForThreads: true } }, options);
+  return createNodeApiRuntime({ name: "node", outputSink: { unblock, exitWaitsForThreads: true } }, options);
 }
 
 /** Sockets that are never used. Collecting them would close their descriptors. */

@@ -28,24 +28,24 @@ export async function claimDataFormat(
   path: string,
   hasLog: () => Promise<boolean>,
 ): Promise<void> {
-  const refusal = (reason: string) =>
+  const formatError = (reason: string) =>
     new AgentError("storage-failed", { message: `Cannot use the data directory ${path}: ${reason}` });
   const content = await files.get(dataFormatFile);
   // New directories and those of Consul have no version file, but no log of ours either.
   if (content === undefined && (await hasLog()))
-    throw refusal(
+    throw formatError(
       `it has a log, but no file ${dataFormatFile}. Put that file back. If an unreleased build wrote the log, ${restoreAdvice}`,
     );
   if (content !== undefined) {
     // Unreleased builds numbered their formats from 1, too, but began the line differently.
     if (/^format \d/.test(text(content)))
-      throw refusal(`an unreleased build of Proconsul wrote it. To keep its data, ${restoreAdvice}`);
+      throw formatError(`an unreleased build of Proconsul wrote it. To keep its data, ${restoreAdvice}`);
     const [, format, release] = /^data format (\d{1,9}) by Proconsul ([\w.+-]{1,64})\n/.exec(text(content)) ?? [];
     if (format === undefined)
-      throw refusal(`its file ${dataFormatFile} is corrupt. Copy it from another agent of the release that ran here last`);
+      throw formatError(`its file ${dataFormatFile} is corrupt. Copy it from another agent of the release that ran here last`);
     if (Number(format) === dataFormat) return;
     if (Number(format) > dataFormat)
-      throw refusal(
+      throw formatError(
         `Proconsul ${release} wrote it in format ${format}, and Proconsul ${proconsulVersion} reads formats up to ${dataFormat}. ` +
           `Install ${release} or later, or let this agent rejoin its cluster with an empty directory`,
       );

@@ -68,14 +68,14 @@ export async function addressesOf(
   to: Address,
   { timeout, cancel }: Pick<DialOptions, "timeout" | "cancel">,
 ): Promise<readonly string[]> {
-  const ending = new CancelSource();
-  const onCancel = (): void => ending.abort(cancel?.reason);
+  const cancelSource = new CancelSource();
+  const onCancel = (): void => cancelSource.abort(cancel?.reason);
   cancel?.addEventListener("abort", onCancel);
-  const late = new AgentError("timeout", { message: `lookup ${to.host}: i/o timeout` });
-  const timer = clock.after(timeout, () => ending.abort(late));
+  const timeoutError = new AgentError("timeout", { message: `lookup ${to.host}: i/o timeout` });
+  const timer = clock.after(timeout, () => cancelSource.abort(timeoutError));
   try {
     if (cancel?.aborted === true) throw cancel.reason;
-    return await resolve(to.host, ending);
+    return await resolve(to.host, cancelSource);
   } catch (error) {
     if (cancel?.aborted === true) {
       const message = `dial ${network} ${formatAddress(to)}: operation was canceled`;

@@ -1,8 +1,8 @@
 import { pauseAwareClock } from "../../core/ports/clock.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/http.ts";
-import { redirected } from "./http-redirect.ts";
-import { shownUrl } from "../../core/go/http-url.ts";
+import { redirectRequestOf } from "./http-redirect.ts";
+import { redactUrl } from "../../core/go/http-url.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { concat, emptyBytes, toBase64, utf8 } from "../../core/types/bytes.ts";
 import { AgentError, closedByUs, messageOf } from "../../core/types/errors.ts";
@@ -13,7 +13,7 @@ import { readResponseBody, readResponseHead } from "./http-message.ts";
 import { type HttpClientOptions, isForProxy, openRoute, proxyAuthorization, type Route, routeOf } from "./http-route.ts";
 
 /** A caller with `receive` expects no body in memory, and so names no limit for a refusal. */
-const refusalBytesMax = 65_536;
+const errorBodyBytesMax = 65_536;
 
 /**
  * `HttpClient`: HTTP/1.1 over byte streams, for checks, the command line and discovery. The
@@ -34,8 +34,8 @@ async function follow(
   pool: ConnectionPool,
   request: HttpClientRequest,
 ): Promise<HttpClientResponse> {
-  const ending = new CancelSource();
-  const abort = (error: AgentError): void => ending.abort(error);
+  const cancelSource = new CancelSource();
+  const abort = (error: AgentError): void => cancelSource.abort(error);
   const onCancel = (): void => abort(new AgentError("cancelled", { message: "context canceled", cause: request.cancel?.reason }));
   const timer =
     request.timeout === undefined
@@ -47,17 +47,18 @@ async function follow(
   let current = request;
   try {
     for (let redirects = 0; ; redirects++) {
-      const response = await exchangeOrRetry(dependencies, pool, current, endsAt, ending);
-      const next = request.redirectsMax === undefined || request.redirectsMax === 0 ? undefined : redirected(current, response);
+      const response = await exchangeOrRetry(dependencies, pool, current, endsAt, cancelSource);
+      const next =
+        request.redirectsMax === undefined || request.redirectsMax === 0 ? undefined : redirectRequestOf(current, response);
       if (next === undefined) return response;
       current = next;
       if (redirects >= request.redirectsMax!)
         throw new AgentError("rejected", { message: `stopped after ${request.redirectsMax} redirects` });
     }
   } catch (error) {
-    const reason = ending.aborted ? ending.reason : error;
+    const reason = cancelSource.aborted ? cancelSource.reason : error;
     const code = reason instanceof AgentError ? reason.code : "connection-closed";
-    const message = `${verbOf(request.method)} "${shownUrl(current.url)}": ${messageOf(reason)}`;
+    const message = `${verbOf(request.method)} "${redactUrl(current.url)}": ${messageOf(reason)}`;
     throw new AgentError(code, { message, cause: reason });
   } finally {
     timer?.cancel();
@@ -125,7 +126,7 @@ async function exchange(
     const isStreamed = responseHead.status < 300 || request.receivesAnyStatus === true;
     const body = await readResponseBody(reader, responseHead, {
       toHead: request.method === "HEAD",
-      bytesMax: request.responseBytesMax ?? (isStreamed || request.receive === undefined ? Infinity : refusalBytesMax),
+      bytesMax: request.responseBytesMax ?? (isStreamed || request.receive === undefined ? Infinity : errorBodyBytesMax),
       mayBreakOff: request.bodyMayBreakOff === true,
       receive: isStreamed ? request.receive : undefined,
       receiveHead: isStreamed ? request.receiveHead : undefined,

@@ -10,7 +10,7 @@ const headBytesMax = 10 * 1024 * 1024;
 const chunkLineBytesMax = 4_096;
 
 /** Most interim answers (1xx) before the real one, as in Go's transport. */
-const interimAnswersMax = 5;
+const interimResponsesMax = 5;
 
 export interface ResponseHead {
   readonly status: number;
@@ -25,7 +25,7 @@ export interface ResponseHead {
  * rejects with Go's text.
  */
 export async function readResponseHead(reader: ByteReader): Promise<ResponseHead> {
-  for (let interim = 0; interim <= interimAnswersMax; interim++) {
+  for (let interim = 0; interim <= interimResponsesMax; interim++) {
     const head = await readOneHead(reader);
     if (head.status >= 200 || head.status === 101) return head;
   }

@@ -5,7 +5,7 @@ import { parseHttpUrl, resolveLocation } from "../../core/go/http-url.ts";
  * The request that follows a redirect. Undefined if the answer is no redirect, or must not be
  * followed. As in Go, 307 and 308 keep the method and the body, and the others ask with GET.
  */
-export function redirected(request: HttpClientRequest, response: HttpClientResponse): HttpClientRequest | undefined {
+export function redirectRequestOf(request: HttpClientRequest, response: HttpClientResponse): HttpClientRequest | undefined {
   const { status } = response;
   const location = response.headers["location"];
   if (![301, 302, 303, 307, 308].includes(status) || location === undefined) return undefined;

@@ -2,7 +2,7 @@ import type { Clock } from "../../core/ports/clock.ts";
 import type { HttpClientRequest } from "../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { ByteStream, Tls } from "../../core/ports/streams.ts";
-import type { HttpProxy, ProxyChoice } from "../../core/go/http-proxy.ts";
+import type { HttpProxy, ProxySelector } from "../../core/go/http-proxy.ts";
 import { type HttpUrl, parseHttpUrl } from "../../core/go/http-url.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { toBase64, utf8 } from "../../core/types/bytes.ts";
@@ -10,13 +10,13 @@ import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { readResponseHead } from "./http-message.ts";
-import { askSocksProxy } from "./socks.ts";
+import { socksConnect } from "./socks.ts";
 
 /** The parts of the platform that the client needs. */
 export interface HttpClientOptions {
   readonly clock: Clock;
   readonly tls: Pick<Tls, "wrap">;
-  readonly proxies: ProxyChoice;
+  readonly proxies: ProxySelector;
   /**
    * Like `Streams.connect`, and also to a Unix socket. The caller cancels after its timeout, which
    * the addresses of a name share.
@@ -39,7 +39,7 @@ export interface Route {
 /** As Go's cleanhttp, which Consul uses everywhere. */
 const dialTimeout: Millis = 30_000;
 
-export function routeOf(request: HttpClientRequest, proxies: ProxyChoice): Route {
+export function routeOf(request: HttpClientRequest, proxies: ProxySelector): Route {
   const url = parseHttpUrl(request.url);
   const { socketPath } = request;
   const proxy = socketPath === undefined && request.withoutProxy !== true ? proxies(url) : undefined;
@@ -79,8 +79,8 @@ export async function openRoute(
   try {
     if (proxy?.kind === "https")
       stream = await dependencies.tls.wrap(stream, "client", { serverName: proxy.host, verifyPeer: true });
-    if (proxy?.kind === "socks5") await askSocksProxy(stream, url, proxy.credentials);
-    else if (proxy !== undefined && url.secure) await askForTunnel(stream, url, proxy);
+    if (proxy?.kind === "socks5") await socksConnect(stream, url, proxy.credentials);
+    else if (proxy !== undefined && url.secure) await requestTunnel(stream, url, proxy);
     if (!url.secure) return stream;
     const { skipVerify, ...options } = tls ?? {};
     return await dependencies.tls.wrap(stream, "client", { serverName: url.host, ...options, verifyPeer: skipVerify !== true });
@@ -97,7 +97,7 @@ function proxyFailed(error: unknown): never {
   throw new AgentError(code, { message: `proxyconnect tcp: ${messageOf(error)}`, cause: error });
 }
 
-async function askForTunnel(stream: ByteStream, url: HttpUrl, proxy: HttpProxy): Promise<void> {
+async function requestTunnel(stream: ByteStream, url: HttpUrl, proxy: HttpProxy): Promise<void> {
   const to = formatAddress(url);
   stream.write(
     utf8(`CONNECT ${to} HTTP/1.1\r\nHost: ${to}\r\nUser-Agent: Go-http-client/1.1\r\n${proxyAuthorization(proxy)}\r\n`),

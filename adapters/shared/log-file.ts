@@ -37,7 +37,7 @@ export interface LogFileOptions {
    * Called when a file cannot be written or removed. It is called again only after a write has
    * succeeded.
    */
-  readonly onProblem: (problem: string) => void;
+  readonly onError: (reason: string) => void;
 }
 
 /** Most UTF-16 units of lines that wait for the disk. */
@@ -95,7 +95,7 @@ export class LogFile {
       } catch (error) {
         this.#waiting.lose(taken);
         this.#torn = true;
-        this.#say(messageOf(error));
+        this.#reportError(messageOf(error));
         break;
       }
     }
@@ -135,7 +135,7 @@ export class LogFile {
       await this.#prune();
       await this.begin();
     } catch (error) {
-      this.#say(messageOf(error));
+      this.#reportError(messageOf(error));
     }
   }
 
@@ -176,8 +176,8 @@ export class LogFile {
     return this.#lastStamp < now ? now : String(BigInt(this.#lastStamp) + 1n);
   }
 
-  #say(problem: string): void {
-    if (!this.#broken) this.#options.onProblem(problem);
+  #reportError(reason: string): void {
+    if (!this.#broken) this.#options.onError(reason);
     this.#broken = true;
   }
 }

@@ -31,8 +31,8 @@ const paddedLevels: Readonly<Record<LogLevel, string>> = {
 export function plainLine(record: LogRecord): string {
   const { fields = {} } = record;
   let written = "";
-  let place = 0;
-  for (const key in fields) written += repeatedField(place++, key, fields[key]);
+  let position = 0;
+  for (const key in fields) written += repeatedField(position++, key, fields[key]);
   return written === "" ? plainHead(record) : `${plainHead(record)}:${written}`;
 }
 
@@ -43,8 +43,8 @@ let lastHead: (Omit<LogRecord, "fields"> & { readonly text: string }) | undefine
 const lastFields = Array.from({ length: 8 }, () => ({ key: "", value: "", text: " =" }));
 const repeatedLengthMax = 256;
 
-function repeatedField(place: number, key: string, value: unknown): string {
-  const last = lastFields[place];
+function repeatedField(position: number, key: string, value: unknown): string {
+  const last = lastFields[position];
   if (last === undefined || typeof value !== "string" || value.length > repeatedLengthMax) return plainField(key, value);
   if (last.value !== value || last.key !== key) {
     last.key = key;

@@ -5,7 +5,7 @@
 import type { MetricsSettings } from "../../core/ports/telemetry.ts";
 
 /** Used until the configuration is known. */
-export const plainSettings: MetricsSettings = {
+export const defaultMetricsSettings: MetricsSettings = {
   prefix: "consul",
   hostname: undefined,
   filterDefault: true,

@@ -24,7 +24,7 @@ import type {
   Sample,
 } from "../../core/ports/telemetry.ts";
 import type { EpochMillis, Millis } from "../../core/types/ids.ts";
-import { MetricNames, plainSettings } from "./metric-names.ts";
+import { MetricNames, defaultMetricsSettings } from "./metric-names.ts";
 import { GaugeCell, Series } from "./metric-series.ts";
 
 export interface MetricsReader extends ReadableMetrics {
@@ -60,7 +60,7 @@ class MemoryMetrics implements MetricsReader {
   readonly #counters = new Map<string, Series>();
   readonly #samples = new Map<string, Series>();
   readonly #gauges = new Map<string, GaugeCell>();
-  #names = new MetricNames(plainSettings);
+  #names = new MetricNames(defaultMetricsSettings);
   #showsPrometheus = false;
   #tap: MetricListener | undefined;
   #seriesDropped = 0;

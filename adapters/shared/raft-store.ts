@@ -11,7 +11,7 @@ import { AgentError, assert, unreachable } from "../../core/types/errors.ts";
 import type { LogIndex, Millis } from "../../core/types/ids.ts";
 import { type Directory, type OpenFile, unfinishedSuffix } from "./directory.ts";
 import { saltBytes } from "./wal.ts";
-import { type FileStep, WalLog, type WalOpened } from "./wal-log.ts";
+import { type FileStep, WalLog, type RecoveredWal } from "./wal-log.ts";
 import { encodeMark, markName, type WalEnd } from "./wal-mark.ts";
 import { defaultSectorBytes } from "./wal-tear.ts";
 
@@ -81,7 +81,7 @@ export class WalRaftStore implements RaftStore {
       () => undefined,
       (error: unknown) => this.#worded(what, error),
     );
-    let opened: WalOpened;
+    let opened: RecoveredWal;
     try {
       opened = await this.#read();
     } catch (error) {
@@ -174,7 +174,7 @@ export class WalRaftStore implements RaftStore {
   }
 
   /** Reads all files into a log that has read nothing yet. Changes nothing. */
-  async #read(): Promise<WalOpened> {
+  async #read(): Promise<RecoveredWal> {
     const names = await this.#directory.list();
     const { segments } = WalLog.sort(names);
     // A mark that is being written could be newer than the list of segments.
@@ -185,7 +185,7 @@ export class WalRaftStore implements RaftStore {
   }
 
   /** Makes what was read durable, and opens the last segment for writing. */
-  async #settle({ steps, torn }: WalOpened): Promise<void> {
+  async #settle({ steps, torn }: RecoveredWal): Promise<void> {
     const [first] = steps;
     if (first?.kind === "write" || first?.kind === "sync") this.#file = await this.#directory.open(first.name, "change", true);
     await this.#perform(steps);

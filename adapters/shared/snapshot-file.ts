@@ -106,7 +106,7 @@ export function snapshotName({ term, index }: Pick<SnapshotHead, "term" | "index
  * True if the snapshot with this head has this name. False if the file was renamed or put in place
  * of another.
  */
-export function belongsTo(name: string, { term, index }: SnapshotHead): boolean {
+export function nameMatchesHead(name: string, { term, index }: SnapshotHead): boolean {
   return name.startsWith(`${term}-${index}-`);
 }
 

@@ -19,7 +19,7 @@ import {
   encodeHead,
   FrameReader,
   FrameWriter,
-  belongsTo,
+  nameMatchesHead,
   headVersion,
   snapshotVersion,
   frameBytesMax,
@@ -243,7 +243,8 @@ class SnapshotReader {
       const version = headVersion(encoded);
       if (head === undefined && version !== undefined && version !== snapshotVersion) throw foreign(path, version);
       if (head === undefined) throw damaged(path, snapshotMagic.length, "its header cannot be decoded");
-      if (!belongsTo(name, head)) throw damaged(path, 0, `it is the snapshot of term ${head.term} up to index ${head.index}`);
+      if (!nameMatchesHead(name, head))
+        throw damaged(path, 0, `it is the snapshot of term ${head.term} up to index ${head.index}`);
       return new SnapshotReader(frames, head);
     } catch (error) {
       await file.close();

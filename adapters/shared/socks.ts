@@ -13,7 +13,7 @@ const [ipv4, name, ipv6] = [1, 3, 4];
 const textBytesMax = 255;
 
 /** Replies of RFC 1928, section 6, in the words of Go's SOCKS client. */
-const refusals: readonly string[] = [
+const replyMessages: readonly string[] = [
   "succeeded",
   "general SOCKS server failure",
   "connection not allowed by ruleset",
@@ -29,7 +29,7 @@ const refusals: readonly string[] = [
  * Asks a SOCKS 5 proxy at the other end of `stream` to connect to `to` (RFC 1928 and 1929). The
  * stream then leads there. The proxy resolves the name.
  */
-export async function askSocksProxy(stream: ByteStream, to: Address, credentials: string | undefined): Promise<void> {
+export async function socksConnect(stream: ByteStream, to: Address, credentials: string | undefined): Promise<void> {
   const reader = new ByteReader(stream);
   const fail = (why: string): AgentError =>
     new AgentError("connection-refused", { message: `socks connect tcp ${formatAddress(to)}: ${why}` });
@@ -52,7 +52,7 @@ export async function askSocksProxy(stream: ByteStream, to: Address, credentials
   const kind = ip === undefined ? [name, host.length] : [ip.length === 4 ? ipv4 : ipv6];
   stream.write(concat([Uint8Array.of(version, connect, 0, ...kind), host, Uint8Array.of(to.port >> 8, to.port & 255)]));
   const [, reply = 1, , bound] = await reader.exactly(4);
-  if (reply !== 0) throw fail(refusals[reply] ?? `unknown code: ${reply}`);
+  if (reply !== 0) throw fail(replyMessages[reply] ?? `unknown code: ${reply}`);
   // The proxy also sends its own address. Nobody needs it, but it stands before the server's bytes.
   const length = bound === name ? ((await reader.exactly(1))[0] as number) : bound === ipv6 ? 16 : 4;
   await reader.exactly(length + 2);

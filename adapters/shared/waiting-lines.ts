@@ -1,5 +1,5 @@
 /** Lines for a disk or a reader that may be slower than those who write them. */
-export interface TakenLines {
+export interface DequeuedLines {
   readonly lines: readonly string[];
   /**
    * How many lines are lost if these cannot be written. A line that reports missing ones counts
@@ -38,7 +38,7 @@ export class LineQueue {
   }
 
   /** All lines so far, in order. Undefined if there are none. */
-  take(): TakenLines | undefined {
+  take(): DequeuedLines | undefined {
     this.#logDropped();
     if (this.#lines.length === 0) return undefined;
     const taken = { lines: this.#lines, count: this.#count };
@@ -49,7 +49,7 @@ export class LineQueue {
   }
 
   /** Counts lines that could not be written as dropped. */
-  lose({ count }: TakenLines): void {
+  lose({ count }: DequeuedLines): void {
     this.#dropped += count;
   }
 

@@ -2,7 +2,7 @@
  * The content of a log record, which is encoded in CBOR, and the state that results from all
  * records.
  */
-import { decodeInPlace, encodeToCopy } from "../../core/codec/cbor.ts";
+import { decodeZeroCopy, encodeToScratch } from "../../core/codec/cbor.ts";
 import type { HardState, LogEntry, RaftWrite } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -16,14 +16,14 @@ export interface WalBatch extends RaftWrite {
 
 /**
  * Entries are written one after the other, as four items each, because an array for each entry
- * would take twice the time. The result must be copied at once, as {@link encodeToCopy} says.
+ * would take twice the time. The result must be copied at once, as {@link encodeToScratch} says.
  * Throws `too-large`.
  */
 export function encodeBatch(batch: WalBatch): Bytes {
   const { hardState, truncateFrom, compactTo } = batch;
   const flat: unknown[] = [];
   for (const entry of batch.entries) flat.push(entry.index, entry.term, entry.type, entry.data);
-  return encodeToCopy([
+  return encodeToScratch([
     hardState === undefined ? null : [hardState.term, hardState.votedFor ?? null],
     truncateFrom ?? null,
     compactTo ?? null,
@@ -38,7 +38,7 @@ export function encodeBatch(batch: WalBatch): Bytes {
 export function decodeBatch(payload: Bytes): WalBatch | undefined {
   let value: unknown;
   try {
-    value = decodeInPlace(payload, "a log record");
+    value = decodeZeroCopy(payload, "a log record");
   } catch (error) {
     if (error instanceof AgentError) return undefined;
     throw error;

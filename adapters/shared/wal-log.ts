@@ -36,7 +36,7 @@ import {
   scanSegment,
 } from "./wal.ts";
 import { encodeBatch, type WalBatch, WalContents } from "./wal-batch.ts";
-import { decodeMark, isMarkOf, markName, missingBefore, type WalEnd, type WalMark } from "./wal-mark.ts";
+import { decodeMark, isMarkOf, markName, describeMissingRecords, type WalEnd, type WalMark } from "./wal-mark.ts";
 
 /** One step of a plan. Each requires that the one before has succeeded. */
 export type FileStep =
@@ -72,7 +72,7 @@ export interface WalLogOptions {
 }
 
 /** The content of the log when it was opened. */
-export interface WalOpened {
+export interface RecoveredWal {
   readonly hardState: HardState;
   readonly entries: readonly LogEntry[];
   /** All entries up to this index were dropped, because a snapshot holds them. 0 if none were. */
@@ -136,8 +136,8 @@ export class WalLog {
       throw this.corrupt(name, scanned.end, "a record fails its checksum and is not the last one");
     const segment: Segment = { name, header, lastIndex: 0 };
     for (const batch of scanned.batches) {
-      const fault = this.#contents.apply(batch);
-      if (fault !== undefined) throw this.corrupt(name, scanned.end, fault);
+      const error = this.#contents.apply(batch);
+      if (error !== undefined) throw this.corrupt(name, scanned.end, error);
       note(segment, batch);
     }
     this.#segments.push(segment);
@@ -164,12 +164,12 @@ export class WalLog {
    * `afterFailure` means that a write of this process has failed. The zeros after the last record
    * are then written again, too, because the disk may still hold what they were to replace.
    */
-  open(afterFailure = false): WalOpened {
+  open(afterFailure = false): RecoveredWal {
     const { hardState, entries, compacted } = this.#contents;
     this.#hardState = hardState;
     const last = this.#segments[this.#segments.length - 1];
     const headers = this.#segments.map(({ header }) => header);
-    const missing = this.#mark === undefined ? undefined : missingBefore(this.#mark, headers, this.#nextSequence);
+    const missing = this.#mark === undefined ? undefined : describeMissingRecords(this.#mark, headers, this.#nextSequence);
     if (missing !== undefined) throw this.corrupt(last?.name ?? markName, this.#end, missing);
     const committed = this.#mark !== undefined && isMarkOf(this.#mark, headers) ? this.#mark.committed : 0;
     if (last === undefined) return { hardState, entries, compacted, committed, steps: this.#beginSegment(), torn: undefined };

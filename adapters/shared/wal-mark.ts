@@ -72,7 +72,11 @@ export function isMarkOf(mark: WalMark, segments: readonly SegmentHeader[]): boo
  * Says what is missing in a log with these segments (the oldest first) whose next record would be
  * `nextSequence`. Undefined if nothing is.
  */
-export function missingBefore(mark: WalMark, segments: readonly SegmentHeader[], nextSequence: number): string | undefined {
+export function describeMissingRecords(
+  mark: WalMark,
+  segments: readonly SegmentHeader[],
+  nextSequence: number,
+): string | undefined {
   const last = segments[segments.length - 1];
   if (last === undefined || mark.segment > last.number)
     return `segment ${mark.segment} is missing, although it was synced to disk`;

@@ -50,7 +50,7 @@ function sectorEnd(at: number, sectorBytes: number): number {
   return (Math.floor(at / sectorBytes) + 1) * sectorBytes;
 }
 
-export interface Placed {
+export interface RecordPosition {
   /** Position in the file. */
   readonly at: number;
   readonly sectorBytes: number;
@@ -61,7 +61,7 @@ export interface Placed {
  * which the record begins contains the header, and need not be checked. Returns the mask, or 0 if
  * there is none.
  */
-export function maskWhereNeeded(record: Bytes, from: number, to: number, salt: Bytes, placed: Placed): number {
+export function maskWhereNeeded(record: Bytes, from: number, to: number, salt: Bytes, placed: RecordPosition): number {
   if (allLookWritten(record, placed)) return 0;
   for (let attempt = 1; attempt <= masksMax; attempt++) {
     const mask = maskOf(salt, attempt);
@@ -82,7 +82,7 @@ export function applyMask(bytes: Bytes, from: number, to: number, mask: number):
  * True if a part of the record between `at` and `end` was never written. The part in which the
  * record begins is not checked. Whatever lies beyond the end of the file was never written.
  */
-export function hasUnwrittenPart(bytes: Bytes, { at, end, sectorBytes }: Placed & { readonly end: number }): boolean {
+export function hasUnwrittenPart(bytes: Bytes, { at, end, sectorBytes }: RecordPosition & { readonly end: number }): boolean {
   if (end > bytes.length) return true;
   for (let from = sectorEnd(at, sectorBytes); from < end; from += sectorBytes)
     if (isZero(bytes, from, Math.min(end, from + sectorBytes))) return true;
@@ -94,7 +94,7 @@ export function isZero(bytes: Bytes, from: number, to: number): boolean {
   return true;
 }
 
-function allLookWritten(record: Bytes, { at, sectorBytes }: Placed): boolean {
+function allLookWritten(record: Bytes, { at, sectorBytes }: RecordPosition): boolean {
   for (let from = sectorEnd(at, sectorBytes) - at; from < record.length; from += sectorBytes)
     if (!looksWritten(record, from, Math.min(record.length, from + sectorBytes))) return false;
   return true;

@@ -46,7 +46,7 @@ export async function readKey(privateKey: string): Promise<KeyPair> {
 }
 
 function wrappedKey(pem: string): PrivateKeyInfo {
-  const { type, rawData } = firstBlock(pem, keyBlocks);
+  const { type, rawData } = firstPemBlock(pem, keyBlocks);
   if (type === "PRIVATE KEY") return AsnConvert.parse(rawData, PrivateKeyInfo);
   const privateKeyAlgorithm = new AlgorithmIdentifier(
     type === "RSA PRIVATE KEY"
@@ -88,7 +88,7 @@ export function algorithmOf(key: PublicKey): { name: string; hash: string; named
  * The library's own reader of PEM takes exponential time on some texts, so it must never see one
  * from outside. It would also run on bytes that do not begin as DER does.
  */
-export function firstBlock(pem: string, types: readonly string[]): { readonly type: string; readonly rawData: ArrayBuffer } {
+export function firstPemBlock(pem: string, types: readonly string[]): { readonly type: string; readonly rawData: ArrayBuffer } {
   const block = findBlock(pem, types);
   if (block === undefined) throw new Error(`no PEM block of the type ${types.join(" or ")} was found`);
   const decoded = fromBase64(block.base64);

@@ -14,7 +14,7 @@ const purposes = { client: asn.id_kp_clientAuth, server: asn.id_kp_serverAuth } 
 const netscapeBits = { client: 0x80, server: 0x40 } as const;
 
 /** Returns why the certificate cannot be shown on one of `sides`, and how to correct that. */
-export function usageProblem(
+export function validateKeyUsage(
   der: Uint8Array,
   sides: readonly TlsSide[],
   { isSelfSigned, isLeaf }: { readonly isSelfSigned: boolean; readonly isLeaf: boolean },

@@ -4,17 +4,17 @@ import * as asn from "@peculiar/asn1-x509";
 import * as library from "@peculiar/x509";
 import type {
   AuthorityFields,
-  CertificateFacts,
+  CertificateInfo,
   Certificates,
   Credential,
   KeyPair,
   LeafFields,
-  Names,
+  SubjectAltNames,
   Validity,
 } from "../../core/ports/certificates.ts";
 import { toHex } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { algorithmOf, createKeys, firstBlock, kindOf, readKey, signingKey, toPem } from "./x509-keys.ts";
+import { algorithmOf, createKeys, firstPemBlock, kindOf, readKey, signingKey, toPem } from "./x509-keys.ts";
 
 const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = library.KeyUsageFlags;
 
@@ -122,7 +122,7 @@ async function sign(
 }
 
 async function readRequest(pem: string): ReturnType<Certificates["readRequest"]> {
-  const request = new library.Pkcs10CertificateRequest(firstBlock(pem, ["CERTIFICATE REQUEST"]).rawData);
+  const request = new library.Pkcs10CertificateRequest(firstPemBlock(pem, ["CERTIFICATE REQUEST"]).rawData);
   algorithmOf(request.publicKey);
   if (!(await request.verify())) throw new Error("it is not signed by its own key");
   const names = generalNames(request.extensions);
@@ -131,7 +131,7 @@ async function readRequest(pem: string): ReturnType<Certificates["readRequest"]>
   return { ...byKind(names), publicKey: toPem("PUBLIC KEY", request.publicKey.rawData) };
 }
 
-async function describe(pem: string): Promise<CertificateFacts> {
+async function describe(pem: string): Promise<CertificateInfo> {
   const certificate = parse(pem);
   const usages = certificate.getExtension(library.KeyUsagesExtension)?.usages ?? keyCertSign;
   return {
@@ -148,7 +148,7 @@ async function describe(pem: string): Promise<CertificateFacts> {
 }
 
 function parse(pem: string): library.X509Certificate {
-  return new library.X509Certificate(firstBlock(pem, ["CERTIFICATE"]).rawData);
+  return new library.X509Certificate(firstPemBlock(pem, ["CERTIFICATE"]).rawData);
 }
 
 function headOf(fields: AuthorityFields | LeafFields) {
@@ -161,7 +161,7 @@ function headOf(fields: AuthorityFields | LeafFields) {
   };
 }
 
-function alternativeNames({ dnsNames = [], ipAddresses = [], uris = [] }: Partial<Names>): library.Extension[] {
+function alternativeNames({ dnsNames = [], ipAddresses = [], uris = [] }: Partial<SubjectAltNames>): library.Extension[] {
   const names = [
     ...dnsNames.map((value) => ({ type: "dns" as const, value })),
     ...ipAddresses.map((value) => ({ type: "ip" as const, value })),
@@ -184,7 +184,7 @@ function generalNames(extensions: readonly library.Extension[]): asn.GeneralName
     .flatMap(({ value }) => [...AsnConvert.parse(value, asn.SubjectAlternativeName)]);
 }
 
-function byKind(names: readonly asn.GeneralName[]): Names {
+function byKind(names: readonly asn.GeneralName[]): SubjectAltNames {
   return {
     dnsNames: names.flatMap((name) => name.dNSName ?? []),
     ipAddresses: names.flatMap((name) => name.iPAddress ?? []),

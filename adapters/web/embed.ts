@@ -1,40 +1,43 @@
 /** The library `proconsul` in browsers and under workerd. `proconsul/web` names it everywhere. */
 import { AgentError } from "../../core/types/errors.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
-import type { OpenCells } from "./cells.ts";
+import type { OpenKeyValueStore } from "./key-value-store.ts";
 import { openIndexedDb } from "./indexed-db.ts";
 import { createRuntimeWithFetch } from "./runtime.ts";
-import { uncompressed } from "./uncompressed.ts";
-import { features } from "../compose/features.ts";
+import { withoutCompression } from "./uncompressed.ts";
+import { featurePlugins } from "../compose/features.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
 
 export type { AgentHandle } from "../compose/embed.ts";
 export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
-export type { Cells } from "./cells.ts";
+export type { KeyValueStore } from "./key-value-store.ts";
 export { eraseData } from "./indexed-db.ts";
 
-const platformCells = typeof indexedDB === "undefined" ? undefined : openIndexedDb;
+const openPlatformStore = typeof indexedDB === "undefined" ? undefined : openIndexedDb;
 
 export interface CreateWebAgentOptions extends CreateAgentOptions {
   /** Opens the database that `dataDir` names. In a browser, the default is IndexedDB. */
-  readonly openCells?: OpenCells;
+  readonly openStore?: OpenKeyValueStore;
 }
 
 /**
  * Starts a server without sockets, and resolves when it is ready. Rejects with `config-invalid` if
  * the options ask for sockets or files.
  */
-export async function createAgent({ openCells = platformCells, ...options }: CreateWebAgentOptions = {}): Promise<AgentHandle> {
+export async function createAgent({
+  openStore = openPlatformStore,
+  ...options
+}: CreateWebAgentOptions = {}): Promise<AgentHandle> {
   if ((options.listen ?? "none") !== "none" || options.joinCode !== undefined)
     refuse("Cannot listen or join: browsers and edge runtimes have no sockets. Ask the agent with agent.fetch");
   return createEmbeddedAgent(
     {
-      createRuntime: (logging) => createRuntimeWithFetch({ ...logging, openCells }),
-      plugins: [...features, httpPlugin, uiPlugin],
+      createRuntime: (logging) => createRuntimeWithFetch({ ...logging, openStore }),
+      plugins: [...featurePlugins, httpPlugin, uiPlugin],
     },
     { ...options, listen: "none" },
-  ).then(uncompressed);
+  ).then(withoutCompression);
 }
 
 function refuse(message: string): never {

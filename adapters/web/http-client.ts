@@ -2,7 +2,7 @@
  * The HTTP client over `fetch`, for checks and for the plugin "follow". `fetch` gives no control
  * over TLS or sockets, so a request that needs it is refused.
  */
-import { redirected } from "../shared/http-redirect.ts";
+import { redirectRequestOf } from "../shared/http-redirect.ts";
 import type { Clock, HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/mod.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
@@ -28,7 +28,7 @@ export function fetchClient(clock: Clock): HttpClient {
         // `fetch` would pass X-Consul-Token on to the other host of a redirect.
         for (let current = request, left = request.redirectsMax ?? 0; ; left--) {
           const response = await exchange(current, controller.signal);
-          const next = request.redirectsMax ? redirected(current, response) : undefined;
+          const next = request.redirectsMax ? redirectRequestOf(current, response) : undefined;
           if (next === undefined) return response;
           if (left === 0) throw new Error(`stopped after ${request.redirectsMax} redirects`);
           current = next;

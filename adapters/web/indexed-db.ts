@@ -3,7 +3,7 @@ import { createStore, get, promisifyRequest, type UseStore } from "idb-keyval";
 import { directoryInUse } from "../../core/ports/storage.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { Cells } from "./cells.ts";
+import type { KeyValueStore } from "./key-value-store.ts";
 
 const storeName = "cells";
 /** After a reload, the page before may hold its lock for a moment longer. */
@@ -12,10 +12,10 @@ const lockWaitMax: Millis = 1_000;
 const databaseOf = (dataDir: string): string => `proconsul/${dataDir}`;
 
 /** Rejects with `storage-failed` while another agent of this origin has this `dataDir` open. */
-export async function openIndexedDb(dataDir: string): Promise<Cells> {
+export async function openIndexedDb(dataDir: string): Promise<KeyValueStore> {
   const unlock = await lock(dataDir);
   try {
-    return cellsIn(await createStore(databaseOf(dataDir), storeName)("readonly", (store) => store.transaction.db), unlock);
+    return indexedDbStore(await createStore(databaseOf(dataDir), storeName)("readonly", (store) => store.transaction.db), unlock);
   } catch (error) {
     await unlock();
     throw error;
@@ -28,7 +28,7 @@ export async function eraseData(dataDir: string): Promise<void> {
   await promisifyRequest(indexedDB.deleteDatabase(databaseOf(dataDir))).finally(unlock);
 }
 
-function cellsIn(database: IDBDatabase, unlock: () => Promise<void>): Cells {
+function indexedDbStore(database: IDBDatabase, unlock: () => Promise<void>): KeyValueStore {
   // The library's own transactions may complete before the disk has their data. It would also open
   // an empty database after the user has cleared this one, and the log would go on with a hole.
   const strict: UseStore = async (mode, use) =>

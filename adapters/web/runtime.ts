@@ -2,21 +2,21 @@
  * The ports over the standards of the web, for browsers and workerd. There are no sockets, files or
  * processes, so an agent here is a server by itself, and is asked through `fetch`.
  *
- *   Storage ─► cell-storage.ts ─► cell-log.ts, cell-snapshots.ts, cell-files.ts ─► Cells (cells.ts)
+ *   Storage ─► key-value-storage.ts ─► key-value-log.ts, key-value-snapshots.ts, key-value-files.ts ─► Cells (key-value-store.ts)
  *                                                                 ├─► IndexedDB
  *                                                                 └─► a Durable Object's SQLite
  *
  * No file here imports a `node:` module. clock.ts, crypto.ts and host.ts are the other ports, and
  * embed.ts is the library.
  */
-import type { Host, LogFollow, LogLevel, Runtime } from "../../core/ports/mod.ts";
+import type { Host, LogMonitor, LogLevel, Runtime } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { compression } from "../shared/compression.ts";
 import { memoryStorage } from "../shared/memory.ts";
 import { createRandom, seedFromBytes } from "../shared/random.ts";
 import { createTelemetry, type LogSink, type RootLogger } from "../shared/telemetry.ts";
-import { openCellStorage } from "./cell-storage.ts";
-import type { OpenCells } from "./cells.ts";
+import { openKeyValueStorage } from "./key-value-storage.ts";
+import type { OpenKeyValueStore } from "./key-value-store.ts";
 import { createClock } from "./clock.ts";
 import { webCrypto } from "./crypto.ts";
 import { webHost } from "./host.ts";
@@ -26,13 +26,13 @@ export interface WebRuntimeOptions {
   readonly logSink: LogSink;
   readonly logLevel: LogLevel;
   /** Without it, data can only be kept in memory. */
-  readonly openCells?: OpenCells | undefined;
+  readonly openStore?: OpenKeyValueStore | undefined;
 }
 
 export interface WebRuntime extends Runtime {
   readonly host: Host;
   readonly logger: RootLogger;
-  readonly logFollow: LogFollow;
+  readonly logFollow: LogMonitor;
 }
 
 /** Its agent can send requests to other hosts, for HTTP checks and for the plugin "follow". */
@@ -41,7 +41,7 @@ export function createRuntimeWithFetch(options: WebRuntimeOptions): WebRuntime {
   return { ...runtime, httpClient: fetchClient(runtime.clock) };
 }
 
-export function createRuntime({ logSink, logLevel, openCells }: WebRuntimeOptions): WebRuntime {
+export function createRuntime({ logSink, logLevel, openStore }: WebRuntimeOptions): WebRuntime {
   const clock = createClock();
   const { logger, metrics } = createTelemetry({ clock, level: logLevel, json: false, sink: logSink, gated: false });
   return {
@@ -56,8 +56,8 @@ export function createRuntime({ logSink, logLevel, openCells }: WebRuntimeOption
     compression,
     async openStorage(name) {
       if (name === undefined) return memoryStorage();
-      if (openCells !== undefined) return openCellStorage(await openCells(name), name);
-      const message = `Cannot keep data in "${name}": this platform has no storage. Give openCells, or use proconsul/edge`;
+      if (openStore !== undefined) return openKeyValueStorage(await openStore(name), name);
+      const message = `Cannot keep data in "${name}": this platform has no storage. Give openStore, or use proconsul/edge`;
       throw new AgentError("config-invalid", { message });
     },
   };

@@ -8,7 +8,7 @@ interface Fetching {
  * Hides `Accept-Encoding` from the agent. workerd compresses every response that says it is
  * compressed, so a client would get it compressed twice.
  */
-export function uncompressed<Agent extends Fetching>(agent: Agent): Agent {
+export function withoutCompression<Agent extends Fetching>(agent: Agent): Agent {
   const { fetch } = agent;
   agent.fetch = async (input, init) => {
     const request = typeof input === "string" ? requestFor(input, undefined, init) : new Request(input, init);

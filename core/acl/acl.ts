@@ -20,7 +20,7 @@
  *   join-code*.ts                  the text of a join code, and how it is redeemed
  */
 import type { Grants } from "../catalog/model/acl-records.ts";
-import { type Authorizer, unrestricted } from "./authorizer.ts";
+import { type Authorizer, allowAllAuthorizer } from "./authorizer.ts";
 
 /** The sender of a request, after its secret was resolved. It holds for that request only. */
 export interface Caller {
@@ -32,10 +32,10 @@ export interface Caller {
 }
 
 /** Every caller while ACLs are off. */
-export const anybody: Caller = { accessor: "", authorizer: unrestricted, grants: undefined };
+export const unrestrictedCaller: Caller = { accessor: "", authorizer: allowAllAuthorizer, grants: undefined };
 
 /** The token of requests that have no other. */
-export const anonymous = { accessor: "00000000-0000-0000-0000-000000000002", secret: "anonymous" } as const;
+export const anonymousToken = { accessor: "00000000-0000-0000-0000-000000000002", secret: "anonymous" } as const;
 
 /** The ID of the policy "builtin/global-read-only". */
 export const readOnlyPolicyId = "00000000-0000-0000-0000-000000000002";

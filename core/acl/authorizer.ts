@@ -2,7 +2,7 @@
 import { foldCase } from "../types/names.ts";
 
 /** The resources whose rules have no names. */
-export const plainResources = ["acl", "keyring", "mesh", "operator", "peering"] as const;
+export const unnamedResources = ["acl", "keyring", "mesh", "operator", "peering"] as const;
 /** The rules of "agent" and "session" name nodes, and those of "intention" name services. */
 export const resources = [
   "agent",
@@ -13,18 +13,18 @@ export const resources = [
   "query",
   "service",
   "session",
-  ...plainResources,
+  ...unnamedResources,
 ] as const;
 export type Resource = (typeof resources)[number];
 
-export function hasNames(resource: Resource): boolean {
-  return !(plainResources as readonly Resource[]).includes(resource);
+export function isNamedResource(resource: Resource): boolean {
+  return !(unnamedResources as readonly Resource[]).includes(resource);
 }
 
 const caseless: ReadonlySet<Resource> = new Set(["agent", "intention", "node", "query", "service", "session"]);
 
 /** Returns a name as rules compare it. Case matters only for keys and events, as in the catalog. */
-export function comparedName(resource: Resource, name: string): string {
+export function normalizeResourceName(resource: Resource, name: string): string {
   return caseless.has(resource) ? foldCase(name) : name;
 }
 
@@ -78,7 +78,7 @@ export interface Authorizer {
 }
 
 /** Allows everything, unlike the default policy "allow", which leaves out "acl". */
-export const unrestricted: Authorizer = {
+export const allowAllAuthorizer: Authorizer = {
   id: "",
   allows: () => true,
   allowsAll: () => true,

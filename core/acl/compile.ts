@@ -1,13 +1,13 @@
 /** Merges rules into an `Authorizer`. */
 import type { Crypto } from "../ports/crypto.ts";
 import { toHex, utf8 } from "../types/bytes.ts";
-import { rowsBetweenPauses, type Steps, sorted, visitAll } from "../types/steps.ts";
+import { rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../types/steps.ts";
 import {
   type Authorizer,
   type Action,
-  comparedName,
+  normalizeResourceName,
   type Decision,
-  hasNames,
+  isNamedResource,
   type Permission,
   type Resource,
   type Rule,
@@ -16,7 +16,7 @@ import {
 import { permits, RuleIndex } from "./rule-index.ts";
 
 /** Neither the order of the rules nor their repetition changes the result or its `id`. */
-export function* accessOf(
+export function* compileAuthorizer(
   crypto: Pick<Crypto, "sha256">,
   rules: readonly Rule[],
   defaultPolicy: "allow" | "deny",
@@ -24,12 +24,12 @@ export function* accessOf(
   const compared: Rule[] = [];
   const spelled = new Map<string, Rule>();
   yield* visitAll(rules, (rule) => {
-    const name = comparedName(rule.resource, rule.name);
+    const name = normalizeResourceName(rule.resource, rule.name);
     compared.push(name === rule.name ? rule : { ...rule, name });
     if (rule.resource === "service" && rule.level === "write") spelled.set(`${rule.isPrefix} ${rule.name}`, rule);
   });
   const merged = yield* mergeRules(compared);
-  const identities = yield* sorted([...spelled.values()], compareRules);
+  const identities = yield* sortInSteps([...spelled.values()], compareRules);
   const hash = crypto.sha256().update(utf8(defaultPolicy));
   for (const list of [merged, identities])
     for (let at = 0; at < list.length; at += rowsBetweenPauses) {
@@ -53,16 +53,16 @@ const precedence = { read: 0, list: 1, write: 2, deny: 3 } as const;
 export function* mergeRules(rules: readonly Rule[]): Steps<Rule[]> {
   const merged = new Map<string, Rule>();
   yield* visitAll(rules, (rule) => {
-    const subject = subjectOf(rule);
-    const rival = merged.get(subject);
-    if (rival === undefined || precedence[rule.level] > precedence[rival.level]) merged.set(subject, rule);
+    const subject = ruleKeyOf(rule);
+    const existing = merged.get(subject);
+    if (existing === undefined || precedence[rule.level] > precedence[existing.level]) merged.set(subject, rule);
   });
-  return yield* sorted([...merged.values()], compareRules);
+  return yield* sortInSteps([...merged.values()], compareRules);
 }
 
 /** Rules with the same subject compete with each other. */
-export function subjectOf({ resource, isPrefix, name }: Rule): string {
-  return `${resource}${isPrefix ? "*" : "="}${comparedName(resource, name)}`;
+export function ruleKeyOf({ resource, isPrefix, name }: Rule): string {
+  return `${resource}${isPrefix ? "*" : "="}${normalizeResourceName(resource, name)}`;
 }
 
 function compareRules(left: Rule, right: Rule): number {
@@ -75,12 +75,12 @@ function compareRules(left: Rule, right: Rule): number {
 export function* withImpliedIntentions(merged: readonly Rule[]): Steps<Rule[]> {
   const intentions = new Map<string, Rule>();
   yield* visitAll(merged, (rule) => {
-    if (rule.resource === "intention") intentions.set(subjectOf(rule), rule);
+    if (rule.resource === "intention") intentions.set(ruleKeyOf(rule), rule);
     if (rule.resource !== "service") return;
     const implied: Rule = { ...rule, resource: "intention", level: rule.level === "deny" ? "deny" : "read" };
-    if (!intentions.has(subjectOf(implied))) intentions.set(subjectOf(implied), implied);
+    if (!intentions.has(ruleKeyOf(implied))) intentions.set(ruleKeyOf(implied), implied);
   });
-  return yield* sorted([...intentions.values()], compareRules);
+  return yield* sortInSteps([...intentions.values()], compareRules);
 }
 
 type Indexes = Record<Resource, RuleIndex>;
@@ -104,12 +104,12 @@ class MergedAuthorizer implements Authorizer {
   }
 
   allowsAll(resource: Resource, action: "read" | "list", prefix = ""): boolean {
-    if (!hasNames(resource)) return this.allows(resource, action);
-    return this.#follows(this.#indexes[resource].ruleForAll(comparedName(resource, prefix), action), resource, action);
+    if (!isNamedResource(resource)) return this.allows(resource, action);
+    return this.#follows(this.#indexes[resource].ruleForAll(normalizeResourceName(resource, prefix), action), resource, action);
   }
 
   hasRuleBelow(resource: Resource, action: Action, prefix: string): boolean {
-    return this.#indexes[resource].permittingBelow(comparedName(resource, prefix), action) !== undefined;
+    return this.#indexes[resource].permittingBelow(normalizeResourceName(resource, prefix), action) !== undefined;
   }
 
   decide({ resource, action, name = "", isIdentity }: Permission): Decision {
@@ -125,7 +125,7 @@ class MergedAuthorizer implements Authorizer {
       return action === "read" ? index.ruleForAny(action) : index.ruleForAll("", action);
     // Consul split these two rules off that for "operator", which still decides without them.
     if (resource === "mesh" || resource === "peering") return index.ruleFor("") ?? this.#indexes.operator.ruleFor("");
-    return index.ruleFor(hasNames(resource) ? comparedName(resource, name) : "");
+    return index.ruleFor(isNamedResource(resource) ? normalizeResourceName(resource, name) : "");
   }
 
   #follows(rule: Rule | undefined, resource: Resource, action: Action): boolean {

@@ -2,15 +2,15 @@
 import { goQuote } from "../go/text.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Permission } from "./authorizer.ts";
-import { anonymous } from "./acl.ts";
+import { anonymousToken } from "./acl.ts";
 
 /**
  * Names the token and the missing permission, as today's Consul does. Leave out a name that the
  * caller neither gave nor may read, such as the node of a session. `otherCause` continues the
  * sentence.
  */
-export function denial(accessor: string, { resource, action, name }: Permission, otherCause = ""): AgentError {
-  const isAnonymous = accessor === anonymous.accessor;
+export function permissionDeniedError(accessor: string, { resource, action, name }: Permission, otherCause = ""): AgentError {
+  const isAnonymous = accessor === anonymousToken.accessor;
   const token = isAnonymous ? "anonymous token" : `token with AccessorID '${accessor}'`;
   const isTree = action === "write-prefix";
   const subject = name === undefined ? "" : ` on ${goQuote(name)}${isTree ? " and all keys below it" : ""}`;

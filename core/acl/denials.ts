@@ -2,7 +2,7 @@
 import type { Clock } from "../ports/clock.ts";
 import { BoundedMap } from "../types/bounded-map.ts";
 import type { Millis } from "../types/ids.ts";
-import { hasNames, type Permission } from "./authorizer.ts";
+import { isNamedResource, type Permission } from "./authorizer.ts";
 
 /** Each token has its own room, so that a noisy one cannot push out the denials of the others. */
 const tokensMax = 128;
@@ -10,7 +10,7 @@ export const denialsPerTokenMax = 128;
 const nameCharactersMax = 512;
 const denialAgeMax: Millis = 60 * 60_000;
 
-export class Denials {
+export class DenialLog {
   readonly #clock: Pick<Clock, "monotonic">;
   /** Permissions are kept as JSON, because a name may be a slice that pins a whole request. */
   readonly #byAccessor = new BoundedMap<string, BoundedMap<string, { readonly json: string; readonly at: Millis }>>(tokensMax);
@@ -21,7 +21,7 @@ export class Denials {
 
   /** The token's holder can read this back, so pass only a name that the denial itself shows. */
   note(accessor: string, { resource, action, name }: Permission): void {
-    if (name === undefined ? hasNames(resource) : name.length > nameCharactersMax) return;
+    if (name === undefined ? isNamedResource(resource) : name.length > nameCharactersMax) return;
     const denied = this.#byAccessor.get(accessor) ?? new BoundedMap(denialsPerTokenMax);
     const json = JSON.stringify({ resource, action, name });
     denied.set(json, { json, at: this.#clock.monotonic() });

@@ -2,12 +2,12 @@
 import type { Grants, PolicyRecord, RuleSources, TokenRecord } from "../catalog/model/acl-records.ts";
 import { AgentError } from "../types/errors.ts";
 import { type Steps, visitAll } from "../types/steps.ts";
-import { hasNames, type Rule, resources } from "./authorizer.ts";
+import { isNamedResource, type Rule, resources } from "./authorizer.ts";
 import { parseRules, type Syntax } from "./rules.ts";
 import { templates } from "./templates.ts";
 
 /** One origin of a token's rules. */
-export interface Source {
+export interface GrantSource {
   readonly kind: "policy" | "service-identity" | "node-identity" | "templated-policy";
   readonly name: string;
   /** The name of the role through which the token has it; "" if the token has it directly. */
@@ -18,14 +18,16 @@ export interface Source {
   readonly rules: readonly Rule[] | undefined;
 }
 
-const denyEverything = resources.map((resource): Rule => ({ resource, name: "", isPrefix: hasNames(resource), level: "deny" }));
+const denyEverything = resources.map(
+  (resource): Rule => ({ resource, name: "", isPrefix: isNamedResource(resource), level: "deny" }),
+);
 
 /**
  * The unmerged rules that count in a datacenter. A token with a policy that cannot be parsed may do
  * nothing, because that policy may be the one that denies.
  */
 export function* rulesOf(grants: Grants, datacenter: string): Steps<readonly Rule[]> {
-  const counting = (yield* sourcesOf(grants)).filter((source) => countsIn(source, datacenter));
+  const counting = (yield* sourcesOf(grants)).filter((source) => appliesInDatacenter(source, datacenter));
   const lists = new Set(counting.map(({ rules }) => rules));
   if (lists.has(undefined)) return denyEverything;
   const all: Rule[] = [];
@@ -36,19 +38,19 @@ export function* rulesOf(grants: Grants, datacenter: string): Steps<readonly Rul
   return all;
 }
 
-export function countsIn({ datacenters }: Source, datacenter: string): boolean {
+export function appliesInDatacenter({ datacenters }: GrantSource, datacenter: string): boolean {
   return datacenters.length === 0 || datacenters.includes(datacenter);
 }
 
 /** The sources of the token itself, and then those of its roles, for all datacenters. */
-export function* sourcesOf({ token, roles, policies }: Grants): Steps<readonly Source[]> {
+export function* sourcesOf({ token, roles, policies }: Grants): Steps<readonly GrantSource[]> {
   for (const policy of policies) if (!parses.has(policy)) parses.set(policy, yield* parsed(policy.rules, "current"));
   const byId = new Map(policies.map((policy) => [policy.id.toLowerCase(), policy]));
-  const from = (holder: RuleSources, role: string): Source[] => [
+  const from = (holder: RuleSources, role: string): GrantSource[] => [
     ...holder.policies
       .flatMap(({ id }) => byId.get(id.toLowerCase()) ?? [])
       .map(
-        (policy): Source => ({
+        (policy): GrantSource => ({
           kind: "policy",
           name: policy.name,
           role,
@@ -56,18 +58,18 @@ export function* sourcesOf({ token, roles, policies }: Grants): Steps<readonly S
           rules: parses.get(policy),
         }),
       ),
-    ...holder.serviceIdentities.map(({ service: name, datacenters }): Source => {
+    ...holder.serviceIdentities.map(({ service: name, datacenters }): GrantSource => {
       return { kind: "service-identity", name, role, datacenters, rules: filled("builtin/service", name) };
     }),
-    ...holder.nodeIdentities.map(({ node: name, datacenter }): Source => {
+    ...holder.nodeIdentities.map(({ node: name, datacenter }): GrantSource => {
       return { kind: "node-identity", name, role, datacenters: [datacenter], rules: filled("builtin/node", name) };
     }),
-    ...holder.templatedPolicies.map(({ template, name, datacenters }): Source => {
+    ...holder.templatedPolicies.map(({ template, name, datacenters }): GrantSource => {
       return { kind: "templated-policy", name: `${template} ${name}`.trim(), role, datacenters, rules: filled(template, name) };
     }),
   ];
   const sources = from(token, "");
-  const own = ownRulesOf(token);
+  const own = embeddedRulesOf(token);
   if (own !== "")
     sources.push({ kind: "policy", name: "(legacy rules)", role: "", datacenters: [], rules: yield* parsed(own, "legacy") });
   for (const role of roles) {
@@ -78,7 +80,7 @@ export function* sourcesOf({ token, roles, policies }: Grants): Steps<readonly S
 }
 
 /** The rules inside a legacy token, as far as they count. */
-export function ownRulesOf({ legacy }: TokenRecord): string {
+export function embeddedRulesOf({ legacy }: TokenRecord): string {
   return legacy === undefined || legacy.type === "management" ? "" : legacy.rules;
 }
 
@@ -87,9 +89,9 @@ function filled(template: string, name: string): readonly Rule[] {
 }
 
 /** Records are immutable, so all tokens of a policy share one parse. */
-const parses = new WeakMap<PolicyRecord, Source["rules"]>();
+const parses = new WeakMap<PolicyRecord, GrantSource["rules"]>();
 
-function* parsed(rules: string, syntax: Syntax): Steps<Source["rules"]> {
+function* parsed(rules: string, syntax: Syntax): Steps<GrantSource["rules"]> {
   yield;
   try {
     return yield* parseRules(rules, syntax);

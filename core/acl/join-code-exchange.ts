@@ -14,15 +14,15 @@ import { type Bytes, emptyBytes, fromHex, text, toHex, utf8 } from "../types/byt
 import { isObject, type Json, type JsonObject } from "../types/json.ts";
 import { formatCode, type Issuer, type JoinCode, secretBytes } from "./join-code.ts";
 import {
-  type Denial,
+  type JoinCodeRejection,
   type JoinCodeKeys,
   type EnrollmentRejection,
-  obstacles,
+  enrollmentRejections,
   type JoinCodeUse,
 } from "../catalog/model/join-code-records.ts";
 
 /** All that a new agent needs to join. Texts that do not apply are empty. */
-export interface Grant {
+export interface JoinGrant {
   readonly datacenter: string;
   /** In base64. */
   readonly gossipKey: string;
@@ -57,17 +57,17 @@ interface Wants {
 }
 
 export type RedeemRequest = { readonly ID: string; readonly Sealed: string };
-export type RedeemAnswer =
-  | { readonly Denied: Denial | EnrollmentRejection }
+export type RedeemResponse =
+  | { readonly Denied: JoinCodeRejection | EnrollmentRejection }
   | { readonly PublicKey: string; readonly Sealed: string };
 
 /** A request of somebody who knows the code. */
-export interface ProvenRequest extends Wants {
+export interface AuthenticatedRequest extends Wants {
   readonly use: JoinCodeUse;
   /** False if the agent's name had to be changed to fit into `use`. */
   readonly isNameExact: boolean;
   /** Call it only after the use is durable. `deposit` comes from {@link sealDeposit}. */
-  answer(grant: Partial<Grant> & { readonly deposit?: string }): Promise<RedeemAnswer>;
+  respond(grant: Partial<JoinGrant> & { readonly deposit?: string }): Promise<RedeemResponse>;
 }
 
 /** The path below the URL of a rendezvous that takes a {@link RedeemRequest}. */
@@ -78,7 +78,7 @@ const nodeCharactersMax = 64;
 /** The maximum length of a sealed value, in hex. */
 const sealedCharactersMax = 4096;
 /** The maximum length of an answer, in hex. It has room for a few dozen CAs. */
-const answerCharactersMax = 128 * 1024;
+const responseCharactersMax = 128 * 1024;
 /** The maximum number of servers in a grant. */
 export const grantedServersMax = 16;
 
@@ -89,15 +89,19 @@ export async function createCode(web: WebCrypto, issuer: Issuer): Promise<{ code
 
 export async function keysOf(web: WebCrypto, secret: Bytes): Promise<JoinCodeKeys> {
   return {
-    id: (await derive(web, toHex(secret), "id")).slice(0, idCharacters),
-    requestKey: await derive(web, toHex(secret), "request"),
-    verifier: await derive(web, await derive(web, toHex(secret), "proof"), "verifier"),
+    id: (await deriveKey(web, toHex(secret), "id")).slice(0, idCharacters),
+    requestKey: await deriveKey(web, toHex(secret), "request"),
+    verifier: await deriveKey(web, await deriveKey(web, toHex(secret), "proof"), "verifier"),
   };
 }
 
 /** Seals a part of the grant, so that a rendezvous can keep it and hand it out, but not read it. */
-export async function sealDeposit(web: WebCrypto, secret: Bytes, part: Pick<Grant, "datacenter" | "gossipKey">): Promise<string> {
-  return seal(web, await derive(web, toHex(secret), "deposit"), part);
+export async function sealDeposit(
+  web: WebCrypto,
+  secret: Bytes,
+  part: Pick<JoinGrant, "datacenter" | "gossipKey">,
+): Promise<string> {
+  return seal(web, await deriveKey(web, toHex(secret), "deposit"), part);
 }
 
 export interface Enrollment extends JoinCode, Partial<Wants> {
@@ -108,7 +112,7 @@ export interface Enrollment extends JoinCode, Partial<Wants> {
 export async function sealRequest(web: WebCrypto, enrollment: Enrollment): Promise<RedeemRequest> {
   const { secret, pair, node, wantsToken = false, wantsCertificate = false } = enrollment;
   const { id, requestKey } = await keysOf(web, secret);
-  const proof = await derive(web, toHex(secret), "proof");
+  const proof = await deriveKey(web, toHex(secret), "proof");
   return {
     ID: id,
     Sealed: await seal(web, requestKey, { proof, publicKey: pair.publicKey, node, wantsToken, wantsCertificate }),
@@ -120,42 +124,42 @@ export async function openRequest(
   web: WebCrypto,
   record: JoinCodeKeys | undefined,
   sealed: string,
-): Promise<ProvenRequest | undefined> {
+): Promise<AuthenticatedRequest | undefined> {
   if (record === undefined || sealed.length > sealedCharactersMax) return undefined;
   const { proof, publicKey, node, wantsToken, wantsCertificate } = (await unseal(web, record.requestKey, sealed)) ?? {};
   if (typeof proof !== "string" || proof === "" || typeof publicKey !== "string" || typeof node !== "string") return undefined;
   // The time of this comparison tells only about a hash, which does not lead to the proof.
-  if ((await derive(web, proof, "verifier")) !== record.verifier) return undefined;
+  if ((await deriveKey(web, proof, "verifier")) !== record.verifier) return undefined;
   const pair = await createKeyPair(web);
-  const shared = await agree(web, pair, publicKey);
-  if (shared === undefined) return undefined;
-  const key = await derive(web, shared + proof, "answer");
+  const sharedSecret = await agree(web, pair, publicKey);
+  if (sharedSecret === undefined) return undefined;
+  const key = await deriveKey(web, sharedSecret + proof, "answer");
   const name = node.slice(0, nodeCharactersMax).replace(/[^\w.-]/g, "?");
   return {
-    use: { claim: await derive(web, publicKey, "claim"), node: name },
+    use: { claim: await deriveKey(web, publicKey, "claim"), node: name },
     isNameExact: name === node && /^[^?]+$/.test(name),
     wantsToken: wantsToken === true,
     wantsCertificate: wantsCertificate === true,
-    answer: async (grant) => ({ PublicKey: pair.publicKey, Sealed: await seal(web, key, grant) }),
+    respond: async (grant) => ({ PublicKey: pair.publicKey, Sealed: await seal(web, key, grant) }),
   };
 }
 
 /** Undefined if the answer is malformed, or is not the issuer's answer to this agent. */
-export async function openAnswer(
+export async function openResponse(
   web: WebCrypto,
   { issuer, secret, pair }: Enrollment,
-  answer: JsonObject,
-): Promise<Grant | Denial | EnrollmentRejection | undefined> {
-  const { Denied, PublicKey, Sealed } = answer;
+  response: JsonObject,
+): Promise<JoinGrant | JoinCodeRejection | EnrollmentRejection | undefined> {
+  const { Denied, PublicKey, Sealed } = response;
   if (Denied === "unknown" || Denied === "expired" || Denied === "used-up") return Denied;
-  const obstacle = obstacles.find((known) => known === Denied);
+  const obstacle = enrollmentRejections.find((known) => known === Denied);
   if (obstacle !== undefined) return obstacle;
   if (typeof PublicKey !== "string" || typeof Sealed !== "string") return undefined;
-  if (PublicKey.length + Sealed.length > answerCharactersMax) return undefined;
-  const shared = await agree(web, pair, PublicKey);
-  if (shared === undefined) return undefined;
-  const proof = await derive(web, toHex(secret), "proof");
-  const content = await unseal(web, await derive(web, shared + proof, "answer"), Sealed);
+  if (PublicKey.length + Sealed.length > responseCharactersMax) return undefined;
+  const sharedSecret = await agree(web, pair, PublicKey);
+  if (sharedSecret === undefined) return undefined;
+  const proof = await deriveKey(web, toHex(secret), "proof");
+  const content = await unseal(web, await deriveKey(web, sharedSecret + proof, "answer"), Sealed);
   if (content === undefined) return undefined;
   if (issuer.kind === "server") {
     const grant = grantOf(content);
@@ -165,11 +169,17 @@ export async function openAnswer(
     );
   }
   // A rendezvous must not be able to choose the gossip key by leaving the deposit out.
-  const deposit = await unseal(web, await derive(web, toHex(secret), "deposit"), content["deposit"]);
+  const deposit = await unseal(web, await deriveKey(web, toHex(secret), "deposit"), content["deposit"]);
   return deposit && grantOf({ ...content, ...deposit });
 }
 
-function grantOf({ datacenter, gossipKey = "", servers = [], infrastructure = "", token = "" }: JsonObject): Grant | undefined {
+function grantOf({
+  datacenter,
+  gossipKey = "",
+  servers = [],
+  infrastructure = "",
+  token = "",
+}: JsonObject): JoinGrant | undefined {
   if (typeof datacenter !== "string" || typeof gossipKey !== "string") return undefined;
   if (typeof infrastructure !== "string" || typeof token !== "string") return undefined;
   // The name is printed before the configuration is checked.
@@ -186,7 +196,7 @@ export function isHostName(entry: unknown): entry is string {
 }
 
 /** Only a server may say whom to trust. The loading of the configuration checks the values. */
-function securityOf({ acl, tls }: JsonObject): Pick<Grant, "acl" | "tls"> {
+function securityOf({ acl, tls }: JsonObject): Pick<JoinGrant, "acl" | "tls"> {
   return {
     ...(isObject(acl) && {
       acl: {
@@ -223,7 +233,7 @@ const bytesOf = (hex: string): Bytes => fromHex(hex) ?? emptyBytes;
 const hexOf = (buffer: ArrayBuffer): string => toHex(new Uint8Array(buffer));
 
 /** A key that reveals neither `material` nor the keys for other purposes. */
-export async function derive(
+export async function deriveKey(
   { subtle }: WebCrypto,
   material: string,
   purpose: "id" | "request" | "proof" | "verifier" | "claim" | "answer" | "deposit" | "fingerprint",

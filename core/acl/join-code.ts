@@ -51,7 +51,7 @@ export function parseCode(given: string): JoinCode {
 }
 
 /** Throws `config-invalid` for a code. As a host name, it would go to the DNS and the log. */
-export function refuseCodesAmong(addresses: readonly string[]): void {
+export function rejectJoinCodes(addresses: readonly string[]): void {
   const message = "A join code is not an address. Start the new agent with: consul agent -join-code=CODE";
   if (addresses.some(isCode)) throw new AgentError("config-invalid", { message });
 }

@@ -13,12 +13,12 @@ import { parseJson } from "../go/json.ts";
 import { goQuote } from "../go/text.ts";
 import { stringOf } from "../hcl/hcl.ts";
 import { parseJsonTree } from "../hcl/json-tree.ts";
-import { describe, type HclItem, type HclNode, parseHclFile } from "../hcl/parser.ts";
+import { formatParseError, type HclItem, type HclNode, parseHclFile } from "../hcl/parser.ts";
 import type { HclPosition, HclToken } from "../hcl/scanner.ts";
 import { AgentError, rejected } from "../types/errors.ts";
 import { type Steps, visitAll } from "../types/steps.ts";
 import { policyCharactersMax } from "../types/work-limits.ts";
-import { plainResources, type Resource, type Rule } from "./authorizer.ts";
+import { unnamedResources, type Resource, type Rule } from "./authorizer.ts";
 
 /** The resources that are written as blocks, each with the Go type that Consul's errors print. */
 const goTypes = {
@@ -73,7 +73,7 @@ export function* checkNewRules(text: string, syntax: Syntax = "current"): Steps<
 }
 
 /** Resources of later versions. Nothing here asks for them, so a `deny` loses nothing. */
-const laterWords: ReadonlySet<string> = new Set(["identity", "identity_prefix"]);
+const unsupportedResources: ReadonlySet<string> = new Set(["identity", "identity_prefix"]);
 
 function* rulesOf({ plain, blocks }: { plain: ReadonlyMap<Resource, string>; blocks: readonly Block[] }): Steps<readonly Rule[]> {
   const rules: Rule[] = [];
@@ -118,7 +118,7 @@ export function* decodeRules(text: string, syntax: Syntax) {
       ? yield* Body.of(yield* parseJsonTree(text), "root", (token) => parseJson(token.text) as string)
       : yield* Body.of(yield* parseHclFile(text), "root", stringOf);
     const plain = new Map<Resource, string>();
-    for (const resource of plainResources)
+    for (const resource of unnamedResources)
       if (!isLegacy || resource === "keyring" || resource === "operator") plain.set(resource, yield* root.text(resource));
     const blocks: Block[] = [];
     const bodies = [root];
@@ -174,7 +174,12 @@ class Body {
     let text = "";
     for (const { keys, value } of this.#take(field.toLowerCase())) {
       if (value.kind !== "literal" || value.token.kind === "BOOL" || value.token.kind === "FLOAT") {
-        refuse(describe(keys[0] ?? startOf(value), `${this.#path}.${field}: unknown type for string ${goNodeTypes[value.kind]}`));
+        refuse(
+          formatParseError(
+            keys[0] ?? startOf(value),
+            `${this.#path}.${field}: unknown type for string ${goNodeTypes[value.kind]}`,
+          ),
+        );
       }
       const next = this.#textOf(value.token);
       if (isDeny(text) && !isDeny(next)) this.overriddenDenial = `${this.#path}.${field}`;
@@ -191,7 +196,7 @@ class Body {
       if (keys.length > 0) return [item];
       if (value.kind === "object") return value.items;
       if (value.kind === "list" && value.nodes.length === 0) return [];
-      return refuse(describe(value, `unknown slice type: ${goNodeTypes[value.kind]}`));
+      return refuse(formatParseError(value, `unknown slice type: ${goNodeTypes[value.kind]}`));
     });
     const blocks = [];
     for (const [at, item] of named.entries()) {
@@ -206,7 +211,7 @@ class Body {
   /** A word that nobody has read, and that holds a "deny". */
   unreadDenial(): string | undefined {
     for (const [word, items] of this.#items)
-      if (!laterWords.has(word) && items.some(({ value }) => this.#denies(value))) return word;
+      if (!unsupportedResources.has(word) && items.some(({ value }) => this.#denies(value))) return word;
     return undefined;
   }
 

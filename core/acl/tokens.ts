@@ -23,7 +23,7 @@ export interface AgentIdentity {
 /** Completes a new token. An ID or a secret that is missing or "" becomes a random one. */
 export function newToken({ crypto, clock }: Ports, fields: Partial<AclFields<"tokens">>): AclFields<"tokens"> {
   const secret = fields.secret || uuid(crypto);
-  return hashed(crypto, {
+  return withHash(crypto, {
     description: "",
     policies: [],
     roles: [],
@@ -66,7 +66,7 @@ export function agentTokenAccessor(crypto: Crypto, { role, datacenter, node }: A
  * (CVE-2020-12797). Only the secret is left out, which never changes: readers who may not see it
  * could otherwise test their guesses.
  */
-export function hashed<Fields extends { readonly hash: string }>(crypto: Crypto, record: Fields): Fields {
+export function withHash<Fields extends { readonly hash: string }>(crypto: Crypto, record: Fields): Fields {
   const content = jsonValue({ ...record, hash: "", secret: "", secretHash: "" } as Json);
   return { ...record, hash: toBase64(crypto.sha256().update(utf8(content)).digest()) };
 }

@@ -1,5 +1,5 @@
 /** Rewrites rules from before Consul 1.4 in today's syntax. */
-import { type Steps, sorted, visitAll } from "../types/steps.ts";
+import { type Steps, sortInSteps, visitAll } from "../types/steps.ts";
 import { decodeRules } from "./rules.ts";
 import { goQuote } from "../go/text.ts";
 
@@ -19,7 +19,7 @@ export function* translateRules(text: string): Steps<string> {
       : `policy = ${hclQuote(policy)}`;
     parts.push({ line, column, text: `${resource}_prefix ${hclQuote(name)} {\n  ${fields}\n}\n\n` });
   });
-  const ordered = yield* sorted(parts, (left, right) => left.line - right.line || left.column - right.column);
+  const ordered = yield* sortInSteps(parts, (left, right) => left.line - right.line || left.column - right.column);
   const assignments = [...plain].map(([resource, level]) => level && `${resource} = ${hclQuote(level)}\n\n`);
   return [...ordered.map((part) => part.text), ...assignments].join("").trimEnd();
 }

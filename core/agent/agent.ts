@@ -26,7 +26,7 @@ import { withTimeout } from "../time/with-timeout.ts";
 import type { StringMap } from "../types/json.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import { keyOfField, planReload } from "../config/reload.ts";
-import { type AclApi, withoutAcls } from "../api/acl.ts";
+import { type AclApi, disabledAclApi } from "../api/acl.ts";
 import { permissionsTo } from "../acl/operations.ts";
 import { authorizeRequest } from "../api/admit.ts";
 import type { AgentApi } from "../api/agent.ts";
@@ -48,24 +48,24 @@ import type { Network } from "./network.ts";
 import { CentralConfig } from "./local/central-config.ts";
 import { CoordinateSender } from "./local/coordinate.ts";
 import { Events } from "./events/events.ts";
-import { Denials } from "../acl/denials.ts";
-import { agentAcl } from "./acl/acl.ts";
+import { DenialLog } from "../acl/denials.ts";
+import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
 import { AgentStore } from "./store.ts";
 import { LocalState } from "./local/local.ts";
-import { createPersisted, type Persisted } from "./local/persisted.ts";
+import { createLocalPersistence, type LocalPersistence } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
-import type { AddressSource, Discovered } from "../api/discovery.ts";
+import type { AddressSource, DiscoveryResult } from "../api/discovery.ts";
 import { addressSources, type ExtensionPoint, metricSinks } from "../plugin/plugin.ts";
 import { memberCallHandlers } from "../plugin/server.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { discoveryStats } from "./members/discovery.ts";
-import { Joins } from "./members/retry-join.ts";
+import { ConfiguredJoins } from "./members/retry-join.ts";
 import { type ChangesOptions, iterateChanges } from "../api/changes.ts";
 import type { Change } from "../catalog/model/changes.ts";
 import { authorizedOperations, type Role, type RoleOptions } from "./role.ts";
 import { Server } from "./server/server.ts";
 import { AgentTokens } from "./tokens.ts";
-import { wholeNodeMeta } from "../config/config.ts";
+import { effectiveNodeMeta } from "../config/config.ts";
 import { proconsulVersion } from "../version.ts";
 
 export interface AgentDependencies {
@@ -125,7 +125,7 @@ export class Agent implements AgentApi {
   readonly #central: CentralConfig | undefined;
   readonly #antiEntropy: AntiEntropy;
   readonly #coordinateSender: CoordinateSender;
-  readonly #joins: Joins;
+  readonly #joins: ConfiguredJoins;
   readonly #plugins: PluginHost;
   readonly #metrics: AgentMetrics;
   #config: AgentConfig;
@@ -159,7 +159,9 @@ export class Agent implements AgentApi {
     // The servers of a client may have ACLs although the client has not.
     const sent = config.acl.isEnabled || !config.server ? tokens : undefined;
     const store = new AgentStore({ store: this.#role.store, clock, limits: () => this.#config.limits, metrics, tokens: sent });
-    const acl = config.acl.isEnabled ? agentAcl(this.#role.acl, { clock, crypto, config, tokens }) : withoutAcls;
+    const acl = config.acl.isEnabled
+      ? withDefaultAndRecoveryTokens(this.#role.acl, { clock, crypto, config, tokens })
+      : disabledAclApi;
     this.store = store;
     this.acl = acl;
     this.cache = new AgentCache({ clock, random: random.fork("cache"), metrics, store, acl, tokens, config: () => this.#config });
@@ -169,7 +171,8 @@ export class Agent implements AgentApi {
     this.snapshots = snapshots;
     this.keyring = keyring;
 
-    const persisted = config.dataDir === undefined ? undefined : createPersisted({ files: storage.files, crypto, clock, logger });
+    const persisted =
+      config.dataDir === undefined ? undefined : createLocalPersistence({ files: storage.files, crypto, clock, logger });
     if (config.enableCentralServiceConfig)
       this.#central = new CentralConfig({ clock, logger, tokens, state, cache: this.cache, persisted });
     this.#registrations = this.#createRegistrations(persisted);
@@ -335,8 +338,8 @@ export class Agent implements AgentApi {
 
   async leave(options: { readonly force?: boolean } = {}): Promise<void> {
     if (this.#left) return;
-    const fault = options.force === true ? undefined : this.#role.leaveFault();
-    if (fault !== undefined) throw rejected(fault);
+    const rejectReason = options.force === true ? undefined : this.#role.leaveRejectReason();
+    if (rejectReason !== undefined) throw rejected(rejectReason);
     this.#left = true;
     this.#joins.stop();
     // The leader now takes this node out of the catalog. Anti-entropy would put it back.
@@ -378,7 +381,7 @@ export class Agent implements AgentApi {
     };
   }
 
-  discovered(): readonly Discovered[] {
+  discovered(): readonly DiscoveryResult[] {
     return this.#joins.discoveries.latest;
   }
 
@@ -419,9 +422,9 @@ export class Agent implements AgentApi {
     return new AgentTokens({ config: () => this.#config.acl, files, logger, onSet });
   }
 
-  #createJoins(): Joins {
+  #createJoins(): ConfiguredJoins {
     const { runtime, config, onEnd, onJoined } = this.#dependencies;
-    return new Joins({
+    return new ConfiguredJoins({
       clock: runtime.clock,
       random: runtime.random.fork("discovery"),
       logger: this.#logger,
@@ -455,7 +458,7 @@ export class Agent implements AgentApi {
       tls: this.tls,
       currentConfig: () => this.#config,
       tokens: this.tokens,
-      denials: new Denials(this.#dependencies.runtime.clock),
+      denials: new DenialLog(this.#dependencies.runtime.clock),
       logger: this.#logger,
       onMember: (member) => this.#onMember(member),
       onUserEvent: (payload, time) => events.receive(payload, time),
@@ -473,7 +476,7 @@ export class Agent implements AgentApi {
   }
 
   /** Also creates the driver that runs the checks. */
-  #createRegistrations(persisted: Persisted | undefined): Registrations {
+  #createRegistrations(persisted: LocalPersistence | undefined): Registrations {
     const { runtime } = this.#dependencies;
     const { clock, random } = runtime;
     const logger = this.#logger;
@@ -498,11 +501,11 @@ export class Agent implements AgentApi {
       outputMaxSize: () => this.#config.checkOutputMaxSize,
       localState: this.#localState,
       nodeName: this.#config.nodeName,
-      followNode: ({ node, token }, onAnswer, onError) =>
+      followNode: ({ node, token }, onResult, onError) =>
         this.cache.follow<"nodeInfo">(
           { kind: "nodeInfo", node },
           { consistency: "default", token },
-          ({ answer }) => onAnswer(answer),
+          ({ result }) => onResult(result),
           onError,
         ),
       onResult: (checkId, status, output) => registrations.onCheckResult(checkId, status, output),
@@ -546,7 +549,7 @@ export class Agent implements AgentApi {
       address: advertiseAddr,
       datacenter,
       taggedAddresses,
-      meta: wholeNodeMeta(this.#config),
+      meta: effectiveNodeMeta(this.#config),
       ...(locality && { locality }),
     };
   }
@@ -556,7 +559,7 @@ export class Agent implements AgentApi {
   }
 }
 
-function endsBy(clock: Clock, deadline: Millis, ending: Promise<void>, what: string): Promise<void> {
+function endsBy(clock: Clock, deadline: Millis, completion: Promise<void>, what: string): Promise<void> {
   const message = `Abandoned ${what}: the disk has not responded for ${storageStopMax / 1000} s`;
-  return withTimeout(clock, Math.max(0, deadline - clock.monotonic()), ending, message);
+  return withTimeout(clock, Math.max(0, deadline - clock.monotonic()), completion, message);
 }

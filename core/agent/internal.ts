@@ -20,14 +20,14 @@ export { callBytesMax, type CallOutcome } from "../serf/calls.ts";
 export { Fields } from "../codec/fields.ts";
 export { decode, depthMax, type Encodable, encode, encodeList, Float, Malformed, type Value } from "../codec/msgpack.ts";
 export { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../endpoints/wire/query-options.ts";
-export { decodeCheckedInstance, decodeIndexed, encodeCheckedInstance, enterpriseField } from "../endpoints/wire/records.ts";
+export { decodeCheckServiceNode, decodeRaftIndex, encodeCheckServiceNode, enterpriseField } from "../endpoints/wire/records.ts";
 export {
   encodeJsonObject,
   encodeMap,
   encodeTime,
   nanoseconds,
   type Struct,
-  structs,
+  structsField,
   timeField,
 } from "../endpoints/wire/values.ts";
 
@@ -37,59 +37,65 @@ export { readKey } from "../api/read-key.ts";
 export { Catalog } from "../catalog/catalog.ts";
 export type { RecordShape } from "../schema/table.ts";
 export { list, map, struct, text } from "../schema/schema.ts";
-export { compileFilter, type Predicate, serverPrefix } from "../catalog/filter/filter.ts";
-export { idFault, idLookupFault } from "../catalog/model/uuid.ts";
+export { compileFilter, type Predicate, filterErrorPrefix } from "../catalog/filter/filter.ts";
+export { validateUuid, validateLookupId } from "../catalog/model/uuid.ts";
 export { caseInsensitiveKey } from "../catalog/tables/table.ts";
 export { foldCase } from "../types/names.ts";
 export { topics, type Unwatch } from "../catalog/tables/watch.ts";
 
 // Subscriptions to the instances of a service, for a plugin that serves them in its own protocol.
-export { type Ending, queryOf, type Subject } from "../endpoints/subscribe.ts";
-export { type Change as InstanceChange, type ChangeEncoding, type Feed, keyOf, replaced } from "./server/subscriptions/feed.ts";
+export { type CloseReason, queryOf, type SubscriptionKey } from "../endpoints/subscribe.ts";
+export {
+  type Change as InstanceChange,
+  type ChangeEncoding,
+  type Feed,
+  keyOf,
+  stateReplacedReason,
+} from "./server/subscriptions/feed.ts";
 export { batchesOf, type EventWriter } from "./server/subscriptions/subscriber.ts";
 export { Subscriptions } from "./server/subscriptions/subscriptions.ts";
 
 // The configuration, also before it is checked (for `Plugin.configDefaults`).
-export { type AclConfig, defaultIntentionAction, isPrimary, keepsTokens } from "../config/acl.ts";
+export { type AclConfig, defaultIntentionAction, isPrimaryDatacenter, storesTokens } from "../config/acl.ts";
 export type { Setting, Settings } from "../config/schema/decode.ts";
 export { defaultSettings } from "../config/schema/defaults.ts";
-export { refuse, Values } from "../config/schema/values.ts";
+export { configError, Values } from "../config/schema/values.ts";
 export { requireWritable } from "../config/snapshot-copy.ts";
 export { tlsOf } from "../config/tls.ts";
 
 // Parts of the agent: servers among the members, check output, replication from the primary.
 export { serverOf } from "./members/servers.ts";
-export { keepFront } from "./checks/output.ts";
+export { truncateOutput } from "./checks/output.ts";
 export * from "./leader/replication.ts";
 
 // ACLs: checking the permissions of a caller.
-export { denial, unknownToken } from "../acl/denial.ts";
+export { permissionDeniedError, unknownToken } from "../acl/denial.ts";
 export { denialsPerTokenMax } from "../acl/denials.ts";
 export { permissionsTo } from "../acl/operations.ts";
-export { Callers, hasExpired } from "./acl/callers.ts";
-export { authorizeRequest, demandAll } from "../api/admit.ts";
+export { CallerFactory, hasExpired } from "./acl/callers.ts";
+export { authorizeRequest, requirePermissions } from "../api/admit.ts";
 export { tokenOf } from "../api/local.ts";
-export { checkPermission, confirmingRemoval, nodePermission, servicePermission } from "../api/local-access.ts";
+export { checkPermission, confirmDeregistration, nodePermission, servicePermission } from "../api/local-access.ts";
 export { tokenForRemote } from "../api/remote-datacenter.ts";
 
 // ACLs: rules and how they are compiled.
-export { type Action, comparedName, hasNames, resources, type Rule } from "../acl/authorizer.ts";
-export { mergeRules, subjectOf, withImpliedIntentions } from "../acl/compile.ts";
-export { countsIn, rulesOf, type Source, sourcesOf } from "../acl/grants.ts";
+export { type Action, normalizeResourceName, isNamedResource, resources, type Rule } from "../acl/authorizer.ts";
+export { mergeRules, ruleKeyOf, withImpliedIntentions } from "../acl/compile.ts";
+export { appliesInDatacenter, rulesOf, type GrantSource, sourcesOf } from "../acl/grants.ts";
 export { permits } from "../acl/rule-index.ts";
 export { checkNewRules } from "../acl/rules.ts";
 export { type Template, templates } from "../acl/templates.ts";
 export { hclQuote, translateRules } from "../acl/translate.ts";
 
 // ACLs: records in the catalog and in RPC.
-export { anonymous, readOnlyPolicyId } from "../acl/acl.ts";
+export { anonymousToken, readOnlyPolicyId } from "../acl/acl.ts";
 export { hashSecret, hiddenSecret } from "../acl/secrets.ts";
 export { type AclDraft, readDraft, type StructReader, type StructWriter, writeStruct } from "../acl/structs.ts";
 export * from "../acl/tokens.ts";
-export { bootstrapFault } from "../catalog/apply/acl.ts";
+export { bootstrapResetMessage } from "../catalog/apply/acl.ts";
 export * from "../catalog/model/acl-records.ts";
 export { aclTableNames } from "../catalog/tables/acl-tables.ts";
-export { aclReadMethods, withOneFilter, batchCall, type BatchTable } from "../endpoints/acl-reads.ts";
+export { aclReadMethods, requireSingleFilter, batchCall, type BatchTable } from "../endpoints/acl-reads.ts";
 export { ownTokenCall } from "../endpoints/acl-resolve.ts";
 export * from "../endpoints/wire/acl.ts";
 
@@ -101,10 +107,10 @@ export {
   type CaConfiguration,
   type CaSettings,
   defaultCaConfiguration,
-  firstCaConfiguration,
+  initialCaConfiguration,
   settingsOf,
 } from "../connect/ca-settings.ts";
-export { isDnsName, lasting, withColons } from "../connect/connect.ts";
+export { isDnsName, validityForTtl, formatColonHex } from "../connect/connect.ts";
 export * from "../connect/spiffe.ts";
 export { caRoots, decodeCaConfiguration, decodeRoots, writeRoots } from "../endpoints/connect-ca.ts";
 
@@ -114,22 +120,22 @@ export { checkMatchedNames } from "../catalog/query/intentions.ts";
 export type { IntentionDraft } from "../connect/intention-rules.ts";
 export * from "../connect/intentions.ts";
 export { intentionsKind } from "../connect/service-intentions.ts";
-export { intentionWriter } from "../endpoints/intention.ts";
+export { intentionApplyHandler } from "../endpoints/intention.ts";
 
 // Connect: config entries and discovery chains.
 export { type ConfigEntry, hashOf, type Permission as RequestPermission, storedName } from "../connect/config-entries.ts";
 export { type ChainOverrides, chainShape, overridesShape } from "../connect/discovery-chain.ts";
 export { decodeStruct, entryKindOf } from "../connect/entry-decode.ts";
 export { shapedJson } from "../connect/entry-json.ts";
-export { checkedEntry, parseEntry } from "../connect/entry-rules.ts";
-export { entryKinds, entryShapes, isEntryKind, omittedKinds, requestRulesShape } from "../connect/entry-schema.ts";
+export { normalizeAndValidateEntry, parseEntry } from "../connect/entry-rules.ts";
+export { entryKinds, entryShapes, isEntryKind, unsupportedEntryKinds, requestRulesShape } from "../connect/entry-schema.ts";
 export { checkBootstrapEntries } from "../config/bootstrap-entries.ts";
 export { meshHandlers } from "../endpoints/config-entry.ts";
 export { discoveryChain } from "../endpoints/discovery-chain.ts";
 
 // Prepared queries.
 export * from "../api/prepared-queries.ts";
-export { listedDatacenters, queryFields, queryFrom } from "../catalog/model/prepared-query-fields.ts";
+export { failoverDatacenters, queryFields, queryFrom } from "../catalog/model/prepared-query-fields.ts";
 export { decodeQuery, encodeQuery } from "../endpoints/prepared-query.ts";
 
 // Connect and prepared queries: their records, and the fields that later Consuls added.
@@ -139,27 +145,38 @@ export {
   type IntentionRecord,
   type PreparedQuery,
   type ServiceQuery,
-  unlessHidden,
+  requireVisible,
 } from "../catalog/model/connect-records.ts";
-export { laterIntention, laterQueryTarget, tenancy } from "../config/definitions/later-fields.ts";
+export {
+  unsupportedIntentionFields,
+  unsupportedQueryTargetFields,
+  tenancyFields,
+} from "../config/definitions/unsupported-fields.ts";
 
 // Join codes.
-export { describeIssuer, isOnLoopback, type Issuer, type JoinCode, parseCode, refuseCodesAmong } from "../acl/join-code.ts";
+export { describeIssuer, isOnLoopback, type Issuer, type JoinCode, parseCode, rejectJoinCodes } from "../acl/join-code.ts";
 export * from "../acl/join-code-exchange.ts";
 export * from "../catalog/model/join-code-records.ts";
 
 // Types and utilities of the lower layers that `proconsul/plugin` does not have.
 export type { Caller } from "../acl/acl.ts";
 export type { Authorizer } from "../acl/authorizer.ts";
-export { type AclApi, whilePermissionsLast } from "../api/acl.ts";
+export { type AclApi, untilPermissionsChange } from "../api/acl.ts";
 export type { CacheMeta } from "../api/cache.ts";
 export type { ClusterApi, Member } from "../api/cluster.ts";
 export type { CheckRuns } from "../api/local.ts";
-export { actionOf, ownRequest, type Repair, type RepairApi, type Repaired, repairKinds } from "../api/repair.ts";
-export { type Blocking, type Consistency, type ReadMeta, type ReadOptions, waitOf, type WriteOptions } from "../api/store.ts";
+export { actionOf, httpRequestOf, type Repair, type RepairApi, type RepairResult, repairKinds } from "../api/repair.ts";
+export {
+  type BlockingOptions,
+  type Consistency,
+  type ReadMeta,
+  type ReadOptions,
+  effectiveWait,
+  type WriteOptions,
+} from "../api/store.ts";
 export type { Command, CommandResult, JoinCodeCommand } from "../catalog/model/commands.ts";
-export type { Answers, ItemOf, QueryOf } from "../catalog/model/queries.ts";
-export type { CheckedInstance, Indexed } from "../catalog/model/records.ts";
+export type { QueryResults, ItemOf, QueryOf } from "../catalog/model/queries.ts";
+export type { CheckServiceNode, Indexed } from "../catalog/model/records.ts";
 export { formatDuration } from "../go/duration.ts";
 export { parseHttpUrl } from "../go/http-url.ts";
 export { formatIp, parseIp, parseUnmappedIp, specialNetworks } from "../go/ip.ts";
@@ -167,9 +184,9 @@ export { JsonError, parseJson, readJson } from "../go/json.ts";
 export { atoi, parseUint64 } from "../go/numbers.ts";
 export { goQuote } from "../go/text.ts";
 export { repairApi } from "../plugin/plugin.ts";
-export type { Certificates, Credential, Names, Validity } from "../ports/certificates.ts";
+export type { Certificates, Credential, SubjectAltNames, Validity } from "../ports/certificates.ts";
 export {
-  below,
+  randomBelow,
   type FileStore,
   type Http2,
   type Http2Headers,
@@ -188,5 +205,5 @@ export { rejected } from "../types/errors.ts";
 export { FairSemaphore } from "../types/fair-semaphore.ts";
 export type { LogIndex, NodeId } from "../types/ids.ts";
 export { withoutEmpty } from "../types/json.ts";
-export { collected, filtered, sorted, visitAll } from "../types/steps.ts";
+export { collectInSteps, filterInSteps, sortInSteps, visitAll } from "../types/steps.ts";
 export { jsonBodyMax } from "../types/work-limits.ts";

@@ -4,7 +4,7 @@
  */
 import type { StringMap } from "../types/json.ts";
 import type { AgentConfig } from "../config/config.ts";
-import type { Denials } from "../acl/denials.ts";
+import type { DenialLog } from "../acl/denials.ts";
 import type { AclApi, AgentTokensApi } from "../api/acl.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { Member, RoleCluster } from "../api/cluster.ts";
@@ -18,7 +18,7 @@ import type { PluginContext } from "../plugin/plugin.ts";
 import type { ClientContext, Rpc, ServerContext } from "../plugin/rpc.ts";
 import type { MembersOptions } from "./members/members.ts";
 import { permissionsTo } from "../acl/operations.ts";
-import { authorizeRequest, type Admitter } from "../api/admit.ts";
+import { authorizeRequest, type AuthorizationContext } from "../api/admit.ts";
 
 export interface Role {
   /** Here and in `store`, a caller without a secret is anonymous. The agent adds its own tokens. */
@@ -51,7 +51,7 @@ export interface Role {
   /** Called after a reload. Never rejects. */
   reconfigure?(): Promise<void>;
   /** The reason why this agent must not leave unless it is forced to. Undefined if it may leave. */
-  leaveFault(): string | undefined;
+  leaveRejectReason(): string | undefined;
   /** Tells the other members that this agent leaves. Resolves when they know. */
   leave(): Promise<void>;
   /** Starts no more work, and ends all waiting requests. Called before the plugins stop. */
@@ -74,7 +74,7 @@ export interface RoleOptions {
   readonly currentConfig: () => AgentConfig;
   readonly nodeId: string;
   readonly tokens: AgentTokensApi;
-  readonly denials: Denials;
+  readonly denials: DenialLog;
   /** Undefined for an agent without a network. */
   readonly createPool: MembersOptions["createPool"];
   readonly logger: Logger;
@@ -101,7 +101,7 @@ export interface RoleOptions {
 type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring">;
 
 /** A role's operations for plugins and embedding programs. Each one checks its token. */
-export function authorizedOperations(agent: Admitter, { autopilot, snapshots, keyring }: Operations): Operations {
+export function authorizedOperations(agent: AuthorizationContext, { autopilot, snapshots, keyring }: Operations): Operations {
   const { inspect, operate, archive, useKeyring } = permissionsTo;
   return {
     autopilot: {

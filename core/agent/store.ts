@@ -7,9 +7,18 @@
  */
 import type { AgentTokensApi } from "../api/acl.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
-import type { Answers, QueryKind, QueryOf } from "../catalog/model/queries.ts";
+import type { QueryResults, QueryKind, QueryOf } from "../catalog/model/queries.ts";
 import type { AgentConfig } from "../config/config.ts";
-import type { Blocking, Consistency, ReadMeta, ReadOptions, Shared, SharedRead, StoreApi, WriteOptions } from "../api/store.ts";
+import type {
+  BlockingOptions,
+  Consistency,
+  ReadMeta,
+  ReadOptions,
+  CachedResult,
+  SharedRead,
+  StoreApi,
+  WriteOptions,
+} from "../api/store.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Counter, Metrics } from "../ports/telemetry.ts";
 import { AgentError } from "../types/errors.ts";
@@ -51,7 +60,7 @@ export class AgentStore implements StoreApi {
   async read<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     options: ReadOptions,
-  ): Promise<{ readonly meta: ReadMeta; readonly answer: Answers[Kind] }> {
+  ): Promise<{ readonly meta: ReadMeta; readonly result: QueryResults[Kind] }> {
     this.#take();
     return this.#store.read(query, this.#withToken(options));
   }
@@ -59,8 +68,8 @@ export class AgentStore implements StoreApi {
   /** Not `async`, like {@link write}, because that would cost each request three more promises. */
   readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
-    blocking?: Blocking,
-  ): Promise<Shared<Rendered>> {
+    blocking?: BlockingOptions,
+  ): Promise<CachedResult<Rendered>> {
     try {
       this.#take();
       const options = this.#withToken(request.options);
@@ -70,7 +79,7 @@ export class AgentStore implements StoreApi {
     }
   }
 
-  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
+  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): CachedResult<Rendered> | undefined {
     const found = this.#isUnlimited() ? this.#store.sharedNow<Rendered>(key, consistency, this.#orDefault(token)) : undefined;
     if (found !== undefined) this.#calls.add(1);
     return found;

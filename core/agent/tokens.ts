@@ -8,7 +8,7 @@ import type { AclConfig, AgentTokenKind } from "../config/acl.ts";
 import type { FileStore, Logger } from "../ports/mod.ts";
 import { type Bytes, text, utf8 } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
-import { isRecovery } from "./acl/acl.ts";
+import { isRecoveryToken } from "./acl/acl.ts";
 
 export interface AgentTokensOptions {
   readonly config: () => AclConfig;
@@ -78,7 +78,7 @@ export class AgentTokens implements AgentTokensApi {
 
   toSend(given: string | undefined): string {
     const secret = given || this.get("default");
-    if (this.#options.config().isEnabled && isRecovery(this, secret)) throw unknownToken();
+    if (this.#options.config().isEnabled && isRecoveryToken(this, secret)) throw unknownToken();
     return secret;
   }
 

@@ -1,6 +1,6 @@
 /** The permissions of callers, and the tokens with which the agent itself calls. */
 import type { Permission } from "../acl/authorizer.ts";
-import { anybody, type Caller } from "../acl/acl.ts";
+import { unrestrictedCaller, type Caller } from "../acl/acl.ts";
 import type { AgentTokenKind } from "../config/acl.ts";
 import { abortWith, CancelSource } from "../time/cancel-source.ts";
 import type { Cancel } from "../types/cancel.ts";
@@ -25,16 +25,16 @@ export interface AclApi {
 }
 
 /** An agent whose ACLs are off ignores secrets. */
-export const withoutAcls: AclApi = {
-  resolve: () => Promise.resolve(anybody),
-  resolveNow: () => anybody,
+export const disabledAclApi: AclApi = {
+  resolve: () => Promise.resolve(unrestrictedCaller),
+  resolveNow: () => unrestrictedCaller,
   demand: () => {},
   denied: () => [],
   watch: () => () => {},
 };
 
 /** Runs `wait`, and cancels it when the request is cancelled or the caller's permissions change. */
-export async function whilePermissionsLast(
+export async function untilPermissionsChange(
   acl: AclApi,
   request: { readonly cancel?: Cancel },
   caller: Caller,

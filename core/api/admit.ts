@@ -4,7 +4,7 @@ import type { AgentApi } from "./agent.ts";
 import { tokenForRemote } from "./remote-datacenter.ts";
 import type { WriteOptions } from "./store.ts";
 
-export type Admitter = Pick<AgentApi, "acl" | "tokens" | "config">;
+export type AuthorizationContext = Pick<AgentApi, "acl" | "tokens" | "config">;
 
 /**
  * Returns `where` with the token to pass on. A server of the target datacenter demands the
@@ -12,19 +12,19 @@ export type Admitter = Pick<AgentApi, "acl" | "tokens" | "config">;
  * `permission-denied`.
  */
 export async function authorizeRequest<Where extends WriteOptions>(
-  { acl, tokens, config }: Admitter,
+  { acl, tokens, config }: AuthorizationContext,
   where: Where,
   permissions: readonly Permission[],
 ): Promise<Where> {
   const token = tokens.toSend(where.token);
   const isHere = (where.datacenter || config.datacenter) === config.datacenter;
-  if (config.server && isHere) await demandAll(acl, token, permissions);
+  if (config.server && isHere) await requirePermissions(acl, token, permissions);
   if (token === "") return where;
   return { ...where, token: config.server && !isHere ? await tokenForRemote(acl, token) : token };
 }
 
 /** Rejects with `permission-denied` unless the secret has all the permissions. */
-export async function demandAll(
+export async function requirePermissions(
   acl: AgentApi["acl"],
   secret: string | undefined,
   permissions: readonly Permission[],

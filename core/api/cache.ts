@@ -1,9 +1,9 @@
 /**
  * Answers that an agent keeps in memory, for callers that accept an old one (docs/guides/cache.md).
  */
-import type { Answers, QueryKind, QueryOf } from "../catalog/model/queries.ts";
+import type { QueryResults, QueryKind, QueryOf } from "../catalog/model/queries.ts";
 import type { Millis } from "../types/ids.ts";
-import type { Blocking, ReadMeta, ReadOptions, Shared, SharedRead } from "./store.ts";
+import type { BlockingOptions, ReadMeta, ReadOptions, CachedResult, SharedRead } from "./store.ts";
 
 export interface CacheMeta {
   /** Whether the answer was there before the question. A read that has waited is no hit. */
@@ -15,16 +15,16 @@ export interface CacheMeta {
   readonly age: Millis;
 }
 
-export type Cached<Rendered extends object> = Shared<Rendered> & CacheMeta;
+export type AgentCacheResult<Rendered extends object> = CachedResult<Rendered> & CacheMeta;
 
 /** How far an answer of the store or of the cache may be behind the leader. */
 export function stalenessOf(found: { readonly meta: ReadMeta; readonly age?: Millis }): Millis {
   return found.meta.lastContact + (found.age ?? 0);
 }
 
-export interface Answered<Kind extends QueryKind> {
+export interface ReadResult<Kind extends QueryKind> {
   readonly meta: ReadMeta;
-  readonly answer: Answers[Kind];
+  readonly result: QueryResults[Kind];
 }
 
 export interface FetchOptions {
@@ -50,17 +50,17 @@ export interface CacheApi {
   read<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     options: ReadOptions,
-    blocking?: Blocking,
-  ): Promise<Answered<Kind> & CacheMeta>;
+    blocking?: BlockingOptions,
+  ): Promise<ReadResult<Kind> & CacheMeta>;
 
   /** Like `read`, but keeps a rendering. `bytes` is the memory that the rendering takes. */
   readShared<Kind extends QueryKind, Rendered extends { readonly bytes: number }>(
     request: SharedRead<Kind, Rendered>,
-    blocking?: Blocking,
-  ): Promise<Cached<Rendered>>;
+    blocking?: BlockingOptions,
+  ): Promise<AgentCacheResult<Rendered>>;
 
   /** Returns the rendering that `readShared` keeps under this key, if there is one. */
-  sharedNow<Rendered extends object>(key: string, token?: string): Cached<Rendered> | undefined;
+  sharedNow<Rendered extends object>(key: string, token?: string): AgentCacheResult<Rendered> | undefined;
 
   /**
    * Reports the first answer and each later one, until the returned function is called. Tries again
@@ -69,7 +69,7 @@ export interface CacheApi {
   follow<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     options: ReadOptions,
-    onAnswer: (found: Answered<Kind>) => void,
+    onResult: (found: ReadResult<Kind>) => void,
     onError: (error: unknown) => void,
   ): () => void;
 
@@ -77,5 +77,5 @@ export interface CacheApi {
    * Keeps plain data that no watch can follow. Callers that ask at the same time share one `load`,
    * which therefore must not end with the request of one of them.
    */
-  fetch<Value>(key: string, terms: FetchOptions, load: () => Promise<Value>): Promise<{ readonly value: Value } & CacheMeta>;
+  fetch<Value>(key: string, options: FetchOptions, load: () => Promise<Value>): Promise<{ readonly value: Value } & CacheMeta>;
 }

@@ -11,9 +11,9 @@ import {
   type Change,
   type ChangeSelection,
   type Cursor,
-  parseStart,
-  requireKinds,
-  type Start,
+  parseStartPosition,
+  parseChangeKinds,
+  type StartPosition,
 } from "../catalog/model/changes.ts";
 import type { ItemOf, QueryOf } from "../catalog/model/queries.ts";
 import { sizeOf } from "../catalog/model/size.ts";
@@ -25,7 +25,7 @@ import { AgentError, type ErrorCode } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { finish, type Steps } from "../types/steps.ts";
 import { readKey } from "./read-key.ts";
-import type { ReadOptions, Shared, StoreApi } from "./store.ts";
+import type { ReadOptions, CachedResult, StoreApi } from "./store.ts";
 
 export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOptions, "cancel">> {
   /**
@@ -44,7 +44,7 @@ export interface ChangeReader<Rendered extends object> {
   readonly options: Omit<ReadOptions, "cancel">;
   readonly cancel: Cancel;
   /** Names `render`, as in {@link readKey}. */
-  readonly rendering: readonly (string | boolean)[];
+  readonly renderKey: readonly (string | boolean)[];
   /** Must yield at every undefined item. The result is shared by all readers at the same cursor. */
   readonly render: (items: Iterable<ItemOf<"changes"> | undefined>) => Steps<Rendered>;
 }
@@ -63,31 +63,31 @@ const lasting: readonly ErrorCode[] = ["not-supported", "unknown-method", "permi
  */
 export async function readChanges<Rendered extends object>(
   reader: ChangeReader<Rendered>,
-  start: Start,
+  start: StartPosition,
   wait?: Millis,
-): Promise<Shared<Rendered>> {
-  if (start === "oldest") return ask(reader, {});
-  if (start === "now") return ask(reader, { last: 0 });
-  if (start === "state") return ask(reader, { resets: true });
-  let answer = await ask(reader, { after: start });
-  if (answer.meta.index < start.index) {
+): Promise<CachedResult<Rendered>> {
+  if (start === "oldest") return readBatch(reader, {});
+  if (start === "now") return readBatch(reader, { last: 0 });
+  if (start === "state") return readBatch(reader, { resets: true });
+  let result = await readBatch(reader, { after: start });
+  if (result.meta.index < start.index) {
     // A lease would not do: a follower may have applied an entry before the leader has.
     const certain = { ...reader, options: { ...reader.options, consistency: "consistent" } } as const;
-    answer = await ask(certain, { after: start });
-    if (answer.meta.index < start.index) return ask(certain, { resets: true });
+    result = await readBatch(certain, { after: start });
+    if (result.meta.index < start.index) return readBatch(certain, { resets: true });
   }
-  if (wait === undefined || answer.meta.index > start.index || start.position !== undefined) return answer;
-  const { meta, rendered } = await ask(reader, { after: start }, { minIndex: start.index, wait });
+  if (wait === undefined || result.meta.index > start.index || start.position !== undefined) return result;
+  const { meta, rendered } = await readBatch(reader, { after: start }, { minIndex: start.index, wait });
   return { meta: { ...meta, index: Math.max(meta.index, start.index) }, rendered };
 }
 
-function ask<Rendered extends object>(
-  { store, selection, options, cancel, rendering, render }: ChangeReader<Rendered>,
+function readBatch<Rendered extends object>(
+  { store, selection, options, cancel, renderKey, render }: ChangeReader<Rendered>,
   from: Pick<QueryOf<"changes">, "after" | "last" | "resets">,
   blocking = { minIndex: 0, wait: 0 },
-): Promise<Shared<Rendered>> {
+): Promise<CachedResult<Rendered>> {
   const query = { kind: "changes", ...selection, ...from } as const;
-  const key = readKey(query, options, rendering);
+  const key = readKey(query, options, renderKey);
   return store.readShared<"changes", Rendered>(
     { key, query, options, render: (items) => finish(render(items)), renderLong: render },
     { ...blocking, cancel },
@@ -102,7 +102,7 @@ export async function nextChanges<Rendered extends object>(
   reader: ChangeReader<Rendered>,
   cursor: Cursor,
   clock: Pick<Clock, "after">,
-): Promise<Shared<Rendered> | undefined> {
+): Promise<CachedResult<Rendered> | undefined> {
   for (let delay = retryFirst; !reader.cancel.aborted; delay = Math.min(2 * delay, retryMax)) {
     try {
       return await readChanges(reader, cursor, heartbeat);
@@ -123,8 +123,8 @@ export function iterateChanges(
 ): AsyncIterableIterator<Change> {
   const { kinds, prefix, service, node, last, withoutValues, withoutState } = options;
   const { after, signal, consistency = "default", datacenter = "", token = "" } = options;
-  const selection = { kinds: kinds && requireKinds(kinds), prefix, service, node, last, withoutValues, withoutState };
-  const start = parseStart(String(after ?? ""));
+  const selection = { kinds: kinds && parseChangeKinds(kinds), prefix, service, node, last, withoutValues, withoutState };
+  const start = parseStartPosition(String(after ?? ""));
   const cancel = new CancelSource();
   const end = abortWith(signal, cancel);
   const reader = {
@@ -132,7 +132,7 @@ export function iterateChanges(
     selection,
     options: { consistency, datacenter, token },
     cancel,
-    rendering: ["objects"],
+    renderKey: ["objects"],
     render: collected,
   };
   // Read at once, so that "now" is the moment of the call and not that of the first `next`.
@@ -170,15 +170,15 @@ function* collected(items: Iterable<ItemOf<"changes"> | undefined>): Steps<Colle
 
 async function* followed(
   reader: ChangeReader<Collected>,
-  first: Promise<Shared<Collected>>,
+  first: Promise<CachedResult<Collected>>,
   clock: Clock,
   end: () => void,
 ): AsyncGenerator<Change, undefined> {
   try {
-    let answer: Shared<Collected> | undefined = await first;
-    for (; answer !== undefined; answer = await nextChanges(reader, { index: answer.meta.index }, clock)) {
+    let result: CachedResult<Collected> | undefined = await first;
+    for (; result !== undefined; result = await nextChanges(reader, { index: result.meta.index }, clock)) {
       const turns = new Turns(clock);
-      for (const change of answer.rendered.changes) {
+      for (const change of result.rendered.changes) {
         if (reader.cancel.aborted) return;
         yield change;
         if (turns.over) await turns.next();

@@ -6,7 +6,7 @@ import type { LogIndex } from "../types/ids.ts";
 import type { ReadOptions, WriteOptions } from "./store.ts";
 import type { ListenAddress } from "../config/config.ts";
 
-export { type Accusation, type AccusationCause, type Evidence, noEvidence } from "../serf/evidence.ts";
+export { type SuspicionReport, type SuspicionReportCause, type Evidence, noEvidence } from "../serf/evidence.ts";
 export type { Member } from "../serf/member.ts";
 
 /** One server of the Raft cluster. */

@@ -10,10 +10,10 @@ export interface AddressSource {
   watch(changed: () => void, cancel: Cancel): void;
 }
 
-export type OpenSource = (entry: string, pool: "lan" | "wan") => AddressSource;
+export type AddressSourceFactory = (entry: string, pool: "lan" | "wan") => AddressSource;
 
 /** The latest answer of a source. */
-export interface Discovered {
+export interface DiscoveryResult {
   readonly pool: "lan" | "wan";
   readonly provider: string;
   readonly at: EpochMillis;

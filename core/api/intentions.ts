@@ -1,6 +1,6 @@
 /** Turns requests about intentions into commands, for the HTTP API and the server port alike. */
 import type { ConnectCommandOf } from "../catalog/model/connect-records.ts";
-import { idLookupFault } from "../catalog/model/uuid.ts";
+import { validateLookupId } from "../catalog/model/uuid.ts";
 import { type IntentionDraft, intentionOf, namedIntentionOf } from "../connect/intention-rules.ts";
 import { goQuote } from "../go/text.ts";
 import type { Clock, Crypto } from "../ports/mod.ts";
@@ -33,7 +33,7 @@ export function intentionDelete(id: string): ConnectCommandOf<"intentionDelete">
 }
 
 /** The error for a deletion that found nothing. */
-export function notDeleted(id: string): AgentError {
+export function deleteNotFoundError(id: string): AgentError {
   return rejected(`Cannot delete non-existent intention: '${id}'`);
 }
 
@@ -42,12 +42,12 @@ export function checkSourceType(type: string): void {
 }
 
 /** Consul's text if `id` is no UUID. */
-export function intentionIdFault(id: string): string | undefined {
-  const fault = idLookupFault(id);
-  return fault && `failed intention lookup: index error: ${fault}`;
+export function validateIntentionId(id: string): string | undefined {
+  const error = validateLookupId(id);
+  return error && `failed intention lookup: index error: ${error}`;
 }
 
 function checkId(id: string): void {
-  const fault = intentionIdFault(id);
-  if (fault !== undefined) throw rejected(`Intention lookup failed: ${fault}`);
+  const error = validateIntentionId(id);
+  if (error !== undefined) throw rejected(`Intention lookup failed: ${error}`);
 }

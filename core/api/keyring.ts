@@ -7,7 +7,7 @@ export interface KeyringApi {
    * Returns one answer for each pool, that of the WAN pool first. Rejects with `no-datacenter` if
    * another datacenter does not answer, and with `rejected` if this agent has no pools.
    */
-  run(request: KeyringRequest): Promise<readonly KeyringAnswer[]>;
+  run(request: KeyringRequest): Promise<readonly KeyringResponse[]>;
 }
 
 export interface KeyringRequest {
@@ -28,7 +28,7 @@ export interface KeyringRequest {
 }
 
 /** The answers of the members of one pool. */
-export interface KeyringAnswer {
+export interface KeyringResponse {
   readonly wan: boolean;
   readonly datacenter: string;
   readonly segment: string;

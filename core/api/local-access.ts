@@ -4,11 +4,11 @@
  */
 import type { Permission } from "../acl/authorizer.ts";
 import type { Caller } from "../acl/acl.ts";
-import { reservedFor } from "../catalog/model/check-ids.ts";
+import { maintenanceTargetOf } from "../catalog/model/check-ids.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../config/definitions/definitions.ts";
 import { hasErrorCode } from "../types/errors.ts";
 import type { AgentApi } from "./agent.ts";
-import { type Permit, unknownId } from "./local.ts";
+import { type PermissionGuard, unknownIdError } from "./local.ts";
 import { permissionsForService } from "../acl/operations.ts";
 import { sameName } from "../types/names.ts";
 
@@ -16,11 +16,11 @@ type Holder = Pick<AgentApi, "local" | "config">;
 type Action = "read" | "write";
 
 /** Checks permissions now, so unauthorized callers do not queue, and again through the result. */
-export function permitFor(
+export function createPermissionGuard(
   { acl, config }: Pick<AgentApi, "acl" | "config">,
   caller: Caller,
   needed: () => readonly Permission[],
-): Permit {
+): PermissionGuard {
   const permit = (): void => {
     for (const permission of needed()) acl.demand(caller, permission);
   };
@@ -32,7 +32,7 @@ export function permitFor(
  * Settles as `deregistration` does. A caller takes `not-found` for the success of its earlier
  * attempt, so that error waits until the removal is on the disk and in the catalog.
  */
-export function confirmingRemoval<Value>(
+export function confirmDeregistration<Value>(
   { local }: Holder,
   { kind, id }: { readonly kind: "service" | "check"; readonly id: string },
   deregistration: () => Promise<Value>,
@@ -46,7 +46,7 @@ export function confirmingRemoval<Value>(
 /** Throws `not-found`. */
 export function servicePermission({ local }: Holder, action: Action, id: string): Permission {
   const entry = local.services.get(id);
-  if (entry === undefined) throw unknownId("service", id);
+  if (entry === undefined) throw unknownIdError("service", id);
   return onService(action, { name: entry.service.service, givenId: id });
 }
 
@@ -57,7 +57,7 @@ export function nodePermission({ config }: Holder, action: Action): Permission {
 /** Throws `not-found`. */
 export function checkPermission(holder: Holder, action: Action, id: string): Permission {
   const check = holder.local.checks.get(id)?.check;
-  if (check === undefined) throw unknownId("check", id);
+  if (check === undefined) throw unknownIdError("check", id);
   return check.serviceId === "" ? nodePermission(holder, action) : onService(action, { name: check.serviceName, givenId: id });
 }
 
@@ -93,7 +93,7 @@ function toWriteOwner(holder: Holder, serviceId: string): Permission {
 }
 
 function toTakeCheckId(holder: Holder, { id, serviceId }: Pick<CheckDefinition, "id" | "serviceId">): readonly Permission[] {
-  const owner = reservedFor(id);
+  const owner = maintenanceTargetOf(id);
   // A check of another service would outlast the owner, and block the next service with that ID.
   const ifForeign = sameName(owner ?? serviceId, serviceId) ? [] : [nodePermission(holder, "write")];
   if (holder.local.checks.has(id)) return [checkPermission(holder, "write", id), ...ifForeign];

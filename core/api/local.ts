@@ -59,7 +59,7 @@ export interface CheckRuns {
  * Throws to refuse a change. It is called when the change has its turn, because those that wait
  * before it may give an ID to another owner.
  */
-export type Permit = () => void;
+export type PermissionGuard = () => void;
 
 /**
  * The services and checks that were registered with this agent. The agent decides what is right,
@@ -80,11 +80,11 @@ export interface LocalApi {
   /** Rejects with `bad-request`, or with `rejected` and Consul's text. */
   registerService(
     definition: ServiceDefinition,
-    options?: { readonly replaceExistingChecks?: boolean; readonly permit?: Permit },
+    options?: { readonly replaceExistingChecks?: boolean; readonly permit?: PermissionGuard },
   ): Promise<void>;
-  deregisterService(id: string, permit?: Permit): Promise<void>;
-  registerCheck(definition: CheckDefinition, permit?: Permit): Promise<void>;
-  deregisterCheck(id: string, permit?: Permit): Promise<void>;
+  deregisterService(id: string, permit?: PermissionGuard): Promise<void>;
+  registerCheck(definition: CheckDefinition, permit?: PermissionGuard): Promise<void>;
+  deregisterCheck(id: string, permit?: PermissionGuard): Promise<void>;
   /**
    * Resolves as an earlier deregistration of this ID would now, and at once if there was none. Call
    * it before you report an ID as unknown to somebody who wants it removed.
@@ -96,7 +96,7 @@ export interface LocalApi {
    * Returns false if there is no such service. `token` sends the maintenance to the catalog. The
    * default is the token of the service, and for the node the agent's.
    */
-  setServiceMaintenance(id: string, enable: boolean, reason: string, token?: string, permit?: Permit): Promise<boolean>;
+  setServiceMaintenance(id: string, enable: boolean, reason: string, token?: string, permit?: PermissionGuard): Promise<boolean>;
   setNodeMaintenance(enable: boolean, reason: string, token?: string): Promise<void>;
   /** Throws `not-found`. */
   checkRuns(checkId: string): CheckRuns;
@@ -109,7 +109,7 @@ export interface LocalApi {
 }
 
 /** Consul 1.8 ignores an unknown ID, or answers 500. Later versions answer as this does. */
-export function unknownId(kind: "service" | "check", id: string): AgentError {
+export function unknownIdError(kind: "service" | "check", id: string): AgentError {
   const hint = `Ensure that the ${kind} ID is passed, not the ${kind} name.`;
   return new AgentError("not-found", { message: `Unknown ${kind} ID ${goQuote(id)}. ${hint}` });
 }

@@ -2,31 +2,31 @@
  * Prepared queries. The store keeps and explains them. Executing one is more than a read of the
  * store, because it needs randomness and other datacenters: a plugin does that (`queryExecutors`).
  */
-import { filledIn } from "../catalog/model/prepared-query-template.ts";
-import type { Answers, QueryOf } from "../catalog/model/queries.ts";
-import type { CheckedInstance } from "../catalog/model/records.ts";
-import { nonExistent } from "../catalog/model/command-rejected.ts";
+import { renderQueryTemplate } from "../catalog/model/prepared-query-template.ts";
+import type { QueryResults, QueryOf } from "../catalog/model/queries.ts";
+import type { CheckServiceNode } from "../catalog/model/records.ts";
+import { nonExistentMessage } from "../catalog/model/command-rejected.ts";
 import {
   type PreparedQuery,
   type PreparedQueryRecord,
   isNamed,
   type ConnectCommand,
-  unlessHidden,
+  requireVisible,
 } from "../catalog/model/connect-records.ts";
-import { idLookupFault } from "../catalog/model/uuid.ts";
+import { validateLookupId } from "../catalog/model/uuid.ts";
 import { parseDuration } from "../go/duration.ts";
 import { type Crypto, uuid } from "../ports/mod.ts";
 import { AgentError, rejected } from "../types/errors.ts";
 import { queryCharactersMax, queryNameLengthMax, queryRegexpLengthMax } from "../types/work-limits.ts";
 import type { ReadMeta, ReadOptions, StoreApi, WriteOptions } from "./store.ts";
-import { metaFault } from "../catalog/model/validate-service.ts";
+import { validateMetadata } from "../catalog/model/validate-service.ts";
 
 export interface QueryExecutor {
   /** Never blocks. Rejects with `not-found` for an unknown query, and as `store.read` does. */
-  execute(execution: Execution, options: ReadOptions): Promise<Executed>;
+  execute(execution: ExecuteRequest, options: ReadOptions): Promise<ExecuteResponse>;
 }
 
-export interface Execution {
+export interface ExecuteRequest {
   readonly idOrName: string;
   /** The most instances to return; 0 or less for all. */
   readonly limit?: number;
@@ -37,12 +37,12 @@ export interface Execution {
   readonly sourceIp?: string;
 }
 
-export interface Executed {
+export interface ExecuteResponse {
   /** The index is 0. */
   readonly meta: ReadMeta;
-  readonly answer: {
+  readonly result: {
     readonly service: string;
-    readonly instances: readonly CheckedInstance[];
+    readonly instances: readonly CheckServiceNode[];
     /** True if the order is known to be mere chance, so that a cache may draw another one. */
     readonly isShuffled: boolean;
     readonly dnsTtl: string;
@@ -54,14 +54,14 @@ export interface Executed {
 }
 
 /** The key for `cache.fetch`. Unlike Consul's, it has all that the order depends on. */
-export function executionKey(execution: Execution, { datacenter = "" }: ReadOptions): string {
+export function executionKey(execution: ExecuteRequest, { datacenter = "" }: ReadOptions): string {
   return `prepared query ${JSON.stringify([execution, datacenter])}`;
 }
 
 /** Throws `permission-denied`, or `not-found` with the text that other agents look for. */
-export function foundQuery(answer: Answers["preparedQuery"]): PreparedQueryRecord {
-  if (answer === undefined) throw new AgentError("not-found", { message: "Query not found" });
-  return unlessHidden(answer);
+export function requirePreparedQuery(result: QueryResults["preparedQuery"]): PreparedQueryRecord {
+  if (result === undefined) throw new AgentError("not-found", { message: "Query not found" });
+  return requireVisible(result);
 }
 
 /** Throws `rejected` if `id` is no UUID. */
@@ -74,7 +74,7 @@ export function queryById(id: string): QueryOf<"preparedQuery"> {
  * Validates and carries out "create", "update" or "delete". Returns the ID. Rejects with `rejected`
  * and Consul's text, and as `store.write` does.
  */
-export async function changeQuery(
+export async function applyPreparedQuery(
   { store, crypto }: { readonly store: StoreApi; readonly crypto: Crypto },
   operation: string,
   query: PreparedQuery,
@@ -82,7 +82,7 @@ export async function changeQuery(
 ): Promise<string> {
   const result = await store.write(commandFor(operation, query, crypto), options);
   if (result.kind === "rejected") throw rejected(result.message);
-  if (result.kind === "took" && !result.effect) throw rejected(nonExistent("prepared query", query.id));
+  if (result.kind === "took" && !result.effect) throw rejected(nonExistentMessage("prepared query", query.id));
   return result.kind === "stored" ? result.id : query.id;
 }
 
@@ -91,17 +91,17 @@ function commandFor(mode: string, query: PreparedQuery, crypto: Crypto): Connect
   else if (query.id !== "") throw rejected("ID must be empty when creating a new prepared query");
   if (mode === "delete") return { kind: "preparedQueryDelete", id: query.id };
   if (mode !== "create" && mode !== "update") throw rejected(`Unknown prepared query operation: ${mode}`);
-  const problem = problemOf(query);
-  if (problem !== undefined) throw rejected(`Invalid prepared query: ${problem}`);
+  const error = validateQuery(query);
+  if (error !== undefined) throw rejected(`Invalid prepared query: ${error}`);
   try {
-    filledIn(query, query.name);
+    renderQueryTemplate(query, query.name);
   } catch (error) {
     throw error instanceof AgentError ? rejected(`failed compiling template: ${error.message}`) : error;
   }
   return { kind: "preparedQueryPut", mode, query: { ...query, id: query.id || uuid(crypto) } };
 }
 
-function problemOf(query: PreparedQuery): string | undefined {
+function validateQuery(query: PreparedQuery): string | undefined {
   const { NearestN, Datacenters, Targets } = query.service.Failover;
   if (!isNamed(query) && query.session === "") return "Must be bound to a session";
   if (query.name.length > queryNameLengthMax) return `Name must have at most ${queryNameLengthMax} characters`;
@@ -113,16 +113,16 @@ function problemOf(query: PreparedQuery): string | undefined {
   if (NearestN < 0) return `Bad NearestN '${NearestN}', must be >= 0`;
   if (Targets !== undefined && (NearestN > 0 || (Datacenters ?? []).length > 0))
     return "Targets cannot be populated with NearestN or Datacenters";
-  return metaFault(query.service.NodeMeta ?? {}, true) ?? ttlProblem(query.dnsTtl);
+  return validateMetadata(query.service.NodeMeta ?? {}, true) ?? validateTtl(query.dnsTtl);
 }
 
-function ttlProblem(text: string): string | undefined {
+function validateTtl(text: string): string | undefined {
   const ttl = parseDuration(text || "0");
-  if (ttl.kind === "invalid") return `Bad DNS TTL '${text}': ${ttl.problem}`;
+  if (ttl.kind === "invalid") return `Bad DNS TTL '${text}': ${ttl.error}`;
   return ttl.millis < 0 ? `DNS TTL '${Math.round(ttl.millis * 1e6)}', must be >=0` : undefined;
 }
 
 function checkId(id: string, prefix: string): void {
-  const fault = idLookupFault(id);
-  if (fault !== undefined) throw rejected(`${prefix}failed prepared query lookup: index error: ${fault}`);
+  const error = validateLookupId(id);
+  if (error !== undefined) throw rejected(`${prefix}failed prepared query lookup: index error: ${error}`);
 }

@@ -8,13 +8,13 @@ type Part = string | boolean;
  * Two reads have the same key only if they ask the same query of the same datacenter, with the same
  * consistency, and render the answer in the same way. The store adds the reader's permissions.
  *
- * `rendering` names the function that renders, and lists everything it depends on besides the
+ * `renderKey` names the function that renders, and lists everything it depends on besides the
  * answer: for example `["http", "/v1/kv/", "raw"]`.
  */
-export function readKey(query: Query, options: ReadOptions, rendering: readonly Part[]): string {
+export function readKey(query: Query, options: ReadOptions, renderKey: readonly Part[]): string {
   const { consistency, datacenter = "" } = options;
   let key = "";
-  for (const part of rendering) key += written(part);
+  for (const part of renderKey) key += written(part);
   key += consistency + written(datacenter);
   const fields = query as Readonly<Record<string, unknown>>;
   for (const name in fields) if (fields[name] !== undefined) key += name + written(fields[name]);

@@ -30,7 +30,7 @@ export async function tokenForRemote(resolver: Resolving, secret = ""): Promise<
 }
 
 /** Directs a global command for this datacenter to the primary one. */
-export function directed(
+export function routeGlobalWrite(
   command: Command,
   options: WriteOptions,
   { acl, datacenter }: Pick<AgentConfig, "acl" | "datacenter">,

@@ -25,7 +25,7 @@ export interface Repair {
   readonly sparesCatalog?: boolean;
 }
 
-export interface Repaired {
+export interface RepairResult {
   /** "catalog": no live agent had the service. An agent that returns with it registers it again. */
   readonly at: "agent" | "catalog";
   /** Present if the repair was about a check. */
@@ -38,7 +38,7 @@ export interface RepairApi {
    * `not-found`, with `permission-denied` if the owner refuses, with `not-supported` if it is an
    * original Consul, with `rejected` if it is not alive, and with `timeout` if it does not answer.
    */
-  carryOut(repair: Repair, options?: WriteOptions): Promise<Repaired>;
+  carryOut(repair: Repair, options?: WriteOptions): Promise<RepairResult>;
 }
 
 export function actionOf({ kind }: Pick<Repair, "kind">): "read" | "write" {
@@ -46,6 +46,9 @@ export function actionOf({ kind }: Pick<Repair, "kind">): "read" | "write" {
 }
 
 /** The request that does the same at the owner's HTTP API. The same restrictions apply to both. */
-export function ownRequest({ kind, id }: Pick<Repair, "kind" | "id">): { readonly method: "GET" | "PUT"; readonly path: string } {
+export function httpRequestOf({ kind, id }: Pick<Repair, "kind" | "id">): {
+  readonly method: "GET" | "PUT";
+  readonly path: string;
+} {
   return { method: kind === "check/runs" ? "GET" : "PUT", path: `/v1/agent/${kind}${kind === "maintenance" ? "" : `/${id}`}` };
 }

@@ -1,6 +1,6 @@
 /** Queries and commands of the catalog, in this datacenter or in another. */
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
-import type { Answers, Evaluation, ItemOf, LongEvaluation, Query, QueryKind, QueryOf } from "../catalog/model/queries.ts";
+import type { QueryResults, Evaluation, ItemOf, LongEvaluation, Query, QueryKind, QueryOf } from "../catalog/model/queries.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 
@@ -22,7 +22,7 @@ export interface ReadOptions {
   /**
    * Aborted when the client no longer needs the answer. A read that waits for a leader or for a
    * server then ends within a moment, and rejects with `cancelled`. `readShared` ignores this field
-   * and uses the one in {@link Blocking}.
+   * and uses the one in {@link BlockingOptions}.
    */
   readonly cancel?: Cancel;
 }
@@ -35,7 +35,7 @@ export interface WriteOptions {
   readonly cancel?: Cancel;
 }
 
-export interface Blocking {
+export interface BlockingOptions {
   /**
    * Wait until the index of the result is greater than this. With 0 the read does not wait, and
    * `cancel` has the same meaning as in {@link ReadOptions}.
@@ -78,7 +78,7 @@ export interface StoreApi {
   read<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     options: ReadOptions,
-  ): Promise<{ readonly meta: ReadMeta; readonly answer: Answers[Kind] }>;
+  ): Promise<{ readonly meta: ReadMeta; readonly result: QueryResults[Kind] }>;
 
   /**
    * Reads and renders once for many callers. All callers with the same `key` (read-key.ts) and
@@ -89,8 +89,8 @@ export interface StoreApi {
    */
   readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
-    blocking?: Blocking,
-  ): Promise<Shared<Rendered>>;
+    blocking?: BlockingOptions,
+  ): Promise<CachedResult<Rendered>>;
 
   /**
    * Returns what an earlier `readShared` with this key rendered, if it is still fresh and this
@@ -98,7 +98,7 @@ export interface StoreApi {
    * way.
    * @unstable
    */
-  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined;
+  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): CachedResult<Rendered> | undefined;
 
   /**
    * Sends a command to the leader, and waits until it is applied. Rejects with `no-leader`,
@@ -135,8 +135,8 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
    */
   readonly isNegative?: (rendered: object) => boolean;
   /** Only the ACL store sets this. */
-  readonly view?: CatalogView | undefined;
-  readonly render: (answer: Answers[Kind], meta: ReadMeta) => Rendered;
+  readonly view?: FilteredCatalog | undefined;
+  readonly render: (result: QueryResults[Kind], meta: ReadMeta) => Rendered;
   /**
    * Renders a list that is too long for a single turn. It takes the items one by one, and yields
    * after every few kilobytes and at every undefined item, so that other work can go on. `meta` may
@@ -149,26 +149,29 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
 }
 
 /** The catalog as readers with certain permissions see it. The methods are those of the catalog. */
-export interface CatalogView {
+export interface FilteredCatalog {
   /** Sets the keys of its shared reads apart from all others. */
   readonly keyPrefix: string;
-  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Evaluation<Answers[Kind]>;
+  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Evaluation<QueryResults[Kind]>;
   isLong(query: Query): boolean;
   evaluateLong(query: Query): LongEvaluation | undefined;
   /** Stops holding the index of the answer steady, if it is below an `index` of the past. */
   forgetBelow(query: Query, index: LogIndex): void;
 }
 
-export interface Shared<Rendered extends object> {
+export interface CachedResult<Rendered extends object> {
   readonly meta: ReadMeta;
   readonly rendered: Rendered;
 }
 
-export function filteredIf(isFiltered: boolean | undefined, meta: ReadMeta): ReadMeta {
+export function withFilteredFlag(isFiltered: boolean | undefined, meta: ReadMeta): ReadMeta {
   return isFiltered === true ? { ...meta, isFiltered } : meta;
 }
 
 /** The time for which a read waits if it asks for `wait`, before any is added at random. */
-export function waitOf(config: { readonly defaultQueryTime: Millis; readonly maxQueryTime: Millis }, wait: Millis): Millis {
+export function effectiveWait(
+  config: { readonly defaultQueryTime: Millis; readonly maxQueryTime: Millis },
+  wait: Millis,
+): Millis {
   return Math.min(wait || config.defaultQueryTime, config.maxQueryTime);
 }

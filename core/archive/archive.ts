@@ -27,8 +27,8 @@ import { proconsulVersion } from "../version.ts";
 import { stateBytesMax, writeArchive } from "./format.ts";
 import {
   type ArchiveSource,
-  archiveIn,
-  listDropped,
+  openArchive,
+  formatDroppedRecords,
   readRows,
   requireRestorable,
   type VerifiedArchive,
@@ -48,7 +48,7 @@ const savesMax = 2;
 const nothingToSave =
   "Raft error when taking snapshot: nothing new to snapshot: since it started, this server has not received the commit index from a leader";
 
-export interface ArchivesOptions {
+export interface ArchiverOptions {
   readonly catalog: Catalog;
   readonly store: Pick<StoreApi, "read" | "write"> & {
     /** The metadata of an answer that reflects the state at `index`. */
@@ -66,13 +66,13 @@ interface ArchiveRestore {
   readonly onlyIfNew?: boolean;
 }
 
-export class Archives {
-  readonly #options: ArchivesOptions;
+export class Archiver {
+  readonly #options: ArchiverOptions;
   #saves = 0;
   /** The ID of the restore that this server is carrying out. */
   #restoring: string | undefined;
 
-  constructor(options: ArchivesOptions) {
+  constructor(options: ArchiverOptions) {
     this.#options = options;
   }
 
@@ -139,7 +139,7 @@ export class Archives {
       const { meta, summary } = verified;
       const { index } = meta;
       if (summary !== undefined && summary.dropped.size > 0)
-        logger.log("warn", "skipping unsupported data in the snapshot", { what: listDropped(summary) });
+        logger.log("warn", "skipping unsupported data in the snapshot", { what: formatDroppedRecords(summary) });
       logger.log("info", "restoring a snapshot", { index });
       await this.#replay(id, archive, verified, onlyIfNew);
       logger.log("info", "restored a snapshot", { index });
@@ -234,10 +234,10 @@ export class Archives {
 }
 
 export class ArchiveFiles implements SnapshotApi {
-  readonly #archives: Archives;
+  readonly #archives: Archiver;
   readonly #compression: Compression;
 
-  constructor(archives: Archives, compression: Compression) {
+  constructor(archives: Archiver, compression: Compression) {
     this.#archives = archives;
     this.#compression = compression;
   }
@@ -248,6 +248,6 @@ export class ArchiveFiles implements SnapshotApi {
   }
 
   async restore(file: Bytes, { partial = false }: RestoreOptions = {}): Promise<void> {
-    await this.#archives.restore(archiveIn(file, this.#compression), { partial });
+    await this.#archives.restore(openArchive(file, this.#compression), { partial });
   }
 }

@@ -4,13 +4,13 @@
 import type { CaRecord, CaRootRecord } from "../catalog/model/ca-records.ts";
 import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
-import { type CaConfiguration, configurationFault, settingsOf } from "../connect/ca-settings.ts";
+import { type CaConfiguration, validateCaConfiguration, settingsOf } from "../connect/ca-settings.ts";
 import { decodeCaConfiguration, decodeRoot, writeRoot } from "../endpoints/connect-ca.ts";
 import { encodeMap, encodeTime, timeField } from "../endpoints/wire/values.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { toHex, utf8 } from "../types/bytes.ts";
 import { type ConsulRecord, configFields, recordType, withExactConfig } from "./consul-records.ts";
-import { withColons } from "../connect/connect.ts";
+import { formatColonHex } from "../connect/connect.ts";
 
 const recordsMax = 1024;
 /** WebCrypto lacks the curve P-224. */
@@ -34,7 +34,7 @@ export class ConsulCa {
     const configuration = decodeCaConfiguration(withExactConfig(configured));
     const root = { ...decodeRoot(active), clusterId: configured.text("ClusterID") };
     const signer = this.#signerOf(root);
-    if (signer === undefined || root.keyKind.bits === unusableBits || configurationFault(configuration) !== undefined)
+    if (signer === undefined || root.keyKind.bits === unusableBits || validateCaConfiguration(configuration) !== undefined)
       return "foreign";
     const overlap = overlapOf(configuration);
     const retired = roots
@@ -77,7 +77,7 @@ export function* caRecords(ca: CaRecord, crypto: Crypto): Generator<ConsulRecord
   const { privateKey, rootCert } = settingsOf(configuration);
   const digest = crypto.sha256().update(utf8(`${privateKey},${rootCert},${intermediate === ""}`));
   const key = { PrivateKey: ca.key, RootCert: root.cert, IntermediateCert: intermediate };
-  const id = withColons(toHex(digest.digest()));
+  const id = formatColonHex(toHex(digest.digest()));
   yield [recordType.caKey, { ID: id, ...key, CreateIndex: ca.createIndex, ModifyIndex: ca.modifyIndex }];
   yield [
     recordType.caConfiguration,

@@ -10,32 +10,32 @@ import type { ConfigEntryRecord, IntentionRecord } from "../catalog/model/connec
 import { Fields, textOf } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import { entryShapes } from "../connect/entry-schema.ts";
-import { legacyView } from "../connect/intentions.ts";
+import { toLegacyIntention } from "../connect/intentions.ts";
 import { entryRecordOf, intentionsKind, intentionsOf } from "../connect/service-intentions.ts";
-import { encodeEntryRecord, requestedEntry } from "../endpoints/wire/config-entry.ts";
+import { encodeEntryRecord, decodeEntryRequest } from "../endpoints/wire/config-entry.ts";
 import { decodeIntention, encodeIntention } from "../endpoints/wire/intention.ts";
-import { packed, Unpacker, unpackedArgs } from "../rpc/packed.ts";
+import { packValues, Unpacker, unpackArgs } from "../rpc/packed.ts";
 import type { JsonObject } from "../types/json.ts";
 import { deepEqual } from "../types/same.ts";
 import {
-  additionalRows,
-  additions,
+  encodeExtensionRows,
+  extensionField,
   type ConsulRecord,
   recordType,
   type Row,
-  type Translation,
+  type TranslatedRecord,
   withoutNulls,
 } from "./consul-records.ts";
 import { NameMap } from "../types/names.ts";
 
 /** The kinds that Proconsul keeps, and Consul 1.8 does not know. */
-const laterKinds: ReadonlySet<string> = new Set(["mesh", "jwt-provider"]);
+const kindsAfterConsul18: ReadonlySet<string> = new Set(["mesh", "jwt-provider"]);
 
 /** Returns "KIND/NAME" if the row needs a config entry that Consul 1.8 crashes on. */
-export function laterEntryOf([table, row]: Row): string | undefined {
+export function unsupportedEntryOf([table, row]: Row): string | undefined {
   if (table === "configEntries") {
     const { Kind, Name } = (row as ConfigEntryRecord).entry;
-    return laterKinds.has(Kind) ? `${Kind}/${Name}` : undefined;
+    return kindsAfterConsul18.has(Kind) ? `${Kind}/${Name}` : undefined;
   }
   if (table !== "intentions") return undefined;
   const { permissions, jwt, source, destination } = row as IntentionRecord;
@@ -43,19 +43,19 @@ export function laterEntryOf([table, row]: Row): string | undefined {
 }
 
 /** Throws `Malformed` for an entry that cannot be read. Its loss might widen a right. */
-export function entryRows(value: Value): Translation {
+export function entryRows(value: Value): TranslatedRecord {
   const kind = textOf(new Unpacker(value).next(), "the kind");
   if (!Object.hasOwn(entryShapes, kind)) return { lost: `config entries of the kind ${kind}` };
-  const request = new Fields(unpackedArgs(value));
-  if (request.flag(additions)) return {};
-  const record = requestedEntry(request);
+  const request = new Fields(unpackArgs(value));
+  if (request.flag(extensionField)) return {};
+  const record = decodeEntryRequest(request);
   const { entry, ...indexes } = record;
   if (entry.Kind !== intentionsKind) return { rows: [["configEntries", record]] };
   return { rows: intentionsOf(entry).map((row) => ["intentions", { ...row, ...indexes }]) };
 }
 
-export function intentionRows(fields: Fields): Translation {
-  return fields.flag(additions) ? {} : { rows: [["intentions", decodeIntention(fields)]] };
+export function intentionRows(fields: Fields): TranslatedRecord {
+  return fields.flag(extensionField) ? {} : { rows: [["intentions", decodeIntention(fields)]] };
 }
 
 export function* entryRecords(
@@ -65,14 +65,16 @@ export function* entryRecords(
   for (const record of entries) {
     const forConsul = withoutNulls(record.entry as JsonObject) as ConfigEntryRecord["entry"];
     const isExact = deepEqual(forConsul, record.entry);
-    yield entryRecord({ ...record, entry: forConsul }, isExact ? {} : { [additions]: true });
-    if (!isExact) yield* additionalRows("configEntries", [record]);
+    yield entryRecord({ ...record, entry: forConsul }, isExact ? {} : { [extensionField]: true });
+    if (!isExact) yield* encodeExtensionRows("configEntries", [record]);
   }
-  yield* additionalRows("intentions", intentions);
+  yield* encodeExtensionRows("intentions", intentions);
   const fitsConsul18 =
-    !entries.some((row) => laterEntryOf(["configEntries", row])) && !intentions.some((row) => laterEntryOf(["intentions", row]));
+    !entries.some((row) => unsupportedEntryOf(["configEntries", row])) &&
+    !intentions.some((row) => unsupportedEntryOf(["intentions", row]));
   if (fitsConsul18) {
-    for (const row of intentions) yield [recordType.intention, { ...encodeIntention(legacyView(row) ?? row), [additions]: true }];
+    for (const row of intentions)
+      yield [recordType.intention, { ...encodeIntention(toLegacyIntention(row) ?? row), [extensionField]: true }];
     return;
   }
   // Without this, Consul would look for records of 1.8 until its leader has seen that there are
@@ -83,10 +85,10 @@ export function* entryRecords(
     if (byDestination.get(row.destination.name)?.push(row) === undefined) byDestination.set(row.destination.name, [row]);
   for (const rows of byDestination.values()) {
     const record = entryRecordOf(rows);
-    if (record !== undefined) yield entryRecord(record, { [additions]: true });
+    if (record !== undefined) yield entryRecord(record, { [extensionField]: true });
   }
 }
 
-function entryRecord(record: ConfigEntryRecord, more: { readonly [additions]?: true }): ConsulRecord {
-  return [recordType.configEntry, packed(record.entry.Kind, { Entry: encodeEntryRecord(record), ...more })];
+function entryRecord(record: ConfigEntryRecord, more: { readonly [extensionField]?: true }): ConsulRecord {
+  return [recordType.configEntry, packValues(record.entry.Kind, { Entry: encodeEntryRecord(record), ...more })];
 }

@@ -4,12 +4,12 @@
  *   {LastIndex}  (type byte, one msgpack value)…
  *
  * Consul ignores fields that it does not know, but it crashes on an unknown type. So Proconsul's
- * additions travel in the field {@link additions}: of the record that they belong to, or of an
+ * additions travel in the field {@link extensionField}: of the record that they belong to, or of an
  * index record that holds whole rows.
  */
 import type { AclTable } from "../catalog/model/acl-records.ts";
 import type { Topic } from "../catalog/model/queries.ts";
-import { batches, unframed } from "../catalog/snapshot/snapshot.ts";
+import { encodeRowFrames, decodeSnapshotFrame } from "../catalog/snapshot/snapshot.ts";
 import { topics } from "../catalog/tables/watch.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed } from "../codec/msgpack.ts";
@@ -25,7 +25,7 @@ export type ConsulRecord = readonly [type: number, value: Encodable];
 export type Row = readonly [table: string, row: unknown];
 
 /** The result of translating one record. */
-export interface Translation {
+export interface TranslatedRecord {
   readonly rows?: readonly Row[];
   /** Names, in the plural, what Proconsul cannot honour of it. */
   readonly lost?: string;
@@ -57,18 +57,21 @@ export const aclRecordType: Readonly<Record<AclTable, number>> = {
 };
 
 /** The name of the field with Proconsul's additions. */
-export const additions = "Proconsul";
+export const extensionField = "Proconsul";
 
 /** Wraps rows that Consul has no record for. Consul keeps nothing of them but one unused index. */
-export function* additionalRows(table: string, rows: Iterable<unknown>): Generator<ConsulRecord> {
-  for (const frame of batches(table, rows)) yield [recordType.index, { Key: "proconsul", Value: 0, [additions]: frame }];
+export function* encodeExtensionRows(table: string, rows: Iterable<unknown>): Generator<ConsulRecord> {
+  for (const frame of encodeRowFrames(table, rows))
+    yield [recordType.index, { Key: "proconsul", Value: 0, [extensionField]: frame }];
 }
 
-/** The reverse of {@link additionalRows}, for any index record. The catalog checks the rows. */
-export function readAdditionalRows(record: Fields): readonly Row[] {
-  const frame = record.bytes(additions);
+/**
+ * The reverse of {@link encodeExtensionRows}, for any index record. The catalog checks the rows.
+ */
+export function decodeExtensionRows(record: Fields): readonly Row[] {
+  const frame = record.bytes(extensionField);
   if (frame === undefined) return [];
-  const value = unframed(frame);
+  const value = decodeSnapshotFrame(frame);
   const [table, rows] = Array.isArray(value) ? value : [];
   if (typeof table !== "string" || table in aclRecordType || !Array.isArray(rows))
     throw new Malformed("expected additional rows");
@@ -87,12 +90,15 @@ export function withoutNulls<Data extends Json>(value: Data): Data {
 /** The free-form field `Config` for Consul, and the exact one beside it if that differs. */
 export function configFields(config: JsonObject): Struct {
   const forConsul = withoutNulls(config);
-  return { Config: encodeJsonObject(forConsul), ...(!deepEqual(forConsul, config) && { [additions]: encodeJsonObject(config) }) };
+  return {
+    Config: encodeJsonObject(forConsul),
+    ...(!deepEqual(forConsul, config) && { [extensionField]: encodeJsonObject(config) }),
+  };
 }
 
 /** The reverse of {@link configFields}. */
 export function withExactConfig(fields: Fields): Fields {
-  return fields.has(additions) ? new Fields(new Map(fields.map).set("Config", fields.value(additions))) : fields;
+  return fields.has(extensionField) ? new Fields(new Map(fields.map).set("Config", fields.value(extensionField))) : fields;
 }
 
 /**

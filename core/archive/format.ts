@@ -12,7 +12,7 @@ import type { Crypto } from "../ports/crypto.ts";
 import { type Bytes, emptyBytes, equalBytes, concat, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { JsonObject } from "../types/json.ts";
-import { type TarEntry, tarEnd, tarHeader, TarFault, tarPadding, TarReader } from "./tar.ts";
+import { type TarEntry, tarEnd, tarHeader, TarError, tarPadding, TarReader } from "./tar.ts";
 
 /** The largest compressed archive file. It is held in memory. */
 export const archiveBytesMax = 512 * 1024 * 1024;
@@ -101,7 +101,7 @@ export async function readArchive(
   const reader = new TarReader(archive);
   try {
     const meta = await readEntries(crypto, reader, options).catch((error: unknown) => {
-      throw error instanceof ArchiveFault ? rejected(`failed to read snapshot file: ${error.message}`) : error;
+      throw error instanceof ArchiveError ? rejected(`failed to read snapshot file: ${error.message}`) : error;
     });
     // Errors after the last entry, such as a wrong gzip checksum, are reported without a prefix.
     await inWords(
@@ -110,7 +110,7 @@ export async function readArchive(
     );
     return meta;
   } catch (error) {
-    throw error instanceof ArchiveFault || error instanceof GzipFault ? rejected(error.message) : error;
+    throw error instanceof ArchiveError || error instanceof GzipError ? rejected(error.message) : error;
   } finally {
     await reader.close().catch(() => {});
   }
@@ -131,7 +131,7 @@ async function readEntries(
       () => reader.next(),
     );
     if (entry === undefined) break;
-    if (seen.has(entry.name)) throw new ArchiveFault(`unexpected file ${JSON.stringify(entry.name)} in snapshot`);
+    if (seen.has(entry.name)) throw new ArchiveError(`unexpected file ${JSON.stringify(entry.name)} in snapshot`);
     seen.add(entry.name);
     switch (entry.name) {
       case "meta.json": {
@@ -147,7 +147,7 @@ async function readEntries(
         const hash = crypto.sha256();
         const content = reader.content(entry);
         if (entry.size > stateBytesMax)
-          throw new ArchiveFault(
+          throw new ArchiveError(
             `failed to read or write snapshot data: ${entry.size} bytes exceed the limit of ${stateBytesMax}`,
           );
         for (;;) {
@@ -169,18 +169,18 @@ async function readEntries(
         );
         break;
       default:
-        throw new ArchiveFault(`unexpected file ${JSON.stringify(entry.name)} in snapshot`);
+        throw new ArchiveError(`unexpected file ${JSON.stringify(entry.name)} in snapshot`);
     }
   }
-  const fault = sumsFault(text(sums), digests);
-  if (fault !== undefined) throw new ArchiveFault(`failed checking integrity of snapshot: ${fault}`);
+  const error = validateSums(text(sums), digests);
+  if (error !== undefined) throw new ArchiveError(`failed checking integrity of snapshot: ${error}`);
   return meta as ArchiveMeta;
 }
 
 /**
  * Compares the listed hashes with `digests`. Returns undefined if both files are listed and match.
  */
-function sumsFault(sums: string, digests: Readonly<Record<string, Bytes>>): string | undefined {
+function validateSums(sums: string, digests: Readonly<Record<string, Bytes>>): string | undefined {
   const names = ["meta.json", "state.bin"];
   const seen = new Set<string>();
   for (const line of sums.split("\n")) {
@@ -198,7 +198,7 @@ function sumsFault(sums: string, digests: Readonly<Record<string, Bytes>>): stri
 }
 
 async function readWhole(reader: TarReader, entry: TarEntry, bytesMax: number): Promise<Bytes> {
-  if (entry.size > bytesMax) throw new TarFault(`${entry.name} exceeds ${bytesMax} bytes`);
+  if (entry.size > bytesMax) throw new TarError(`${entry.name} exceeds ${bytesMax} bytes`);
   const pieces: Bytes[] = [];
   for await (const piece of reader.content(entry)) pieces.push(piece.slice());
   return concat(pieces);
@@ -206,13 +206,13 @@ async function readWhole(reader: TarReader, entry: TarEntry, bytesMax: number): 
 
 function formatMeta(meta: ArchiveMeta): string {
   const { release, logIndex, lastCommit } = meta;
-  const additions = {
+  const extensions = {
     Proconsul: release,
     LogIndex: logIndex,
     LastCommitTerm: lastCommit?.term,
     LastCommitIndex: lastCommit?.index,
   };
-  return `${JSON.stringify({ ...raftMeta(meta), ...additions })}\n`;
+  return `${JSON.stringify({ ...raftMeta(meta), ...extensions })}\n`;
 }
 
 /** The fields by which Consul's Raft library describes a snapshot. */
@@ -242,7 +242,7 @@ function parseMeta(json: Bytes): ArchiveMeta {
       /unexpected end|EOF|end of/i.test(messageOf(error)) || json.length === 0
         ? "unexpected end of JSON input"
         : messageOf(error);
-    throw new ArchiveFault(`failed to decode snapshot metadata: ${reason}`);
+    throw new ArchiveError(`failed to decode snapshot metadata: ${reason}`);
   }
   const fields = (typeof value === "object" && value !== null ? value : {}) as Readonly<Record<string, unknown>>;
   const whole = (name: string): number =>
@@ -269,10 +269,10 @@ function parseMeta(json: Bytes): ArchiveMeta {
 }
 
 /** An error in an archive. The message is the part of Consul's text that is known so far. */
-class ArchiveFault extends Error {}
+class ArchiveError extends Error {}
 
-/** An error in the compressed stream. Thrown by {@link decompressed}. */
-class GzipFault extends Error {}
+/** An error in the compressed stream. Thrown by {@link decompressArchive}. */
+class GzipError extends Error {}
 
 async function inWords<Result>(words: (message: string) => string, act: () => Promise<Result>): Promise<Result> {
   try {
@@ -280,8 +280,8 @@ async function inWords<Result>(words: (message: string) => string, act: () => Pr
   } catch (error) {
     // The gzip checksum is compared after all content was read. Its error concerns the whole file,
     // not the entry that is being read, and so gets no prefix here.
-    if (error instanceof GzipFault && error.message !== invalidChecksum) throw new ArchiveFault(words(error.message));
-    if (error instanceof TarFault) throw new ArchiveFault(words(error.message));
+    if (error instanceof GzipError && error.message !== invalidChecksum) throw new ArchiveError(words(error.message));
+    if (error instanceof TarError) throw new ArchiveError(words(error.message));
     throw error;
   }
 }
@@ -293,9 +293,9 @@ const invalidChecksum = "gzip: invalid checksum";
  * Decompresses a gzip file, and reports errors of the platform's decompression with Go's texts.
  * Throws `rejected` if the first bytes are not those of a gzip file.
  */
-export async function* decompressed(file: Bytes, gunzip: (file: Bytes) => AsyncIterable<Bytes>): AsyncGenerator<Bytes> {
-  const fault = gzipHeaderFault(file);
-  if (fault !== undefined) throw rejected(`failed to decompress snapshot: ${fault}`);
+export async function* decompressArchive(file: Bytes, gunzip: (file: Bytes) => AsyncIterable<Bytes>): AsyncGenerator<Bytes> {
+  const error = validateGzipHeader(file);
+  if (error !== undefined) throw rejected(`failed to decompress snapshot: ${error}`);
   let length = 0;
   try {
     for await (const piece of gunzip(file)) {
@@ -303,7 +303,7 @@ export async function* decompressed(file: Bytes, gunzip: (file: Bytes) => AsyncI
       yield piece;
     }
   } catch (error) {
-    throw new GzipFault(gzipText(messageOf(error), length === claimedLength(file)));
+    throw new GzipError(gzipText(messageOf(error), length === claimedLength(file)));
   }
 }
 
@@ -312,7 +312,7 @@ function claimedLength(file: Bytes): number {
   return new DataView(file.buffer, file.byteOffset, file.length).getUint32(file.length - 4, true);
 }
 
-function gzipHeaderFault(file: Bytes): string | undefined {
+function validateGzipHeader(file: Bytes): string | undefined {
   if (file.length === 0) return "EOF";
   if (file.length < gzipHeaderBytes) return "unexpected EOF";
   return file[0] === 0x1f && file[1] === 0x8b && file[2] === 8 ? undefined : "gzip: invalid header";

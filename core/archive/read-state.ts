@@ -27,7 +27,7 @@ import {
   decodeServiceRecord,
   decodeSession,
 } from "../endpoints/wire/records.ts";
-import { exactText, pointer, structList, structs } from "../endpoints/wire/values.ts";
+import { exactTextField, optionalStructField, decodeStructList, structsField } from "../endpoints/wire/values.ts";
 import { goQuote } from "../go/text.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { type Bytes, emptyBytes, strictText, text } from "../types/bytes.ts";
@@ -37,13 +37,13 @@ import { ConsulCa } from "./consul-ca.ts";
 import { entryRows, intentionRows } from "./consul-entries.ts";
 import {
   aclRecordType,
-  additions,
-  readAdditionalRows,
+  extensionField,
+  decodeExtensionRows,
   recordType,
   requireDefaultTenancy,
   type Row,
   topicOfIndexKey,
-  type Translation,
+  type TranslatedRecord,
   withExactConfig,
 } from "./consul-records.ts";
 
@@ -186,7 +186,7 @@ export async function* translateState(
 }
 
 /** Throws `Malformed`, or `rejected` for a record that must not be left behind. */
-function translate(type: number, value: Value): Translation {
+function translate(type: number, value: Value): TranslatedRecord {
   if (internalTypes.has(type) || caTypes.has(type)) return {};
   const aclTable = aclTables.get(type);
   if (aclTable !== undefined) return aclRows(aclTable, struct(value));
@@ -194,18 +194,22 @@ function translate(type: number, value: Value): Translation {
     case recordType.register:
       return registrationRows(struct(value));
     case recordType.coordinates:
-      return { rows: structList(value).map((entry) => ["coordinates", decodeCoordinateEntry(requireDefaultTenancy(entry))]) };
+      return {
+        rows: decodeStructList(value).map((entry) => ["coordinates", decodeCoordinateEntry(requireDefaultTenancy(entry))]),
+      };
     case recordType.autopilot:
       return { rows: [["autopilot", decodeAutopilot(struct(value))]] };
     case recordType.session: {
       const fields = struct(value);
-      return { rows: [["sessions", { ...decodeSession(fields), ...(fields.flag(additions) && { isEnding: true }) }]] };
+      return { rows: [["sessions", { ...decodeSession(fields), ...(fields.flag(extensionField) && { isEnding: true }) }]] };
     }
     case recordType.kv:
       return keyRows(struct(value));
     case recordType.tombstone: {
       const fields = struct(value);
-      return hasTextKey(fields) ? { rows: [["tombstones", [exactText(fields, "Key"), fields.unsigned("ModifyIndex")]]] } : {};
+      return hasTextKey(fields)
+        ? { rows: [["tombstones", [exactTextField(fields, "Key"), fields.unsigned("ModifyIndex")]]] }
+        : {};
     }
     case recordType.preparedQuery:
       return queryRows(struct(value));
@@ -214,7 +218,7 @@ function translate(type: number, value: Value): Translation {
     case recordType.intention:
       return intentionRows(struct(value));
     case recordType.index:
-      return { rows: readAdditionalRows(struct(value)) };
+      return { rows: decodeExtensionRows(struct(value)) };
     default: {
       const origin = type >= firstEnterpriseType ? "Consul Enterprise" : "a later Consul";
       return { lost: leftOutTypes.get(type) ?? `records of ${origin} with the type ${type}` };
@@ -230,23 +234,23 @@ function hasTextKey(fields: Fields): boolean {
   return strictText(fields.bytes("Key") ?? emptyBytes) !== undefined;
 }
 
-function keyRows(fields: Fields): Translation {
+function keyRows(fields: Fields): TranslatedRecord {
   if (!hasTextKey(fields)) return { lost: "keys that are not UTF-8" };
   const { key, value, flags, lockIndex, session, createIndex, modifyIndex } = decodeKv(fields);
-  const [time = 0, author = null] = fields.list(additions);
+  const [time = 0, author = null] = fields.list(extensionField);
   const row = [key, value, flags, lockIndex, session, createIndex, modifyIndex, time];
-  return { rows: [["kv", author === null ? row : [...row, textOf(author, additions)]]] };
+  return { rows: [["kv", author === null ? row : [...row, textOf(author, extensionField)]]] };
 }
 
-function queryRows(fields: Fields): Translation {
+function queryRows(fields: Fields): TranslatedRecord {
   const service = requireDefaultTenancy(fields.fields("Service"));
-  const targets = [service, ...structs(service.fields("Failover"), "Targets")];
+  const targets = [service, ...structsField(service.fields("Failover"), "Targets")];
   if (targets.some((target) => target.text("Peer") + target.text("SamenessGroup") !== ""))
     return { lost: "prepared queries that name a peer" };
   return { rows: [["preparedQueries", decodeQueryRecord(fields)]] };
 }
 
-function aclRows(table: AclTable, fields: Fields): Translation {
+function aclRows(table: AclTable, fields: Fields): TranslatedRecord {
   // Consul's leader gives a legacy token an accessor when it upgrades it.
   if (table === "tokens" && fields.text("AccessorID") === "") return { lost: legacyTokens };
   const record = decodeAclRecord(table, withExactConfig(fields));
@@ -257,19 +261,19 @@ function aclRows(table: AclTable, fields: Fields): Translation {
 }
 
 /** A registration is a node, one of its services, or one of its checks. */
-function registrationRows(fields: Fields): Translation {
-  const [service, check] = [pointer(fields, "Service"), pointer(fields, "Check")];
+function registrationRows(fields: Fields): TranslatedRecord {
+  const [service, check] = [optionalStructField(fields, "Service"), optionalStructField(fields, "Check")];
   if ([fields, service, check].some((part) => part !== undefined && part.text("PeerName") !== ""))
     return { lost: "nodes, services and checks imported from peers" };
   if (service !== undefined) {
     const row: ServiceRecord = decodeServiceRecord(requireDefaultTenancy(service), fields.text("Node"));
-    const hasVirtualIp = service.fields("Proxy").text("Mode") === "transparent" && !service.flag(additions);
+    const hasVirtualIp = service.fields("Proxy").text("Mode") === "transparent" && !service.flag(extensionField);
     return { rows: [["services", row]], ...(hasVirtualIp && { lost: "virtual IPs for transparent proxies" }) };
   }
   if (check === undefined)
     return { rows: [["nodes", decodeNode(new Fields(new Map(fields.map).set("Meta", fields.value("NodeMeta"))))]] };
   const row = decodeCheck(requireDefaultTenancy(check));
-  return { rows: [["checks", check.has(additions) ? { ...row, since: check.float(additions) } : row]] };
+  return { rows: [["checks", check.has(extensionField) ? { ...row, since: check.float(extensionField) } : row]] };
 }
 
 class RecordReader {

@@ -54,7 +54,7 @@ export function tarPadding(size: number): Bytes {
 export const tarEnd: Bytes = new Uint8Array(2 * blockBytes);
 
 /** An error in the archive or in the source that it is read from. */
-export class TarFault extends Error {}
+export class TarError extends Error {}
 
 /**
  * Reads an archive entry by entry. The content of each entry must be read to its end before the
@@ -70,7 +70,7 @@ export class TarReader {
   }
 
   /**
-   * Returns the next entry, or undefined at the end of the archive. Throws {@link TarFault}, and
+   * Returns the next entry, or undefined at the end of the archive. Throws {@link TarError}, and
    * whatever the source throws.
    */
   async next(): Promise<TarEntry | undefined> {
@@ -112,7 +112,7 @@ export class TarReader {
       const rest = this.#chunk.subarray(this.#at);
       this.#at = this.#chunk.length;
       drained += rest.length;
-      if (drained > trailingBytesMax || rest.some((byte) => byte !== 0)) throw new TarFault("data follows the archive");
+      if (drained > trailingBytesMax || rest.some((byte) => byte !== 0)) throw new TarError("data follows the archive");
     }
   }
 
@@ -166,10 +166,10 @@ function octalAt(header: Bytes, at: number, length: number): number | undefined 
   return found === null ? undefined : Number.parseInt(found[1] as string, 8);
 }
 
-function invalidHeader(): TarFault {
-  return new TarFault("archive/tar: invalid tar header");
+function invalidHeader(): TarError {
+  return new TarError("archive/tar: invalid tar header");
 }
 
-function unexpectedEnd(): TarFault {
-  return new TarFault("unexpected EOF");
+function unexpectedEnd(): TarError {
+  return new TarError("unexpected EOF");
 }

@@ -2,15 +2,15 @@
 import { SnapshotReader } from "../catalog/snapshot/snapshot.ts";
 import { Tables } from "../catalog/tables/tables.ts";
 import { Watches } from "../catalog/tables/watch.ts";
-import { inPieces } from "../codec/byte-transform.ts";
+import { splitIntoChunks } from "../codec/byte-transform.ts";
 import type { ByteSource } from "../codec/value-stream.ts";
 import type { Compression } from "../ports/compression.ts";
 import type { Clock, Crypto, Runtime } from "../ports/mod.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { messageOf, rejected } from "../types/errors.ts";
-import { laterEntryOf } from "./consul-entries.ts";
+import { unsupportedEntryOf } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
-import { type ArchiveMeta, decompressed, readArchive, stateBytesMax, writeArchive } from "./format.ts";
+import { type ArchiveMeta, decompressArchive, readArchive, stateBytesMax, writeArchive } from "./format.ts";
 import { Pipe } from "./pipe.ts";
 import { type StateSummary, scanState, translateState } from "./read-state.ts";
 
@@ -18,8 +18,8 @@ import { type StateSummary, scanState, translateState } from "./read-state.ts";
 export type ArchiveSource = () => AsyncIterable<Bytes>;
 
 /** The archive in a file, which is compressed with gzip. */
-export function archiveIn(file: Bytes, compression: Compression): ArchiveSource {
-  return () => decompressed(file, (content) => compression.gunzip(inPieces(content)));
+export function openArchive(file: Bytes, compression: Compression): ArchiveSource {
+  return () => decompressArchive(file, (content) => compression.gunzip(splitIntoChunks(content)));
 }
 
 /** An archive whose checksums are right. */
@@ -28,7 +28,7 @@ export interface VerifiedArchive {
   /** Undefined if the state cannot be restored. */
   readonly summary: StateSummary | undefined;
   /** Why the state cannot be restored. The archive may still be a good backup of Consul. */
-  readonly refusal?: unknown;
+  readonly restoreError?: unknown;
 }
 
 /** Reads an archive to its end. Throws `rejected` with Consul's text if it is corrupt. */
@@ -38,7 +38,7 @@ export async function verifyArchive(crypto: Crypto, archive: ArchiveSource): Pro
     // always read to its end.
     const found = await scanState(source).then(
       (summary) => ({ summary }),
-      (refusal: unknown) => ({ summary: undefined, refusal }),
+      (restoreError: unknown) => ({ summary: undefined, restoreError }),
     );
     while ((await source.read()) !== undefined);
     return found;
@@ -55,8 +55,8 @@ export async function verifySnapshotFile(
   file: Bytes,
 ): Promise<{ readonly meta: ArchiveMeta | undefined; readonly error: string | undefined }> {
   if (compression === undefined) return { meta: undefined, error: "this runtime cannot decompress it" };
-  return verifyArchive(crypto, archiveIn(file, compression)).then(
-    ({ meta, refusal }) => ({ meta, error: refusal === undefined ? undefined : messageOf(refusal) }),
+  return verifyArchive(crypto, openArchive(file, compression)).then(
+    ({ meta, restoreError }) => ({ meta, error: restoreError === undefined ? undefined : messageOf(restoreError) }),
     (error: unknown) => ({ meta: undefined, error: messageOf(error) }),
   );
 }
@@ -64,15 +64,15 @@ export async function verifySnapshotFile(
 /**
  * Throws `rejected` unless the whole state can be restored, or with `partial` a safe part of it.
  */
-export function requireRestorable({ summary, refusal }: VerifiedArchive, partial: boolean, partialFlag: string): void {
-  if (summary === undefined) throw refusal;
+export function requireRestorable({ summary, restoreError }: VerifiedArchive, partial: boolean, partialFlag: string): void {
+  if (summary === undefined) throw restoreError;
   if (partial || summary.dropped.size === 0) return;
   throw rejected(
-    `Cannot restore the snapshot: it contains records that Proconsul does not support: ${listDropped(summary)}. Remove them in Consul and save again, or leave them behind (${partialFlag})`,
+    `Cannot restore the snapshot: it contains records that Proconsul does not support: ${formatDroppedRecords(summary)}. Remove them in Consul and save again, or leave them behind (${partialFlag})`,
   );
 }
 
-export function listDropped({ dropped }: StateSummary): string {
+export function formatDroppedRecords({ dropped }: StateSummary): string {
   return [...dropped].map(([name, count]) => `${name} (${count})`).join(", ");
 }
 
@@ -80,10 +80,10 @@ export function listDropped({ dropped }: StateSummary): string {
 export async function readRows<Result>(
   crypto: Crypto,
   archive: ArchiveSource,
-  { summary, refusal, onRow }: VerifiedArchive & { readonly onRow?: ((row: Row) => void) | undefined },
+  { summary, restoreError, onRow }: VerifiedArchive & { readonly onRow?: ((row: Row) => void) | undefined },
   consume: (frames: AsyncIterable<Bytes>) => Promise<Result>,
 ): Promise<Result> {
-  if (summary === undefined) throw refusal;
+  if (summary === undefined) throw restoreError;
   return (await readState(crypto, archive(), (source) => consume(translateState(source, summary, crypto, onRow)))).result;
 }
 
@@ -107,7 +107,7 @@ export async function checkRows(
     for await (const frame of frames) reader.push(frame);
     reader.finish();
   });
-  return [...new Set(entries.flatMap((row) => laterEntryOf(row) ?? []))];
+  return [...new Set(entries.flatMap((row) => unsupportedEntryOf(row) ?? []))];
 }
 
 /** Returns a snapshot file with the same state, and with `changes` in its meta.json. */
@@ -116,7 +116,7 @@ export async function withMeta(
   file: Bytes,
   changes: Partial<ArchiveMeta>,
 ): Promise<Bytes> {
-  const archive = archiveIn(file, compression);
+  const archive = openArchive(file, compression);
   const hash = crypto.sha256();
   const meta = await readArchive(crypto, archive(), { onState: (piece) => void hash.update(piece) });
   const { result } = await readState(crypto, archive(), async (state) => {

@@ -5,7 +5,7 @@ import type { ConfigEntryRecord, IntentionRecord, PreparedQueryRecord } from "..
 import type { CoordinateEntry, Topic } from "../catalog/model/queries.ts";
 import type { AutopilotRecord, CheckRecord, NodeRecord, ServiceRecord, SessionRecord } from "../catalog/model/records.ts";
 import { type CatalogSnapshot, type KvRow, kvRecord } from "../catalog/snapshot/snapshot.ts";
-import { AuthorRuns } from "../catalog/tables/authors.ts";
+import { AuthorRunLengthCodec } from "../catalog/tables/authors.ts";
 import { caseInsensitiveKey } from "../catalog/tables/table.ts";
 import { type Encodable, encodeSequence } from "../codec/msgpack.ts";
 import { encodeAutopilot } from "../endpoints/autopilot.ts";
@@ -27,8 +27,8 @@ import { caRecords } from "./consul-ca.ts";
 import { entryRecords } from "./consul-entries.ts";
 import {
   aclRecordType,
-  additions,
-  additionalRows,
+  extensionField,
+  encodeExtensionRows,
   type ConsulRecord,
   configFields,
   indexKeyOfTopic,
@@ -51,7 +51,7 @@ function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto): Ge
   const encoders = rowEncoders();
   for (const [table, rows] of Object.entries(others)) {
     const encodeRow = encoders[table];
-    if (encodeRow === undefined) yield* additionalRows(table, rows);
+    if (encodeRow === undefined) yield* encodeExtensionRows(table, rows);
     else for (const row of rows) yield encodeRow(row as never);
   }
   for (const record of ca) yield* caRecords(record as CaRecord, crypto);
@@ -65,11 +65,11 @@ function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto): Ge
     else yield [recordType.index, { Key: key, Value: index }];
   }
   yield [recordType.index, { Key: "kvs", Value: kvIndex }];
-  yield* additionalRows("indexes", ownIndexes);
+  yield* encodeExtensionRows("indexes", ownIndexes);
 }
 
 function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
-  const authors = new AuthorRuns();
+  const authors = new AuthorRunLengthCodec();
   const canonicalNames = new CanonicalNames();
   const acl = (table: AclTable) => [table, (row: AclRecords[AclTable]) => [aclRecordType[table], encodeAclRecord(table, row)]];
   return {
@@ -86,7 +86,7 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
     services(service: ServiceRecord) {
       canonicalNames.define(service.node, service.id);
       // The mark says that a transparent proxy has no virtual IP to lose.
-      const proxy = service.proxy === undefined ? { Proxy: null } : { [additions]: true };
+      const proxy = service.proxy === undefined ? { Proxy: null } : { [extensionField]: true };
       return onNode(canonicalNames.of(service.node), { Service: { ...encodeService(service), ...proxy } });
     },
     checks(check: CheckRecord) {
@@ -137,5 +137,5 @@ function onNode(node: string, fields: Struct): ConsulRecord {
 }
 
 function adding(struct: Struct, addition: Encodable | undefined): Struct {
-  return addition === undefined ? struct : { ...struct, [additions]: addition };
+  return addition === undefined ? struct : { ...struct, [extensionField]: addition };
 }

@@ -34,22 +34,22 @@ import { AgentError, assert } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { applyAcl } from "./apply/acl.ts";
 import { setAutopilot } from "./apply/autopilot.ts";
-import type { Effect, Retention } from "./model/changes.ts";
+import type { RecordChange, Retention } from "./model/changes.ts";
 import type { Command, CommandResult, RestoreCommand } from "./model/commands.ts";
 import { updateCoordinates } from "./apply/coordinates.ts";
 import type { RemovalLog } from "./tables/removal-log.ts";
 import { evaluate, evaluateLong, isLong } from "./query/definitions.ts";
 import { type InstanceLookup, instanceLookup } from "./query/instances.ts";
-import { refusalOf } from "./apply/command-limits.ts";
+import { checkCommandLimits } from "./apply/command-limits.ts";
 import { growsState } from "./apply/growth.ts";
 import { applyJoinCode } from "./apply/join-codes.ts";
 import { applyKv } from "./apply/kv.ts";
 import { deregister, findNodeById, register } from "./apply/nodes.ts";
-import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./model/queries.ts";
+import type { QueryResults, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./model/queries.ts";
 import type { CaRecord } from "./model/ca-records.ts";
 import type { AutopilotRecord, CheckRecord, LockDelay, NodeRecord } from "./model/records.ts";
 import { CommandRejected } from "./model/command-rejected.ts";
-import { purgeHistory, recordChanges, setHistory, recordLeader } from "./apply/record-changes.ts";
+import { purgeHistory, recordChanges, setHistoryRule, recordLeader } from "./apply/record-changes.ts";
 import { splitCommand } from "./apply/split.ts";
 import { RecordingRows, preconditionsHold } from "./apply/preconditions.ts";
 import { createSession, endSession } from "./apply/sessions.ts";
@@ -58,11 +58,11 @@ import { type CatalogSnapshot, SnapshotReader, stateHash, takeSnapshot } from ".
 import { caseInsensitiveKey } from "./tables/table.ts";
 import { Tables } from "./tables/tables.ts";
 import { runTxn, TreeReadBudget } from "./apply/txn.ts";
-import { appliedTreesMax } from "../types/work-limits.ts";
+import { writeTxnTreesMax } from "../types/work-limits.ts";
 import { topics, Watches } from "./tables/watch.ts";
 import type { ResultFilter } from "./model/result-filter.ts";
 import { applyConnect } from "./connect-commands.ts";
-import type { Rows } from "./model/rows.ts";
+import type { RowLookup } from "./model/rows.ts";
 import { findIntention } from "./apply/intentions.ts";
 import { idKey } from "./model/uuid.ts";
 
@@ -92,13 +92,13 @@ const outdated: CommandResult = {
 export class Catalog {
   /** Call `watches.flush()` after each batch of `apply`. */
   readonly watches: Watches = new Watches();
-  readonly rows: Rows = rowsOf(() => this.#tables);
+  readonly rows: RowLookup = rowsOf(() => this.#tables);
   readonly instances: InstanceLookup = instanceLookup(() => this.#tables);
   /**
    * Each is called after each command that has changed records, whatever the retention of changes.
    * It runs inside the state machine, so it must be quick, and must not throw.
    */
-  readonly observers: Set<(effects: readonly Effect[]) => void> = new Set();
+  readonly observers: Set<(effects: readonly RecordChange[]) => void> = new Set();
   #tables = new Tables(this.watches);
   /** Log index of the last command applied. */
   #logIndex: LogIndex = 0;
@@ -142,8 +142,8 @@ export class Catalog {
   }
 
   /** Undefined until the catalog has ACLs. */
-  get departures(): RemovalLog | undefined {
-    return this.#tables.changes.departures;
+  get removalLog(): RemovalLog | undefined {
+    return this.#tables.changes.removalLog;
   }
 
   /** How many lists were evaluated for readers of any permissions, since the last restore. */
@@ -209,10 +209,10 @@ export class Catalog {
    * The result of a command that must not enter the log, because it would return or change too
    * much. Undefined for every other command.
    */
-  refusalOf(command: Command): CommandResult | undefined {
-    const refusal = refusalOf(this.#tables, command);
+  checkCommandLimits(command: Command): CommandResult | undefined {
+    const rejection = checkCommandLimits(this.#tables, command);
     // A refusal may depend on rows, so the ACL layer must first decide about them.
-    return refusal === undefined || preconditionsHold(command, this.rows) ? refusal : outdated;
+    return rejection === undefined || preconditionsHold(command, this.rows) ? rejection : outdated;
   }
 
   /** The memory that a restore of this state needs again, because sharing.ts cannot share it. */
@@ -298,7 +298,7 @@ export class Catalog {
           index,
           command.ops,
           command.now,
-          new TreeReadBudget(isAwaited ? appliedTreesMax : { rows: 0, bytes: 0 }),
+          new TreeReadBudget(isAwaited ? writeTxnTreesMax : { rows: 0, bytes: 0 }),
         );
         if (outcome.errors.length > 0) tables.journal.rollback();
         else tables.commit();
@@ -308,7 +308,7 @@ export class Catalog {
         updateCoordinates(tables, index, command.updates);
         return done;
       case "kvHistorySet":
-        setHistory(tables, index, command);
+        setHistoryRule(tables, index, command);
         return done;
       case "autopilot":
         return setAutopilot(tables, index, command) ? took : tookNot;
@@ -356,15 +356,15 @@ export class Catalog {
       throw new CommandRejected("The restore was aborted or replaced by another restore: start it again");
     }
     if (command.kind === "restoreChunk") {
-      const fault = restoring.push(command.at, command.bytes);
-      if (fault === undefined) return done;
+      const error = restoring.push(command.at, command.bytes);
+      if (error === undefined) return done;
       this.#restoring = undefined;
-      throw new CommandRejected(fault);
+      throw new CommandRejected(error);
     }
     this.#restoring = undefined;
     if (command.kind === "restoreDiscard") return done;
     const outcome = restoring.finish(command.length);
-    if ("fault" in outcome) throw new CommandRejected(outcome.fault);
+    if ("error" in outcome) throw new CommandRejected(outcome.error);
     this.#offset = Math.max(this.#offset, outcome.lastIndex - this.#logIndex);
     outcome.tables.lastIndex = this.lastIndex;
     outcome.tables.changes.beginAt(this.lastIndex, this.#tables.changes);
@@ -384,9 +384,9 @@ export class Catalog {
   evaluate<Kind extends QueryKind>(
     query: { readonly kind: Kind } & QueryOf<Kind>,
     resultFilter?: ResultFilter,
-  ): Evaluation<Answers[Kind]>;
-  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>, resultFilter?: ResultFilter): Evaluation<Answers[Kind]>;
-  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>, resultFilter?: ResultFilter): Evaluation<Answers[Kind]> {
+  ): Evaluation<QueryResults[Kind]>;
+  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>, resultFilter?: ResultFilter): Evaluation<QueryResults[Kind]>;
+  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>, resultFilter?: ResultFilter): Evaluation<QueryResults[Kind]> {
     return evaluate<Kind>(this.#tables, query, resultFilter);
   }
 
@@ -463,11 +463,11 @@ export class Catalog {
 export type { Query };
 
 /**
- * {@link Rows} over the tables of a catalog.
+ * {@link RowLookup} over the tables of a catalog.
  *
  * A restore replaces the tables, hence the function.
  */
-function rowsOf(tables: () => Tables): Rows {
+function rowsOf(tables: () => Tables): RowLookup {
   return {
     node: (name) => tables().nodes.get(caseInsensitiveKey(name)),
     nodeById: (id) => (id === "" ? undefined : findNodeById(tables(), id)),

@@ -8,7 +8,7 @@ import type { LogIndex } from "../types/ids.ts";
 import type { Command, CommandResult } from "./model/commands.ts";
 import { deleteConfigEntry, putConfigEntry } from "./apply/config-entries.ts";
 import { createCa, replaceCa } from "./apply/connect-ca.ts";
-import { deleteIntention, entryWith, findIntention, intentionBetween, putIntention } from "./apply/intentions.ts";
+import { deleteIntention, entryWithIntention, findIntention, intentionBetween, putIntention } from "./apply/intentions.ts";
 import { deletePreparedQuery, putPreparedQuery } from "./apply/prepared-queries.ts";
 import type { ConnectCommand } from "./model/connect-records.ts";
 import type { Tables } from "./tables/tables.ts";
@@ -33,7 +33,7 @@ function apply(tables: Tables, index: LogIndex, command: ConnectCommand): Comman
       return { kind: "took", effect: deleteConfigEntry(tables, index, command) };
     case "intentionPut":
       if (command.intention.id !== "") return { kind: "stored", id: putIntention(tables, index, command) };
-      putConfigEntry(tables, index, { kind: "configEntryPut", entry: entryWith(tables, command.intention) });
+      putConfigEntry(tables, index, { kind: "configEntryPut", entry: entryWithIntention(tables, command.intention) });
       return { kind: "stored", id: "" };
     case "intentionDelete":
       return { kind: "took", effect: deleteIntention(tables, index, findIntention(tables, command.id)) };

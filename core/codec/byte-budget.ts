@@ -53,20 +53,20 @@ export type ByteAllowance = Pick<ByteBudget, "take" | "give">;
 /**
  * Counts the bytes that one user has taken from a budget, so that they can be given back together.
  */
-export class HeldBytes {
+export class ByteReservation {
   readonly #budget: ByteAllowance;
-  readonly #refusal: () => Error;
+  readonly #createError: () => Error;
   #held = 0;
 
-  /** `refusal` makes the error to throw when the budget is used up. Default: `Malformed`. */
-  constructor(budget: ByteAllowance, refusal: () => Error = tooManyUnfinished) {
+  /** `createError` makes the error to throw when the budget is used up. Default: `Malformed`. */
+  constructor(budget: ByteAllowance, createError: () => Error = tooManyUnfinished) {
     this.#budget = budget;
-    this.#refusal = refusal;
+    this.#createError = createError;
   }
 
   /** Takes bytes from the budget. Throws the refusal when it is used up. */
   charge(length: number): void {
-    if (!this.#budget.take(length)) throw this.#refusal();
+    if (!this.#budget.take(length)) throw this.#createError();
     this.#held += length;
   }
 
@@ -80,11 +80,11 @@ export class HeldBytes {
 /** A source whose bytes count against a budget until `settle`. */
 export class MeteredSource implements ByteSource {
   readonly #source: ByteSource;
-  readonly #held: HeldBytes;
+  readonly #held: ByteReservation;
 
   constructor(source: ByteSource, budget: ByteAllowance) {
     this.#source = source;
-    this.#held = new HeldBytes(budget);
+    this.#held = new ByteReservation(budget);
   }
 
   /** Rejects with `Malformed` when the budget is used up. */
@@ -103,7 +103,7 @@ export class MeteredSource implements ByteSource {
     this.#held.charge(length);
   }
 
-  /** See {@link HeldBytes.settle}. */
+  /** See {@link ByteReservation.settle}. */
   settle(): void {
     this.#held.settle();
   }

@@ -25,7 +25,7 @@ export interface ByteTransform {
  * Throws the error of `content` if it has one, otherwise the platform's. If the reader stops early,
  * `content` is released.
  */
-export async function* through(transform: ByteTransform, content: AsyncIterable<Bytes>): AsyncGenerator<Bytes> {
+export async function* pipeThrough(transform: ByteTransform, content: AsyncIterable<Bytes>): AsyncGenerator<Bytes> {
   const writer = transform.writable.getWriter();
   const reader = transform.readable.getReader();
   let failure: { readonly error: unknown } | undefined;
@@ -66,6 +66,6 @@ export async function* through(transform: ByteTransform, content: AsyncIterable<
 const pieceBytes = 16 * 1024;
 
 /** Cuts `content` into pieces that can be transformed one by one. */
-export async function* inPieces(content: Bytes): AsyncGenerator<Bytes> {
+export async function* splitIntoChunks(content: Bytes): AsyncGenerator<Bytes> {
   for (let at = 0; at < content.length; at += pieceBytes) yield content.subarray(at, at + pieceBytes);
 }

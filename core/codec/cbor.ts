@@ -54,7 +54,7 @@ const mapper = new Encoder({ ...plainData, copyBuffers: true, mapsAsObjects: fal
 /**
  * An empty buffer of the class that the library uses: Node's Buffer where there is one. It is
  * itself made by encoding a value. That must happen before anything else is encoded, or it would
- * overwrite what {@link encodeToCopy} has just returned.
+ * overwrite what {@link encodeToScratch} has just returned.
  */
 const emptyWorkingBuffer = ownBytes(codec.encode(new Uint8Array(workingBytes)));
 shrinkWorkingBuffer();
@@ -76,7 +76,7 @@ export function encode(value: unknown, nesting = depthMax): Bytes {
  * Like {@link encode}, but the next value overwrites the result. For callers that copy the bytes at
  * once.
  */
-export function encodeToCopy(value: unknown, nesting = depthMax): Bytes {
+export function encodeToScratch(value: unknown, nesting = depthMax): Bytes {
   return encodePlain(value, overwriteLater, nesting);
 }
 
@@ -98,8 +98,8 @@ function encodePlain(value: unknown, mode: number, nesting: number): Bytes {
   }
   // Return a plain view: the library returns Node's Buffer, whose `slice` shares memory.
   const plain = new Uint8Array(encoded.buffer as ArrayBuffer, encoded.byteOffset, encoded.length);
-  const fault = faultIn(plain, nesting);
-  if (fault !== undefined) throw badRequest(`Cannot encode: ${fault.what}`);
+  const violation = findViolation(plain, nesting);
+  if (violation !== undefined) throw badRequest(`Cannot encode: ${violation.what}`);
   return plain;
 }
 
@@ -117,7 +117,7 @@ function ownBytes(bytes: Bytes): Bytes {
  * strings are copied.
  */
 export function tryDecode(bytes: Bytes): { readonly value: unknown } | undefined {
-  if (faultIn(bytes) !== undefined) return undefined;
+  if (findViolation(bytes) !== undefined) return undefined;
   return { value: decodeGated(bytes) };
 }
 
@@ -135,21 +135,21 @@ export function decode(bytes: Bytes, what = "a record"): unknown {
  * For a small value, a byte array with its own memory costs several times as much as the value
  * itself, in time and in garbage collection.
  */
-export function decodeInPlace(bytes: Bytes, what = "a record"): unknown {
+export function decodeZeroCopy(bytes: Bytes, what = "a record"): unknown {
   requireSubset(bytes, what);
   return viewGated(bytes);
 }
 
 /** Like {@link tryDecode}, but byte strings are views of `bytes`. */
-export function tryDecodeInPlace(bytes: Bytes): { readonly value: unknown } | undefined {
-  return faultIn(bytes) === undefined ? { value: viewGated(bytes) } : undefined;
+export function tryDecodeZeroCopy(bytes: Bytes): { readonly value: unknown } | undefined {
+  return findViolation(bytes) === undefined ? { value: viewGated(bytes) } : undefined;
 }
 
 function requireSubset(bytes: Bytes, what: string): void {
-  const fault = faultIn(bytes);
-  if (fault === undefined) return;
+  const violation = findViolation(bytes);
+  if (violation === undefined) return;
   throw new AgentError("storage-failed", {
-    message: `Cannot decode ${what}: ${fault.what} at byte ${fault.at} of ${bytes.length}`,
+    message: `Cannot decode ${what}: ${violation.what} at byte ${violation.at} of ${bytes.length}`,
   });
 }
 
@@ -167,7 +167,7 @@ function withObjects(value: unknown): unknown {
   return value instanceof Map ? Object.fromEntries(Array.from(value, ([key, item]) => [key, withObjects(item)])) : value;
 }
 
-/** Returns the library's input for the bytes that {@link faultIn} has just walked through. */
+/** Returns the library's input for the bytes that {@link findViolation} has just walked through. */
 function forLibrary(bytes: Bytes): Bytes {
   // Pass a separate view, because the library attaches a DataView to the object that it reads, and
   // log entries live long.
@@ -192,7 +192,7 @@ function standsAt(bytes: Bytes, at: number, wanted: readonly number[]): boolean 
   return true;
 }
 
-interface Fault {
+interface Violation {
   readonly at: number;
   readonly what: string;
 }
@@ -217,7 +217,7 @@ const isMap = new Uint8Array(depthMax + 1);
  * Walks through the headers of one value and skips the contents. Returns what breaks the subset, or
  * undefined. Sets `markedTexts` and `hasProtoKey`, and allocates nothing else for valid input.
  */
-function faultIn(bytes: Bytes, nesting = depthMax): Fault | undefined {
+function findViolation(bytes: Bytes, nesting = depthMax): Violation | undefined {
   const end = bytes.length;
   let at = 0;
   let depth = 0;

@@ -3,7 +3,7 @@
  * unknown fields are ignored.
  */
 import type { Bytes } from "../types/bytes.ts";
-import { DecodedMap, isMap, Malformed, shortText, type TextOrValue, type Value, type ValueMap } from "./msgpack.ts";
+import { DecodedMap, isMap, Malformed, decodeShortText, type TextOrValue, type Value, type ValueMap } from "./msgpack.ts";
 import { isUint64 } from "../types/ids.ts";
 
 const nothing: ValueMap = new Map();
@@ -160,7 +160,7 @@ function textOrEmpty(value: TextOrValue | undefined, name: string): string {
 }
 
 export function textOf(value: Value, name: string): string {
-  if (value instanceof Uint8Array) return shortText(value);
+  if (value instanceof Uint8Array) return decodeShortText(value);
   throw new Malformed(`${name} is not text`);
 }
 

@@ -24,14 +24,14 @@ const copiedMin = 32;
 
 /** Compresses all of `plain`. Never fails; the result may be longer than the input. */
 export function lzwEncode(plain: Bytes, options: { readonly leadingClear: boolean } = { leadingClear: true }): Bytes {
-  return finish(lzwEncoding(plain, options.leadingClear));
+  return finish(lzwEncodeInSteps(plain, options.leadingClear));
 }
 
 /** About a millisecond of work. */
 const bytesBetweenPauses = 16 * 1024;
 
 /** As {@link lzwEncode}, for input of any length. */
-export function* lzwEncoding(plain: Bytes, leadingClear = true): Steps<Bytes> {
+export function* lzwEncodeInSteps(plain: Bytes, leadingClear = true): Steps<Bytes> {
   // At worst 12 bits per byte, a clear code for every 3,837 codes, and the first and last codes.
   const packed = new BitWriter(Math.ceil(plain.length * 1.51) + 8);
   if (leadingClear || plain.length === 0) packed.write(clearCode, widthMin);

@@ -368,7 +368,7 @@ class Writer {
 
   #number(value: number): void {
     if (!Number.isInteger(value)) this.#float(value);
-    else if (!Number.isSafeInteger(value)) this.#bigint(nearestInt64(BigInt(value)));
+    else if (!Number.isSafeInteger(value)) this.#bigint(clampToInt64(BigInt(value)));
     else if (value >= 0) {
       if (value < 0x80) this.#byte(value);
       else if (value < 0x100) this.#sized(0xcc, 1, value);
@@ -767,7 +767,7 @@ function narrowed(value: bigint): number | bigint {
 }
 
 /** A number may have been rounded beyond Go's int64. Go would refuse the whole message for that. */
-export function nearestInt64(value: bigint): bigint {
+export function clampToInt64(value: bigint): bigint {
   const limit = 2n ** 63n;
   return value >= limit ? limit - 1n : value < -limit ? -limit : value;
 }
@@ -776,7 +776,7 @@ export function nearestInt64(value: bigint): bigint {
  * Like `fieldText`, but without a decoder's overhead for short ASCII, such as field names and node
  * names.
  */
-export function shortText(bytes: Bytes): string {
+export function decodeShortText(bytes: Bytes): string {
   return textIn(bytes, 0, bytes.length);
 }
 

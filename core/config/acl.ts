@@ -37,13 +37,13 @@ export interface AclConfig {
 
 type Placed = { readonly acl: AclConfig; readonly datacenter: string };
 
-export function isPrimary({ acl, datacenter }: Placed): boolean {
+export function isPrimaryDatacenter({ acl, datacenter }: Placed): boolean {
   return acl.primaryDatacenter === datacenter;
 }
 
 /** Whether the servers of this datacenter have tokens in their catalog. */
-export function keepsTokens(config: Placed): boolean {
-  return isPrimary(config) || config.acl.replicatesTokens;
+export function storesTokens(config: Placed): boolean {
+  return isPrimaryDatacenter(config) || config.acl.replicatesTokens;
 }
 
 /** Decides about a connection to which no intention applies. */

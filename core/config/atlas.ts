@@ -2,7 +2,7 @@
 import type { Host } from "../ports/host.ts";
 import { parseRendezvousUrl, infrastructureNamePattern } from "./atlas-names.ts";
 import { formatDiscovery } from "./discovery-text.ts";
-import { refuse, type Values } from "./schema/values.ts";
+import { configError, type Values } from "./schema/values.ts";
 
 export interface AtlasOptions {
   readonly host: Partial<Pick<Host, "env">>;
@@ -12,28 +12,28 @@ export interface AtlasOptions {
 }
 
 /** Returns one entry or none. Throws `config-invalid`. */
-export function atlasEntries(values: Values, { host, warnings, validateOnly }: AtlasOptions): readonly string[] {
+export function atlasJoinEntries(values: Values, { host, warnings, validateOnly }: AtlasOptions): readonly string[] {
   const infrastructure = values.text("atlas_infrastructure");
   if (!values.flag("atlas_join")) {
     if (infrastructure !== "") warnings.push("-atlas (atlas_infrastructure) has no effect without -atlas-join (atlas_join)");
     return [];
   }
   if (!infrastructureNamePattern.test(infrastructure))
-    throw refuse("-atlas-join needs a name such as me/infrastructure in -atlas (atlas_infrastructure)");
+    throw configError("-atlas-join needs a name such as me/infrastructure in -atlas (atlas_infrastructure)");
   const endpoint = values.filled("atlas_endpoint", values.text("atlas_endpoint") || (host.env?.["ATLAS_ENDPOINT"] ?? ""));
-  values.refuseProblems();
+  values.throwIfInvalid();
   const token = values.text("atlas_token") || (host.env?.["ATLAS_TOKEN"] ?? "");
   const create = `consul rendezvous token create ${infrastructure}`;
   if (endpoint === "" && !validateOnly)
-    throw refuse(`-atlas-join needs a rendezvous server of your own, because HashiCorp's Atlas closed in 2017.
+    throw configError(`-atlas-join needs a rendezvous server of your own, because HashiCorp's Atlas closed in 2017.
     On a machine that all agents can reach, run:
         ${create}
         consul rendezvous
     Give that token to -atlas-token, and add -atlas-endpoint=http://THAT-MACHINE:7223
     (or set atlas_endpoint or ATLAS_ENDPOINT). "consul rendezvous -h" shows how to use HTTPS.`);
   if (endpoint !== "" && parseRendezvousUrl(endpoint) === undefined)
-    throw refuse("-atlas-endpoint (atlas_endpoint, ATLAS_ENDPOINT) must be a URL such as https://meet.example.com:7223");
+    throw configError("-atlas-endpoint (atlas_endpoint, ATLAS_ENDPOINT) must be a URL such as https://meet.example.com:7223");
   if (token === "" && !validateOnly)
-    throw refuse(`-atlas-join needs -atlas-token (atlas_token, ATLAS_TOKEN). Make one at the rendezvous server: ${create}`);
+    throw configError(`-atlas-join needs -atlas-token (atlas_token, ATLAS_TOKEN). Make one at the rendezvous server: ${create}`);
   return [formatDiscovery({ provider: "atlas", options: { infrastructure, endpoint, token } })];
 }

@@ -1,11 +1,11 @@
 /** The key `config_entries.bootstrap`. */
 import type { ConfigEntry } from "../connect/config-entries.ts";
-import { decodeEntry, statedKind } from "../connect/entry-decode.ts";
-import { checkedEntry } from "../connect/entry-rules.ts";
-import { omittedKinds } from "../connect/entry-schema.ts";
+import { decodeEntry, readEntryKind } from "../connect/entry-decode.ts";
+import { normalizeAndValidateEntry } from "../connect/entry-rules.ts";
+import { unsupportedEntryKinds } from "../connect/entry-schema.ts";
 import { messageOf } from "../types/errors.ts";
 import type { Json } from "../types/json.ts";
-import { refuse } from "./schema/values.ts";
+import { configError } from "./schema/values.ts";
 
 /**
  * `written` is the key's list of objects. A kind that is left out adds to `warnings`. Throws
@@ -13,14 +13,14 @@ import { refuse } from "./schema/values.ts";
  */
 export function bootstrapEntriesOf(written: unknown, warnings: string[]): readonly ConfigEntry[] {
   return (written as readonly Json[]).flatMap((entry, at) => {
-    const place = `config_entries.bootstrap[${at}]`;
+    const keyPath = `config_entries.bootstrap[${at}]`;
     try {
-      const kind = statedKind(entry);
-      if (!omittedKinds.includes(kind)) return [decodeEntry(entry)];
-      warnings.push(`${place} is left out: the kind "${kind}" is not supported`);
+      const kind = readEntryKind(entry);
+      if (!unsupportedEntryKinds.includes(kind)) return [decodeEntry(entry)];
+      warnings.push(`${keyPath} is left out: the kind "${kind}" is not supported`);
       return [];
     } catch (error) {
-      throw refuse(`${place}: ${messageOf(error)}`);
+      throw configError(`${keyPath}: ${messageOf(error)}`);
     }
   });
 }
@@ -32,8 +32,8 @@ export function bootstrapEntriesOf(written: unknown, warnings: string[]): readon
 export function checkBootstrapEntries(entries: readonly ConfigEntry[]): void {
   for (const entry of entries)
     try {
-      checkedEntry(entry);
+      normalizeAndValidateEntry(entry);
     } catch (error) {
-      throw refuse(`config_entries.bootstrap: ${entry.Kind}/${entry.Name}: ${messageOf(error)}`);
+      throw configError(`config_entries.bootstrap: ${entry.Kind}/${entry.Name}: ${messageOf(error)}`);
     }
 }

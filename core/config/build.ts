@@ -8,29 +8,29 @@
 import { invalidLogLevel, parseLogLevel } from "./log-level.ts";
 import { bootstrapEntriesOf } from "./bootstrap-entries.ts";
 import { parseIp, parseNetwork } from "../go/ip.ts";
-import { errorList, goQuote } from "../go/text.ts";
+import { formatMultiError, goQuote } from "../go/text.ts";
 import type { HclObject } from "../hcl/hcl.ts";
 import type { Millis } from "../types/ids.ts";
 import { consulVersion } from "../version.ts";
 import { aclOf } from "./acl.ts";
 import { connectOf } from "./connect.ts";
 import { tlsOf } from "./tls.ts";
-import { type Expander, listenAddresses } from "./addresses/addresses.ts";
-import { atlasEntries, type AtlasOptions } from "./atlas.ts";
+import { type InterfaceSource, listenAddresses } from "./addresses/addresses.ts";
+import { atlasJoinEntries, type AtlasOptions } from "./atlas.ts";
 import type { AgentConfig, DnsConfig, TelemetryConfig } from "./config.ts";
 import type { GossipConfig } from "../swim/config.ts";
 import type { Settings } from "./schema/decode.ts";
-import { fillCheck, fillService } from "./definition-addresses.ts";
+import { expandCheckAddresses, expandServiceAddresses } from "./definition-addresses.ts";
 import { checkFromFile, localityOf, serviceFromFile } from "./definitions.ts";
 import { addressesOf, portMax, portsOf } from "./network.ts";
 import { expandTemplate } from "./addresses/sockaddr.ts";
 import { messageOf } from "../types/errors.ts";
 import { isDiscovery, parseDiscovery } from "./discovery-text.ts";
 import { retentionOf } from "./retention.ts";
-import { refuse, Values } from "./schema/values.ts";
+import { configError, Values } from "./schema/values.ts";
 
 export interface BuildOptions {
-  readonly host: Expander & AtlasOptions["host"] & { hostname(): string };
+  readonly host: InterfaceSource & AtlasOptions["host"] & { hostname(): string };
   readonly validateOnly: boolean;
   readonly devMode: boolean;
   readonly freePorts: boolean;
@@ -91,7 +91,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     plugins: options.plugins,
     sections: sections(settings, options.sections),
   };
-  values.refuseProblems();
+  values.throwIfInvalid();
   warnings.push(...values.emptyTemplates);
   return config;
 }
@@ -100,7 +100,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
 function reportedVersion(values: Values): string {
   const version = values.text("reported_version").replace(/^v/, "");
   if (!/^\d+(?:\.\d+){1,2}(?:[-+][0-9A-Za-z.+~-]+)?$/.test(version))
-    values.problems.push(`reported_version: ${goQuote(version)} is not a version like "${consulVersion}"`);
+    values.errors.push(`reported_version: ${goQuote(version)} is not a version like "${consulVersion}"`);
   return version;
 }
 
@@ -128,7 +128,7 @@ function listeners(values: Values, ports: AgentConfig["ports"], warnings: string
   } satisfies Partial<AgentConfig>;
 }
 
-function dns(values: Values, host: Expander) {
+function dns(values: Values, host: InterfaceSource) {
   const serviceTtl: Record<string, Millis> = {};
   for (const [name, given] of Object.entries(values.map("dns_config.service_ttl"))) {
     const value = values.duration(`dns_config.service_ttl[${goQuote(name)}]`, given);
@@ -166,14 +166,14 @@ function dns(values: Values, host: Expander) {
 }
 
 /** Consul reports the first problem with them alone. */
-function recursors(values: Values, host: Expander): readonly string[] {
+function recursors(values: Values, host: InterfaceSource): readonly string[] {
   const found = values.list("recursors").flatMap((text) => {
     const expanded = expandTemplate(text, host);
-    if (expanded.kind === "invalid") throw refuse(`Invalid DNS recursor template ${goQuote(text)}: ${expanded.problem}`);
+    if (expanded.kind === "invalid") throw configError(`Invalid DNS recursor template ${goQuote(text)}: ${expanded.error}`);
     return values.noteIfEmpty("recursors", text, expanded.text.match(/\S+/g) ?? []);
   });
   const socket = found.find((address) => address.startsWith("unix://"));
-  if (socket !== undefined) throw refuse(`DNS Recursors cannot be unix sockets: ${socket}`);
+  if (socket !== undefined) throw configError(`DNS Recursors cannot be unix sockets: ${socket}`);
   return [...new Set(found)];
 }
 
@@ -181,7 +181,7 @@ function recursorStrategy(values: Values): DnsConfig["recursorStrategy"] {
   const given = values.text("dns_config.recursor_strategy");
   if (given === "random") return given;
   if (given !== "" && given !== "sequential")
-    values.problems.push(`dns_config.recursor_strategy: invalid strategy: ${goQuote(given)}`);
+    values.errors.push(`dns_config.recursor_strategy: invalid strategy: ${goQuote(given)}`);
   return "sequential";
 }
 
@@ -189,15 +189,14 @@ function recursorStrategy(values: Values): DnsConfig["recursorStrategy"] {
 function allowList(values: Values, key: Parameters<Values["list"]>[0], form: RegExp, example: string): readonly string[] {
   const entries = values.list(key).map((entry) => entry.toLowerCase());
   for (const entry of entries)
-    if (entry !== "*" && !form.test(entry))
-      values.problems.push(`${key}: ${goQuote(entry)} must be "*" or look like "${example}"`);
+    if (entry !== "*" && !form.test(entry)) values.errors.push(`${key}: ${goQuote(entry)} must be "*" or look like "${example}"`);
   return entries;
 }
 
 function http(values: Values) {
   const writers = values.list("http_config.allow_write_http_from");
   for (const network of writers)
-    if (parseNetwork(network) === undefined) values.problems.push(`allow_write_http_from: invalid cidr: ${network}`);
+    if (parseNetwork(network) === undefined) values.errors.push(`allow_write_http_from: invalid cidr: ${network}`);
   const rpcRate = values.number("limits.rpc_rate");
   return {
     http: {
@@ -233,8 +232,10 @@ function http(values: Values) {
 function checks(values: Values) {
   const scripts = values.flag("enable_script_checks");
   return {
-    services: values.elements("services").map((service) => fillService(serviceFromFile(service, values.problems), values.filled)),
-    checks: values.elements("checks").map((check) => fillCheck(checkFromFile(check, values.problems), values.filled)),
+    services: values
+      .elements("services")
+      .map((service) => expandServiceAddresses(serviceFromFile(service, values.errors), values.filled)),
+    checks: values.elements("checks").map((check) => expandCheckAddresses(checkFromFile(check, values.errors), values.filled)),
     enableScriptChecks: scripts,
     enableLocalScriptChecks: values.flag("enable_local_script_checks", scripts),
     checkUpdateInterval: values.millis("check_update_interval"),
@@ -256,7 +257,7 @@ function queries(values: Values) {
 function raft(values: Values, devMode: boolean) {
   const raftMultiplier = values.number("performance.raft_multiplier");
   if (!(raftMultiplier >= 1 && raftMultiplier <= 10))
-    throw refuse(`performance.raft_multiplier cannot be ${raftMultiplier}. Must be between 1 and 10`);
+    throw configError(`performance.raft_multiplier cannot be ${raftMultiplier}. Must be between 1 and 10`);
   return {
     raftMultiplier,
     raftSnapshotThreshold: values.number("raft_snapshot_threshold") || raftSnapshotThresholdDefault,
@@ -292,7 +293,7 @@ function joining(values: Values, options: AtlasOptions) {
     atlasInfrastructure: values.text("atlas_infrastructure"),
     atlasJoin: values.flag("atlas_join"),
     startJoin: joinEntries(values, "start_join"),
-    retryJoin: [...joinEntries(values, "retry_join"), ...atlasEntries(values, options)],
+    retryJoin: [...joinEntries(values, "retry_join"), ...atlasJoinEntries(values, options)],
     retryInterval: values.millis("retry_interval"),
     retryMax: values.number("retry_max"),
     startJoinWan: joinEntries(values, "start_join_wan"),
@@ -313,7 +314,7 @@ function joinEntries(values: Values, key: string): readonly string[] {
   try {
     for (const entry of entries.filter(isDiscovery)) parseDiscovery(entry);
   } catch (error) {
-    throw refuse(`${key}: ${messageOf(error)}`);
+    throw configError(`${key}: ${messageOf(error)}`);
   }
   return entries;
 }
@@ -322,7 +323,8 @@ function joinEntries(values: Values, key: string): readonly string[] {
 function allowedCidrs(values: Values, key: string): readonly string[] {
   const networks = values.list(key);
   const malformed = networks.filter((network) => parseNetwork(network) === undefined);
-  if (malformed.length > 0) throw refuse(`${key}: ${errorList(malformed.map((network) => `invalid cidr: ${network}`))}`);
+  if (malformed.length > 0)
+    throw configError(`${key}: ${formatMultiError(malformed.map((network) => `invalid cidr: ${network}`))}`);
   return networks;
 }
 
@@ -386,14 +388,14 @@ const syslogFacilities: readonly string[] = [
 function syslogFacility(values: Values): number {
   const name = values.text("syslog_facility");
   const number = name === "" ? -1 : syslogFacilities.indexOf(name.toUpperCase());
-  if (number < 0 && values.flag("enable_syslog")) throw refuse(`Syslog setup error: invalid syslog facility: ${name}`);
+  if (number < 0 && values.flag("enable_syslog")) throw configError(`Syslog setup error: invalid syslog facility: ${name}`);
   return number;
 }
 
 function logging(values: Values) {
   const given = values.text("log_level");
   const logLevel = parseLogLevel(given);
-  if (logLevel === undefined) throw refuse(invalidLogLevel(given));
+  if (logLevel === undefined) throw configError(invalidLogLevel(given));
   return {
     logLevel,
     logJson: values.flag("log_json"),

@@ -1,18 +1,18 @@
 /** The meaning of `ca_path` and `-ca-path`. */
 import type { Host } from "../ports/host.ts";
-import { refuse } from "./schema/values.ts";
+import { configError } from "./schema/values.ts";
 
 /** Files and directories. The bound also ends a circle of links. */
 const entriesMax = 4096;
 
 /** Lists the files at any depth. Rejects with `config-invalid` if there are none, or too many. */
-export async function filesBelow(host: Host, directory: string): Promise<readonly string[]> {
+export async function listFilesRecursively(host: Host, directory: string): Promise<readonly string[]> {
   const [entries, files]: [string[], string[]] = [[directory], []];
   for (const path of entries) {
-    if (entries.length > entriesMax) throw refuse(`${directory} has more than ${entriesMax} entries`);
+    if (entries.length > entriesMax) throw configError(`${directory} has more than ${entriesMax} entries`);
     if ((await host.stat(path))?.kind !== "directory") files.push(path);
     else for (const name of await host.readDirectory(path)) entries.push(`${path}/${name}`);
   }
-  if (files.length === 0) throw refuse("no CAs found");
+  if (files.length === 0) throw configError("no CAs found");
   return files;
 }

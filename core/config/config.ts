@@ -330,7 +330,7 @@ export function connectionsMax(setting: number): number {
 }
 
 /** `node_meta` with the pairs that an agent adds. Consul 1.8 has none for its version. */
-export function wholeNodeMeta({ nodeMeta, reportedVersion }: Pick<AgentConfig, "nodeMeta" | "reportedVersion">): StringMap {
+export function effectiveNodeMeta({ nodeMeta, reportedVersion }: Pick<AgentConfig, "nodeMeta" | "reportedVersion">): StringMap {
   return {
     "consul-network-segment": "",
     ...(!/^1\.8\./.test(reportedVersion) && { "consul-version": reportedVersion }),

@@ -1,11 +1,11 @@
 /** The block `connect`. */
-import { idFault } from "../catalog/model/uuid.ts";
-import { type CaKeys, configurationFault, firstCaConfiguration } from "../connect/ca-settings.ts";
+import { validateUuid } from "../catalog/model/uuid.ts";
+import { type CaFileConfig, validateCaConfiguration, initialCaConfiguration } from "../connect/ca-settings.ts";
 import { AgentError } from "../types/errors.ts";
 import type { JsonObject } from "../types/json.ts";
 import type { Values } from "./schema/values.ts";
 
-export interface ConnectConfig extends CaKeys {
+export interface ConnectConfig extends CaFileConfig {
   /** Only the servers' setting counts. `auto_encrypt.allow_tls` implies it. */
   readonly isEnabled: boolean;
   /** "" leaves it to chance. */
@@ -35,10 +35,10 @@ export function connectOf(values: Values, warnings: string[]): ConnectConfig {
     clusterId: String(given["cluster_id"] ?? ""),
   };
   if (!connect.isEnabled || !values.flag("server")) return connect;
-  if (connect.clusterId !== "" && idFault(connect.clusterId) !== undefined)
+  if (connect.clusterId !== "" && validateUuid(connect.clusterId) !== undefined)
     throw new AgentError("config-invalid", { message: "connect.ca_config.cluster_id was supplied but was not a valid UUID" });
   // A cluster that has its CA no longer reads these keys, so they do not stop the server.
-  const fault = configurationFault(firstCaConfiguration(connect));
-  if (fault !== undefined) warnings.push(`connect.ca_provider, connect.ca_config: invalid CA configuration: ${fault}`);
+  const error = validateCaConfiguration(initialCaConfiguration(connect));
+  if (error !== undefined) warnings.push(`connect.ca_provider, connect.ca_config: invalid CA configuration: ${error}`);
   return connect;
 }

@@ -4,7 +4,7 @@ import type { CheckDefinition, ServiceDefinition } from "./definitions/definitio
 /** Returns `text` with its templates filled in. `key` names it in a problem. */
 type Fill = (key: string, text: string) => string;
 
-export function fillService(service: ServiceDefinition, fill: Fill): ServiceDefinition {
+export function expandServiceAddresses(service: ServiceDefinition, fill: Fill): ServiceDefinition {
   const key = `service[${service.id || service.name}]`;
   const tagged = Object.entries(service.taggedAddresses ?? {}).map(
     ([tag, { address, port }]) => [tag, { address: fill(`${key}.tagged_addresses.${tag}`, address), port }] as const,
@@ -13,12 +13,12 @@ export function fillService(service: ServiceDefinition, fill: Fill): ServiceDefi
     ...service,
     address: fill(`${key}.address`, service.address),
     taggedAddresses: service.taggedAddresses && Object.fromEntries(tagged),
-    checks: service.checks.map((check) => fillCheck(check, fill)),
-    sidecar: service.sidecar && fillService(service.sidecar, fill),
+    checks: service.checks.map((check) => expandCheckAddresses(check, fill)),
+    sidecar: service.sidecar && expandServiceAddresses(service.sidecar, fill),
   };
 }
 
-export function fillCheck(check: CheckDefinition, fill: Fill): CheckDefinition {
+export function expandCheckAddresses(check: CheckDefinition, fill: Fill): CheckDefinition {
   const filled = { ...check };
   for (const kind of ["http", "tcp", "udp", "grpc", "h2ping"] as const)
     filled[kind] = fill(`check[${check.id || check.name}].${kind}`, check[kind]);

@@ -4,18 +4,18 @@ import type { JsonObject } from "../types/json.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Setting, Settings } from "./schema/decode.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
-import { weightsProblem } from "./definitions/validate.ts";
+import { validateWeights } from "./definitions/validate.ts";
 import { parseDuration } from "../go/duration.ts";
 import { goQuote } from "../go/text.ts";
-import { metaFault } from "../catalog/model/validate-service.ts";
+import { validateMetadata } from "../catalog/model/validate-service.ts";
 import { checkDefinitionTable, durationFields, readCheckDefinition, readServiceDefinition } from "./definitions/tables.ts";
 import { variant } from "../schema/table.ts";
 
 /**
- * Adds errors to `problems`, in Consul's words. If there are any, the caller must not use the
+ * Adds errors to `errors`, in Consul's words. If there are any, the caller must not use the
  * definition.
  */
-export function serviceFromFile(service: Settings, problems: string[]): ServiceDefinition {
+export function serviceFromFile(service: Settings, errors: string[]): ServiceDefinition {
   const locality = localityOf(text(service, "locality.region"), text(service, "locality.zone"));
   // The names of addresses may have dots, so they are no paths.
   const addresses = service.get("tagged_addresses") as ReadonlyMap<string, Settings> | undefined;
@@ -23,26 +23,26 @@ export function serviceFromFile(service: Settings, problems: string[]): ServiceD
   const given = readServiceDefinition({ ...nested(service), tagged_addresses: tagged, locality });
   const { name, meta } = given;
   const kind = knownKinds.has(given.kind) ? given.kind : "";
-  const metaProblem = metaFault(meta, kind === "connect-proxy");
-  if (metaProblem !== undefined) problems.push(`invalid meta for service ${name}: ${metaProblem}`);
+  const metaError = validateMetadata(meta, kind === "connect-proxy");
+  if (metaError !== undefined) errors.push(`invalid meta for service ${name}: ${metaError}`);
 
   const weights = { passing: number(service, "weights.passing", 1), warning: number(service, "weights.warning", 1) };
-  const weightProblem = weightsProblem(weights);
-  if (weightProblem !== undefined) problems.push(`Invalid weight definition for service ${name}: ${weightProblem}`);
+  const weightsError = validateWeights(weights);
+  if (weightsError !== undefined) errors.push(`Invalid weight definition for service ${name}: ${weightsError}`);
 
   if (given.socketPath && (given.address !== "" || given.port !== 0))
-    problems.push(`service ${name} has a socket_path, and also an address or a port. Remove one of them`);
+    errors.push(`service ${name} has a socket_path, and also an address or a port. Remove one of them`);
 
-  const checks = ((service.get("checks") ?? []) as readonly Settings[]).map((check) => checkFromFile(check, problems));
+  const checks = ((service.get("checks") ?? []) as readonly Settings[]).map((check) => checkFromFile(check, errors));
   const single = service.get("check") as Settings | undefined;
-  if (single !== undefined) checks.push(checkFromFile(single, problems));
+  if (single !== undefined) checks.push(checkFromFile(single, errors));
 
   return {
     ...given,
     kind,
     weights,
     checks,
-    sidecar: sidecar(service.get("connect.sidecar_service") as Settings | undefined, problems),
+    sidecar: sidecar(service.get("connect.sidecar_service") as Settings | undefined, errors),
   };
 }
 
@@ -51,14 +51,14 @@ export function localityOf(region: string, zone: string): Locality | undefined {
 }
 
 /** Like {@link serviceFromFile}, for a check. */
-export function checkFromFile(check: Settings, problems: string[]): CheckDefinition {
+export function checkFromFile(check: Settings, errors: string[]): CheckDefinition {
   const id = text(check, "id");
   const duration = (key: string): Millis => {
     const given = check.get(key);
     if (given === undefined) return 0;
     const parsed = parseDuration(given as string);
     if (parsed.kind === "duration") return parsed.millis;
-    problems.push(`check[${id}].${key}: invalid duration: ${goQuote(given as string)}: ${parsed.problem}`);
+    errors.push(`check[${id}].${key}: invalid duration: ${goQuote(given as string)}: ${parsed.error}`);
     return 0;
   };
   const definition = readCheckDefinition({ script_args: check.get("args"), ...Object.fromEntries(check) });
@@ -87,11 +87,11 @@ function number(settings: Settings, key: string, fallback: number): number {
   return (settings.get(key) ?? fallback) as number;
 }
 
-function sidecar(given: Settings | undefined, problems: string[]): ServiceDefinition | undefined {
+function sidecar(given: Settings | undefined, errors: string[]): ServiceDefinition | undefined {
   if (given === undefined) return undefined;
-  const definition = serviceFromFile(given, problems);
-  if (definition.id !== "") problems.push("sidecar_service can't specify an ID");
-  if (definition.sidecar !== undefined) problems.push("sidecar_service can't have a nested sidecar_service");
+  const definition = serviceFromFile(given, errors);
+  if (definition.id !== "") errors.push("sidecar_service can't specify an ID");
+  if (definition.sidecar !== undefined) errors.push("sidecar_service can't have a nested sidecar_service");
   return definition;
 }
 

@@ -5,9 +5,9 @@
  */
 import { goQuote, goUnquote } from "../go/text.ts";
 import type { StringMap } from "../types/json.ts";
-import { refuse } from "./schema/values.ts";
+import { configError } from "./schema/values.ts";
 
-export interface DiscoveryText {
+export interface DiscoveryEntry {
   readonly provider: string;
   /** All keys but `provider`. */
   readonly options: StringMap;
@@ -19,7 +19,7 @@ export function isDiscovery(entry: string): boolean {
 }
 
 /** Throws `config-invalid`. The text names the key but never a value, which may be a secret. */
-export function parseDiscovery(entry: string): DiscoveryText {
+export function parseDiscovery(entry: string): DiscoveryEntry {
   const pairs = new Map<string, string>();
   const nextKey = /("(?:[^"\\]|\\.)*"|[^\s="\\]+)\s*=/y;
   // After a space, a word with an equals sign is the next pair and not this key's value.
@@ -27,23 +27,24 @@ export function parseDiscovery(entry: string): DiscoveryText {
   const text = entry.trim();
   for (let last = ""; nextKey.lastIndex < text.length; nextKey.lastIndex = nextValue.lastIndex) {
     const key = unquoted(nextKey.exec(text)?.[1]);
-    if (key === undefined && last === "") throw refuse("expected key=value. Begin with provider=NAME");
-    if (key === undefined) throw refuse(`expected key=value${last}. Put a value with spaces in double quotes`);
-    if (pairs.has(key)) throw refuse(`${key}: duplicate key`);
+    if (key === undefined && last === "") throw configError("expected key=value. Begin with provider=NAME");
+    if (key === undefined) throw configError(`expected key=value${last}. Put a value with spaces in double quotes`);
+    if (pairs.has(key)) throw configError(`${key}: duplicate key`);
     nextValue.lastIndex = nextKey.lastIndex;
     const value = unquoted(nextValue.exec(text)?.[1]?.trimStart());
-    if (value === undefined) throw refuse(`${key}: put the whole value in double quotes, and write \\" and \\\\ within them`);
+    if (value === undefined)
+      throw configError(`${key}: put the whole value in double quotes, and write \\" and \\\\ within them`);
     pairs.set(key, value);
     last = ` after the value of ${key}`;
   }
   const provider = pairs.get("provider") ?? "";
-  if (provider === "") throw refuse('provider: missing. Begin with provider=NAME; "consul discover" lists the names');
+  if (provider === "") throw configError('provider: missing. Begin with provider=NAME; "consul discover" lists the names');
   pairs.delete("provider");
   return { provider, options: Object.fromEntries(pairs) };
 }
 
 /** Makes an entry of its parts. */
-export function formatDiscovery({ provider, options }: DiscoveryText): string {
+export function formatDiscovery({ provider, options }: DiscoveryEntry): string {
   const word = (text: string): string => (/^[^\s="\\]+$/.test(text) ? text : goQuote(text));
   return Object.entries({ provider, ...options })
     .map(([key, value]) => `${word(key)}=${word(value)}`)

@@ -4,10 +4,10 @@
  * that core/config/load.ts reads.
  */
 import type { Setting, Settings } from "./schema/decode.ts";
-import { setOwn } from "../go/text.ts";
+import { setOwnProperty } from "../go/text.ts";
 import type { ConfigSources } from "./load.ts";
 import { atoi, parseBool, strconvFailure } from "../go/numbers.ts";
-import { refuse } from "./schema/values.ts";
+import { configError } from "./schema/values.ts";
 
 type FlagKind = "bool" | "string" | "int" | "duration" | "list" | "map";
 
@@ -132,7 +132,7 @@ export function sourcesFromFlags(given: readonly GivenFlag[]): ConfigSources {
   let format = "";
   for (const { name, value } of given) {
     const flag = flagsByName.get(name);
-    if (flag === undefined) throw refuse(`flag provided but not defined: -${name}`);
+    if (flag === undefined) throw configError(`flag provided but not defined: -${name}`);
     switch (flag.name) {
       case "dev":
         devMode = readBool(flag, value);
@@ -166,7 +166,7 @@ function add(flag: AgentFlag, value: GivenFlag["value"], lists: Settings, scalar
     case "map": {
       const pairs = { ...((scalars.get(key) ?? {}) as Readonly<Record<string, string>>) };
       const [name, content] = splitPair(String(value));
-      setOwn(pairs, name, content);
+      setOwnProperty(pairs, name, content);
       scalars.set(key, pairs);
       return;
     }
@@ -184,14 +184,14 @@ function readScalar(flag: AgentFlag, value: GivenFlag["value"]): Setting {
   // A bigint would not survive as a setting. No flag has a use for such numbers.
   const failed =
     "error" in parsed ? parsed : typeof parsed.value === "bigint" ? strconvFailure("Atoi", text, "range") : undefined;
-  if (failed !== undefined) throw refuse(`invalid value "${text}" for flag -${flag.name}: ${failed.error}`);
+  if (failed !== undefined) throw configError(`invalid value "${text}" for flag -${flag.name}: ${failed.error}`);
   return Number(text);
 }
 
 function readBool(flag: AgentFlag, value: GivenFlag["value"]): boolean {
   if (typeof value === "boolean") return value;
   const parsed = parseBool(String(value));
-  if ("error" in parsed) throw refuse(`invalid boolean value "${value}" for -${flag.name}: ${parsed.error}`);
+  if ("error" in parsed) throw configError(`invalid boolean value "${value}" for -${flag.name}: ${parsed.error}`);
   return parsed.value;
 }
 

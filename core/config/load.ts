@@ -21,10 +21,10 @@ import type { AgentConfig } from "./config.ts";
 import { decodeConfig, type Settings } from "./schema/decode.ts";
 import { defaultSettings, devSettings, fixedSettings } from "./schema/defaults.ts";
 import type { ServiceDefinition } from "./definitions/definitions.ts";
-import { expandWithin } from "./addresses/addresses.ts";
-import { fillService } from "./definition-addresses.ts";
+import { expandEmbeddedAddress } from "./addresses/addresses.ts";
+import { expandServiceAddresses } from "./definition-addresses.ts";
 import { serviceFromFile } from "./definitions.ts";
-import { errorList } from "../go/text.ts";
+import { formatMultiError } from "../go/text.ts";
 import { type HclObject, parseHcl, sourceCharactersMax } from "../hcl/hcl.ts";
 import { parseLiteralJson } from "../go/json.ts";
 import { any, decodeAs, map } from "../go/json-decode.ts";
@@ -170,11 +170,11 @@ export async function loadServices(
   const { settings } = decodeSource({ name: path, content, format: path.endsWith(".json") ? "json" : "hcl" }, [], warnings);
   if (((settings.get("checks") ?? []) as readonly Settings[]).length > 0)
     warnings.push("a check outside of a service is not registered; move it into its service");
-  const problems: string[] = [];
+  const errors: string[] = [];
   const services = ((settings.get("services") ?? []) as readonly Settings[]).map((service) =>
-    fillService(serviceFromFile(service, problems), (key, text) => expandWithin(key, text, host, problems)),
+    expandServiceAddresses(serviceFromFile(service, errors), (key, text) => expandEmbeddedAddress(key, text, host, errors)),
   );
-  if (problems.length > 0) throw refuse(errorList(problems));
+  if (errors.length > 0) throw refuse(formatMultiError(errors));
   return services;
 }
 
@@ -234,7 +234,7 @@ function decodeSource(
   sections: readonly string[],
   warnings: string[],
 ): { readonly settings: Settings; readonly plugins: readonly PluginEntry[] } {
-  const failed = (problem: string): AgentError => refuse(`failed to parse ${source.name}: ${problem}`);
+  const failed = (error: string): AgentError => refuse(`failed to parse ${source.name}: ${error}`);
   let raw: HclObject;
   let plugins: readonly PluginEntry[];
   try {
@@ -245,12 +245,11 @@ function decodeSource(
     if (!(error instanceof AgentError)) throw error;
     throw failed(error.message);
   }
-  const { settings, problems, unknown, ignored } = decodeConfig(raw, { format: source.format, sections });
-  if (problems.length > 0)
-    throw failed(`${problems.length} error(s) decoding:\n\n${problems.map((problem) => `* ${problem}`).join("\n")}`);
+  const { settings, errors, unknown, ignored } = decodeConfig(raw, { format: source.format, sections });
+  if (errors.length > 0) throw failed(`${errors.length} error(s) decoding:\n\n${errors.map((error) => `* ${error}`).join("\n")}`);
   const refused = unknown.filter((key) => key !== "acl_enforce_version_8");
   if (refused.length < unknown.length) warnings.push('config key "acl_enforce_version_8" is deprecated and should be removed');
-  if (refused.length > 0) throw failed(errorList(refused.map((key) => `invalid config key ${key}`)));
+  if (refused.length > 0) throw failed(formatMultiError(refused.map((key) => `invalid config key ${key}`)));
   for (const key of ignored) warnings.push(`${key}: has no effect in this agent`);
   return { settings: gatherSingles(underKnownNames(settings)), plugins };
 }

@@ -1,7 +1,7 @@
 /** The files in a data directory by which `consul migrate` and a server understand each other. */
 
 /** `consul migrate in` puts the snapshot here, and the server takes it like that of -restore. */
-export const preparedSnapshot = "raft/restore.snap";
+export const migrationSnapshotPath = "raft/restore.snap";
 
 /** Consul's raft/peers.info has these words, and Proconsul's does not. */
 export const consulPeersInfo = "As of Consul";

@@ -1,9 +1,9 @@
 /** The agent's own ports and addresses: where it listens, and how others reach it. */
 import { parseIp } from "../go/ip.ts";
 import type { StringMap } from "../types/json.ts";
-import { detectAddress, type Expander, expandAddresses } from "./addresses/addresses.ts";
+import { detectAddress, type InterfaceSource, expandAddresses } from "./addresses/addresses.ts";
 import type { AgentConfig } from "./config.ts";
-import { findsNothing, refuse, type Values } from "./schema/values.ts";
+import { noAddressMessage, configError, type Values } from "./schema/values.ts";
 
 export const portMax = 65535;
 
@@ -11,7 +11,7 @@ export const portMax = 65535;
 export function portsOf(values: Values, freePorts: boolean): AgentConfig["ports"] {
   const port = (name: string, zero = freePorts ? 0 : -1): number => {
     const given = values.number(`ports.${name}`);
-    if (given > portMax) values.problems.push(`ports.${name}: invalid port: ${given}`);
+    if (given > portMax) values.errors.push(`ports.${name}: invalid port: ${given}`);
     return given === 0 ? zero : Math.max(given, -1);
   };
   /** Programs look up these ports in `/v1/agent/self`, and nothing listens there. */
@@ -33,7 +33,7 @@ export function portsOf(values: Values, freePorts: boolean): AgentConfig["ports"
   };
   for (const name of ["proxy", "sidecar", "expose"]) {
     if (values.number(`ports.${name}_max_port`) >= values.number(`ports.${name}_min_port`)) continue;
-    throw refuse(`${name}_min_port must be less than ${name}_max_port. To disable, set both to zero.`);
+    throw configError(`${name}_min_port must be less than ${name}_max_port. To disable, set both to zero.`);
   }
   return ports;
 }
@@ -43,14 +43,14 @@ type OwnAddresses = Pick<
   "bindAddr" | "advertiseAddr" | "advertiseAddrWan" | "serfLanBind" | "serfWanBind" | "taggedAddresses"
 >;
 
-export function addressesOf(values: Values, host: Expander): OwnAddresses {
+export function addressesOf(values: Values, host: InterfaceSource): OwnAddresses {
   const bindAddr = bindAddress(values, host);
   const ipv6 = bindAddr.includes(":");
   const ownFamily = values.text("advertise_addr") || values.text(ipv6 ? "advertise_addr_ipv6" : "advertise_addr_ipv4");
   const given = values.ip("advertise_addr", ownFamily);
-  if (given === undefined && isAny(bindAddr) && ownFamily.includes("{{") && values.problems.length === 0)
-    throw refuse(`Advertise address cannot be 0.0.0.0, :: or [::]: ${findsNothing(ownFamily)}`);
-  const advertiseAddr = given ?? (isAny(bindAddr) && ownFamily === "" ? detect(bindAddr, host) : bindAddr);
+  if (given === undefined && isAnyAddress(bindAddr) && ownFamily.includes("{{") && values.errors.length === 0)
+    throw configError(`Advertise address cannot be 0.0.0.0, :: or [::]: ${noAddressMessage(ownFamily)}`);
+  const advertiseAddr = given ?? (isAnyAddress(bindAddr) && ownFamily === "" ? detect(bindAddr, host) : bindAddr);
   const v6 = advertiseAddr.includes(":");
   const advertiseAddrWan =
     values.ip(
@@ -71,23 +71,23 @@ export function addressesOf(values: Values, host: Expander): OwnAddresses {
  * If the text is no address, Consul reports only that there is none, also if a template is wrong.
  * Here a template's own problem is shown.
  */
-function bindAddress(values: Values, host: Expander): string {
+function bindAddress(values: Values, host: InterfaceSource): string {
   const text = values.text("bind_addr");
-  const problems: string[] = [];
-  const addresses = expandAddresses("bind_addr", text, host, problems);
+  const errors: string[] = [];
+  const addresses = expandAddresses("bind_addr", text, host, errors);
   const [address] = addresses;
   if (address === undefined && text.includes("{{"))
-    throw refuse(problems[0] ?? `bind_addr cannot be empty: ${findsNothing(text)}`);
-  if (address === undefined) throw refuse("bind_addr cannot be empty");
+    throw configError(errors[0] ?? `bind_addr cannot be empty: ${noAddressMessage(text)}`);
+  if (address === undefined) throw configError("bind_addr cannot be empty");
   if (addresses.length > 1)
-    throw refuse("bind_addr cannot contain multiple addresses. Use 'addresses.{dns,http,https}' instead.");
-  if ("path" in address) throw refuse("bind_addr cannot be a unix socket");
+    throw configError("bind_addr cannot contain multiple addresses. Use 'addresses.{dns,http,https}' instead.");
+  if ("path" in address) throw configError("bind_addr cannot be a unix socket");
   return address.host;
 }
 
-function detect(bindAddr: string, host: Expander): string {
+function detect(bindAddr: string, host: InterfaceSource): string {
   const found = detectAddress(bindAddr.includes(":") ? 6 : 4, host);
-  if (found.kind === "problem") throw refuse(found.problem);
+  if (found.kind === "error") throw configError(found.error);
   return found.address;
 }
 
@@ -120,6 +120,6 @@ function taggedAddresses(values: Values, lan: string, wan: string): StringMap {
 }
 
 /** True for 0.0.0.0 and ::, in any notation. */
-export function isAny(address: string): boolean {
+export function isAnyAddress(address: string): boolean {
   return parseIp(address)?.every((byte) => byte === 0) ?? false;
 }

@@ -1,17 +1,17 @@
 /** The sections `changes` and `kv_history`: how much history the servers keep. */
 import type { Retention } from "../catalog/model/changes.ts";
 import { goQuote } from "../go/text.ts";
-import { historyPrefixesMax, rememberedBytesMax, rememberedChangesMax, versionsPerKeyMax } from "../types/work-limits.ts";
-import { refuse, type Values } from "./schema/values.ts";
+import { historyPrefixesMax, retainedBytesMax, retainedChangesMax, versionsPerKeyMax } from "../types/work-limits.ts";
+import { configError, type Values } from "./schema/values.ts";
 
 /** Throws `config-invalid`. */
 export function retentionOf(values: Values, isDevMode: boolean): Retention {
   const bounded = (key: string, max: number): number => within(key, values.number(key), max);
   return {
-    changesMax: bounded("changes.max_count", rememberedChangesMax),
-    changesBytesMax: bounded("changes.max_bytes", rememberedBytesMax),
+    changesMax: bounded("changes.max_count", retainedChangesMax),
+    changesBytesMax: bounded("changes.max_bytes", retainedBytesMax),
     versionsMax: bounded("kv_history.max_versions", versionsPerKeyMax),
-    versionsBytesMax: bounded("kv_history.max_bytes", rememberedBytesMax),
+    versionsBytesMax: bounded("kv_history.max_bytes", retainedBytesMax),
     prefixes: prefixesOf(values),
     ...(isDevMode && { isOnByDefault: true }),
   };
@@ -23,11 +23,11 @@ function prefixesOf(values: Values): Retention["prefixes"] {
   for (const element of values.elements("kv_history.prefixes")) {
     const [prefix, versionsMax] = [element.get("prefix"), element.get("max_versions")];
     if (typeof prefix !== "string" || typeof versionsMax !== "number")
-      throw refuse(
+      throw configError(
         'Each of kv_history.prefixes needs a prefix and max_versions, such as { prefix = "locks/", max_versions = 0 }',
       );
     if (prefix.startsWith("/"))
-      throw refuse(`kv_history.prefixes cannot have ${goQuote(prefix)}. Keys do not begin with a slash`);
+      throw configError(`kv_history.prefixes cannot have ${goQuote(prefix)}. Keys do not begin with a slash`);
     limits.set(prefix, within(`kv_history.prefixes: max_versions of ${goQuote(prefix)}`, versionsMax, versionsPerKeyMax));
   }
   within("The number of kv_history.prefixes", limits.size, historyPrefixesMax);
@@ -38,5 +38,5 @@ function prefixesOf(values: Values): Retention["prefixes"] {
 
 function within(name: string, value: number, max: number): number {
   if (value >= 0 && value <= max) return value;
-  throw refuse(`${name} cannot be ${value}. Must be between 0 and ${max}`);
+  throw configError(`${name} cannot be ${value}. Must be between 0 and ${max}`);
 }

@@ -65,7 +65,7 @@ export function tlsOf(values: Values, warnings: string[]): { readonly tls: TlsCo
     serverName: values.text("server_name"),
   };
   for (const key of ["tls.https.verify_server_hostname", "tls.grpc.verify_server_hostname"])
-    if (values.flag(key)) values.problems.push(`${key}: has no effect there. Move it to tls.internal_rpc`);
+    if (values.flag(key)) values.errors.push(`${key}: has no effect there. Move it to tls.internal_rpc`);
   if (autoEncrypt.allowTls && !tls.rpc.verifyIncoming)
     warnings.push(
       "if auto_encrypt.allow_tls is turned on, either verify_incoming or verify_incoming_rpc should be enabled. " +
@@ -101,7 +101,7 @@ function versionOf(values: Values, key: string, warnings: string[]): TlsVersion 
   const given = values.text(key);
   const version = versions.get(given);
   if (version === undefined)
-    addOnce(values.problems, `${key}: value ${given} not supported, please specify one of [tls12, tls13, TLSv1_2, TLSv1_3]`);
+    addOnce(values.errors, `${key}: value ${given} not supported, please specify one of [tls12, tls13, TLSv1_2, TLSv1_3]`);
   else if (version === "retired") addOnce(warnings, `${key}: this agent speaks nothing older than TLS 1.2 (RFC 8996)`);
   else return version;
   return "TLSv1.2";
@@ -110,8 +110,7 @@ function versionOf(values: Values, key: string, warnings: string[]): TlsVersion 
 function cipherSuitesOf(values: Values, key: string): readonly string[] {
   const suites = values.text(key).match(/[^\s,]+/g) ?? [];
   const unknown = suites.find((suite) => !cipherSuite.test(suite));
-  if (unknown !== undefined)
-    addOnce(values.problems, `${key}: invalid tls cipher suites: unsupported cipher ${goQuote(unknown)}`);
+  if (unknown !== undefined) addOnce(values.errors, `${key}: invalid tls cipher suites: unsupported cipher ${goQuote(unknown)}`);
   return suites;
 }
 

@@ -5,14 +5,14 @@
 import type { Host } from "../ports/host.ts";
 import { fromBase64 } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
-import { isPrimary } from "./acl.ts";
+import { isPrimaryDatacenter } from "./acl.ts";
 import { formatListen } from "./addresses/addresses.ts";
-import { isAny } from "./network.ts";
+import { isAnyAddress } from "./network.ts";
 import type { AgentConfig, ListenAddress } from "./config.ts";
 import { checkSnapshotCopy } from "./snapshot-copy.ts";
 import type { Settings } from "./schema/decode.ts";
 import { goQuote } from "../go/text.ts";
-import { metaFault } from "../catalog/model/validate-service.ts";
+import { validateMetadata } from "../catalog/model/validate-service.ts";
 
 export interface ValidateOptions {
   readonly settings: Settings;
@@ -39,8 +39,8 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
     refuseUnless(stat === undefined || stat.kind === "directory", `data_dir ${goQuote(config.dataDir)} is not a directory`);
   }
   warnAboutName("Node", config.nodeName, warnings);
-  refuseUnless(!isAny(config.advertiseAddr), "Advertise address cannot be 0.0.0.0, :: or [::]");
-  refuseUnless(!isAny(config.advertiseAddrWan), "Advertise WAN address cannot be 0.0.0.0, :: or [::]");
+  refuseUnless(!isAnyAddress(config.advertiseAddr), "Advertise address cannot be 0.0.0.0, :: or [::]");
+  refuseUnless(!isAnyAddress(config.advertiseAddrWan), "Advertise WAN address cannot be 0.0.0.0, :: or [::]");
   refuseUnless(
     !settings.get("segment") && ((settings.get("segments") ?? []) as readonly Settings[]).length === 0,
     "Network segments are not supported in this version of Consul",
@@ -56,7 +56,7 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
   checkAutopilot(config);
   checkBootstrap(config, warnings);
   checkLimits(config, options.host);
-  const meta = metaFault(config.nodeMeta);
+  const meta = validateMetadata(config.nodeMeta);
   refuseUnless(meta === undefined, `node_meta invalid: ${meta}`);
   const key = fromBase64(config.encrypt);
   if ("badAt" in key)
@@ -80,7 +80,7 @@ function checkServerFeatures(config: AgentConfig, settings: Settings): void {
   refuseUnless(!on("auto_encrypt.tls") || !config.server, "auto_encrypt.tls can only be used on a client.");
   refuseUnless(!on("auto_encrypt.allow_tls") || config.server, "auto_encrypt.allow_tls can only be used on a server.");
   refuseUnless(
-    !config.acl.issuesAgentTokens || (config.server && config.acl.isEnabled && isPrimary(config)),
+    !config.acl.issuesAgentTokens || (config.server && config.acl.isEnabled && isPrimaryDatacenter(config)),
     "acl.issue_agent_tokens needs acl.enabled, on a server of the primary datacenter. Elsewhere, remove it and set acl.tokens.agent",
   );
   if ((settings.get("primary_gateways") as readonly string[]).length > 0) {
@@ -141,7 +141,7 @@ function checkCache({ fetchRate, fetchMaxBurst }: AgentConfig["cache"]): void {
 
 function checkDns(config: AgentConfig): void {
   refuseUnless(!config.dnsAddrs.some((address) => "path" in address), "DNS address cannot be a unix socket");
-  refuseUnless(!config.recursors.some(isAny), "DNS recursor address cannot be 0.0.0.0, :: or [::]");
+  refuseUnless(!config.recursors.some(isAnyAddress), "DNS recursor address cannot be 0.0.0.0, :: or [::]");
   // The labels that have a meaning of their own in names of the DNS interface.
   const reserved = ["service", "connect", "node", "query", "addr", config.datacenter];
   const first = config.altDomain.split(".")[0] as string;
@@ -233,7 +233,7 @@ function checkUnique(config: AgentConfig): void {
 
 function checkNodeId(id: string): void {
   if (id === "") return;
-  const broken = (problem: string): string => `failed to setup node ID: specified NodeID is invalid: ${problem}`;
+  const broken = (error: string): string => `failed to setup node ID: specified NodeID is invalid: ${error}`;
   refuseUnless(id.length === 36, broken("uuid string is wrong length"));
   refuseUnless(
     [8, 13, 18, 23].every((at) => id[at] === "-"),

@@ -5,7 +5,7 @@ import type { KeyKind } from "../ports/certificates.ts";
 import { messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { isDeeperThan, type Json, type JsonObject, type StringMap } from "../types/json.ts";
-import { freeDepthMax } from "../types/work-limits.ts";
+import { freeFormDepthMax } from "../types/work-limits.ts";
 
 export interface CaConfiguration {
   readonly provider: string;
@@ -40,7 +40,7 @@ export const defaultCaConfiguration: CaConfiguration = {
 };
 
 /** The keys of a server's configuration files. */
-export interface CaKeys {
+export interface CaFileConfig {
   /** `ca_provider`, as given. */
   readonly caProvider: string;
   /** `ca_config`, under the names that the HTTP API has. */
@@ -48,7 +48,7 @@ export interface CaKeys {
 }
 
 /** The configuration with which a new CA begins. */
-export function firstCaConfiguration({ caProvider, caConfig }: CaKeys): CaConfiguration {
+export function initialCaConfiguration({ caProvider, caConfig }: CaFileConfig): CaConfiguration {
   const { provider, config, isForced } = defaultCaConfiguration;
   return { provider: caProvider || provider, config: { ...config, ...caConfig }, isForced };
 }
@@ -59,11 +59,11 @@ const configLengthMax = 64 * 1024;
 
 /** Throws `rejected`, with Consul's text. */
 export function settingsOf({ provider, config }: CaConfiguration): CaSettings {
-  const fault = providerFault(provider);
-  if (fault !== undefined) throw rejected(`could not initialize provider: ${fault}`);
+  const message = validateProvider(provider);
+  if (message !== undefined) throw rejected(`could not initialize provider: ${message}`);
   try {
     if (JSON.stringify(config).length > configLengthMax) throw new Error(`Config is longer than ${configLengthMax} characters`);
-    if (isDeeperThan(freeDepthMax + 1, config)) throw new Error(`Config is nested deeper than ${freeDepthMax} levels`);
+    if (isDeeperThan(freeFormDepthMax + 1, config)) throw new Error(`Config is nested deeper than ${freeFormDepthMax} levels`);
     return checked(decoded(config));
   } catch (error) {
     throw rejected(`error configuring provider: ${messageOf(error)}`);
@@ -71,7 +71,7 @@ export function settingsOf({ provider, config }: CaConfiguration): CaSettings {
 }
 
 /** The reason why a configuration cannot be used, or undefined. Does not look into keys. */
-export function configurationFault(configuration: CaConfiguration): string | undefined {
+export function validateCaConfiguration(configuration: CaConfiguration): string | undefined {
   try {
     settingsOf(configuration);
     return undefined;
@@ -80,7 +80,7 @@ export function configurationFault(configuration: CaConfiguration): string | und
   }
 }
 
-function providerFault(provider: string): string | undefined {
+function validateProvider(provider: string): string | undefined {
   if (provider === "consul") return undefined;
   if (provider !== "vault" && provider !== "aws-pca") return `unknown CA provider ${goQuote(provider)}`;
   return `Proconsul has no CA provider "${provider}". Use "consul", which takes your own PrivateKey and RootCert`;
@@ -118,7 +118,7 @@ function checked(settings: CaSettings): CaSettings {
   const { leafTtl, intermediateTtl, rootTtl, privateKey, rootCert } = settings;
   const { type, bits } = settings.keyKind;
   const tooShort = "Intermediate Cert TTL must be greater or equal than";
-  const faults: readonly (readonly [boolean, string])[] = [
+  const rules: readonly (readonly [boolean, string])[] = [
     [privateKey === "" && rootCert !== "", "must provide a private key when providing a root cert"],
     [
       rootTtl < intermediateTtl,
@@ -134,7 +134,7 @@ function checked(settings: CaSettings): CaSettings {
     [type === "ec" && ![256, 384, 521].includes(bits), "EC key length must be one of (224, 256, 384, 521) bits"],
     [type === "rsa" && bits !== 2048 && bits !== 4096, "RSA key length must be 2048 or 4096 bits"],
   ];
-  for (const [applies, fault] of faults) if (applies) throw new Error(fault);
+  for (const [applies, message] of rules) if (applies) throw new Error(message);
   return settings;
 }
 
@@ -142,7 +142,7 @@ function checked(settings: CaSettings): CaSettings {
 function duration(value: Json): Millis {
   if (typeof value !== "string") return amount(value) / 1e6;
   const parsed = parseDuration(value);
-  if (parsed.kind === "invalid") throw new Error(parsed.problem);
+  if (parsed.kind === "invalid") throw new Error(parsed.error);
   return parsed.millis;
 }
 

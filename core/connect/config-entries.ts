@@ -21,8 +21,8 @@ export type Target = Destination & Texts<"Datacenter" | "Peer">;
 type Defaults = Texts<"Mode" | "MutualTLSMode"> &
   Record<"Expose" | "TransparentProxy", JsonObject> & { MeshGateway: Texts<"Mode">; EnvoyExtensions: readonly JsonObject[] };
 
-export type HeaderChanges = Optional<{ Add: StringMap; Set: StringMap; Remove: readonly string[] }>;
-type Headers = Optional<Record<"RequestHeaders" | "ResponseHeaders", HeaderChanges>>;
+export type HeaderModifiers = Optional<{ Add: StringMap; Set: StringMap; Remove: readonly string[] }>;
+type Headers = Optional<Record<"RequestHeaders" | "ResponseHeaders", HeaderModifiers>>;
 export type HttpMatch = Texts<"PathExact" | "PathPrefix" | "PathRegex"> &
   Optional<{ Header: readonly JsonObject[]; QueryParam: readonly JsonObject[]; Methods: readonly string[] }>;
 
@@ -58,11 +58,11 @@ export type Listener = Optional<{
 export type UpstreamDefaults = Texts<"Name" | "Peer" | "Protocol" | "EnvoyListenerJSON" | "EnvoyClusterJSON"> &
   Optional<{ ConnectTimeoutMs: number }>;
 
-export type JwtDemand = Optional<{ Providers: readonly Texts<"Name">[] }>;
-export type Permission = Optional<{ Action: string; HTTP: HttpMatch; JWT: JwtDemand }>;
+export type JwtRequirement = Optional<{ Providers: readonly Texts<"Name">[] }>;
+export type Permission = Optional<{ Action: string; HTTP: HttpMatch; JWT: JwtRequirement }>;
 /** Names that place a source outside this cluster. */
-export type Remote = Texts<"Peer" | "SamenessGroup" | "Partition">;
-export type Source = Remote &
+export type RemoteSourceFields = Texts<"Peer" | "SamenessGroup" | "Partition">;
+export type Source = RemoteSourceFields &
   Texts<"Name" | "Namespace" | "Action" | "Type" | "Description" | "LegacyID"> &
   Optional<Record<"Precedence" | "LegacyCreateTime" | "LegacyUpdateTime", number>> &
   Optional<{ Permissions: readonly Permission[]; LegacyMeta: StringMap }>;
@@ -92,7 +92,7 @@ type Bodies = {
     >)[];
   };
   "jwt-provider": { ClockSkewSeconds: number; JSONWebKeySet: Optional<{ Local: Texts<"JWKS">; Remote: Texts<"URI"> }> };
-  "service-intentions": { Sources: readonly Source[]; JWT: JwtDemand };
+  "service-intentions": { Sources: readonly Source[]; JWT: JwtRequirement };
 };
 
 export type EntryKind = keyof Bodies;

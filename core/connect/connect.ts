@@ -16,12 +16,12 @@ const backdating: Millis = 60_000;
 const nameLengthMax = 253;
 
 /** `now` is the wall time. */
-export function validFor({ now, days }: { readonly now: number; readonly days: number }): Validity {
+export function validityForDays({ now, days }: { readonly now: number; readonly days: number }): Validity {
   return { notBefore: now - backdating, notAfter: now + days * day };
 }
 
-/** Like {@link validFor}, but `ttl` includes the backdating, as in Consul's leaves. */
-export function lasting(now: number, ttl: Millis): Validity {
+/** Like {@link validityForDays}, but `ttl` includes the backdating, as in Consul's leaves. */
+export function validityForTtl(now: number, ttl: Millis): Validity {
   return { notBefore: now - backdating, notAfter: now - backdating + ttl };
 }
 
@@ -31,6 +31,6 @@ export function isDnsName(name: string): boolean {
 }
 
 /** Writes hexadecimal digits as Consul writes serial numbers and key IDs: "0a:1b". */
-export function withColons(hex: string): string {
+export function formatColonHex(hex: string): string {
   return hex.replace(/..(?!$)/g, "$&:");
 }

@@ -5,7 +5,7 @@ import { goQuote } from "../go/text.ts";
 import { type AgentError, rejected } from "../types/errors.ts";
 import { isEmpty, withoutEmpty } from "../types/json.ts";
 import { chainStepsMax, splitterDepthMax } from "../types/work-limits.ts";
-import type { ConfigEntry, HeaderChanges, Route, Split, Target } from "./config-entries.ts";
+import type { ConfigEntry, HeaderModifiers, Route, Split, Target } from "./config-entries.ts";
 import {
   type ChainNode,
   type ChainOverrides,
@@ -22,7 +22,7 @@ const usualConnectTimeout = "5s";
 /** Long names are copied into many nodes, so they count as several steps. */
 const charactersPerStep = 128;
 
-type Place = Pick<ChainTarget, "Service" | "ServiceSubset" | "Namespace" | "Partition" | "Datacenter" | "Peer">;
+type TargetRef = Pick<ChainTarget, "Service" | "ServiceSubset" | "Namespace" | "Partition" | "Datacenter" | "Peer">;
 type Resolver = Omit<ConfigEntry<"service-resolver">, "Kind" | "Name">;
 
 interface Sources {
@@ -62,7 +62,7 @@ class Compiler {
     const { service, compileIn, overrides } = this.#request;
     const start = this.#router(service);
     if (this.#nodes.get(start)?.Type !== "resolver" && !routableProtocols.has(this.#protocol))
-      throw this.#fault(`uses a protocol ${goQuote(this.#protocol)} that does not permit advanced routing or splitting behavior`);
+      throw this.#error(`uses a protocol ${goQuote(this.#protocol)} that does not permit advanced routing or splitting behavior`);
     const protocol = this.#overridden("OverrideProtocol", this.#protocol, overrides.OverrideProtocol);
     const effective = Object.fromEntries([...this.#effective].map((name) => [name, overrides[name]]));
     const [global, own] = [this.#find("proxy-defaults", "global"), this.#find("service-defaults", service)];
@@ -87,7 +87,7 @@ class Compiler {
   }
 
   #router(service: string): string {
-    const home = this.#placeOf(service);
+    const home = this.#refOf(service);
     const router = this.#routing("service-router", service);
     if (router === undefined) return this.#splitter(home, []);
     this.#agreeOnProtocol(service);
@@ -104,12 +104,12 @@ class Compiler {
   }
 
   /** `path` has the keys of the nodes that led here. */
-  #splitter(place: Place, path: readonly string[]): string {
-    const Name = nodeName(place.Service);
+  #splitter(ref: TargetRef, path: readonly string[]): string {
+    const Name = nodeName(ref.Service);
     this.#step(Name);
-    if (place.ServiceSubset === undefined && this.#nodes.has(`splitter:${Name}`)) return `splitter:${Name}`;
-    const Splits = this.#splits(place, path);
-    if (Splits === undefined) return this.#resolver(place);
+    if (ref.ServiceSubset === undefined && this.#nodes.has(`splitter:${Name}`)) return `splitter:${Name}`;
+    const Splits = this.#splits(ref, path);
+    if (Splits === undefined) return this.#resolver(ref);
     // Envoy hashes a request before it splits, so the first resolver that hashes decides.
     const LoadBalancer = Splits.map(({ NextNode }) => this.#nodes.get(NextNode)?.LoadBalancer).find(
       (balancer) => balancer?.Policy === "ring_hash" || balancer?.Policy === "maglev",
@@ -118,17 +118,17 @@ class Compiler {
   }
 
   /** Merges splitters behind this one into it. Undefined if calls to the place are not split. */
-  #splits({ Service: service, ServiceSubset }: Place, path: readonly string[]): readonly ChainSplit[] | undefined {
+  #splits({ Service: service, ServiceSubset }: TargetRef, path: readonly string[]): readonly ChainSplit[] | undefined {
     const splitter = ServiceSubset === undefined ? this.#routing("service-splitter", service) : undefined;
     if (splitter === undefined) return undefined;
     const key = `splitter:${nodeName(service)}`;
     const further = [...path, key];
     if (path.includes(key)) throw rejected(`detected circular reference: [${further.join(" -> ")}]`);
-    if (further.length > splitterDepthMax) throw this.#fault(`has more than ${splitterDepthMax} routers and splitters in a row`);
+    if (further.length > splitterDepthMax) throw this.#error(`has more than ${splitterDepthMax} routers and splitters in a row`);
     return (splitter.Splits ?? []).flatMap((definition) => {
       const { Weight = 0, Namespace: _, Partition: __, ...destination } = definition;
       this.#step(key);
-      const next = moved(this.#placeOf(service), destination);
+      const next = moved(this.#refOf(service), destination);
       const inner = next.Service === service ? undefined : this.#splits(next, further);
       if (inner === undefined) return this.#split(definition, Weight, this.#resolver(next));
       return inner.map((each) =>
@@ -142,13 +142,13 @@ class Compiler {
     return { Definition, ...(Weight !== 0 && { Weight }), NextNode };
   }
 
-  #resolver(asked: Place): string {
-    const { place, resolver, Target, ConnectTimeout } = this.#target(asked);
+  #resolver(requested: TargetRef): string {
+    const { ref, resolver, Target, ConnectTimeout } = this.#target(requested);
     if (this.#nodes.has(`resolver:${Target}`)) return `resolver:${Target}`;
-    const failover = member(resolver.Failover, place.ServiceSubset) ?? member(resolver.Failover, "*");
+    const failover = member(resolver.Failover, ref.ServiceSubset) ?? member(resolver.Failover, "*");
     const wanted = failover?.Targets ?? failover?.Datacenters?.map((Datacenter) => ({ ...failover, Datacenter })) ?? [failover];
     const Targets = wanted.flatMap((target) => {
-      const next = moved(place, target);
+      const next = moved(ref, target);
       this.#step(Target);
       // The failover of a failover target does not count.
       return idOf(next) === Target ? [] : this.#target(next).Target;
@@ -171,9 +171,9 @@ class Compiler {
   }
 
   /** Adds the target at which calls to a place end. */
-  #target(asked: Place) {
-    const { place, resolver } = this.#followRedirects(asked);
-    const { Service, ServiceSubset, Namespace, Datacenter, Peer } = place;
+  #target(requested: TargetRef) {
+    const { ref, resolver } = this.#followRedirects(requested);
+    const { Service, ServiceSubset, Namespace, Datacenter, Peer } = ref;
     const Subset = member(resolver.Subsets, ServiceSubset);
     if (ServiceSubset !== undefined && Subset === undefined)
       throw rejected(`service ${goQuote(Service)} does not have a subset named ${goQuote(ServiceSubset)}`);
@@ -185,7 +185,7 @@ class Compiler {
     const Mode =
       externalSni !== undefined || (!Peer && Datacenter === this.#request.legacyUseIn) ? "" : this.#meshGatewayMode(Service);
     this.#step(Mode + (Subset?.Filter ?? externalSni ?? ""));
-    const ID = idOf(place);
+    const ID = idOf(ref);
     const Name = [ServiceSubset ?? [], Service, Namespace, Datacenter, "internal", this.#trustDomain].flat().join(".");
     const override = positive(this.#request.overrides.OverrideConnectTimeout);
     const ConnectTimeout = this.#overridden(
@@ -196,7 +196,7 @@ class Compiler {
     const transparent = { ...this.#find("proxy-defaults", "global")?.TransparentProxy, ...defaults?.TransparentProxy };
     this.#targets.set(ID, {
       ID,
-      ...place,
+      ...ref,
       ConnectTimeout,
       ...(transparent["DialedDirectly"] && !externalSni ? { TransparentProxy: { DialedDirectly: true } } : {}),
       ...(Mode !== "" && { MeshGateway: { Mode } }),
@@ -204,26 +204,26 @@ class Compiler {
       ...(externalSni !== undefined && { External: true }),
       ...(!Peer && { SNI: externalSni ?? Name, Name }),
     });
-    return { place, resolver, Target: ID, ConnectTimeout };
+    return { ref, resolver, Target: ID, ConnectTimeout };
   }
 
   /** Also chooses the default subset. */
-  #followRedirects(from: Place): { readonly place: Place; readonly resolver: Resolver } {
+  #followRedirects(from: TargetRef): { readonly ref: TargetRef; readonly resolver: Resolver } {
     const visited = new Set<string>();
-    for (let place = from; ; ) {
-      const id = idOf(place);
+    for (let ref = from; ; ) {
+      const id = idOf(ref);
       this.#step(id);
       // The entries of this cluster say nothing about the services of a peer.
-      if (place.Peer) return { place, resolver: {} };
-      this.#agreeOnProtocol(place.Service);
+      if (ref.Peer) return { ref, resolver: {} };
+      this.#agreeOnProtocol(ref.Service);
       if (visited.has(id)) throw rejected(`detected circular resolver redirect: [${[...visited, id].join(" -> ")}]`);
       visited.add(id);
-      const resolver: Resolver = this.#find("service-resolver", place.Service) ?? {};
-      const redirected = moved(place, resolver.Redirect);
-      if (idOf(redirected) !== id) place = redirected;
-      else if (place.ServiceSubset === undefined && resolver.DefaultSubset !== undefined)
-        place = { ...place, ServiceSubset: resolver.DefaultSubset };
-      else return { place, resolver };
+      const resolver: Resolver = this.#find("service-resolver", ref.Service) ?? {};
+      const redirected = moved(ref, resolver.Redirect);
+      if (idOf(redirected) !== id) ref = redirected;
+      else if (ref.ServiceSubset === undefined && resolver.DefaultSubset !== undefined)
+        ref = { ...ref, ServiceSubset: resolver.DefaultSubset };
+      else return { ref, resolver };
     }
   }
 
@@ -246,7 +246,7 @@ class Compiler {
     this.#protocol ||= protocol;
     if (protocol === this.#protocol) return;
     const difference = `service ${goQuote(service)} has ${goQuote(protocol)} which is not ${goQuote(this.#protocol)}`;
-    throw this.#fault(`uses inconsistent protocols; ${difference}`);
+    throw this.#error(`uses inconsistent protocols; ${difference}`);
   }
 
   #overridden(name: keyof ChainOverrides, own: string, override = own): string {
@@ -254,7 +254,7 @@ class Compiler {
     return override;
   }
 
-  #placeOf(service: string): Place {
+  #refOf(service: string): TargetRef {
     return { Service: service, Namespace: "default", Partition: "default", Datacenter: this.#request.compileIn };
   }
 
@@ -266,16 +266,16 @@ class Compiler {
 
   #step(handled: string): void {
     this.steps += 1 + Math.floor(handled.length / charactersPerStep);
-    if (this.steps > chainStepsMax) throw this.#fault("is too large; use fewer routes, splits, redirects or failover targets");
+    if (this.steps > chainStepsMax) throw this.#error("is too large; use fewer routes, splits, redirects or failover targets");
   }
 
-  #fault(problem: string): AgentError {
-    return rejected(`discovery chain ${goQuote(this.#request.service)} ${problem}`);
+  #error(message: string): AgentError {
+    return rejected(`discovery chain ${goQuote(this.#request.service)} ${message}`);
   }
 }
 
 /** A subset belongs to its service, so a move to another service forgets it. */
-function moved(from: Place, to: Target = {}): Place {
+function moved(from: TargetRef, to: Target = {}): TargetRef {
   const { Service = from.Service, Namespace = from.Namespace, Partition = from.Partition, Peer = from.Peer } = to;
   if (Peer) return { Service, Namespace, Partition, Peer };
   const ServiceSubset = to.ServiceSubset ?? (Service === from.Service ? from.ServiceSubset : undefined);
@@ -284,7 +284,7 @@ function moved(from: Place, to: Target = {}): Place {
 }
 
 /** Consul's agents split an ID at its dots, and expect the partition. */
-function idOf({ Service, ServiceSubset, Namespace, Partition, Datacenter, Peer }: Place): string {
+function idOf({ Service, ServiceSubset, Namespace, Partition, Datacenter, Peer }: TargetRef): string {
   return [ServiceSubset ?? [], Service, Namespace, Partition, Peer ? ["external", Peer] : Datacenter].flat().join(".");
 }
 
@@ -295,7 +295,7 @@ function nodeName(service: string): string {
 /** A split behind another one changes the headers as both do. Its own values win. */
 function inheriting(outer: Split, inner: Split): Split {
   const merged = (["RequestHeaders", "ResponseHeaders"] as const).map((field) => {
-    const [first, second]: readonly (HeaderChanges | undefined)[] = [outer[field], inner[field]];
+    const [first, second]: readonly (HeaderModifiers | undefined)[] = [outer[field], inner[field]];
     const Remove = [...new Set([...(first?.Remove ?? []), ...(second?.Remove ?? [])])];
     return [field, withoutEmpty({ Add: { ...first?.Add, ...second?.Add }, Set: { ...first?.Set, ...second?.Set }, Remove })];
   });

@@ -4,13 +4,13 @@
  */
 import { formatDuration, parseDuration } from "../go/duration.ts";
 import { parseBool, parseFloat64, parseInt64 } from "../go/numbers.ts";
-import { errorList, goQuote, setOwn, wellFormed } from "../go/text.ts";
+import { formatMultiError, goQuote, setOwnProperty, toWellFormed } from "../go/text.ts";
 import { AgentError, badRequest } from "../types/errors.ts";
 import { isEmpty, isObject, type Json, type JsonObject } from "../types/json.ts";
 import { deepEqual } from "../types/same.ts";
-import { freeDepthMax } from "../types/work-limits.ts";
+import { freeFormDepthMax } from "../types/work-limits.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
-import { entryShapes, isEntryKind, omittedKinds } from "./entry-schema.ts";
+import { entryShapes, isEntryKind, unsupportedEntryKinds } from "./entry-schema.ts";
 import { type Shape, type StructShape, zeroOf } from "../schema/schema.ts";
 
 /** A "user" writes HCL blocks and mistypes keys. An "agent" may know more fields than this one. */
@@ -21,11 +21,11 @@ const durationMax = 9e12;
 const minute = 60_000;
 /** A longer duration is rounded to minutes. Its nanoseconds would change each time it is read. */
 const exactDurationMax = 10 * 24 * 60 * minute;
-const problemsShownMax = 32;
+const errorsShownMax = 32;
 
 /** Does not check the rules of the kind: see entry-rules.ts. Throws `bad-request`. */
 export function decodeEntry(json: Json, author: Author = "user"): ConfigEntry {
-  const kind = entryKindOf(statedKind(json));
+  const kind = entryKindOf(readEntryKind(json));
   if (kind !== "mesh") return { Name: "", ...decodeStruct(entryShapes[kind], json, author), Kind: kind } as ConfigEntry;
   // The only entry of this kind has no field for its name.
   const fields = Object.entries(json as JsonObject).filter(([key, value]) => folded(key) !== "name" || value !== kind);
@@ -33,7 +33,7 @@ export function decodeEntry(json: Json, author: Author = "user"): ConfigEntry {
 }
 
 /** The kind that an entry claims to have. Throws `bad-request`. */
-export function statedKind(json: Json): string {
+export function readEntryKind(json: Json): string {
   const kind = isObject(json) ? (json["Kind"] ?? json["kind"]) : undefined;
   if (kind === undefined) throw badRequest("Payload does not contain a kind/Kind key at the top level");
   if (typeof kind !== "string") throw badRequest("Kind value in payload is not a string");
@@ -42,14 +42,14 @@ export function statedKind(json: Json): string {
 
 /** Throws `bad-request`. */
 export function entryKindOf(kind: string): EntryKind {
-  if (omittedKinds.includes(kind))
+  if (unsupportedEntryKinds.includes(kind))
     throw badRequest(`the kind ${kind} is not supported: Proconsul has no cluster peering, API gateways or Enterprise features`);
   if (!isEntryKind(kind)) throw badRequest(`invalid config entry kind: ${kind}`);
   return kind;
 }
 
 /** True if `decode` leaves `value` as it is. */
-export function isStored<Stored>(value: unknown, decode: (json: Json, author: Author) => Stored): value is Stored {
+export function isInStoredForm<Stored>(value: unknown, decode: (json: Json, author: Author) => Stored): value is Stored {
   try {
     return deepEqual(decode(value as Json, "agent"), value);
   } catch (error) {
@@ -62,15 +62,15 @@ export function isStored<Stored>(value: unknown, decode: (json: Json, author: Au
 export function decodeStruct(shape: StructShape, json: Json, author: Author): JsonObject {
   const decoder = new Decoder(author);
   const decoded = decoder.value(shape, json, "");
-  const { problems, unknownKeys } = decoder;
-  if (problems.length > 0)
-    throw badRequest(`${problems.length} error(s) decoding:\n\n* ${problems.slice(0, problemsShownMax).sort().join("\n* ")}`);
-  if (unknownKeys.length > 0) throw badRequest(errorList(unknownKeys.slice(0, problemsShownMax).map(unknownKey)));
+  const { errors, unknownKeys } = decoder;
+  if (errors.length > 0)
+    throw badRequest(`${errors.length} error(s) decoding:\n\n* ${errors.slice(0, errorsShownMax).sort().join("\n* ")}`);
+  if (unknownKeys.length > 0) throw badRequest(formatMultiError(unknownKeys.slice(0, errorsShownMax).map(unknownKey)));
   return decoded as JsonObject;
 }
 
 class Decoder {
-  readonly problems: string[] = [];
+  readonly errors: string[] = [];
   readonly unknownKeys: string[] = [];
   readonly #isByUser: boolean;
 
@@ -101,7 +101,7 @@ class Decoder {
     for (const [key, item] of this.#members(given, path)) {
       const name = Object.hasOwn(fields, key) ? key : Object.keys(fields).find((name) => folded(name) === folded(key));
       if (name === undefined) {
-        if (this.#isByUser && !asksNothing(folded(key), item)) this.unknownKeys.push(prefix + key);
+        if (this.#isByUser && !isIgnorable(folded(key), item)) this.unknownKeys.push(prefix + key);
         continue;
       }
       const shape = fields[name] as Shape;
@@ -116,7 +116,7 @@ class Decoder {
     const decoded: Record<string, Json> = {};
     for (const block of Array.isArray(given) ? given : [given])
       for (const [key, item] of this.#members(block, path))
-        setOwn(decoded, wellFormed(key), this.value(of, item, `${path}[${key}]`));
+        setOwnProperty(decoded, toWellFormed(key), this.value(of, item, `${path}[${key}]`));
     return decoded;
   }
 
@@ -128,21 +128,21 @@ class Decoder {
   }
 
   #free(given: Json, path: string, depth: number): Json {
-    if (depth > freeDepthMax) return this.#fail(`'${path}' is nested deeper than ${freeDepthMax} levels`);
+    if (depth > freeFormDepthMax) return this.#fail(`'${path}' is nested deeper than ${freeFormDepthMax} levels`);
     const inner = (item: Json) => this.#free(item, path, depth + 1);
     if (Array.isArray(given))
       return this.#isByUser && given.length === 1 && isObject(given[0]) ? this.#free(given[0], path, depth) : given.map(inner);
     if (ArrayBuffer.isView(given)) return this.#outOfRange(path);
-    if (isObject(given)) return Object.fromEntries(Object.entries(given).map(([key, item]) => [wellFormed(key), inner(item)]));
-    if (typeof given === "string") return wellFormed(given);
+    if (isObject(given)) return Object.fromEntries(Object.entries(given).map(([key, item]) => [toWellFormed(key), inner(item)]));
+    if (typeof given === "string") return toWellFormed(given);
     return given === null || typeof given === "boolean" || Number.isFinite(given) ? given : this.#outOfRange(path);
   }
 
   #scalar(kind: Shape["kind"], given: string | number | boolean, path: string): Json {
-    if (kind === "string") return typeof given === "string" ? wellFormed(given) : String(Number(given));
+    if (kind === "string") return typeof given === "string" ? toWellFormed(given) : String(Number(given));
     if (kind === "duration") {
       const parsed = parseDuration(typeof given === "string" ? given : `${Math.trunc(Number(given))}ns`);
-      if (parsed.kind === "invalid") return this.#fail(`error decoding '${path}': ${parsed.problem}`);
+      if (parsed.kind === "invalid") return this.#fail(`error decoding '${path}': ${parsed.error}`);
       const { millis } = parsed;
       if (Math.abs(millis) > durationMax) return this.#outOfRange(path);
       return formatDuration(Math.abs(millis) > exactDurationMax ? Math.round(millis / minute) * minute : millis);
@@ -160,8 +160,8 @@ class Decoder {
     return this.#fail(`'${path}' is out of range`);
   }
 
-  #fail(problem: string): null {
-    this.problems.push(problem);
+  #fail(message: string): null {
+    this.errors.push(message);
     return null;
   }
 }
@@ -171,7 +171,7 @@ function folded(key: string): string {
 }
 
 /** Programs write back the entries that they have read, with their indexes. */
-function asksNothing(key: string, value: Json): boolean {
+function isIgnorable(key: string, value: Json): boolean {
   if (key === "createindex" || key === "modifyindex" || key === "hash") return true;
   return (key === "namespace" || key === "partition") && (value === "default" || isEmpty(value));
 }

@@ -2,7 +2,7 @@
  * The rules that a config entry must keep by itself. Each kind yields its faults, and only the
  * first one is reported. The rules of single fields are part of the shapes in entry-schema.ts.
  */
-import { errorList, goQuote } from "../go/text.ts";
+import { formatMultiError, goQuote } from "../go/text.ts";
 import { fromBase64, utf8 } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
 import { isEmpty, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
@@ -19,12 +19,12 @@ import {
   type Tls,
   type UpstreamDefaults,
 } from "./config-entries.ts";
-import { decodeEntry, isStored } from "./entry-decode.ts";
+import { decodeEntry, isInStoredForm } from "./entry-decode.ts";
 import { entryShapes } from "./entry-schema.ts";
 import type { Shape } from "../schema/schema.ts";
 import { foldCase } from "../types/names.ts";
 
-type Faults = Generator<string, void, undefined>;
+type ValidationErrors = Generator<string, void, undefined>;
 
 /** In characters of JSON. An entry is checked, applied and rendered in one turn. */
 const entryLengthMax = 256 * 1024;
@@ -42,13 +42,13 @@ const hostLengthMax = 255;
 
 /** Reads an entry that a user wrote. Throws `bad-request` for its form, `rejected` for a rule. */
 export function parseEntry(json: Json): ConfigEntry {
-  return checkedEntry(decodeEntry(json));
+  return normalizeAndValidateEntry(decodeEntry(json));
 }
 
 /** Returns the entry as it is stored. Throws `rejected`. */
-export function checkedEntry(decoded: ConfigEntry): ConfigEntry {
+export function normalizeAndValidateEntry(decoded: ConfigEntry): ConfigEntry {
   const entry = normalised(decoded);
-  const [message] = faultsOf(entry);
+  const [message] = validateEntry(entry);
   if (message !== undefined) throw rejected(message);
   return entry;
 }
@@ -58,7 +58,7 @@ export function checkedEntry(decoded: ConfigEntry): ConfigEntry {
  * a few entries that they refuse.
  */
 export function isStoredEntry(entry: unknown): boolean {
-  if (!isStored(entry, decodeEntry) || entry.Kind === "service-intentions") return false;
+  if (!isInStoredForm(entry, decodeEntry) || entry.Kind === "service-intentions") return false;
   const holders = "Listeners" in entry ? (entry.Listeners ?? []) : "Services" in entry ? [entry] : [];
   return holders.every(({ Services = [] }) => Services.every(({ Name }) => Name !== undefined));
 }
@@ -109,35 +109,35 @@ function upperMethods<Holder extends { readonly HTTP?: HttpMatch }>(holder: Hold
   return Methods ? { ...holder, HTTP: { ...holder.HTTP, Methods } } : holder;
 }
 
-function* faultsOf(entry: ConfigEntry): Faults {
+function* validateEntry(entry: ConfigEntry): ValidationErrors {
   if (entry.Name === "") yield "Name is required";
-  if (entry.Kind === "service-intentions") yield* intentionsSizeFaults(entry);
+  if (entry.Kind === "service-intentions") yield* validateIntentionsSize(entry);
   else if (JSON.stringify(entry).length > entryLengthMax)
     yield `A config entry may have at most ${entryLengthMax} characters as JSON`;
   if (entry.Name.length > nameLengthMax) yield `Name may have at most ${nameLengthMax} characters`;
   if (JSON.stringify(statedProtocol(entry) ?? "").length > nameLengthMax)
     yield "Protocol is too long; use tcp, http, http2 or grpc";
-  const ofMeta = [...metaFaults(entry.Meta ?? {})];
-  if (ofMeta.length > 0) yield errorList(ofMeta);
-  yield* fieldFaults(entryShapes[entry.Kind], entry, "");
+  const ofMeta = [...validateEntryMeta(entry.Meta ?? {})];
+  if (ofMeta.length > 0) yield formatMultiError(ofMeta);
+  yield* validateField(entryShapes[entry.Kind], entry, "");
   for (const { Name } of ("EnvoyExtensions" in entry && entry.EnvoyExtensions) || [])
     if (!extensionNames.test(String(Name))) yield `EnvoyExtensions has ${goQuote(String(Name))}, which is no built-in extension`;
-  if (entry.Kind === "mesh") for (const tls of Object.values(entry.TLS ?? {})) yield* tlsFaults(tls);
-  if (entry.Kind === "proxy-defaults") yield* accessLogFaults(entry.AccessLogs ?? {});
-  if (entry.Kind === "service-defaults") yield* defaultsFaults(entry);
+  if (entry.Kind === "mesh") for (const tls of Object.values(entry.TLS ?? {})) yield* validateTls(tls);
+  if (entry.Kind === "proxy-defaults") yield* validateAccessLogs(entry.AccessLogs ?? {});
+  if (entry.Kind === "service-defaults") yield* validateServiceDefaults(entry);
   if (entry.Kind === "service-router")
     for (const [at, route] of (entry.Routes ?? []).entries())
-      for (const fault of routeFaults(route)) yield `Route[${at}] ${fault}`;
-  if (entry.Kind === "service-splitter") yield* splitterFaults(entry);
-  if (entry.Kind === "service-resolver") yield* resolverFaults(entry);
-  if (entry.Kind === "ingress-gateway") yield* ingressFaults(entry);
-  if (entry.Kind === "terminating-gateway") yield* terminatingFaults(entry);
-  if (entry.Kind === "jwt-provider") yield* providerFaults(entry);
-  if (entry.Kind === "service-intentions") yield* intentionsFaults(entry);
+      for (const error of validateRoute(route)) yield `Route[${at}] ${error}`;
+  if (entry.Kind === "service-splitter") yield* validateSplitter(entry);
+  if (entry.Kind === "service-resolver") yield* validateResolver(entry);
+  if (entry.Kind === "ingress-gateway") yield* validateIngressGateway(entry);
+  if (entry.Kind === "terminating-gateway") yield* validateTerminatingGateway(entry);
+  if (entry.Kind === "jwt-provider") yield* validateJwtProvider(entry);
+  if (entry.Kind === "service-intentions") yield* validateIntentions(entry);
 }
 
 /** The rules that a shape states. */
-function* fieldFaults(shape: Shape, value: Json | undefined, path: string): Faults {
+function* validateField(shape: Shape, value: Json | undefined, path: string): ValidationErrors {
   if (value === undefined || value === null) {
     if (shape.demand === "required") yield `${path} is required`;
     return;
@@ -148,16 +148,16 @@ function* fieldFaults(shape: Shape, value: Json | undefined, path: string): Faul
   if (shape.max !== undefined && String(value).startsWith("-")) yield `${path} must not be negative`;
   if (shape.max !== undefined && Number(value) > shape.max) yield `${path} must be at most ${shape.max}`;
   if (shape.kind === "list" || shape.kind === "map")
-    for (const [key, item] of Object.entries(value)) yield* fieldFaults(shape.of, item, `${path}[${key}]`);
+    for (const [key, item] of Object.entries(value)) yield* validateField(shape.of, item, `${path}[${key}]`);
   if (shape.kind !== "struct") return;
   const members = value as JsonObject;
   for (const [name, field] of Object.entries(shape.fields))
-    yield* fieldFaults(field, members[name], path ? `${path}.${name}` : name);
+    yield* validateField(field, members[name], path ? `${path}.${name}` : name);
   if (shape.alternatives && shape.alternatives.filter((name) => name in members).length !== 1)
     yield `${path} must have exactly one of ${shape.alternatives.join(", ")}`;
 }
 
-function* accessLogFaults({ Type, Path, JSONFormat, TextFormat }: JsonObject): Faults {
+function* validateAccessLogs({ Type, Path, JSONFormat, TextFormat }: JsonObject): ValidationErrors {
   if ((Type === "file") !== (Path !== undefined)) yield 'AccessLogs must have a Path if, and only if, its Type is "file"';
   if (JSONFormat && TextFormat) yield "AccessLogs cannot have both JSONFormat and TextFormat";
   try {
@@ -167,7 +167,7 @@ function* accessLogFaults({ Type, Path, JSONFormat, TextFormat }: JsonObject): F
   }
 }
 
-function* defaultsFaults({ Name, UpstreamConfig, Destination }: ConfigEntry<"service-defaults">): Faults {
+function* validateServiceDefaults({ Name, UpstreamConfig, Destination }: ConfigEntry<"service-defaults">): ValidationErrors {
   if (Name === "*") yield "Name must be that of a service, not a wildcard. Use proxy-defaults";
   if (UpstreamConfig && Destination) yield "UpstreamConfig and Destination cannot both be set";
   if (UpstreamConfig?.Defaults?.Name) yield "UpstreamConfig.Defaults must have no Name";
@@ -177,11 +177,11 @@ function* defaultsFaults({ Name, UpstreamConfig, Destination }: ConfigEntry<"ser
   for (const address of Destination?.Addresses ?? []) {
     if (isRepeated(address) || address.includes("*"))
       yield `Destination.Addresses has a wildcard or a duplicate: ${goQuote(address)}`;
-    yield* hostFaults(address);
+    yield* validateHost(address);
   }
 }
 
-function* tlsFaults({ TLSMinVersion = "", TLSMaxVersion = "", CipherSuites = [] }: Tls = {}): Faults {
+function* validateTls({ TLSMinVersion = "", TLSMaxVersion = "", CipherSuites = [] }: Tls = {}): ValidationErrors {
   if (TLSMaxVersion.startsWith("TLSv") && TLSMinVersion.startsWith("TLSv") && TLSMaxVersion < TLSMinVersion)
     yield "TLSMaxVersion must not be lower than TLSMinVersion";
   if (CipherSuites.length > 0 && TLSMinVersion === "TLSv1_3") yield "CipherSuites apply only to TLS 1.2 and earlier";
@@ -190,21 +190,21 @@ function* tlsFaults({ TLSMinVersion = "", TLSMaxVersion = "", CipherSuites = [] 
       yield `CipherSuites has ${goQuote(suite)}, which Envoy does not support`;
 }
 
-function* providerFaults({ JSONWebKeySet: { Local, Remote } = {} }: ConfigEntry<"jwt-provider">): Faults {
+function* validateJwtProvider({ JSONWebKeySet: { Local, Remote } = {} }: ConfigEntry<"jwt-provider">): ValidationErrors {
   if (!("bytes" in fromBase64(Local?.JWKS ?? ""))) yield "JSONWebKeySet.Local.JWKS must be Base64";
   if (Remote && !/^([a-z][\w+.-]*:|\/)/i.test(Remote.URI ?? "")) yield "JSONWebKeySet.Remote.URI must be a URI";
 }
 
 /** The entry is stored as one row for each source, and each row has the entry's other fields. */
-export function* intentionsSizeFaults({ Sources = [], ...shared }: ConfigEntry<"service-intentions">): Faults {
+export function* validateIntentionsSize({ Sources = [], ...common }: ConfigEntry<"service-intentions">): ValidationErrors {
   if (Sources.length > intentionsPerDestinationMax) yield tooManySources;
-  if (JSON.stringify(Sources).length + Sources.length * JSON.stringify(shared).length > intentionsBytesMax)
+  if (JSON.stringify(Sources).length + Sources.length * JSON.stringify(common).length > intentionsBytesMax)
     yield `The entry is larger than ${intentionsBytesMax} bytes. Its Name, Meta and JWT count once for each source`;
 }
 
 export const tooManySources = `A destination may have at most ${intentionsPerDestinationMax} intentions. Use the source "*"`;
 
-function* intentionsFaults({ Name, Sources = [] }: ConfigEntry<"service-intentions">): Faults {
+function* validateIntentions({ Name, Sources = [] }: ConfigEntry<"service-intentions">): ValidationErrors {
   const partial = "wildcard character '*' cannot be used with partial values";
   if (Name !== "*" && Name.includes("*")) yield `Name: ${partial}`;
   if (Sources.length === 0) yield "At least one source is required";
@@ -220,8 +220,8 @@ function* intentionsFaults({ Name, Sources = [] }: ConfigEntry<"service-intentio
     if (Action && Permissions) yield `${where}.Action must be omitted if Permissions are specified`;
     if (Name === "*" && Permissions) yield `${where}.Permissions cannot be specified on intentions with wildcarded destinations`;
     for (const [index, { HTTP = {} }] of (Permissions ?? []).entries())
-      for (const fault of isEmpty(HTTP) ? ["should not be empty"] : matchFaults(HTTP))
-        yield `${where}.Permissions[${index}].HTTP ${fault}`;
+      for (const error of isEmpty(HTTP) ? ["should not be empty"] : validateHttpMatch(HTTP))
+        yield `${where}.Permissions[${index}].HTTP ${error}`;
     if (isRepeated(JSON.stringify([source, Peer]))) yield `${where} defines ${goQuote(source)} more than once`;
   }
 }
@@ -231,7 +231,7 @@ function statedProtocol(entry: ConfigEntry): Json | undefined {
   return entry.Kind === "service-defaults" ? entry.Protocol : undefined;
 }
 
-export function* metaFaults(meta: StringMap): Faults {
+export function* validateEntryMeta(meta: StringMap): ValidationErrors {
   const { pairs, keyBytes, valueBytes } = metaMax;
   if (Object.keys(meta).length > pairs) yield `Meta exceeds maximum element count ${pairs}`;
   for (const [key, value] of Object.entries(meta).slice(0, pairs)) {
@@ -240,15 +240,15 @@ export function* metaFaults(meta: StringMap): Faults {
   }
 }
 
-function* routeFaults({ Match: { HTTP = {} } = {}, Destination }: Route): Faults {
-  yield* matchFaults(HTTP);
+function* validateRoute({ Match: { HTTP = {} } = {}, Destination }: Route): ValidationErrors {
+  yield* validateHttpMatch(HTTP);
   for (const condition of Destination?.RetryOn ?? [])
     if (!retryConditions.test(condition)) yield `RetryOn has the unknown condition ${goQuote(condition)}`;
   if (Destination?.PrefixRewrite && !HTTP.PathExact && !HTTP.PathPrefix)
     yield "cannot make use of PrefixRewrite without configuring either PathExact or PathPrefix";
 }
 
-function* matchFaults({ PathExact, PathPrefix, PathRegex, Methods = [] }: HttpMatch): Faults {
+function* validateHttpMatch({ PathExact, PathPrefix, PathRegex, Methods = [] }: HttpMatch): ValidationErrors {
   for (const [field, path] of Object.entries({ PathExact, PathPrefix }))
     if (path?.startsWith("/") === false) yield `${field} doesn't start with '/': ${goQuote(path)}`;
   if ([PathExact, PathPrefix, PathRegex].filter(Boolean).length > 1)
@@ -257,7 +257,7 @@ function* matchFaults({ PathExact, PathPrefix, PathRegex, Methods = [] }: HttpMa
   if (method !== undefined) yield `Methods contains ${goQuote(method)} more than once`;
 }
 
-function* splitterFaults({ Name, Splits = [] }: ConfigEntry<"service-splitter">): Faults {
+function* validateSplitter({ Name, Splits = [] }: ConfigEntry<"service-splitter">): ValidationErrors {
   if (Splits.length === 0) yield "no splits configured";
   const isRepeated = repeats();
   let hundredths = 0;
@@ -270,16 +270,16 @@ function* splitterFaults({ Name, Splits = [] }: ConfigEntry<"service-splitter">)
   if (hundredths !== 100 * 100) yield `the sum of all split weights must be 100, not ${Math.fround(hundredths / 100).toFixed(6)}`;
 }
 
-function* resolverFaults(entry: ConfigEntry<"service-resolver">): Faults {
+function* validateResolver(entry: ConfigEntry<"service-resolver">): ValidationErrors {
   const { Name, Subsets = {}, DefaultSubset = "", Redirect, Failover } = entry;
   const isUnknown = (subset: string) => subset !== "" && !Object.hasOwn(Subsets, subset);
-  for (const subset of Object.keys(Subsets)) yield* subsetFaults(subset);
+  for (const subset of Object.keys(Subsets)) yield* validateSubsetName(subset);
   if (isUnknown(DefaultSubset)) yield `DefaultSubset ${goQuote(DefaultSubset)} is not a valid subset`;
   if (Redirect !== undefined) {
     const { Service, ServiceSubset = "" } = Redirect;
     if (Failover !== undefined) yield "Redirect and Failover cannot both be set";
     if (Object.keys(Redirect).length === 0) yield "Redirect is empty";
-    yield* peerFaults("Redirect", Redirect);
+    yield* validatePeerTarget("Redirect", Redirect);
     for (const field of ["ServiceSubset", "Namespace", "Partition", "Peer"] as const)
       if (Redirect[field] && !Service) yield `Redirect.${field} defined without Redirect.Service`;
     if (Service === Name && isUnknown(ServiceSubset))
@@ -297,20 +297,20 @@ function* resolverFaults(entry: ConfigEntry<"service-resolver">): Faults {
     if (Targets && (Service || ServiceSubset || Datacenters.length > 0))
       yield `${where}: Targets cannot be set with Service, ServiceSubset or Datacenters`;
     for (const [at, target] of (Targets ?? []).entries()) {
-      yield* peerFaults(`${where}.Targets[${at}]`, target);
+      yield* validatePeerTarget(`${where}.Targets[${at}]`, target);
       if ((target.Service ?? Name) === Name && isUnknown(target.ServiceSubset ?? ""))
         yield `${where}.Targets[${at}].ServiceSubset is not a valid subset of ${goQuote(Name)}`;
     }
   }
-  for (const fault of balancerFaults(entry.LoadBalancer)) yield `LoadBalancer.${fault}`;
+  for (const error of validateLoadBalancer(entry.LoadBalancer)) yield `LoadBalancer.${error}`;
 }
 
-function* peerFaults(where: string, { Peer, ServiceSubset, Partition, Datacenter }: Target): Faults {
+function* validatePeerTarget(where: string, { Peer, ServiceSubset, Partition, Datacenter }: Target): ValidationErrors {
   if (Peer && (ServiceSubset || Partition || Datacenter))
     yield `${where}.Peer cannot be set with ServiceSubset, Partition or Datacenter`;
 }
 
-function* balancerFaults(balancer: LoadBalancer = {}): Faults {
+function* validateLoadBalancer(balancer: LoadBalancer = {}): ValidationErrors {
   const needs = { RingHashConfig: ["ring_hash"], LeastRequestConfig: ["least_request"], HashPolicies: ["ring_hash", "maglev"] };
   for (const [field, policies] of Object.entries(needs))
     if (field in balancer && !policies.includes(balancer.Policy ?? ""))
@@ -325,7 +325,7 @@ function* balancerFaults(balancer: LoadBalancer = {}): Faults {
 }
 
 /** The name of a subset becomes a label in a TLS server name. */
-function* subsetFaults(name: string): Faults {
+function* validateSubsetName(name: string): ValidationErrors {
   const must = `Subset ${goQuote(name)} is invalid: must be`;
   if (name === "") yield "Subset defined with empty name";
   if (name.length > labelLengthMax) yield `${must} non-empty and ${labelLengthMax} characters or fewer`;
@@ -333,8 +333,8 @@ function* subsetFaults(name: string): Faults {
     yield `${must} ${labelLengthMax} characters or fewer, begin or end with lower case alphanumeric characters, and contain lower case alphanumeric characters or '-' in between`;
 }
 
-function* ingressFaults({ Listeners = [], TLS }: ConfigEntry<"ingress-gateway">): Faults {
-  yield* tlsFaults(TLS);
+function* validateIngressGateway({ Listeners = [], TLS }: ConfigEntry<"ingress-gateway">): ValidationErrors {
+  yield* validateTls(TLS);
   const isRepeated = repeats();
   for (const listener of Listeners) {
     const { Port = 0, Protocol = "", Services = [] } = listener;
@@ -342,9 +342,9 @@ function* ingressFaults({ Listeners = [], TLS }: ConfigEntry<"ingress-gateway">)
     if (!["tcp", "http", "http2", "grpc"].includes(Protocol))
       yield `protocol must be 'tcp', 'http', 'http2', or 'grpc'. '${Protocol}' is an unsupported protocol`;
     if (Services.length === 0) yield `No service declared for listener with port ${Port}`;
-    for (const fault of listenerFaults(listener, TLS)) yield `${fault} (listener on port ${Port})`;
+    for (const error of validateListener(listener, TLS)) yield `${error} (listener on port ${Port})`;
     for (const host of Services.flatMap(({ Hosts = [] }) => Hosts)) {
-      if (host !== "*") yield* hostFaults(host);
+      if (host !== "*") yield* validateHost(host);
       else if (TLS?.Enabled || listener.TLS?.Enabled)
         yield "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN";
     }
@@ -357,9 +357,9 @@ function* ingressFaults({ Listeners = [], TLS }: ConfigEntry<"ingress-gateway">)
   }
 }
 
-function* listenerFaults({ Protocol, Services = [], TLS }: Listener, ofGateway: Tls | undefined): Faults {
+function* validateListener({ Protocol, Services = [], TLS }: Listener, ofGateway: Tls | undefined): ValidationErrors {
   if (Protocol === "tcp" && Services.length > 1) yield "Multiple services per listener are only supported for L7 protocols";
-  yield* tlsFaults(TLS);
+  yield* validateTls(TLS);
   const sds = { ...ofGateway?.SDS, ...TLS?.SDS };
   const [isRepeated, isNamedAgain] = [repeats(), repeats()];
   for (const { Name, Hosts, TLS: own, RequestHeaders = {}, ResponseHeaders = {} } of Services) {
@@ -377,7 +377,7 @@ function* listenerFaults({ Protocol, Services = [], TLS }: Listener, ofGateway: 
   }
 }
 
-function* hostFaults(host: string): Faults {
+function* validateHost(host: string): ValidationErrors {
   const labels = host.replace(/\.$/, "").split(".");
   if (host.length > hostLengthMax || labels.some((label) => label === "" || label.length > labelLengthMax))
     yield `Host ${goQuote(host)} must be a valid DNS hostname`;
@@ -385,7 +385,7 @@ function* hostFaults(host: string): Faults {
     yield `Host ${goQuote(host)} is not valid, a wildcard specifier is only allowed as the leftmost label`;
 }
 
-function* terminatingFaults({ Services = [] }: ConfigEntry<"terminating-gateway">): Faults {
+function* validateTerminatingGateway({ Services = [] }: ConfigEntry<"terminating-gateway">): ValidationErrors {
   const isRepeated = repeats();
   for (const { Name, CAFile, CertFile, KeyFile } of Services) {
     if (!Name) yield "Service name cannot be blank.";

@@ -328,7 +328,7 @@ export const entryShapes: Readonly<Record<EntryKind, StructShape>> = {
 export const entryKinds = Object.keys(entryShapes) as readonly EntryKind[];
 
 /** Consul's kinds for cluster peering, API gateways and its Enterprise edition. */
-export const omittedKinds: readonly string[] =
+export const unsupportedEntryKinds: readonly string[] =
   `api-gateway bound-api-gateway control-plane-request-limit exported-services file-system-certificate http-route
    inline-certificate sameness-group tcp-route`.split(/\s+/);
 

@@ -20,7 +20,7 @@ export type GatewayLink = {
 } & Readonly<Partial<Record<"Protocol" | "CAFile" | "CertFile" | "KeyFile" | "SNI", string>>>;
 
 /** Wildcards are not expanded. Entries of other kinds have no links. */
-export function statedLinks(entry: ConfigEntry): readonly GatewayLink[] {
+export function configuredLinks(entry: ConfigEntry): readonly GatewayLink[] {
   const Gateway = { Name: entry.Name };
   if (entry.Kind === "terminating-gateway")
     return (entry.Services ?? []).map(({ Name, DisableAutoHostRewrite, ...tls }) => ({

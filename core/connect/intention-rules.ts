@@ -1,12 +1,12 @@
 /** Checks an intention that a user wrote, and brings it into the stored form. */
 import { jsonValue } from "../go/json-write.ts";
-import { errorList } from "../go/text.ts";
+import { formatMultiError } from "../go/text.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import { toBase64, utf8 } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import { type Json, withoutEmpty } from "../types/json.ts";
-import { checkedEntry, metaFaults } from "./entry-rules.ts";
+import { normalizeAndValidateEntry, validateEntryMeta } from "./entry-rules.ts";
 import type { Intention, IntentionEnd } from "./intentions.ts";
 import { type IntentionsEntry, intentionsKind, intentionsOf } from "./service-intentions.ts";
 
@@ -17,13 +17,13 @@ export interface IntentionDraft extends Omit<Intention, "action" | "hash" | "cre
 }
 
 const textBytesMax = 512;
-const faultsShownMax = 32;
+const errorsShownMax = 32;
 
 /** Gives a draft without an ID a new one. Throws `rejected` with Consul's text. */
 export function intentionOf(draft: IntentionDraft, crypto: Crypto, now: EpochMillis): Intention {
   checkLocal(draft);
-  const faults = [...faultsOf(draft)].slice(0, faultsShownMax);
-  if (faults.length > 0) throw rejected(errorList(faults));
+  const errors = [...validateDraft(draft)].slice(0, errorsShownMax);
+  if (errors.length > 0) throw rejected(formatMultiError(errors));
   const { id, sourceType: _, ...given } = draft;
   const content = { ...given, action: draft.action === "allow" ? "allow" : "deny" } as const;
   const hash = crypto.sha256().update(utf8(jsonValue(content as object as Json)));
@@ -36,7 +36,7 @@ export function namedIntentionOf(draft: IntentionDraft): Intention {
   const { source, destination, action: Action, permissions: Permissions, sourceType: Type, description: Description } = draft;
   if (destination.namespace !== "default") throw rejected("DestinationNS is a feature of Consul Enterprise; leave it out");
   const Sources = [withoutEmpty({ Name: source.name, Namespace: source.namespace, Action, Permissions, Type, Description })];
-  const entry = checkedEntry({ Kind: intentionsKind, Name: destination.name, Meta: draft.meta, Sources });
+  const entry = normalizeAndValidateEntry({ Kind: intentionsKind, Name: destination.name, Meta: draft.meta, Sources });
   return intentionsOf(entry as IntentionsEntry)[0] as Intention;
 }
 
@@ -45,7 +45,7 @@ function checkLocal({ source, jwt }: IntentionDraft): void {
     throw rejected(`A JWT, or a source in another cluster, can be written only in a ${intentionsKind} entry`);
 }
 
-function* faultsOf({
+function* validateDraft({
   source,
   destination,
   description,
@@ -56,23 +56,23 @@ function* faultsOf({
 }: IntentionDraft): Iterable<string> {
   if (source.name === "") yield "SourceName must be set";
   if (destination.name === "") yield "DestinationName must be set";
-  yield* endFaults("Source", source);
-  yield* endFaults("Destination", destination);
-  yield* lengthFaults("Description", description, textBytesMax);
-  yield* metaFaults(meta);
+  yield* validateEnd("Source", source);
+  yield* validateEnd("Destination", destination);
+  yield* validateLength("Description", description, textBytesMax);
+  yield* validateEntryMeta(meta);
   if (permissions.length > 0) yield "Permissions must not be set when using the legacy APIs. Use /v1/connect/intentions/exact";
   else if (action !== "allow" && action !== "deny") yield "Action must be set to 'allow' or 'deny'";
   if (sourceType !== "" && sourceType !== "consul") yield "SourceType must be set to 'consul'";
 }
 
-function* endFaults(side: string, { namespace, name }: IntentionEnd): Iterable<string> {
+function* validateEnd(side: string, { namespace, name }: IntentionEnd): Iterable<string> {
   for (const [field, part] of Object.entries({ NS: namespace, Name: name })) {
     if (part !== "*" && part.includes("*")) yield `${side}${field}: wildcard character '*' cannot be used with partial values`;
-    yield* lengthFaults(side + field, part, textBytesMax);
+    yield* validateLength(side + field, part, textBytesMax);
   }
   if (namespace === "*" && name !== "*") yield `${side}Name: exact value cannot follow wildcard namespace`;
 }
 
-function* lengthFaults(subject: string, text: string, bytesMax: number): Iterable<string> {
+function* validateLength(subject: string, text: string, bytesMax: number): Iterable<string> {
   if (utf8(text).length > bytesMax) yield `${subject} exceeds maximum length ${bytesMax}`;
 }

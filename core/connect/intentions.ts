@@ -5,7 +5,7 @@ import { compareAsUtf8, toBase64, toHex } from "../types/bytes.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import type { Json, StringMap } from "../types/json.ts";
 import { deepEqual } from "../types/same.ts";
-import type { JwtDemand, Permission, Remote } from "./config-entries.ts";
+import type { JwtRequirement, Permission, RemoteSourceFields } from "./config-entries.ts";
 import { sameName } from "../types/names.ts";
 
 /** Each part may be "*". */
@@ -13,13 +13,13 @@ export interface IntentionEnd {
   readonly namespace: string;
   readonly name: string;
   /** Set for a source in another cluster. It is never the same as a service of this one. */
-  readonly remote?: Remote;
+  readonly remote?: RemoteSourceFields;
 }
 
 export type Side = "source" | "destination";
-export type Ends = Readonly<Record<Side, IntentionEnd>>;
+export type IntentionEnds = Readonly<Record<Side, IntentionEnd>>;
 
-export interface Intention extends Ends {
+export interface Intention extends IntentionEnds {
   /** A UUID, or "" if the intention was written by names or in an entry. Then it has no times. */
   readonly id: string;
   /** "deny" if there are permissions, because a whole connection cannot obey them. */
@@ -27,7 +27,7 @@ export interface Intention extends Ends {
   /** Rules about HTTP requests, under Consul's key names. */
   readonly permissions: readonly Permission[];
   /** That of the entry. */
-  readonly jwt?: JwtDemand;
+  readonly jwt?: JwtRequirement;
   /** The place among the sources of the entry. */
   readonly position?: number;
   readonly description: string;
@@ -59,7 +59,7 @@ export function sameEnd(side: Side, left: IntentionEnd, right: IntentionEnd): bo
   return hasName && left.namespace === right.namespace && deepEqual(left.remote, right.remote);
 }
 
-export function sameEnds(left: Ends, right: Ends): boolean {
+export function sameEnds(left: IntentionEnds, right: IntentionEnds): boolean {
   return sameEnd("source", left.source, right.source) && sameEnd("destination", left.destination, right.destination);
 }
 
@@ -69,7 +69,7 @@ export function endsCovering(end: IntentionEnd): readonly IntentionEnd[] {
 }
 
 /** `matched` are the intentions that apply to one of the ends, in order of precedence. */
-export function decidingFor(ends: Ends, matched: readonly Intention[]): Intention | undefined {
+export function findDecidingIntention(ends: IntentionEnds, matched: readonly Intention[]): Intention | undefined {
   const [sources, destinations] = [endsCovering(ends.source), endsCovering(ends.destination)];
   return matched.find(
     (row) =>
@@ -79,7 +79,7 @@ export function decidingFor(ends: Ends, matched: readonly Intention[]): Intentio
 }
 
 /** From 1 to 9. The highest one decides. */
-export function precedenceOf({ source, destination }: Ends): number {
+export function precedenceOf({ source, destination }: IntentionEnds): number {
   return 3 * exactParts(destination) + exactParts(source) + 1;
 }
 
@@ -88,7 +88,7 @@ function exactParts({ namespace, name }: IntentionEnd): number {
 }
 
 /** The order of all lists. */
-export function byPrecedence(left: Ends, right: Ends): number {
+export function byPrecedence(left: IntentionEnds, right: IntentionEnds): number {
   const byName = (side: Side) =>
     compareAsUtf8(left[side].namespace, right[side].namespace) || compareAsUtf8(left[side].name, right[side].name);
   return precedenceOf(right) - precedenceOf(left) || byName("source") || byName("destination");
@@ -111,7 +111,7 @@ export function needsHttp({ permissions }: Intention): boolean {
   return permissions.length > 0;
 }
 
-export function providersOf({ jwt, permissions }: Intention): readonly string[] {
+export function jwtProvidersOf({ jwt, permissions }: Intention): readonly string[] {
   return [jwt, ...permissions.map(({ JWT }) => JWT)].flatMap((demand) => demand?.Providers ?? []).map(({ Name = "" }) => Name);
 }
 
@@ -134,14 +134,14 @@ function digest(value: object): Uint8Array<ArrayBuffer> {
  * The intention as Consul 1.8 can obey it: rules about requests become a denial. Undefined for a
  * remote source, which 1.8 would take for a local service.
  */
-export function legacyView<Row extends Intention>(row: Row): Row | undefined {
+export function toLegacyIntention<Row extends Intention>(row: Row): Row | undefined {
   if (row.source.remote) return undefined;
   const seen = { ...row, id: idOf(row), action: connectionAction(row), permissions: [] };
   return { ...seen, hash: row.hash || contentHash(seen) };
 }
 
 /** The ends under Consul's names, as JSON and the wire have them. */
-export function endFields({ source, destination }: Ends): Readonly<Record<string, string>> {
+export function endFields({ source, destination }: IntentionEnds): Readonly<Record<string, string>> {
   return {
     SourceNS: source.namespace,
     SourceName: source.name,
@@ -153,7 +153,7 @@ export function endFields({ source, destination }: Ends): Readonly<Record<string
 }
 
 /** The reverse of {@link endFields}. `text` returns "" for an absent field. */
-export function readEnds(text: (field: string) => string): Ends {
+export function readEnds(text: (field: string) => string): IntentionEnds {
   return {
     source: sourceOf((field) => text(`Source${field === "Namespace" ? "NS" : field}`)),
     destination: endOf(text("DestinationName"), text("DestinationNS")),
@@ -161,7 +161,7 @@ export function readEnds(text: (field: string) => string): Ends {
 }
 
 /** `text` returns the fields of a source in an entry, and "" for an absent one. */
-export function sourceOf(text: (field: "Name" | "Namespace" | keyof Remote) => string): IntentionEnd {
+export function sourceOf(text: (field: "Name" | "Namespace" | keyof RemoteSourceFields) => string): IntentionEnd {
   const named = (["Peer", "SamenessGroup", "Partition"] as const).filter(
     (field) => text(field) !== "" && (field !== "Partition" || text(field) !== "default"),
   );

@@ -4,7 +4,7 @@
  */
 import { goQuote } from "../go/text.ts";
 import { isDeeperThan, isObject, type JsonObject } from "../types/json.ts";
-import { freeDepthMax } from "../types/work-limits.ts";
+import { freeFormDepthMax } from "../types/work-limits.ts";
 
 /** A definition at an agent, or a service for the catalog. */
 interface Service {
@@ -16,16 +16,16 @@ interface Service {
   readonly sidecar?: { readonly id: string; readonly sidecar?: unknown; readonly proxy?: JsonObject | undefined } | undefined;
 }
 
-export function proxyProblems(service: Service): readonly string[] {
+export function validateProxy(service: Service): readonly string[] {
   // Every registration comes here, and most are of plain services, which no rule concerns.
   if (service.kind === "" && service.proxy === undefined && service.sidecar === undefined) return [];
   const proxy = service.proxy ?? {};
-  const problems: string[] = [];
-  if (service.kind === "connect-proxy") problems.push(...connectProxyProblems(service, proxy));
-  if (gatewayKinds.has(service.kind)) problems.push(...gatewayProblems(service, proxy));
+  const errors: string[] = [];
+  if (service.kind === "connect-proxy") errors.push(...validateConnectProxy(service, proxy));
+  if (gatewayKinds.has(service.kind)) errors.push(...validateGateway(service, proxy));
   if (service.sidecar !== undefined) {
-    if (service.sidecar.id !== "") problems.push("A SidecarService cannot specify an ID as this is managed by the agent");
-    if (service.sidecar.sidecar !== undefined) problems.push("A SidecarService cannot have a nested SidecarService");
+    if (service.sidecar.id !== "") errors.push("A SidecarService cannot specify an ID as this is managed by the agent");
+    if (service.sidecar.sidecar !== undefined) errors.push("A SidecarService cannot have a nested SidecarService");
   }
   const configured = [proxy, service.sidecar?.proxy ?? {}].flatMap((each) => [
     each,
@@ -33,42 +33,42 @@ export function proxyProblems(service: Service): readonly string[] {
     ...objectsOf(each, "EnvoyExtensions"),
   ]);
   // The values of `Config` are one level below it.
-  if (configured.some((part) => isDeeperThan(freeDepthMax + 1, part["Config"] ?? part["Arguments"])))
-    problems.push(`The Config of a proxy or of an upstream is nested deeper than ${freeDepthMax} levels`);
-  return problems;
+  if (configured.some((part) => isDeeperThan(freeFormDepthMax + 1, part["Config"] ?? part["Arguments"])))
+    errors.push(`The Config of a proxy or of an upstream is nested deeper than ${freeFormDepthMax} levels`);
+  return errors;
 }
 
 /**
- * Not among the {@link proxyProblems}, which servers also apply to what they get from agents of
+ * Not among the {@link validateProxy}, which servers also apply to what they get from agents of
  * Consul 1.8 and from a followed cluster. Those may have such a service.
  */
-export function nativeProblems(service: Service & { readonly ports?: readonly unknown[] | undefined }): readonly string[] {
+export function validateConnectNative(service: Service & { readonly ports?: readonly unknown[] | undefined }): readonly string[] {
   const isReachable = service.port !== 0 || Boolean(service.socketPath) || Boolean(service.ports?.length);
   return service.connectNative && !isReachable ? ["Port or SocketPath must be set for a Connect native service."] : [];
 }
 
 const gatewayKinds: ReadonlySet<string> = new Set(["mesh-gateway", "terminating-gateway", "ingress-gateway", "api-gateway"]);
 
-function connectProxyProblems(service: Service, proxy: JsonObject): readonly string[] {
-  const problems: string[] = [];
+function validateConnectProxy(service: Service, proxy: JsonObject): readonly string[] {
+  const errors: string[] = [];
   if (textOf(proxy, "DestinationServiceName").trim() === "") {
-    problems.push("Proxy.DestinationServiceName must be non-empty for Connect proxy services");
+    errors.push("Proxy.DestinationServiceName must be non-empty for Connect proxy services");
   }
   if (textOf(proxy, "DestinationServiceName") === "*")
-    problems.push("Proxy.DestinationServiceName must name one service, and cannot be a wildcard");
-  if (service.port === 0 && !service.socketPath) problems.push("Port must be set for a Connect proxy");
-  if (service.connectNative) problems.push("A Proxy cannot also be Connect Native, only typical services");
-  return [...problems, ...upstreamProblems(objectsOf(proxy, "Upstreams")), ...exposeProblems(objectOf(proxy, "Expose"))];
+    errors.push("Proxy.DestinationServiceName must name one service, and cannot be a wildcard");
+  if (service.port === 0 && !service.socketPath) errors.push("Port must be set for a Connect proxy");
+  if (service.connectNative) errors.push("A Proxy cannot also be Connect Native, only typical services");
+  return [...errors, ...validateUpstreams(objectsOf(proxy, "Upstreams")), ...validateExpose(objectOf(proxy, "Expose"))];
 }
 
-function upstreamProblems(upstreams: readonly JsonObject[]): readonly string[] {
-  const problems: string[] = [];
+function validateUpstreams(upstreams: readonly JsonObject[]): readonly string[] {
+  const errors: string[] = [];
   const destinations = new Set<string>();
   const binds = new Set<string>();
   for (const upstream of upstreams) {
-    const problem = upstreamProblem(upstream);
-    if (problem !== undefined) {
-      problems.push(problem);
+    const error = validateUpstream(upstream);
+    if (error !== undefined) {
+      errors.push(error);
       continue;
     }
     const [name, namespace, datacenter, peer] = ["DestinationName", "DestinationNamespace", "Datacenter", "DestinationPeer"].map(
@@ -80,17 +80,17 @@ function upstreamProblems(upstreams: readonly JsonObject[]): readonly string[] {
     const bind =
       textOf(upstream, "LocalBindSocketPath") ||
       `${textOf(upstream, "LocalBindAddress") || "127.0.0.1"}:${numberOf(upstream, "LocalBindPort")}`;
-    if (destinations.has(destination)) problems.push(`upstreams cannot contain duplicates of ${destination}`);
+    if (destinations.has(destination)) errors.push(`upstreams cannot contain duplicates of ${destination}`);
     if (binds.has(bind) && !upstream["CentrallyConfigured"]) {
-      problems.push(`upstreams cannot contain duplicates by local bind address and port; ${goQuote(bind)} is specified twice`);
+      errors.push(`upstreams cannot contain duplicates by local bind address and port; ${goQuote(bind)} is specified twice`);
     }
     destinations.add(destination);
     binds.add(bind);
   }
-  return problems;
+  return errors;
 }
 
-function upstreamProblem(upstream: JsonObject): string | undefined {
+function validateUpstream(upstream: JsonObject): string | undefined {
   const type = textOf(upstream, "DestinationType") || "service";
   if (type !== "service" && type !== "prepared_query") return `unknown upstream destination type: ${goQuote(type)}`;
   if (!upstream["DestinationName"]) return "upstream destination name cannot be empty";
@@ -105,37 +105,37 @@ function upstreamProblem(upstream: JsonObject): string | undefined {
 
 const portMax = 65535;
 
-function exposeProblems(expose: JsonObject): readonly string[] {
-  const problems: string[] = [];
+function validateExpose(expose: JsonObject): readonly string[] {
+  const errors: string[] = [];
   const listeners = new Set<number>();
   for (const exposed of objectsOf(expose, "Paths")) {
     const path = textOf(exposed, "Path");
     const port = numberOf(exposed, "ListenerPort");
     const protocol = textOf(exposed, "Protocol").toLowerCase();
-    if (path === "") problems.push("expose.paths: empty path exposed");
-    if (listeners.has(port)) problems.push("expose.paths: duplicate listener ports exposed");
-    if (port <= 0 || port > portMax) problems.push(`expose.paths: invalid listener port: ${port}`);
+    if (path === "") errors.push("expose.paths: empty path exposed");
+    if (listeners.has(port)) errors.push("expose.paths: duplicate listener ports exposed");
+    if (port <= 0 || port > portMax) errors.push(`expose.paths: invalid listener port: ${port}`);
     if (!["", "http", "http2"].includes(protocol)) {
-      problems.push(`protocol '${protocol}' not supported for path: ${path}, must be in: [http2 http]`);
+      errors.push(`protocol '${protocol}' not supported for path: ${path}, must be in: [http2 http]`);
     }
     listeners.add(port);
   }
-  return problems;
+  return errors;
 }
 
-function gatewayProblems(service: Service, proxy: JsonObject): readonly string[] {
-  const problems: string[] = [];
+function validateGateway(service: Service, proxy: JsonObject): readonly string[] {
+  const errors: string[] = [];
   // The listeners of an ingress or API gateway have ports of their own.
   if (service.port === 0 && service.kind !== "ingress-gateway" && service.kind !== "api-gateway")
-    problems.push(`Port must be non-zero for a ${service.kind}`);
-  if (service.sidecar !== undefined) problems.push(`A ${service.kind} cannot have a sidecar service defined`);
+    errors.push(`Port must be non-zero for a ${service.kind}`);
+  if (service.sidecar !== undefined) errors.push(`A ${service.kind} cannot have a sidecar service defined`);
   const local = ["LocalServiceAddress", "LocalServicePort", "LocalServiceSocketPath"];
   for (const name of ["DestinationServiceName", "DestinationServiceID", ...local, "Upstreams"]) {
     const value = proxy[name];
     const empty = value === undefined || value === "" || value === 0 || (Array.isArray(value) && value.length === 0);
-    if (!empty) problems.push(`The Proxy.${name} configuration is invalid for a ${service.kind}`);
+    if (!empty) errors.push(`The Proxy.${name} configuration is invalid for a ${service.kind}`);
   }
-  return problems;
+  return errors;
 }
 
 function textOf(object: JsonObject, key: string): string {

@@ -142,9 +142,11 @@ export function withServiceConfig(proxy: JsonObject, config: ServiceConfig): Jso
   const stated = new Set(upstreamsOf(proxy).map(serviceOf));
   for (const [key, Config = {}] of merged["Mode"] === "transparent" ? configs : []) {
     const [DestinationName, DestinationPeer] = JSON.parse(key);
-    const place = { DestinationNamespace: "default", DestinationPartition: "default", DestinationName, DestinationPeer };
+    const destination = { DestinationNamespace: "default", DestinationPartition: "default", DestinationName, DestinationPeer };
     if (!stated.has(key))
-      Upstreams.push(withoutEmpty({ ...place, Config, MeshGateway: Config["mesh_gateway"] ?? {}, CentrallyConfigured: true }));
+      Upstreams.push(
+        withoutEmpty({ ...destination, Config, MeshGateway: Config["mesh_gateway"] ?? {}, CentrallyConfigured: true }),
+      );
   }
   return { ...merged, ...withoutEmpty({ Upstreams }) };
 }

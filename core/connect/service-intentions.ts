@@ -56,9 +56,9 @@ export function entryRecordOf(
     const key = JSON.stringify([row.source.name, row.source.remote]);
     if (!sources.has(key)) sources.set(key, entrySourceOf(row));
   }
-  const shared = { ...withoutEmpty({ Meta: first.id === "" ? first.meta : {} }), ...(first.jwt && { JWT: first.jwt }) };
+  const common = { ...withoutEmpty({ Meta: first.id === "" ? first.meta : {} }), ...(first.jwt && { JWT: first.jwt }) };
   return {
-    entry: { Kind: intentionsKind, Name: first.destination.name, Sources: [...sources.values()], ...shared },
+    entry: { Kind: intentionsKind, Name: first.destination.name, Sources: [...sources.values()], ...common },
     ...entryIndexes(rows),
   };
 }

@@ -13,7 +13,7 @@ import type { Cancel } from "../types/cancel.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { readFrame, writeFrame } from "./frames.ts";
-import { copyOf, headerBytes, word } from "./packets.ts";
+import { copyOf, headerBytes, readUint16 } from "./packets.ts";
 
 export interface DnsPorts {
   readonly clock: Clock;
@@ -39,7 +39,7 @@ export interface DnsRequest {
 type Checked = DnsRequest & { readonly isReply: (reply: Bytes) => boolean };
 
 /** Rejects with the reason if there is no answer. An answer may still report an error. */
-export async function askServer(ports: DnsPorts, request: DnsRequest): Promise<Bytes> {
+export async function queryServer(ports: DnsPorts, request: DnsRequest): Promise<Bytes> {
   const query = copyOf(request.query);
   query.set(ports.crypto.randomBytes(2));
   const checked = { ...request, query, isReply: (reply: Bytes) => repliesTo(reply, query, request.questionEnd) };
@@ -117,8 +117,9 @@ function cancelled(cancel: Cancel | undefined): Error {
 
 /** Whether a reply has the ID and the question of the query. */
 function repliesTo(reply: Bytes, query: Bytes, questionEnd: number): boolean {
-  if (reply.length < questionEnd || ((reply[2] as number) & 0x80) === 0 || word(reply, 0) !== word(query, 0)) return false;
-  return word(reply, 4) === 1 && equalBytes(lowered(reply, questionEnd), lowered(query, questionEnd));
+  if (reply.length < questionEnd || ((reply[2] as number) & 0x80) === 0 || readUint16(reply, 0) !== readUint16(query, 0))
+    return false;
+  return readUint16(reply, 4) === 1 && equalBytes(lowered(reply, questionEnd), lowered(query, questionEnd));
 }
 
 /**

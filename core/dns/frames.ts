@@ -4,7 +4,7 @@
  */
 import type { ByteStream } from "../ports/streams.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
-import { copyOf, roomToSend, word } from "./packets.ts";
+import { copyOf, allocateSendBuffer, readUint16 } from "./packets.ts";
 
 /** A stream together with the bytes that were read beyond the last message. */
 export interface FrameReader {
@@ -27,7 +27,7 @@ export async function readFrame(reader: FrameReader): Promise<Bytes | undefined>
 export function takeFrame(reader: FrameReader): Bytes | undefined {
   const { held } = reader;
   if (held.length < 2) return undefined;
-  const end = 2 + word(held, 0);
+  const end = 2 + readUint16(held, 0);
   if (held.length < end) return undefined;
   reader.held = held.subarray(end);
   return held.subarray(2, end);
@@ -35,12 +35,12 @@ export function takeFrame(reader: FrameReader): Bytes | undefined {
 
 /** Resolves when the stream accepts further data. */
 export async function writeFrame(stream: ByteStream, message: Bytes): Promise<void> {
-  if (!stream.write(framed([message]))) await stream.drained();
+  if (!stream.write(encodeFrames([message]))) await stream.drained();
 }
 
 /** Joins messages for one write. */
-export function framed(messages: readonly Bytes[]): Bytes {
-  const frames = roomToSend(messages.reduce((sum, message) => sum + 2 + message.length, 0));
+export function encodeFrames(messages: readonly Bytes[]): Bytes {
+  const frames = allocateSendBuffer(messages.reduce((sum, message) => sum + 2 + message.length, 0));
   let at = 0;
   for (const message of messages) {
     frames[at] = message.length >> 8;

@@ -40,7 +40,7 @@ export function parseHosts(text: string): Hosts {
 }
 
 /** Ports by "name/network", as in "http/tcp". */
-export type Services = ReadonlyMap<string, number>;
+export type ServicePorts = ReadonlyMap<string, number>;
 
 /** Go knows these even if the machine has no such file. */
 const commonServices = `
@@ -57,7 +57,7 @@ smtp 25/tcp
 ssh 22/tcp
 telnet 23/tcp`;
 
-export function parseServices(text: string): Services {
+export function parseServices(text: string): ServicePorts {
   const services = new Map<string, number>();
   for (const line of `${commonServices}\n${text}`.split("\n")) {
     const [name = "", at = "", ...aliases] = wordsOf(line);
@@ -97,7 +97,7 @@ export function parseResolverSettings(text: string, hostname: string): ResolverS
 }
 
 /** The full names to try for a name, in order. */
-export function candidates(name: string, { search, dotsMin }: ResolverSettings): readonly string[] {
+export function searchCandidates(name: string, { search, dotsMin }: ResolverSettings): readonly string[] {
   if (name.endsWith(".")) return [canonicalDnsName(name)];
   const behind = search.map((domain) => `${name}.${domain}`);
   return name.split(".").length > dotsMin ? [name, ...behind] : [...behind, name];

@@ -16,16 +16,16 @@ import { CancelSource } from "../time/cancel-source.ts";
 import { type Cancel, unlessCancelled } from "../types/cancel.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { askServer, type DnsPorts } from "./exchange.ts";
+import { queryServer, type DnsPorts } from "./exchange.ts";
 import {
   canonicalDnsName,
-  candidates,
+  searchCandidates,
   type Hosts,
   parseHosts,
   parseResolverSettings,
   parseServices,
   type ResolverSettings,
-  type Services,
+  type ServicePorts,
 } from "./machine-files.ts";
 import { encodeDnsQuery, dnsRecordTypes } from "./packets.ts";
 import { addressesAmong, type DnsMessage, decodeDnsMessage } from "./read-message.ts";
@@ -37,7 +37,7 @@ export interface DnsResolverOptions extends DnsPorts {
   /** Replaces those of /etc/resolv.conf. */
   readonly settings?: Partial<ResolverSettings>;
   /** Asks the system instead of DNS servers, where names have further sources. */
-  readonly askSystem?: (name: string) => Promise<readonly string[]>;
+  readonly systemLookup?: (name: string) => Promise<readonly string[]>;
 }
 
 /** How many names are looked up at the same time. Each may need two sockets. */
@@ -53,7 +53,7 @@ const otherFamilyTimeout: Millis = 300;
 const silenceRemembered: Millis = 30_000;
 
 interface Lookup {
-  readonly ending: CancelSource;
+  readonly cancelSource: CancelSource;
   readonly found: Promise<readonly string[]>;
 }
 
@@ -65,7 +65,7 @@ export class DnsResolver {
   readonly #dependencies: DnsResolverOptions;
   readonly #hosts: MachineFile<Hosts>;
   readonly #settings: MachineFile<ResolverSettings>;
-  readonly #services: MachineFile<Services>;
+  readonly #services: MachineFile<ServicePorts>;
   /** In the order in which they began. All who ask for the same name wait for one lookup. */
   readonly #lookups = new Map<string, Lookup>();
   /** When a server last left a question without an answer. */
@@ -102,15 +102,15 @@ export class DnsResolver {
     }
     const key = canonicalDnsName(name);
     const here = (await this.#hosts.now()).get(key) ?? (/(^|\.)localhost$/.test(key) ? ["127.0.0.1", "::1"] : undefined);
-    return this.#promisingFirst(here ?? (await unlessCancelled(this.#shared(name, key), cancel)));
+    return this.#promisingFirst(here ?? (await unlessCancelled(this.#sharedLookup(name, key), cancel)));
   }
 
   /** The first reply that has SRV records among its answers. Rejects as {@link resolve} does. */
   async srv(name: string, cancel: Cancel): Promise<DnsMessage> {
     const settings = await this.#settings.now();
     let failure = noSuchHost();
-    for (const fullName of candidates(name, settings)) {
-      const reply = await this.#question(fullName, dnsRecordTypes.SRV, settings, cancel);
+    for (const fullName of searchCandidates(name, settings)) {
+      const reply = await this.#queryServers(fullName, dnsRecordTypes.SRV, settings, cancel);
       if ("answers" in reply && reply.answers.some(({ kind }) => kind === "srv")) return reply;
       failure = "reason" in reply ? reply : noSuchHost(settings.servers[0]);
       if (codeOf(failure.reason) === "timeout") break;
@@ -118,71 +118,73 @@ export class DnsResolver {
     throw lookupFailed(name, failure);
   }
 
-  #shared(name: string, key: string): Promise<readonly string[]> {
+  #sharedLookup(name: string, key: string): Promise<readonly string[]> {
     const known = this.#lookups.get(key);
     if (known !== undefined) return known.found;
     const [oldest] = this.#lookups.values();
     if (oldest !== undefined && this.#lookups.size >= lookupsMax)
-      oldest.ending.abort(new AgentError("timeout", { message: `aborted, because ${lookupsMax} other DNS lookups are pending` }));
-    const ending = new CancelSource();
-    const { askSystem } = this.#dependencies;
-    const found = (askSystem === undefined ? this.#lookUp(name, ending) : unlessCancelled(askSystem(name), ending)).finally(
-      () => {
-        if (this.#lookups.get(key)?.ending === ending) this.#lookups.delete(key);
-      },
-    );
-    this.#lookups.set(key, { ending, found });
+      oldest.cancelSource.abort(
+        new AgentError("timeout", { message: `aborted, because ${lookupsMax} other DNS lookups are pending` }),
+      );
+    const cancelSource = new CancelSource();
+    const { systemLookup } = this.#dependencies;
+    const found = (
+      systemLookup === undefined ? this.#lookUp(name, cancelSource) : unlessCancelled(systemLookup(name), cancelSource)
+    ).finally(() => {
+      if (this.#lookups.get(key)?.cancelSource === cancelSource) this.#lookups.delete(key);
+    });
+    this.#lookups.set(key, { cancelSource, found });
     return found;
   }
 
-  async #lookUp(name: string, ending: CancelSource): Promise<readonly string[]> {
+  async #lookUp(name: string, cancelSource: CancelSource): Promise<readonly string[]> {
     const settings = await this.#settings.now();
     let failure = noSuchHost();
-    for (const fullName of isDomainName(name) ? candidates(name, settings) : []) {
-      const outcome = await this.#bothFamilies(fullName, settings, ending);
+    for (const fullName of isDomainName(name) ? searchCandidates(name, settings) : []) {
+      const outcome = await this.#bothFamilies(fullName, settings, cancelSource);
       if (outcome.addresses.length > 0) return outcome.addresses;
       failure = outcome.failure ?? noSuchHost(settings.servers[0]);
       // Servers that do not answer will not answer for a longer name either.
-      if (ending.aborted || codeOf(failure.reason) === "timeout") break;
+      if (cancelSource.aborted || codeOf(failure.reason) === "timeout") break;
     }
-    throw lookupFailed(name, ending.aborted ? { server: undefined, reason: ending.reason } : failure);
+    throw lookupFailed(name, cancelSource.aborted ? { server: undefined, reason: cancelSource.reason } : failure);
   }
 
   /** Asks for addresses of both families at the same time. Never rejects. */
   #bothFamilies(
     name: string,
     settings: ResolverSettings,
-    ending: CancelSource,
+    cancelSource: CancelSource,
   ): Promise<{ readonly addresses: readonly string[]; readonly failure: Failure | undefined }> {
     return new Promise((resolve) => {
       const stop = new CancelSource();
-      const onEnd = (): void => stop.abort(ending.reason);
-      ending.addEventListener("abort", onEnd);
+      const onEnd = (): void => stop.abort(cancelSource.reason);
+      cancelSource.addEventListener("abort", onEnd);
       const found: (readonly string[] | undefined)[] = [undefined, undefined];
       let failure: Failure | undefined;
       let timer: Timer | undefined;
       const finish = (): void => {
         timer?.cancel();
-        ending.removeEventListener("abort", onEnd);
+        cancelSource.removeEventListener("abort", onEnd);
         stop.abort(new AgentError("cancelled", { message: "the lookup for the other address family finished first" }));
         resolve({ addresses: found.flatMap((addresses) => addresses ?? []), failure });
       };
       [dnsRecordTypes.A, dnsRecordTypes.AAAA].forEach((type, at) => {
-        void this.#question(name, type, settings, stop).then((answer) => {
+        void this.#queryServers(name, type, settings, stop).then((response) => {
           // Aliases need not be followed, because a recursive server answers with the whole chain.
-          found[at] = "reason" in answer ? [] : addressesAmong(answer.answers);
+          found[at] = "reason" in response ? [] : addressesAmong(response.answers);
           // A name without addresses is a weaker statement than a server that fails.
-          if ("reason" in answer && !stop.aborted) failure ??= answer;
+          if ("reason" in response && !stop.aborted) failure ??= response;
           if (found.every((addresses) => addresses !== undefined)) finish();
           else if ((found[at]?.length ?? 0) > 0) timer = this.#dependencies.clock.after(otherFamilyTimeout, finish);
         });
       });
-      if (ending.aborted) onEnd();
+      if (cancelSource.aborted) onEnd();
     });
   }
 
   /** Asks one server after the other. Never rejects. */
-  async #question(name: string, type: number, settings: ResolverSettings, cancel: Cancel): Promise<DnsMessage | Failure> {
+  async #queryServers(name: string, type: number, settings: ResolverSettings, cancel: Cancel): Promise<DnsMessage | Failure> {
     const query = encodeDnsQuery(name, type);
     if (query === undefined) return noSuchHost();
     const { timeout, attempts } = settings;
@@ -192,7 +194,7 @@ export class DnsResolver {
       for (const server of servers) {
         if (cancel.aborted) return { server: undefined, reason: cancel.reason };
         const request = { to: server, query, questionEnd: query.length, transport: "either", timeout, cancel } as const;
-        const reply = await askServer(this.#dependencies, request).catch(() => undefined);
+        const reply = await queryServer(this.#dependencies, request).catch(() => undefined);
         if (reply === undefined) {
           failure = { server, reason: cancel.aborted ? cancel.reason : new AgentError("timeout", { message: "i/o timeout" }) };
           if (!cancel.aborted) this.#silentSince.set(server.host, this.#dependencies.clock.monotonic());

@@ -9,7 +9,7 @@ export const nameBytesMax = 255;
 export const dnsRecordTypes = { A: 1, PTR: 12, TXT: 16, AAAA: 28, SRV: 33, ANY: 255 } as const;
 
 /** 16 bits in network order. Bytes beyond the end of the message count as 0. */
-export function word(bytes: Bytes, at: number): number {
+export function readUint16(bytes: Bytes, at: number): number {
   return ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
 }
 
@@ -20,18 +20,18 @@ export function copyOf(bytes: Bytes): Bytes {
 
 /** Outgoing messages share buffers of this size, no part of which is written twice. */
 const sharedBytes = 8 * 1024;
-let shared = new ArrayBuffer(0);
+let sendPool = new ArrayBuffer(0);
 let used = 0;
 
 /**
  * Returns room for bytes that are sent and then forgotten. Memory of their own would cost more than
  * writing an answer. Use {@link copyOf} to keep them.
  */
-export function roomToSend(length: number): Bytes {
+export function allocateSendBuffer(length: number): Bytes {
   if (length > sharedBytes / 2) return new Uint8Array(length);
-  if (used + length > shared.byteLength) [shared, used] = [new ArrayBuffer(sharedBytes), 0];
+  if (used + length > sendPool.byteLength) [sendPool, used] = [new ArrayBuffer(sharedBytes), 0];
   used += length;
-  return new Uint8Array(shared, used - length, length);
+  return new Uint8Array(sendPool, used - length, length);
 }
 
 /** A query that asks for recursion. Undefined if no message can hold the name. Its ID is 0. */

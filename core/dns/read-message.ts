@@ -4,7 +4,7 @@
  */
 import { formatIp } from "../go/ip.ts";
 import { type Bytes, text } from "../types/bytes.ts";
-import { headerBytes, labelBytesMax, nameBytesMax, dnsRecordTypes, word } from "./packets.ts";
+import { headerBytes, labelBytesMax, nameBytesMax, dnsRecordTypes, readUint16 } from "./packets.ts";
 
 /** A decoded DNS packet. Names are in lower case, without the dot at the end. */
 export interface DnsMessage {
@@ -40,24 +40,24 @@ export function decodeDnsMessage(bytes: Bytes): DnsMessage {
   const questions: DnsMessage["questions"][number][] = [];
   const answers: DecodedDnsRecord[] = [];
   const extras: DecodedDnsRecord[] = [];
-  const message = { id: word(bytes, 0), isResponse: word(bytes, 2) >= 0x8000, questions, answers, extras };
+  const message = { id: readUint16(bytes, 0), isResponse: readUint16(bytes, 2) >= 0x8000, questions, answers, extras };
   let at = headerBytes;
-  while (questions.length < word(bytes, 4)) {
-    const asked = nameAt(bytes, at);
-    if (asked === undefined || questions.length === questionsMax) return message;
-    questions.push({ name: asked.name, type: word(bytes, asked.end) });
-    at = asked.end + 4;
+  while (questions.length < readUint16(bytes, 4)) {
+    const questionName = nameAt(bytes, at);
+    if (questionName === undefined || questions.length === questionsMax) return message;
+    questions.push({ name: questionName.name, type: readUint16(bytes, questionName.end) });
+    at = questionName.end + 4;
   }
-  const count = Math.min(word(bytes, 6) + word(bytes, 8) + word(bytes, 10), recordsMax);
+  const count = Math.min(readUint16(bytes, 6) + readUint16(bytes, 8) + readUint16(bytes, 10), recordsMax);
   for (let read = 0; read < count; read++) {
     const owner = nameAt(bytes, at);
     if (owner === undefined) break;
     const { name, end: head } = owner;
-    at = head + recordHeadBytes + word(bytes, head + 8);
+    at = head + recordHeadBytes + readUint16(bytes, head + 8);
     if (at > bytes.length) break;
-    const data = dataAt(bytes.subarray(0, at), head + recordHeadBytes, word(bytes, head));
-    const ttlSeconds = word(bytes, head + 4) * 0x10000 + word(bytes, head + 6);
-    if (data !== undefined) (read < word(bytes, 6) ? answers : extras).push({ ...data, name, ttlSeconds });
+    const data = dataAt(bytes.subarray(0, at), head + recordHeadBytes, readUint16(bytes, head));
+    const ttlSeconds = readUint16(bytes, head + 4) * 0x10000 + readUint16(bytes, head + 6);
+    if (data !== undefined) (read < readUint16(bytes, 6) ? answers : extras).push({ ...data, name, ttlSeconds });
   }
   return message;
 }
@@ -78,7 +78,7 @@ function dataAt(bytes: Bytes, at: number, type: number): RecordData | undefined 
   }
   // Priority, weight and port come before the target.
   const target = type === dnsRecordTypes.SRV ? nameAt(bytes, at + 6) : undefined;
-  return target && { kind: "srv", target: target.name, port: word(data, 4) };
+  return target && { kind: "srv", target: target.name, port: readUint16(data, 4) };
 }
 
 function stringsIn(data: Bytes): readonly string[] {
@@ -100,7 +100,7 @@ function nameAt(bytes: Bytes, from: number): { readonly name: string; readonly e
     if (length === 0) return { name: text(new Uint8Array(dotted)).slice(0, -1).toLowerCase(), end: end ?? at + 1 };
     if (length > labelBytesMax) {
       end ??= at + 2;
-      at = word(bytes, at) & 0x3fff;
+      at = readUint16(bytes, at) & 0x3fff;
     } else {
       for (const last = at++ + length; at <= last; at++) dotted.push(bytes[at] ?? 0);
       dotted.push(0x2e);

@@ -11,8 +11,8 @@ import { Fields } from "../codec/fields.ts";
 import { rejected } from "../types/errors.ts";
 import { decodeAclRecord, encodeAclRecord, wireNames } from "./wire/acl.ts";
 import { type Call, readCall } from "./dispatch/method.ts";
-import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
-import { pointer, structs } from "./wire/values.ts";
+import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
+import { optionalStructField, structsField } from "./wire/values.ts";
 
 export const aclReadMethods: { readonly [Kind in AclRecordKind | AclListKind]: ReadMethod<Kind> } = {
   aclToken: recordMethod("aclToken", "tokens"),
@@ -30,7 +30,7 @@ export const aclReadMethods: { readonly [Kind in AclRecordKind | AclListKind]: R
       IncludeGlobal: isLocal !== true,
     }),
     decode: (fields) =>
-      withOneFilter({
+      requireSingleFilter({
         kind: "aclTokens",
         policy: fields.text("Policy"),
         role: fields.text("Role"),
@@ -55,7 +55,7 @@ export const aclReadMethods: { readonly [Kind in AclRecordKind | AclListKind]: R
 };
 
 /** Throws `rejected` for a list of tokens with several filters, as Consul does. */
-export function withOneFilter(query: QueryOf<"aclTokens">): QueryOf<"aclTokens"> {
+export function requireSingleFilter(query: QueryOf<"aclTokens">): QueryOf<"aclTokens"> {
   if ([query.policy, query.role, query.service, query.authMethod].filter(Boolean).length > 1)
     throw rejected("can only filter by one of policy, role, serviceName, or methodName at a time");
   return query;
@@ -70,7 +70,7 @@ export type BatchTable = "tokens" | "policies" | "roles";
 export function batchCall<Table extends BatchTable>(table: Table, ids: readonly string[]): Call<readonly AclRecords[Table][]> {
   const names = wireNames[table];
   return readCall(`ACL.${names.one}BatchRead`, { [names.ids]: ids }, (reply) =>
-    structs(new Fields(reply), names.many).map((fields) => decodeAclRecord(table, fields)),
+    structsField(new Fields(reply), names.many).map((fields) => decodeAclRecord(table, fields)),
   );
 }
 
@@ -87,9 +87,9 @@ function recordMethod<Kind extends AclRecordKind>(kind: Kind, table: AclTable): 
       const query = aclRecordQuery(table, fields.text(id));
       return "by" in query && query.value === "" ? { ...query, by: "name", value: fields.text(`${one}Name`) } : query;
     },
-    encodeAnswer: (record) => ({ [one]: record === undefined ? null : encodeAclRecord(table, record) }),
-    decodeAnswer(fields) {
-      const record = pointer(fields, one);
+    encodeResult: (record) => ({ [one]: record === undefined ? null : encodeAclRecord(table, record) }),
+    decodeResult(fields) {
+      const record = optionalStructField(fields, one);
       return record && decodeAclRecord(table, record);
     },
   };
@@ -102,10 +102,10 @@ function listMethod<Kind extends AclListKind>(
   request: Pick<ReadMethod<Kind>, "encode" | "decode">,
 ): ReadMethod<Kind> {
   const { one, many } = wireNames[table];
-  const answers = listAnswers<AclRecords[AclTable]>(
+  const codec = listResultCodec<AclRecords[AclTable]>(
     many,
     (record) => encodeAclRecord(table, record),
     (fields) => decodeAclRecord(table, fields),
   );
-  return { method: `ACL.${one}List`, kind, ...request, ...answers } as unknown as ReadMethod<Kind>;
+  return { method: `ACL.${one}List`, kind, ...request, ...codec } as unknown as ReadMethod<Kind>;
 }

@@ -9,7 +9,7 @@ import type { LogIndex } from "../types/ids.ts";
 import { batchCall } from "./acl-reads.ts";
 import { decodeAclRecord, wireNames } from "./wire/acl.ts";
 import { type Call, readCall } from "./dispatch/method.ts";
-import { pointer } from "./wire/values.ts";
+import { optionalStructField } from "./wire/values.ts";
 
 type LinkedTable = "policies" | "roles";
 type CallServer = <Reply>(call: Call<Reply>, options: Pick<ReadOptions, "token" | "consistency">) => Promise<Reply>;
@@ -57,7 +57,7 @@ async function fetchOnce(call: CallServer, secret: string, datacenter: string): 
 export function ownTokenCall(secret: string): Call<{ readonly token: TokenRecord | undefined; readonly index: LogIndex }> {
   return readCall("ACL.TokenRead", { TokenID: secret, TokenIDType: "secret" }, (reply) => {
     const fields = new Fields(reply);
-    const found = pointer(fields, "Token");
+    const found = optionalStructField(fields, "Token");
     const token = found === undefined ? undefined : decodeAclRecord("tokens", found);
     return { token, index: fields.unsigned("Index") };
   });

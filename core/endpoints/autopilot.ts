@@ -9,7 +9,7 @@ import type { AutopilotApi, ClusterHealth, ServerHealth } from "../api/autopilot
 import type { LogIndex } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./dispatch/method.ts";
 import { decodeQueryOptions, requestDatacenter } from "./wire/query-options.ts";
-import { encodeTime, millisField, nanoseconds, structs, timeField } from "./wire/values.ts";
+import { encodeTime, millisField, nanoseconds, structsField, timeField } from "./wire/values.ts";
 
 export function autopilotHandlers(autopilot: AutopilotApi): readonly NamedHandler[] {
   return [
@@ -122,7 +122,7 @@ export function decodeClusterHealth(value: Value): ClusterHealth {
   return {
     healthy: fields.flag("Healthy"),
     failureTolerance: fields.unsigned("FailureTolerance"),
-    servers: fields.value("Servers") === null ? undefined : structs(fields, "Servers").map(decodeServerHealth),
+    servers: fields.value("Servers") === null ? undefined : structsField(fields, "Servers").map(decodeServerHealth),
   };
 }
 

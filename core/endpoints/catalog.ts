@@ -7,14 +7,14 @@ import type { CheckFields, LeaderTime, ServiceRecord } from "../catalog/model/re
 import type { Fields } from "../codec/fields.ts";
 import { type Encodable, encodeList } from "../codec/msgpack.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
-import { type Call, done, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
-import { filteredList, listAnswers, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
+import { type Call, doneResult, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
+import { encodeFilteredList, listResultCodec, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
 import {
   decodeFilter,
-  decodeMerging,
+  decodeMergeCentralConfig,
   decodeSelection,
   decodeServiceSelection,
-  encodeMerging,
+  encodeMergeCentralConfig,
   encodeSelection,
   encodeServiceSelection,
 } from "./dispatch/selection.ts";
@@ -30,11 +30,19 @@ import {
   encodeLocality,
   encodeNode,
   encodeService,
-  requireLocal,
+  requireNoPeer,
   withoutIndexes,
 } from "./wire/records.ts";
 import { decodeServiceEntries, encodeServiceEntry } from "./wire/service-list.ts";
-import { encodeMap, listOrNil, pointer, stringMapField, type Struct, structs, textList } from "./wire/values.ts";
+import {
+  encodeMap,
+  listOrNil,
+  optionalStructField,
+  stringMapField,
+  type Struct,
+  structsField,
+  decodeTextList,
+} from "./wire/values.ts";
 import { rejected } from "../types/errors.ts";
 
 export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): readonly NamedHandler[] {
@@ -46,14 +54,14 @@ export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): re
     [
       "Catalog.Register",
       async (args, call) => {
-        await write(served, decodeRegister(requireLocal(args), served.store.now()), args, call);
+        await write(served, decodeRegister(requireNoPeer(args), served.store.now()), args, call);
         return {};
       },
     ],
     [
       "Catalog.Deregister",
       async (args, call) => {
-        await write(served, decodeDeregister(requireLocal(args), served.store.now()), args, call);
+        await write(served, decodeDeregister(requireNoPeer(args), served.store.now()), args, call);
         return {};
       },
     ],
@@ -62,7 +70,7 @@ export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): re
 }
 
 /** Asks for all datacenters, nearest first. */
-export const datacentersCall: Call<readonly string[]> = readCall("Catalog.ListDatacenters", {}, textList);
+export const datacentersCall: Call<readonly string[]> = readCall("Catalog.ListDatacenters", {}, decodeTextList);
 
 // ---- Nodes
 
@@ -75,7 +83,7 @@ export const nodes: ReadMethod<"nodes"> = {
     ...decodeSelection(fields, datacenter),
     ...(fields.flag("OnePerDomain") && { onePerDomain: true }),
   }),
-  ...listAnswers("Nodes", encodeNode, decodeNode),
+  ...listResultCodec("Nodes", encodeNode, decodeNode),
 };
 
 /** Reads the services of one node, as a map by their IDs. */
@@ -84,16 +92,16 @@ export const nodeServices: ReadMethod<"nodeServices"> = {
   kind: "nodeServices",
   encode: ({ node }) => ({ Node: node }),
   decode: (fields) => ({ kind: "nodeServices", node: requiredNode(fields), ...decodeFilter(fields) }),
-  encodeAnswer: (answer) => ({
+  encodeResult: (result) => ({
     NodeServices:
-      answer === undefined
+      result === undefined
         ? null
         : {
-            Node: encodeNode(answer.node),
-            Services: new Map(answer.services.map((service) => [service.id, encodeService(service)])),
+            Node: encodeNode(result.node),
+            Services: new Map(result.services.map((service) => [service.id, encodeService(service)])),
           },
   }),
-  decodeAnswer(fields) {
+  decodeResult(fields) {
     const found = fields.fields("NodeServices");
     if (found.value("Node") === null) return undefined;
     const node = decodeNode(found.fields("Node"));
@@ -111,19 +119,19 @@ export const nodeServices: ReadMethod<"nodeServices"> = {
 export const nodeServiceList: ReadMethod<"nodeServices"> = {
   ...nodeServices,
   method: "Catalog.NodeServiceList",
-  encode: (query) => ({ Node: query.node, ...encodeMerging(query) }),
-  decode: (fields, datacenter) => ({ ...nodeServices.decode(fields, datacenter), ...decodeMerging(fields) }),
-  encodeAnswer: (answer, query) => ({
+  encode: (query) => ({ Node: query.node, ...encodeMergeCentralConfig(query) }),
+  decode: (fields, datacenter) => ({ ...nodeServices.decode(fields, datacenter), ...decodeMergeCentralConfig(fields) }),
+  encodeResult: (result, query) => ({
     NodeServices: {
-      Node: answer === undefined ? null : encodeNode(answer.node),
-      Services: filteredList((answer?.services ?? []).map(encodeService), query),
+      Node: result === undefined ? null : encodeNode(result.node),
+      Services: encodeFilteredList((result?.services ?? []).map(encodeService), query),
     },
   }),
-  decodeAnswer(fields) {
+  decodeResult(fields) {
     const found = fields.fields("NodeServices");
     if (found.value("Node") === null) return undefined;
     const node = decodeNode(found.fields("Node"));
-    return { node, services: structs(found, "Services").map((service) => decodeServiceRecord(service, node.node)) };
+    return { node, services: structsField(found, "Services").map((service) => decodeServiceRecord(service, node.node)) };
   },
   *encodeLong({ node, services: onNode }) {
     const { list } = yield* encodeList(onNode, { encodeItem: encodeService });
@@ -144,8 +152,8 @@ export const services: ReadMethod<"services"> = {
   kind: "services",
   encode: (query, datacenter) => encodeSelection(query, datacenter),
   decode: (fields, datacenter) => ({ kind: "services", ...decodeNodeMeta(fields, datacenter), ...decodeFilter(fields) }),
-  encodeAnswer: (found) => ({ Services: new Map(found.map(({ service, tags }) => [service, tags])) }),
-  decodeAnswer: (fields) => byName(decodeServiceEntries(fields.value("Services"))),
+  encodeResult: (found) => ({ Services: new Map(found.map(({ service, tags }) => [service, tags])) }),
+  decodeResult: (fields) => byName(decodeServiceEntries(fields.value("Services"))),
   list: {
     field: "Services",
     isMap: true,
@@ -160,7 +168,7 @@ export const services: ReadMethod<"services"> = {
 const serviceNames: ReadMethod<"services"> = {
   ...services,
   method: "Catalog.ServiceList",
-  ...listAnswers(
+  ...listResultCodec(
     "Services",
     ({ service }: ItemOf<"services">) => ({ Name: service }),
     (entry): ItemOf<"services"> => ({ service: entry.text("Name"), tags: [] }),
@@ -183,7 +191,7 @@ export const serviceInstances: ReadMethod<"serviceInstances"> = {
   kind: "serviceInstances",
   encode: encodeServiceSelection,
   decode: (fields, datacenter) => ({ kind: "serviceInstances", ...decodeServiceSelection(fields, datacenter) }),
-  ...listAnswers("ServiceNodes", encodeInstance, decodeInstance),
+  ...listResultCodec("ServiceNodes", encodeInstance, decodeInstance),
 };
 
 /**
@@ -198,14 +206,14 @@ export const instancesByAddress: ReadMethod<"byAddress"> = {
     ServiceAddress: address,
   }),
   decode: (fields) => ({ kind: "byAddress", address: fields.text("ServiceAddress") }),
-  encodeAnswer: ({ services: found }) => ({ ServiceNodes: listOrNil(found.map(encodeInstance)) }),
-  decodeAnswer: (fields) => ({ nodes: [], services: structs(fields, "ServiceNodes").map(decodeInstance) }),
+  encodeResult: ({ services: found }) => ({ ServiceNodes: listOrNil(found.map(encodeInstance)) }),
+  decodeResult: (fields) => ({ nodes: [], services: structsField(fields, "ServiceNodes").map(decodeInstance) }),
 };
 
 // ---- Catalog.Register
 
 export function registerCall(command: RegisterCommand): Call<CommandResult> {
-  return writeCall("Catalog.Register", encodeRegister(command), () => done);
+  return writeCall("Catalog.Register", encodeRegister(command), () => doneResult);
 }
 
 function encodeRegister(command: RegisterCommand): Struct {
@@ -228,9 +236,9 @@ function encodeRegister(command: RegisterCommand): Struct {
 
 /** Throws `Malformed`. */
 export function decodeRegister(fields: Fields, now: LeaderTime): RegisterCommand {
-  const service = pointer(fields, "Service");
-  const one = pointer(fields, "Check");
-  const checks = [...structs(fields, "Checks"), ...(one === undefined ? [] : [one])];
+  const service = optionalStructField(fields, "Service");
+  const one = optionalStructField(fields, "Check");
+  const checks = [...structsField(fields, "Checks"), ...(one === undefined ? [] : [one])];
   return {
     kind: "register",
     node: fields.text("Node"),
@@ -241,7 +249,7 @@ export function decodeRegister(fields: Fields, now: LeaderTime): RegisterCommand
     nodeMeta: stringMapField(fields, "NodeMeta"),
     ...decodeLocality(fields),
     skipNodeUpdate: fields.flag("SkipNodeUpdate"),
-    service: service === undefined ? undefined : withoutIndexes(decodeService(requireLocal(service))),
+    service: service === undefined ? undefined : withoutIndexes(decodeService(requireNoPeer(service))),
     checks: checks.map(decodeRegisteredCheck),
     now,
   };
@@ -252,7 +260,7 @@ export function decodeRegister(fields: Fields, now: LeaderTime): RegisterCommand
  * without a type gets the type that its definition shows.
  */
 function decodeRegisteredCheck(fields: Fields): CheckFields & { readonly node?: string } {
-  const { node, serviceName: _name, serviceTags: _tags, ...check } = withoutIndexes(decodeCheck(requireLocal(fields)));
+  const { node, serviceName: _name, serviceTags: _tags, ...check } = withoutIndexes(decodeCheck(requireNoPeer(fields)));
   const type = check.type === "" ? catalogCheckType(check.definition) : check.type;
   return { ...check, type, ...(node === "" ? {} : { node }) };
 }
@@ -260,7 +268,7 @@ function decodeRegisteredCheck(fields: Fields): CheckFields & { readonly node?: 
 // ---- Catalog.Deregister
 
 export function deregisterCall({ node, serviceId = "", checkId = "" }: DeregisterCommand): Call<CommandResult> {
-  return writeCall("Catalog.Deregister", { Node: node, ServiceID: serviceId, CheckID: checkId }, () => done);
+  return writeCall("Catalog.Deregister", { Node: node, ServiceID: serviceId, CheckID: checkId }, () => doneResult);
 }
 
 /** Throws `Malformed`. */

@@ -4,14 +4,14 @@ import {
   type ChangedRecords,
   type ChangeKind,
   type HistoryRule,
-  type Horizon,
-  requireKinds,
+  type RetentionHorizon,
+  parseChangeKinds,
 } from "../catalog/model/changes.ts";
 import type { CommandResult } from "../catalog/model/commands.ts";
 import type { KvRecord } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
-import { type Call, done, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
-import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
+import { type Call, doneResult, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
+import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeCheck,
   decodeKv,
@@ -24,8 +24,8 @@ import {
   encodeService,
   encodeSession,
 } from "./wire/records.ts";
-import { exactText, pointer, type Struct } from "./wire/values.ts";
-import { signed } from "../catalog/tables/authors.ts";
+import { exactTextField, optionalStructField, type Struct } from "./wire/values.ts";
+import { withAuthor } from "../catalog/tables/authors.ts";
 import { rejected } from "../types/errors.ts";
 
 export const changes: ReadMethod<"changes"> = {
@@ -43,21 +43,21 @@ export const changes: ReadMethod<"changes"> = {
     WithoutState: withoutState === true,
   }),
   decode(fields) {
-    const after = pointer(fields, "After");
+    const after = optionalStructField(fields, "After");
     return {
       kind: "changes",
       after: after && { index: after.unsigned("Index"), position: optional(after, "Position", () => after.unsigned("Position")) },
       resets: fields.flag("Resets"),
-      kinds: optional(fields, "Kinds", () => requireKinds(fields.texts("Kinds"))),
-      prefix: optional(fields, "Prefix", exactText),
-      service: optional(fields, "Service", exactText),
-      node: optional(fields, "Node", exactText),
+      kinds: optional(fields, "Kinds", () => parseChangeKinds(fields.texts("Kinds"))),
+      prefix: optional(fields, "Prefix", exactTextField),
+      service: optional(fields, "Service", exactTextField),
+      node: optional(fields, "Node", exactTextField),
       last: optional(fields, "Last", () => fields.unsigned("Last")),
       withoutValues: fields.flag("WithoutValues"),
       withoutState: fields.flag("WithoutState"),
     };
   },
-  ...listAnswers("Changes", encodeChange, decodeChange),
+  ...listResultCodec("Changes", encodeChange, decodeChange),
 };
 
 export const kvHistory: ReadMethod<"kvHistory"> = {
@@ -66,10 +66,10 @@ export const kvHistory: ReadMethod<"kvHistory"> = {
   encode: ({ key, version }) => ({ Key: key, Version: version ?? null }),
   decode: (fields) => ({
     kind: "kvHistory",
-    key: exactText(fields, "Key"),
+    key: exactTextField(fields, "Key"),
     version: optional(fields, "Version", () => fields.unsigned("Version")),
   }),
-  ...listAnswers("Entries", encodeVersion, decodeVersion),
+  ...listResultCodec("Entries", encodeVersion, decodeVersion),
 };
 
 export const kvHistoryRules: ReadMethod<"kvHistoryRules"> = {
@@ -77,11 +77,11 @@ export const kvHistoryRules: ReadMethod<"kvHistoryRules"> = {
   kind: "kvHistoryRules",
   encode: () => ({}),
   decode: () => ({ kind: "kvHistoryRules" }),
-  ...listAnswers("Rules", encodeRule, decodeRule),
+  ...listResultCodec("Rules", encodeRule, decodeRule),
 };
 
 export function setHistoryCall(rule: HistoryRule): Call<CommandResult> {
-  return writeCall("KVS.HistorySet", encodeRule(rule), () => done);
+  return writeCall("KVS.HistorySet", encodeRule(rule), () => doneResult);
 }
 
 export function setHistoryHandler(served: HandlerContext): NamedHandler {
@@ -99,7 +99,7 @@ function encodeRule({ prefix, isEnabled }: HistoryRule): Struct {
 }
 
 function decodeRule(fields: Fields): HistoryRule {
-  return { prefix: exactText(fields, "Prefix"), isEnabled: fields.flag("Enabled") };
+  return { prefix: exactTextField(fields, "Prefix"), isEnabled: fields.flag("Enabled") };
 }
 
 function optional<Value>(fields: Fields, name: string, read: (fields: Fields, name: string) => Value): Value | undefined {
@@ -115,7 +115,7 @@ function encodeVersion(record: KvRecord): Struct {
 }
 
 function decodeVersion(fields: Fields): KvRecord {
-  return signed(fields.text("Author") || undefined, { ...decodeKv(fields), time: fields.unsigned("Time") });
+  return withAuthor(fields.text("Author") || undefined, { ...decodeKv(fields), time: fields.unsigned("Time") });
 }
 
 type Codec<Record> = readonly [encode: (record: Record) => Struct, decode: (fields: Fields) => Record | undefined];
@@ -134,7 +134,7 @@ const codecs: { readonly [Kind in ChangeKind]: Codec<ChangedRecords[Kind]> } = {
     (record) => ({ ...encodeVersion(record), ...(record.isValueOmitted && { ValueOmitted: true }) }),
     (fields) => ({ ...decodeVersion(fields), ...(fields.flag("ValueOmitted") && { isValueOmitted: true }) }),
   ],
-  tree: [({ prefix }) => ({ Prefix: prefix }), (fields) => ({ prefix: exactText(fields, "Prefix") })],
+  tree: [({ prefix }) => ({ Prefix: prefix }), (fields) => ({ prefix: exactTextField(fields, "Prefix") })],
   leader: [
     ({ node, term }) => ({ Node: node, Term: term }),
     (fields) => ({ node: fields.text("Node"), term: fields.unsigned("Term") }),
@@ -143,7 +143,7 @@ const codecs: { readonly [Kind in ChangeKind]: Codec<ChangedRecords[Kind]> } = {
   ready: noRecord,
 };
 
-function encodeChange(item: Horizon | Change): Struct {
+function encodeChange(item: RetentionHorizon | Change): Struct {
   const head = { Kind: item.kind, Time: Math.floor(item.time) };
   if (item.kind === "horizon") return head;
   const [encode] = codecs[item.kind] as Codec<object>;
@@ -158,12 +158,14 @@ function encodeChange(item: Horizon | Change): Struct {
   };
 }
 
-function decodeChange(fields: Fields): Horizon | Change {
+function decodeChange(fields: Fields): RetentionHorizon | Change {
   const [kind, time] = [fields.text("Kind"), fields.unsigned("Time")];
   if (kind === "horizon") return { kind, time };
   if (!Object.hasOwn(codecs, kind)) throw rejected(`A server sent a change of the unknown kind "${kind}". Upgrade this agent.`);
   const [, decode] = codecs[kind as ChangeKind];
-  const [before, after] = [pointer(fields, "Before"), pointer(fields, "After")].map((record) => record && decode(record));
+  const [before, after] = [optionalStructField(fields, "Before"), optionalStructField(fields, "After")].map(
+    (record) => record && decode(record),
+  );
   return {
     id: fields.text("ID"),
     index: fields.unsigned("Index"),

@@ -9,30 +9,36 @@
 import { entryFilter } from "../catalog/filter/entry-fields.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { QueryOf } from "../catalog/model/queries.ts";
-import { type ConfigEntryRecord, type ConnectCommandOf, unlessHidden } from "../catalog/model/connect-records.ts";
+import { type ConfigEntryRecord, type ConnectCommandOf, requireVisible } from "../catalog/model/connect-records.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { type Encodable, Encoded, encode, encodePieces, itemsOf, Malformed, type Value } from "../codec/msgpack.ts";
 import { type ConfigEntry, storedName } from "../connect/config-entries.ts";
 import { entryKindOf } from "../connect/entry-decode.ts";
-import { checkedEntry } from "../connect/entry-rules.ts";
-import { entryKinds, isEntryKind, omittedKinds, serviceConfigShape } from "../connect/entry-schema.ts";
-import { packed } from "../rpc/packed.ts";
+import { normalizeAndValidateEntry } from "../connect/entry-rules.ts";
+import { entryKinds, isEntryKind, unsupportedEntryKinds, serviceConfigShape } from "../connect/entry-schema.ts";
+import { packValues } from "../rpc/packed.ts";
 import type { RpcCall } from "../rpc/server.ts";
 import { filterBudget } from "../types/budget.ts";
 import { shortRowsMax } from "../types/work-limits.ts";
-import { decodeEntryRecord, decodeShaped, encodeEntryRecord, encodeShaped, requestedEntry } from "./wire/config-entry.ts";
+import {
+  decodeEntryRecord,
+  decodeWithShape,
+  encodeEntryRecord,
+  encodeWithShape,
+  decodeEntryRequest,
+} from "./wire/config-entry.ts";
 import {
   type Call,
-  done,
+  doneResult,
   type HandlerContext,
   type NamedHandler,
   readCall,
-  refusing,
+  rejectingHandler,
   write,
   writeCall,
 } from "./dispatch/method.ts";
 import { type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
-import { type Struct, structs } from "./wire/values.ts";
+import { type Struct, structsField } from "./wire/values.ts";
 import { rejected } from "../types/errors.ts";
 
 /** The Connect plugin serves these. */
@@ -67,7 +73,7 @@ export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {
       },
     ],
     ...["Catalog.VirtualIPForService", "Internal.AssignManualServiceVIPs"].map(
-      (method): NamedHandler => [method, refusing("Proconsul assigns no virtual IPs. Give the proxy explicit upstreams")],
+      (method): NamedHandler => [method, rejectingHandler("Proconsul assigns no virtual IPs. Give the proxy explicit upstreams")],
     ),
   ];
 }
@@ -79,8 +85,8 @@ export function emptyRead(method: string, reply: Struct): ReadMethod<"configEntr
     kind: "configEntries",
     encode: () => ({}),
     decode: () => ({ kind: "configEntries", entryKinds: [] }),
-    encodeAnswer: () => reply,
-    decodeAnswer: () => [],
+    encodeResult: () => reply,
+    decodeResult: () => [],
   };
 }
 
@@ -95,7 +101,7 @@ export function deleteEntryCalls({
   index,
 }: ConnectCommandOf<"configEntryDelete">): readonly Call<CommandResult>[] {
   const call = entryCall("ConfigEntry.Delete", "delete", { Kind: entryKind, Name: name }, index);
-  return index === undefined ? [call] : [readCall(configEntry.method, { Kind: "mesh", Name: "mesh" }, () => done), call];
+  return index === undefined ? [call] : [readCall(configEntry.method, { Kind: "mesh", Name: "mesh" }, () => doneResult), call];
 }
 
 function entryCall(method: string, op: "upsert" | "delete", entry: ConfigEntry, index: number | undefined): Call<CommandResult> {
@@ -108,12 +114,12 @@ function entryCall(method: string, op: "upsert" | "delete", entry: ConfigEntry, 
 }
 
 function decodePut(args: Fields): Command {
-  const { entry, modifyIndex: index } = requestedEntry(args);
-  return { kind: "configEntryPut", entry: checkedEntry(entry), ...(args.text("Op") === "upsert-cas" && { index }) };
+  const { entry, modifyIndex: index } = decodeEntryRequest(args);
+  return { kind: "configEntryPut", entry: normalizeAndValidateEntry(entry), ...(args.text("Op") === "upsert-cas" && { index }) };
 }
 
 function decodeDelete(args: Fields): Command {
-  const { entry, modifyIndex: index } = requestedEntry(args);
+  const { entry, modifyIndex: index } = decodeEntryRequest(args);
   const name = storedName(entry.Kind, entry.Name);
   return { kind: "configEntryDelete", entryKind: entry.Kind, name, ...(args.text("Op") === "delete-cas" && { index }) };
 }
@@ -122,18 +128,18 @@ export const configEntry: ReadMethod<"configEntry"> = {
   method: "ConfigEntry.Get",
   kind: "configEntry",
   encode: ({ entryKind, name }) => ({ Kind: entryKind, Name: name }),
-  decode: (fields) => ({ kind: "configEntry", entryKind: askedKind(fields), name: fields.text("Name") }),
-  encodeAnswer(answer) {
-    const found = unlessHidden(answer);
+  decode: (fields) => ({ kind: "configEntry", entryKind: requestedKind(fields), name: fields.text("Name") }),
+  encodeResult(result) {
+    const found = requireVisible(result);
     return { Entry: found === undefined ? "" : withKind(found) };
   },
-  pack: ({ Entry }, meta) => packed(Entry as Encoded, meta),
+  pack: ({ Entry }, meta) => packValues(Entry as Encoded, meta),
   *unpack(values) {
     const Entry = textOf(values.next(), "the kind") === "" ? null : values.next();
     yield;
     return new Map(new Fields(values.next()).map).set("Entry", Entry);
   },
-  decodeAnswer: (fields, { entryKind }) =>
+  decodeResult: (fields, { entryKind }) =>
     fields.value("Entry") === null ? undefined : decodeEntryRecord(fields.value("Entry"), entryKind),
 };
 
@@ -143,7 +149,7 @@ export const configEntries: ReadMethod<"configEntries"> = {
   method: "ConfigEntry.ListAll",
   pack({ Entries }, meta) {
     const { length, items } = itemsOf(Entries as Encoded);
-    return packed(length, items, meta);
+    return packValues(length, items, meta);
   },
   *unpack(values, { entryKinds }) {
     const count = values.next();
@@ -164,11 +170,11 @@ const legacyKinds = entryKinds.filter((kind) => !["mesh", "jwt-provider", "servi
 
 /** Only Consul's agents call this method. */
 const entriesOfKind = (): ReadMethod<"configEntries"> => ({
-  ...listing(encodeEntryRecord, (fields) => (fields.text("Kind") === "" ? entryKinds : [askedKind(fields)])),
+  ...listing(encodeEntryRecord, (fields) => (fields.text("Kind") === "" ? entryKinds : [requestedKind(fields)])),
   method: "ConfigEntry.List",
   pack({ Entries }, meta, { entryKinds: [first = "", second] }) {
     const Kind = second === undefined ? first : "";
-    return packed(itemsOf(Entries as Encoded).length, Kind, { ...meta, Kind, Entries });
+    return packValues(itemsOf(Entries as Encoded).length, Kind, { ...meta, Kind, Entries });
   },
 });
 
@@ -180,12 +186,12 @@ function listing(
     kind: "configEntries",
     encode: (query) => ({ Kinds: query.entryKinds }),
     decode(fields) {
-      const asked = kindsOf(fields);
-      const known = [...entryKinds, ...omittedKinds].filter((kind) => asked.includes(kind));
+      const requestedKinds = kindsOf(fields);
+      const known = [...entryKinds, ...unsupportedEntryKinds].filter((kind) => requestedKinds.includes(kind));
       return { kind: "configEntries", entryKinds: known, filter: fields.text("Filter") };
     },
-    encodeAnswer: (records) => ({ Entries: records.map(encodeItem) }),
-    decodeAnswer: (fields, query) => arrange(query)(fields.list("Entries").map(decodeListed)),
+    encodeResult: (records) => ({ Entries: records.map(encodeItem) }),
+    decodeResult: (fields, query) => arrange(query)(fields.list("Entries").map(decodeListed)),
     list: {
       field: "Entries",
       encodeItem,
@@ -209,9 +215,9 @@ function decodeListed(item: Value): ConfigEntryRecord {
 }
 
 /** Consul's agents read kinds that are left out, and go on if there are no such entries. */
-function askedKind(fields: Fields): string {
+function requestedKind(fields: Fields): string {
   const kind = fields.text("Kind");
-  return omittedKinds.includes(kind) ? kind : entryKindOf(kind);
+  return unsupportedEntryKinds.includes(kind) ? kind : entryKindOf(kind);
 }
 
 function withKind(record: ConfigEntryRecord): Encoded {
@@ -235,7 +241,7 @@ export const serviceConfig: ReadMethod<"serviceConfig"> = {
     return {
       kind: "serviceConfig",
       name: fields.text("Name"),
-      upstreams: structs(fields, field).map((each) => [
+      upstreams: structsField(fields, field).map((each) => [
         each.text("ID") || each.fields("ServiceName").text("Name"),
         each.text("Peer"),
       ]),
@@ -244,18 +250,18 @@ export const serviceConfig: ReadMethod<"serviceConfig"> = {
       isLegacy,
     };
   },
-  encodeAnswer(answer, { isLegacy }) {
-    if (!isLegacy) return encodeShaped(serviceConfigShape, answer);
-    const UpstreamIDConfigs = (answer.UpstreamConfigs ?? []).flatMap(
+  encodeResult(result, { isLegacy }) {
+    if (!isLegacy) return encodeWithShape(serviceConfigShape, result);
+    const UpstreamIDConfigs = (result.UpstreamConfigs ?? []).flatMap(
       ({ Upstream, Config: { mesh_gateway: _, ...Config } = {} }) =>
         Upstream?.Peer ? [] : [{ Upstream: { ID: Upstream?.ServiceName?.Name ?? "" }, Config }],
     );
-    return encodeShaped(serviceConfigShape, { ...answer, UpstreamConfigs: null, UpstreamIDConfigs });
+    return encodeWithShape(serviceConfigShape, { ...result, UpstreamConfigs: null, UpstreamIDConfigs });
   },
-  pack: (fields, meta) => packed({ ...meta, ...fields }),
+  pack: (fields, meta) => packValues({ ...meta, ...fields }),
   *unpack(values) {
     yield;
     return values.next();
   },
-  decodeAnswer: (fields) => decodeShaped(serviceConfigShape, fields.map),
+  decodeResult: (fields) => decodeWithShape(serviceConfigShape, fields.map),
 };

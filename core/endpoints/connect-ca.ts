@@ -1,23 +1,23 @@
 /** The records of the CA on the wire. Consul's snapshots hold the same structs. */
 import type { CaRootRecord } from "../catalog/model/ca-records.ts";
-import type { Answers } from "../catalog/model/queries.ts";
+import type { QueryResults } from "../catalog/model/queries.ts";
 import type { Indexed } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { CaConfiguration } from "../connect/ca-settings.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import { isObject } from "../types/json.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
-import { decodeJson, encodeTime, stringMapField, structs, timeField } from "./wire/values.ts";
+import { decodeJson, encodeTime, stringMapField, structsField, timeField } from "./wire/values.ts";
 
-type Roots = Answers["caRoots"];
+type Roots = QueryResults["caRoots"];
 
 export const caRoots: ReadMethod<"caRoots"> = {
   method: "ConnectCA.Roots",
   kind: "caRoots",
   encode: ({ existing }) => ({ ...(existing && { Existing: true }) }),
   decode: (fields) => ({ kind: "caRoots", ...(fields.flag("Existing") && { existing: true }) }),
-  encodeAnswer: (roots) => writeRoots(roots, encodeTime),
-  decodeAnswer: decodeRoots,
+  encodeResult: (roots) => writeRoots(roots, encodeTime),
+  decodeResult: decodeRoots,
 };
 
 type RootStruct<Time> = Readonly<Record<string, Time | string | number | bigint | boolean | readonly string[] | null>>;
@@ -51,7 +51,7 @@ export function writeRoot<Time>(root: CaRootRecord, activeId: string, time: (tim
 }
 
 export function decodeRoots(fields: Fields): Roots {
-  const roots = structs(fields, "Roots").map(decodeRoot);
+  const roots = structsField(fields, "Roots").map(decodeRoot);
   return { roots, activeId: fields.text("ActiveRootID"), trustDomain: fields.text("TrustDomain") };
 }
 

@@ -6,12 +6,12 @@ import type { CoordinateEntry } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
 import type { CoordinateBatch } from "./coordinate-batch.ts";
-import { type Call, done, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
+import { type Call, doneResult, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
 import { requestDatacenter } from "./wire/query-options.ts";
-import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
+import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { encodeSelection } from "./dispatch/selection.ts";
 import { decodeCoordinate, decodeCoordinateEntry, encodeCoordinate, encodeCoordinateEntry } from "./wire/records.ts";
-import { structList, structs } from "./wire/values.ts";
+import { decodeStructList, structsField } from "./wire/values.ts";
 import { rejected } from "../types/errors.ts";
 
 export interface CoordinateServer extends HandlerContext {
@@ -50,7 +50,7 @@ export const coordinates: ReadMethod<"coordinates"> = {
   kind: "coordinates",
   encode: (_query, datacenter) => encodeSelection({}, datacenter),
   decode: () => ({ kind: "coordinates" }),
-  ...listAnswers("Coordinates", encodeCoordinateEntry, decodeCoordinateEntry),
+  ...listResultCodec("Coordinates", encodeCoordinateEntry, decodeCoordinateEntry),
 };
 
 export const coordinate: ReadMethod<"coordinate"> = {
@@ -58,7 +58,7 @@ export const coordinate: ReadMethod<"coordinate"> = {
   kind: "coordinate",
   encode: ({ node }) => ({ Node: node }),
   decode: (fields) => ({ kind: "coordinate", node: fields.text("Node") }),
-  ...listAnswers("Coordinates", encodeCoordinateEntry, decodeCoordinateEntry),
+  ...listResultCodec("Coordinates", encodeCoordinateEntry, decodeCoordinateEntry),
 };
 
 // ---- Coordinate.Update
@@ -67,7 +67,7 @@ export const coordinate: ReadMethod<"coordinate"> = {
 const dimensions = 8;
 
 export function coordinateCall(update: CoordinateEntry): Call<CommandResult> {
-  return writeCall("Coordinate.Update", encodeCoordinateEntry(update), () => done);
+  return writeCall("Coordinate.Update", encodeCoordinateEntry(update), () => doneResult);
 }
 
 /** Throws `Malformed`, or `rejected` with Consul's text. */
@@ -97,10 +97,10 @@ function encodeDatacenterMaps(maps: readonly DatacenterMap[]): Encodable {
 }
 
 function decodeDatacenterMaps(reply: Value): readonly DatacenterMap[] {
-  return structList(reply).map((map) => ({
+  return decodeStructList(reply).map((map) => ({
     datacenter: map.text("Datacenter"),
     areaId: map.text("AreaID"),
-    coordinates: structs(map, "Coordinates").map((entry) => ({
+    coordinates: structsField(map, "Coordinates").map((entry) => ({
       node: entry.text("Node"),
       coordinate: decodeCoordinate(entry.fields("Coord")),
     })),

@@ -1,7 +1,7 @@
 /** DiscoveryChain.Get. */
 import { chainShape, type DiscoveryChain, overridesShape } from "../connect/discovery-chain.ts";
 import { rejected } from "../types/errors.ts";
-import { decodeShaped, encodeShaped } from "./wire/config-entry.ts";
+import { decodeWithShape, encodeWithShape } from "./wire/config-entry.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
 
 export const discoveryChain: ReadMethod<"discoveryChain"> = {
@@ -11,15 +11,15 @@ export const discoveryChain: ReadMethod<"discoveryChain"> = {
     Name: service,
     EvaluateInDatacenter: compileIn,
     EvaluateInPartition: "",
-    ...encodeShaped(overridesShape, overrides),
+    ...encodeWithShape(overridesShape, overrides),
   }),
   decode(fields, datacenter) {
     const service = fields.text("Name");
     if (service === "") throw rejected("Must provide service name");
     const compileIn = fields.text("EvaluateInDatacenter") || datacenter;
     const legacy = !fields.map.has("EvaluateInPartition") && { legacyUseIn: datacenter };
-    return { kind: "discoveryChain", service, compileIn, ...legacy, overrides: decodeShaped(overridesShape, fields.map) };
+    return { kind: "discoveryChain", service, compileIn, ...legacy, overrides: decodeWithShape(overridesShape, fields.map) };
   },
-  encodeAnswer: (chain) => ({ Chain: encodeShaped(chainShape, chain) }),
-  decodeAnswer: (fields) => decodeShaped(chainShape, fields.value("Chain")) as DiscoveryChain,
+  encodeResult: (chain) => ({ Chain: encodeWithShape(chainShape, chain) }),
+  decodeResult: (fields) => decodeWithShape(chainShape, fields.value("Chain")) as DiscoveryChain,
 };

@@ -30,8 +30,8 @@ import { intentionHandlers } from "./intention.ts";
 import { type InternalServer, internalHandlers } from "./internal.ts";
 import { keyringHandlers } from "./keyring.ts";
 import { kvHandlers } from "./kvs.ts";
-import { type NamedHandler, refusing } from "./dispatch/method.ts";
-import { checked, needsOf } from "./dispatch/needs.ts";
+import { type NamedHandler, rejectingHandler } from "./dispatch/method.ts";
+import { withAclCheck, permissionsForMethod } from "./dispatch/needs.ts";
 import { operatorHandlers } from "./operator.ts";
 import { preparedQueryHandlers } from "./prepared-query.ts";
 import { readHandlers } from "./dispatch/read-method.ts";
@@ -82,15 +82,15 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...unsupportedHandlers,
     // The store checks the token of a read. A handler in `built` replaces one of the same name.
     ...readHandlers(options, ...builtInReads).map(
-      ([method, handler]): NamedHandler => [method, checked(options.acl, needsOf(method) ?? "store", handler)],
+      ([method, handler]): NamedHandler => [method, withAclCheck(options.acl, permissionsForMethod(method) ?? "store", handler)],
     ),
-    ...built.map(([method, handler]): NamedHandler => [method, checked(options.acl, needsOf(method), handler)]),
+    ...built.map(([method, handler]): NamedHandler => [method, withAclCheck(options.acl, permissionsForMethod(method), handler)]),
   ]);
   return { handlers, stop: () => coordinates.stop() };
 }
 
 function unsupported(method: string, instead: string): NamedHandler {
-  return [method, refusing(`${method} is not supported by this server: ${instead}`)];
+  return [method, rejectingHandler(`${method} is not supported by this server: ${instead}`)];
 }
 
 /** Consul's methods that this server refuses. docs/reference/differences.md gives the reasons. */

@@ -1,7 +1,7 @@
 /** Health.…: checks, and the instances of services with their checks. */
 import { passingInstances } from "../catalog/query/instances.ts";
 import type { CheckSince } from "../catalog/model/records.ts";
-import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
+import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeFilter,
   decodeSelection,
@@ -9,14 +9,14 @@ import {
   encodeSelection,
   encodeServiceSelection,
 } from "./dispatch/selection.ts";
-import { decodeCheck, decodeCheckedInstance, encodeCheck, encodeCheckedInstance } from "./wire/records.ts";
+import { decodeCheck, decodeCheckServiceNode, encodeCheck, encodeCheckServiceNode } from "./wire/records.ts";
 
 export const nodeChecks: ReadMethod<"nodeChecks"> = {
   method: "Health.NodeChecks",
   kind: "nodeChecks",
   encode: ({ node }) => ({ Node: node }),
   decode: (fields) => ({ kind: "nodeChecks", node: fields.text("Node"), ...decodeFilter(fields) }),
-  ...listAnswers("HealthChecks", encodeCheck, decodeCheck),
+  ...listResultCodec("HealthChecks", encodeCheck, decodeCheck),
 };
 
 export const serviceChecks: ReadMethod<"serviceChecks"> = {
@@ -28,7 +28,7 @@ export const serviceChecks: ReadMethod<"serviceChecks"> = {
     service: fields.text("ServiceName"),
     ...decodeSelection(fields, datacenter),
   }),
-  ...listAnswers("HealthChecks", encodeCheck, decodeCheck),
+  ...listResultCodec("HealthChecks", encodeCheck, decodeCheck),
 };
 
 export const checksInState: ReadMethod<"checksInState"> = {
@@ -40,7 +40,7 @@ export const checksInState: ReadMethod<"checksInState"> = {
     state: fields.text("State"),
     ...decodeSelection(fields, datacenter),
   }),
-  ...listAnswers("HealthChecks", encodeCheck, decodeCheck),
+  ...listResultCodec("HealthChecks", encodeCheck, decodeCheck),
 };
 
 /** Consul does not have this method. */
@@ -49,7 +49,7 @@ export const checksSince: ReadMethod<"checksSince"> = {
   kind: "checksSince",
   encode: ({ node, service }) => ({ Node: node, ServiceName: service }),
   decode: (fields) => ({ kind: "checksSince", node: fields.text("Node"), service: fields.text("ServiceName") }),
-  ...listAnswers<CheckSince>(
+  ...listResultCodec<CheckSince>(
     "Checks",
     ({ node, checkId, serviceId, serviceName, status, since = 0 }) => ({
       Node: node,
@@ -70,7 +70,7 @@ export const checksSince: ReadMethod<"checksSince"> = {
   ),
 };
 
-const all = listAnswers("Nodes", encodeCheckedInstance, decodeCheckedInstance);
+const all = listResultCodec("Nodes", encodeCheckServiceNode, decodeCheckServiceNode);
 
 /** The values of `HealthFilterType`. */
 const healthFilter = { withoutCritical: 1, passingOnly: 2 } as const;
@@ -79,7 +79,7 @@ const healthFilter = { withoutCritical: 1, passingOnly: 2 } as const;
  * Agents of Consul 1.21 leave it to the server to drop unhealthy instances. Servers of 1.8 cannot
  * do that, so our agents receive all instances and drop the others.
  */
-export const checkedInstances: ReadMethod<"checkedInstances"> = {
+export const checkServiceNodes: ReadMethod<"checkedInstances"> = {
   method: "Health.ServiceNodes",
   kind: "checkedInstances",
   encode: encodeServiceSelection,
@@ -89,9 +89,9 @@ export const checkedInstances: ReadMethod<"checkedInstances"> = {
     withoutCritical: fields.unsigned("HealthFilterType") === healthFilter.withoutCritical,
     ...decodeServiceSelection(fields, datacenter),
   }),
-  encodeAnswer: all.encodeAnswer,
-  decodeAnswer(fields, { passingOnly }) {
-    const found = all.decodeAnswer(fields);
+  encodeResult: all.encodeResult,
+  decodeResult(fields, { passingOnly }) {
+    const found = all.decodeResult(fields);
     return passingOnly ? passingInstances(found) : found;
   },
   list: { ...all.list, arrange: ({ passingOnly }) => (passingOnly ? passingInstances : undefined) },

@@ -5,15 +5,15 @@
 import {
   checkSourceType,
   intentionDelete,
-  intentionIdFault,
+  validateIntentionId,
   intentionNotFound,
   intentionPut,
-  notDeleted,
+  deleteNotFoundError,
   type IdAndTimeSource,
 } from "../api/intentions.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import { checkMatchedNames } from "../catalog/query/intentions.ts";
-import { type IntentionRecord, type ConnectCommandOf, unlessHidden } from "../catalog/model/connect-records.ts";
+import { type IntentionRecord, type ConnectCommandOf, requireVisible } from "../catalog/model/connect-records.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
 import { encodeList, type Value } from "../codec/msgpack.ts";
 import { defaultIntentionAction } from "../config/acl.ts";
@@ -22,30 +22,37 @@ import type { IntentionDraft } from "../connect/intention-rules.ts";
 import type { RpcCall } from "../rpc/server.ts";
 import { rejected } from "../types/errors.ts";
 import { emptyRead } from "./config-entry.ts";
-import { decodeDraft, decodeEnd, decodeEnds, decodeIntention, encodeEnd, encodeIntention } from "./wire/intention.ts";
+import {
+  decodeDraft,
+  decodeServiceName,
+  decodeSourceAndDestination,
+  decodeIntention,
+  encodeServiceName,
+  encodeIntention,
+} from "./wire/intention.ts";
 import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
-import { listAnswers, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
+import { listResultCodec, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
 import { decodeFilter } from "./dispatch/selection.ts";
-import { listOrNil, pointer, structList, structs } from "./wire/values.ts";
+import { listOrNil, optionalStructField, decodeStructList, structsField } from "./wire/values.ts";
 
 const intention: ReadMethod<"intention"> = {
   method: "Intention.Get",
   kind: "intention",
   encode: ({ id, between }) => ({ IntentionID: id, Exact: between ? endFields(between) : null }),
   decode(fields) {
-    const exact = pointer(fields, "Exact");
-    if (exact !== undefined) return { kind: "intention", id: "", between: decodeEnds(exact) };
+    const exact = optionalStructField(fields, "Exact");
+    if (exact !== undefined) return { kind: "intention", id: "", between: decodeSourceAndDestination(exact) };
     const id = fields.text("IntentionID");
-    const fault = intentionIdFault(id);
-    if (fault !== undefined) throw rejected(fault);
+    const error = validateIntentionId(id);
+    if (error !== undefined) throw rejected(error);
     return { kind: "intention", id, isLegacy: !fields.map.has("Exact") };
   },
-  encodeAnswer(answer) {
-    const found = unlessHidden(answer);
+  encodeResult(result) {
+    const found = requireVisible(result);
     if (found === undefined) throw rejected(intentionNotFound);
     return { Intentions: [encodeIntention(found)] };
   },
-  decodeAnswer: (fields) => structs(fields, "Intentions").map(decodeIntention)[0],
+  decodeResult: (fields) => structsField(fields, "Intentions").map(decodeIntention)[0],
 };
 
 const intentions: ReadMethod<"intentions"> = {
@@ -54,30 +61,35 @@ const intentions: ReadMethod<"intentions"> = {
   encode: () => ({ Legacy: false }),
   decode: (fields) => ({ kind: "intentions", ...decodeFilter(fields), isLegacy: !fields.map.has("Legacy") }),
   pack: (fields, meta) => ({ ...meta, ...fields, DataOrigin: "config" }),
-  ...listAnswers<IntentionRecord>("Intentions", encodeIntention, decodeIntention),
+  ...listResultCodec<IntentionRecord>("Intentions", encodeIntention, decodeIntention),
   // A real agent would show nil as null.
-  encodeAnswer: (found) => ({ Intentions: found.map(encodeIntention) }),
+  encodeResult: (found) => ({ Intentions: found.map(encodeIntention) }),
 };
 
 /** A secondary datacenter waits until no intention is left outside the config entries. */
 const unmigrated = emptyRead("Intention.List", { Intentions: [], DataOrigin: "legacy" });
 
 const encodeMatched = (found: readonly IntentionRecord[]) => listOrNil(found.map(encodeIntention));
-const decodeMatched = (list: Value) => structList(list).map(decodeIntention);
+const decodeMatched = (list: Value) => decodeStructList(list).map(decodeIntention);
 
 const intentionMatch: ReadMethod<"intentionMatch"> = {
   method: "Intention.Match",
   kind: "intentionMatch",
-  encode: ({ side, ends }) => ({ Match: { Entries: ends.map(encodeEnd), Type: side }, Exact: null }),
+  encode: ({ side, ends }) => ({ Match: { Entries: ends.map(encodeServiceName), Type: side }, Exact: null }),
   decode(fields) {
     const match = fields.fields("Match");
     const side = match.text("Type");
     if (side !== "source" && side !== "destination") throw rejected("Match.Type must be one of 'source' or 'destination'");
     checkMatchedNames(match.list("Entries").length);
-    return { kind: "intentionMatch", side, ends: structs(match, "Entries").map(decodeEnd), isLegacy: !fields.map.has("Exact") };
+    return {
+      kind: "intentionMatch",
+      side,
+      ends: structsField(match, "Entries").map(decodeServiceName),
+      isLegacy: !fields.map.has("Exact"),
+    };
   },
-  encodeAnswer: (lists) => ({ Matches: lists.map(encodeMatched) }),
-  decodeAnswer: (fields) => fields.list("Matches").map(decodeMatched),
+  encodeResult: (lists) => ({ Matches: lists.map(encodeMatched) }),
+  decodeResult: (fields) => fields.list("Matches").map(decodeMatched),
   list: {
     field: "Matches",
     encodeItem: encodeMatched,
@@ -94,13 +106,13 @@ const intentionCheck: ReadMethod<"intentionCheck"> = {
   kind: "intentionCheck",
   encode: (query) => ({ Check: endFields(query) }),
   decode(fields) {
-    const check = pointer(fields, "Check");
+    const check = optionalStructField(fields, "Check");
     if (check === undefined) throw rejected("Check must be specified on args");
     checkSourceType(check.text("SourceType"));
-    return { kind: "intentionCheck", ...decodeEnds(check), defaultAction: "deny" };
+    return { kind: "intentionCheck", ...decodeSourceAndDestination(check), defaultAction: "deny" };
   },
-  encodeAnswer: (isAllowed) => ({ Allowed: isAllowed }),
-  decodeAnswer: (fields) => fields.flag("Allowed"),
+  encodeResult: (isAllowed) => ({ Allowed: isAllowed }),
+  decodeResult: (fields) => fields.flag("Allowed"),
 };
 
 export const intentionReadMethods = { intention, intentions, intentionMatch, intentionCheck };
@@ -117,7 +129,7 @@ export function intentionHandlers(served: HandlerContext): readonly NamedHandler
 }
 
 /** The Connect plugin serves this. */
-export function intentionWriter(served: HandlerContext & IdAndTimeSource): NamedHandler {
+export function intentionApplyHandler(served: HandlerContext & IdAndTimeSource): NamedHandler {
   return ["Intention.Apply", (args, call) => apply(served, args, call)];
 }
 
@@ -137,7 +149,7 @@ export function intentionCall(command: IntentionCommand): Call<CommandResult> {
 async function apply(served: HandlerContext & IdAndTimeSource, args: Fields, call: RpcCall): Promise<string> {
   const draft = decodeDraft(args.fields("Intention"));
   const result = await write(served, commandOf(served, args.text("Op"), draft), args, call);
-  if (result.kind === "took" && !result.effect && draft.id !== "") throw notDeleted(draft.id);
+  if (result.kind === "took" && !result.effect && draft.id !== "") throw deleteNotFoundError(draft.id);
   return result.kind === "stored" ? result.id : draft.id;
 }
 

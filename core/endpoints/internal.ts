@@ -8,17 +8,17 @@ import type { Steps } from "../types/steps.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { type Call, type NamedHandler, readCall, type HandlerContext } from "./dispatch/method.ts";
 import { encodeQueryMeta } from "./wire/query-options.ts";
-import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
+import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeFilter, encodeSelection, encodeSource } from "./dispatch/selection.ts";
 import {
   decodeCheck,
-  decodeCheckedInstance,
+  decodeCheckServiceNode,
   decodeServiceRecord,
   encodeCheck,
-  encodeCheckedInstance,
+  encodeCheckServiceNode,
   encodeService,
 } from "./wire/records.ts";
-import { listOrNil, type Struct, structs } from "./wire/values.ts";
+import { listOrNil, type Struct, structsField } from "./wire/values.ts";
 import { wireReader, wireWriter } from "./wire/record-codec.ts";
 import { nodeInfoHead } from "../catalog/model/record-variants.ts";
 
@@ -51,14 +51,14 @@ export const nodeInfo: ReadMethod<"nodeInfo"> = {
   kind: "nodeInfo",
   encode: ({ node }) => ({ Node: node }),
   decode: (fields) => ({ kind: "nodeInfo", node: fields.text("Node") }),
-  encodeAnswer: (found) => ({ Dump: found === undefined ? null : [encodeNodeInfo(found)] }),
-  decodeAnswer: (fields) => structs(fields, "Dump").map(decodeNodeInfo)[0],
+  encodeResult: (found) => ({ Dump: found === undefined ? null : [encodeNodeInfo(found)] }),
+  decodeResult: (fields) => structsField(fields, "Dump").map(decodeNodeInfo)[0],
   *encodeLong(found) {
     return { Dump: [yield* encodeLongNodeInfo(found)] };
   },
 };
 
-const dumped = listAnswers("Dump", encodeNodeInfo, decodeNodeInfo);
+const dumped = listResultCodec("Dump", encodeNodeInfo, decodeNodeInfo);
 
 export const nodeDump: ReadMethod<"nodeDump"> = {
   method: "Internal.NodeDump",
@@ -82,7 +82,7 @@ export const serviceDump: ReadMethod<"serviceDump"> = {
     ...(fields.flag("UseServiceKind") ? { serviceKind: fields.text("ServiceKind") } : {}),
     ...decodeFilter(fields),
   }),
-  ...listAnswers("Nodes", encodeCheckedInstance, decodeCheckedInstance),
+  ...listResultCodec("Nodes", encodeCheckServiceNode, decodeCheckServiceNode),
 };
 
 // ---- structs.NodeInfo
@@ -110,7 +110,7 @@ function decodeNodeInfo(fields: Fields): NodeInfo {
   const node = decodeNodeHead(fields);
   return {
     node,
-    services: structs(fields, "Services").map((service) => decodeServiceRecord(service, node.node)),
-    checks: structs(fields, "Checks").map(decodeCheck),
+    services: structsField(fields, "Services").map((service) => decodeServiceRecord(service, node.node)),
+    checks: structsField(fields, "Checks").map(decodeCheck),
   };
 }

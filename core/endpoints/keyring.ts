@@ -1,5 +1,5 @@
 /** Internal.KeyringOperation: listing and changing the keys that encrypt gossip. */
-import type { KeyringAnswer, KeyringApi, KeyringRequest } from "../api/keyring.ts";
+import type { KeyringResponse, KeyringApi, KeyringRequest } from "../api/keyring.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
 import type { NamedHandler } from "./dispatch/method.ts";
@@ -38,29 +38,29 @@ export function decodeKeyringRequest(fields: Fields): KeyringRequest {
   };
 }
 
-export function encodeKeyringAnswers(answers: readonly KeyringAnswer[]): Encodable {
-  return { ...encodeQueryMeta({ index: 0, knownLeader: false, lastContact: 0 }), Responses: answers.map(encodeAnswer) };
+export function encodeKeyringResponses(responses: readonly KeyringResponse[]): Encodable {
+  return { ...encodeQueryMeta({ index: 0, knownLeader: false, lastContact: 0 }), Responses: responses.map(encodeResponse) };
 }
 
 /** Throws `Malformed`. */
-export function decodeKeyringAnswers(reply: Value): readonly KeyringAnswer[] {
-  return new Fields(reply).list("Responses").map((value) => decodeAnswer(new Fields(value)));
+export function decodeKeyringResponses(reply: Value): readonly KeyringResponse[] {
+  return new Fields(reply).list("Responses").map((value) => decodeResponse(new Fields(value)));
 }
 
-function encodeAnswer(answer: KeyringAnswer): Encodable {
+function encodeResponse(response: KeyringResponse): Encodable {
   return {
-    Datacenter: answer.datacenter,
-    Error: answer.error,
-    Keys: encodeCounts(answer.keys),
-    Messages: encodeMap(answer.messages),
-    NumNodes: answer.nodes,
-    PrimaryKeys: encodeCounts(answer.primaryKeys),
-    Segment: answer.segment,
-    WAN: answer.wan,
+    Datacenter: response.datacenter,
+    Error: response.error,
+    Keys: encodeCounts(response.keys),
+    Messages: encodeMap(response.messages),
+    NumNodes: response.nodes,
+    PrimaryKeys: encodeCounts(response.primaryKeys),
+    Segment: response.segment,
+    WAN: response.wan,
   };
 }
 
-function decodeAnswer(fields: Fields): KeyringAnswer {
+function decodeResponse(fields: Fields): KeyringResponse {
   return {
     wan: fields.flag("WAN"),
     datacenter: fields.text("Datacenter"),
@@ -86,6 +86,6 @@ export function keyringHandlers(keyring: KeyringApi): readonly NamedHandler[] {
   return [
     // Consul's servers leave `Datacenter` empty in this request. It always concerns the server that
     // receives it.
-    ["Internal.KeyringOperation", async (args) => encodeKeyringAnswers(await keyring.run(decodeKeyringRequest(args)))],
+    ["Internal.KeyringOperation", async (args) => encodeKeyringResponses(await keyring.run(decodeKeyringRequest(args)))],
   ];
 }

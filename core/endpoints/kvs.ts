@@ -6,25 +6,25 @@ import type { Value } from "../codec/msgpack.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import { rejected, unreachable } from "../types/errors.ts";
 import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
-import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
+import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeKv, encodeKv } from "./wire/records.ts";
-import { exactText, listOrNil, type Struct, structs } from "./wire/values.ts";
+import { exactTextField, listOrNil, type Struct, structsField } from "./wire/values.ts";
 
 export const kvGet: ReadMethod<"kvGet"> = {
   method: "KVS.Get",
   kind: "kvGet",
   encode: ({ key }) => ({ Key: key }),
-  decode: (fields) => ({ kind: "kvGet", key: exactText(fields, "Key") }),
-  encodeAnswer: (record) => ({ Entries: record === undefined ? null : [encodeKv(record)] }),
-  decodeAnswer: (fields) => structs(fields, "Entries").map(decodeKv)[0],
+  decode: (fields) => ({ kind: "kvGet", key: exactTextField(fields, "Key") }),
+  encodeResult: (record) => ({ Entries: record === undefined ? null : [encodeKv(record)] }),
+  decodeResult: (fields) => structsField(fields, "Entries").map(decodeKv)[0],
 };
 
 export const kvList: ReadMethod<"kvList"> = {
   method: "KVS.List",
   kind: "kvList",
   encode: ({ prefix }) => ({ Key: prefix }),
-  decode: (fields) => ({ kind: "kvList", prefix: exactText(fields, "Key") }),
-  ...listAnswers("Entries", encodeKv, decodeKv),
+  decode: (fields) => ({ kind: "kvList", prefix: exactTextField(fields, "Key") }),
+  ...listResultCodec("Entries", encodeKv, decodeKv),
 };
 
 export const kvKeys: ReadMethod<"kvKeys"> = {
@@ -32,9 +32,13 @@ export const kvKeys: ReadMethod<"kvKeys"> = {
   kind: "kvKeys",
   // Consul spells the field this way.
   encode: ({ prefix, separator }) => ({ Prefix: prefix, Seperator: separator }),
-  decode: (fields) => ({ kind: "kvKeys", prefix: exactText(fields, "Prefix"), separator: exactText(fields, "Seperator") }),
-  encodeAnswer: (keys) => ({ Keys: listOrNil(keys) }),
-  decodeAnswer: (fields) => fields.texts("Keys"),
+  decode: (fields) => ({
+    kind: "kvKeys",
+    prefix: exactTextField(fields, "Prefix"),
+    separator: exactTextField(fields, "Seperator"),
+  }),
+  encodeResult: (keys) => ({ Keys: listOrNil(keys) }),
+  decodeResult: (fields) => fields.texts("Keys"),
   list: { field: "Keys", encodeItem: (key) => key, decodeItem: (key) => textOf(key, "Keys") },
 };
 

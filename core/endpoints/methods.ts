@@ -9,7 +9,7 @@ import { configEntries, configEntry, deleteEntryCalls, putEntryCall, serviceConf
 import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
 import { discoveryChain } from "./discovery-chain.ts";
 import { gatewayDump, gatewayServices } from "./gateways.ts";
-import { checkedInstances, checksInState, checksSince, nodeChecks, serviceChecks } from "./health.ts";
+import { checkServiceNodes, checksInState, checksSince, nodeChecks, serviceChecks } from "./health.ts";
 import { intentionCall, intentionReadMethods } from "./intention.ts";
 import { nodeDump, nodeInfo, serviceDump } from "./internal.ts";
 import { kvCall, kvGet, kvKeys, kvList } from "./kvs.ts";
@@ -46,7 +46,7 @@ export const readMethods: {
   serviceChecks,
   checksInState,
   checksSince,
-  checkedInstances,
+  checkedInstances: checkServiceNodes,
   discoveryChain,
   gatewayServices,
   gatewayDump,

@@ -8,7 +8,7 @@ import { goQuote } from "../go/text.ts";
 import type { NodeId } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./dispatch/method.ts";
 import { decodeQueryOptions } from "./wire/query-options.ts";
-import { type Struct, structs } from "./wire/values.ts";
+import { type Struct, structsField } from "./wire/values.ts";
 import { rejected } from "../types/errors.ts";
 
 export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
@@ -54,7 +54,7 @@ export function transferLeaderCall(id: NodeId | undefined): Call<void> {
 
 /** Asks for the current Raft configuration. */
 export const raftServersCall: Call<readonly RaftPeer[]> = readCall("Operator.RaftGetConfiguration", {}, (reply) =>
-  structs(new Fields(reply), "Servers").map(decodePeer),
+  structsField(new Fields(reply), "Servers").map(decodePeer),
 );
 
 /** Asks for a server to be removed from the Raft configuration. */

@@ -1,23 +1,23 @@
 /** PreparedQuery.…: keeping and explaining queries. A plugin executes them. */
-import { changeQuery, foundQuery, queryById } from "../api/prepared-queries.ts";
+import { applyPreparedQuery, requirePreparedQuery, queryById } from "../api/prepared-queries.ts";
 import type { CommandResult } from "../catalog/model/commands.ts";
-import { listedDatacenters, queryFields, queryFrom } from "../catalog/model/prepared-query-fields.ts";
+import { failoverDatacenters, queryFields, queryFrom } from "../catalog/model/prepared-query-fields.ts";
 import type { PreparedQuery, PreparedQueryRecord, ConnectCommandOf } from "../catalog/model/connect-records.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
 import type { Crypto } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import { type Call, type NamedHandler, type HandlerContext, writeCall } from "./dispatch/method.ts";
 import { requestDatacenter } from "./wire/query-options.ts";
-import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
-import { decodeJson, type Struct, structs } from "./wire/values.ts";
+import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
+import { decodeJson, type Struct, structsField } from "./wire/values.ts";
 
 const preparedQuery: ReadMethod<"preparedQuery"> = {
   method: "PreparedQuery.Get",
   kind: "preparedQuery",
   encode: ({ id }) => ({ QueryID: id }),
   decode: (fields) => queryById(fields.text("QueryID")),
-  encodeAnswer: (answer) => ({ Queries: [encodeQuery(foundQuery(answer))] }),
-  decodeAnswer: (fields) => structs(fields, "Queries").map(decodeQueryRecord)[0],
+  encodeResult: (result) => ({ Queries: [encodeQuery(requirePreparedQuery(result))] }),
+  decodeResult: (fields) => structsField(fields, "Queries").map(decodeQueryRecord)[0],
 };
 
 const preparedQueries: ReadMethod<"preparedQueries"> = {
@@ -25,7 +25,7 @@ const preparedQueries: ReadMethod<"preparedQueries"> = {
   kind: "preparedQueries",
   encode: () => ({}),
   decode: () => ({ kind: "preparedQueries" }),
-  ...listAnswers<PreparedQueryRecord>("Queries", encodeQuery, decodeQueryRecord),
+  ...listResultCodec<PreparedQueryRecord>("Queries", encodeQuery, decodeQueryRecord),
 };
 
 const preparedLookup: ReadMethod<"preparedLookup"> = {
@@ -33,8 +33,8 @@ const preparedLookup: ReadMethod<"preparedLookup"> = {
   kind: "preparedLookup",
   encode: ({ idOrName }) => ({ QueryIDOrName: idOrName }),
   decode: (fields) => ({ kind: "preparedLookup", idOrName: fields.text("QueryIDOrName") }),
-  encodeAnswer: (answer) => ({ Query: encodeQuery(foundQuery(answer)) }),
-  decodeAnswer: (fields) => decodeQueryRecord(fields.fields("Query")),
+  encodeResult: (result) => ({ Query: encodeQuery(requirePreparedQuery(result)) }),
+  decodeResult: (fields) => decodeQueryRecord(fields.fields("Query")),
   withoutIndex: true,
 };
 
@@ -43,7 +43,7 @@ export const preparedReadMethods = { preparedQuery, preparedQueries, preparedLoo
 export function preparedQueryHandlers(served: HandlerContext & { readonly crypto: Crypto }): readonly NamedHandler[] {
   const apply: RpcHandler = async (args, { cancel }) => {
     const options = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel };
-    return changeQuery(served, args.text("Op"), decodeQuery(args.fields("Query")), options);
+    return applyPreparedQuery(served, args.text("Op"), decodeQuery(args.fields("Query")), options);
   };
   return [["PreparedQuery.Apply", apply]];
 }
@@ -58,7 +58,7 @@ export function preparedQueryCall(command: ConnectCommandOf<"preparedQueryPut" |
 
 /** Consul 1.8 ignores `Targets`, so they also travel as `Datacenters`, which mean the same. */
 export function encodeQuery(query: PreparedQuery): Struct {
-  return queryFields(withDatacenters(query, listedDatacenters(query.service.Failover)));
+  return queryFields(withDatacenters(query, failoverDatacenters(query.service.Failover)));
 }
 
 export function decodeQuery(fields: Fields): PreparedQuery {

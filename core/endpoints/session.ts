@@ -1,14 +1,14 @@
 /** Session.…: sessions, which hold locks. */
 import type { CommandResult, NewSession } from "../catalog/model/commands.ts";
-import { sessionFault } from "../catalog/model/validate-session.ts";
+import { validateSession } from "../catalog/model/validate-session.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import type { RpcCall } from "../rpc/server.ts";
-import { type Call, done, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
+import { type Call, doneResult, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
 import { encodeQueryMeta, requestDatacenter } from "./wire/query-options.ts";
-import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
+import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeSession, encodeSession, withoutIndexes } from "./wire/records.ts";
-import { type Struct, structs } from "./wire/values.ts";
+import { type Struct, structsField } from "./wire/values.ts";
 import { rejected } from "../types/errors.ts";
 
 /** Old servers read `Session`, and new ones read `SessionID`. */
@@ -25,8 +25,8 @@ export const session: ReadMethod<"session"> = {
   kind: "session",
   encode: ({ id }) => encodeId(id),
   decode: (fields) => ({ kind: "session", id: decodeId(fields) }),
-  encodeAnswer: (found) => ({ Sessions: found === undefined ? null : [encodeSession(found)] }),
-  decodeAnswer: (fields) => structs(fields, "Sessions").map(decodeSession)[0],
+  encodeResult: (found) => ({ Sessions: found === undefined ? null : [encodeSession(found)] }),
+  decodeResult: (fields) => structsField(fields, "Sessions").map(decodeSession)[0],
 };
 
 export const sessions: ReadMethod<"sessions"> = {
@@ -34,7 +34,7 @@ export const sessions: ReadMethod<"sessions"> = {
   kind: "sessions",
   encode: () => encodeId(""),
   decode: () => ({ kind: "sessions" }),
-  ...listAnswers("Sessions", encodeSession, decodeSession),
+  ...listResultCodec("Sessions", encodeSession, decodeSession),
 };
 
 export const nodeSessions: ReadMethod<"nodeSessions"> = {
@@ -42,7 +42,7 @@ export const nodeSessions: ReadMethod<"nodeSessions"> = {
   kind: "nodeSessions",
   encode: ({ node }) => ({ Node: node }),
   decode: (fields) => ({ kind: "nodeSessions", node: fields.text("Node") }),
-  ...listAnswers("Sessions", encodeSession, decodeSession),
+  ...listResultCodec("Sessions", encodeSession, decodeSession),
 };
 
 export interface SessionServer extends HandlerContext {
@@ -65,7 +65,7 @@ export function createSessionCall(created: NewSession): Call<CommandResult> {
 }
 
 export function destroySessionCall(id: string): Call<CommandResult> {
-  return writeCall("Session.Apply", { Op: "destroy", Session: encodeSession({ ...noSession, id }) }, () => done);
+  return writeCall("Session.Apply", { Op: "destroy", Session: encodeSession({ ...noSession, id }) }, () => doneResult);
 }
 
 const noSession: NewSession = {
@@ -88,8 +88,8 @@ async function apply(served: SessionServer, args: Fields, call: RpcCall): Promis
     await write(served, { kind: "sessionDestroy", id: request.id, now: store.now() }, args, call);
     return "";
   }
-  const fault = sessionFault(request.session, config().sessionTtlMin);
-  if (fault !== undefined) throw rejected(fault);
+  const error = validateSession(request.session, config().sessionTtlMin);
+  if (error !== undefined) throw rejected(error);
   const created = { ...request.session, id: uuid(crypto) };
   const result = await write(served, { kind: "sessionCreate", session: created, now: store.now() }, args, call);
   return result.kind === "session" ? result.id : created.id;
@@ -124,10 +124,10 @@ export function renewSessionCall(id: string): Call<boolean> {
 async function renew({ store }: SessionServer, args: Fields, call: RpcCall): Promise<Struct> {
   const where = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel: call.cancel };
   const id = decodeId(args);
-  const { answer, meta } = await store.read<"session">({ kind: "session", id }, { consistency: "default", ...where });
+  const { result, meta } = await store.read<"session">({ kind: "session", id }, { consistency: "default", ...where });
   // Also asked for a session that was not found: it may be hidden, and the answer a denial.
-  const renewed = (await store.renewSession(id, where)) && answer !== undefined;
+  const renewed = (await store.renewSession(id, where)) && result !== undefined;
   // Consul leaves the other fields of the meta empty here.
   const said = encodeQueryMeta({ index: renewed ? meta.index : 0, knownLeader: false, lastContact: 0 });
-  return { ...said, Sessions: renewed ? [encodeSession(answer)] : null };
+  return { ...said, Sessions: renewed ? [encodeSession(result)] : null };
 }

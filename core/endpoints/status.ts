@@ -7,7 +7,7 @@ import { Malformed } from "../codec/msgpack.ts";
 import { formatDuration, parseDuration } from "../go/duration.ts";
 import type { LogIndex, Millis, Term } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall } from "./dispatch/method.ts";
-import { textList } from "./wire/values.ts";
+import { decodeTextList } from "./wire/values.ts";
 
 /** The state of a server's log. */
 export interface RaftStats {
@@ -51,7 +51,7 @@ export function statusHandlers({ cluster, raftStats }: StatusServer): readonly N
 export const leaderCall: Call<string> = readCall("Status.Leader", {}, (reply) => textOf(reply, "leader"));
 
 /** Asks for the addresses of the servers. */
-export const peersCall: Call<readonly string[]> = readCall("Status.Peers", {}, textList);
+export const peersCall: Call<readonly string[]> = readCall("Status.Peers", {}, decodeTextList);
 
 export const raftStatsCall: Call<RaftStats> = readCall("Status.RaftStats", {}, (reply) => {
   const fields = new Fields(reply);

@@ -8,23 +8,23 @@
  */
 import type { ReadMeta } from "../api/store.ts";
 import type { QueryOf } from "../catalog/model/queries.ts";
-import type { CheckedInstance } from "../catalog/model/records.ts";
+import type { CheckServiceNode } from "../catalog/model/records.ts";
 import { Fields } from "../codec/fields.ts";
 import { decode, Encoded, encode, type Value } from "../codec/msgpack.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { type Call, readCall } from "./dispatch/method.ts";
 import { decodeQueryMeta, encodeQueryMeta } from "./wire/query-options.ts";
-import { decodeCheckedInstance, encodeCheckedInstance } from "./wire/records.ts";
-import { type Struct, structs } from "./wire/values.ts";
+import { decodeCheckServiceNode, encodeCheckServiceNode } from "./wire/records.ts";
+import { type Struct, structsField } from "./wire/values.ts";
 
 export const subscribeMethod = "Health.Subscribe";
 export const serviceIndexMethod = "Health.ServiceIndex";
 /** Stands for the permissions of all tokens that may read every node and every service. */
-export const readsEverything = "*";
+export const readAllPermissionsKey = "*";
 
 /** The subject of a subscription. */
-export interface Subject {
+export interface SubscriptionKey {
   readonly service: string;
   /** Its proxies, native instances and terminating gateways, in place of its own instances. */
   readonly isMesh: boolean;
@@ -37,7 +37,7 @@ export interface InstanceName {
 }
 
 /** The reason why a subscription has ended. With "hidden", the token may not read the service. */
-export type Ending = "cancelled" | "replaced" | "permissions-changed" | "too-slow" | "no-leader" | "hidden";
+export type CloseReason = "cancelled" | "replaced" | "permissions-changed" | "too-slow" | "no-leader" | "hidden";
 
 /** The registration or the removal of an instance. */
 interface Event {
@@ -48,7 +48,7 @@ interface Event {
 }
 
 /** One reply of a subscription. A client must not show its changes before a reply has an index. */
-export interface Events {
+export interface SubscriptionEvents {
   readonly changes: readonly Event[];
   /** The index of the service after these changes. 0 if more of them follow. */
   readonly index: LogIndex;
@@ -60,30 +60,30 @@ export interface Events {
 
 export interface ServiceIndex {
   readonly meta: ReadMeta;
-  /** As in {@link Events}. */
+  /** As in {@link SubscriptionEvents}. */
   readonly permissions: string;
 }
 
-export function queryOf({ service, isMesh }: Subject): QueryOf<"checkedInstances"> {
+export function queryOf({ service, isMesh }: SubscriptionKey): QueryOf<"checkedInstances"> {
   return { kind: "checkedInstances", service, passingOnly: false, ...(isMesh && { through: "connect" }) };
 }
 
-export function encodeSubject({ service, isMesh }: Subject): Struct {
+export function encodeSubscriptionKey({ service, isMesh }: SubscriptionKey): Struct {
   return { ServiceName: service, Connect: isMesh };
 }
 
-export function decodeSubject(args: Fields): Subject {
+export function decodeSubscriptionKey(args: Fields): SubscriptionKey {
   return { service: args.text("ServiceName"), isMesh: args.flag("Connect") };
 }
 
 /** The instance is a string of bytes in its event, so a client can put off decoding it. */
-export function encodeRegistration(instance: CheckedInstance): Bytes {
-  return encode({ ID: instance.service.id, Instance: encode(encodeCheckedInstance(instance)), Node: instance.node.node });
+export function encodeRegistration(instance: CheckServiceNode): Bytes {
+  return encode({ ID: instance.service.id, Instance: encode(encodeCheckServiceNode(instance)), Node: instance.node.node });
 }
 
 /** Throws `Malformed`. */
-export function decodeRegistration(encoded: Bytes): CheckedInstance {
-  return decodeCheckedInstance(new Fields(decode(encoded)));
+export function decodeRegistration(encoded: Bytes): CheckServiceNode {
+  return decodeCheckServiceNode(new Fields(decode(encoded)));
 }
 
 export function encodeRemoval({ node, id }: InstanceName): Bytes {
@@ -91,7 +91,10 @@ export function encodeRemoval({ node, id }: InstanceName): Bytes {
 }
 
 /** `changes` come from {@link encodeRegistration} and {@link encodeRemoval}. */
-export function encodeEvents(changes: readonly { readonly payload: Bytes }[], state: Omit<Events, "changes">): Struct {
+export function encodeEvents(
+  changes: readonly { readonly payload: Bytes }[],
+  state: Omit<SubscriptionEvents, "changes">,
+): Struct {
   return {
     Changes: changes.map(({ payload }) => new Encoded([payload])),
     Index: state.index,
@@ -100,16 +103,16 @@ export function encodeEvents(changes: readonly { readonly payload: Bytes }[], st
   };
 }
 
-export function encodeEnding(ending: Ending): Struct {
-  return { Ending: ending };
+export function encodeCloseReason(closeReason: CloseReason): Struct {
+  return { Ending: closeReason };
 }
 
 /** An ending that this release does not know is returned as it is. Throws `Malformed`. */
-export function decodeEvents(reply: Value): Events | Ending {
+export function decodeEvents(reply: Value): SubscriptionEvents | CloseReason {
   const fields = new Fields(reply);
-  if (fields.has("Ending")) return fields.text("Ending") as Ending;
+  if (fields.has("Ending")) return fields.text("Ending") as CloseReason;
   return {
-    changes: structs(fields, "Changes").map((change) => ({
+    changes: structsField(fields, "Changes").map((change) => ({
       node: change.text("Node"),
       id: change.text("ID"),
       encoded: change.bytes("Instance"),
@@ -125,8 +128,8 @@ export function encodeServiceIndex({ meta, permissions }: ServiceIndex): Struct 
 }
 
 /** Asks for the index that a view must have to be current, and for the state of the leader. */
-export function serviceIndexCall(subject: Subject): Call<ServiceIndex> {
-  return readCall(serviceIndexMethod, encodeSubject(subject), (reply) => {
+export function serviceIndexCall(subject: SubscriptionKey): Call<ServiceIndex> {
+  return readCall(serviceIndexMethod, encodeSubscriptionKey(subject), (reply) => {
     const fields = new Fields(reply);
     return { meta: decodeQueryMeta(fields), permissions: fields.text("Permissions") };
   });

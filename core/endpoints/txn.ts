@@ -5,7 +5,7 @@ import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
 import type { Command, CommandResult, TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../catalog/model/commands.ts";
 import type { KvRecord, LeaderTime } from "../catalog/model/records.ts";
-import { cutMessage, type TxnOutcome, txnOpsMax } from "../catalog/apply/txn.ts";
+import { truncatedResultsMessage, type TxnOutcome, txnOpsMax } from "../catalog/apply/txn.ts";
 import { AgentError, rejected, unreachable } from "../types/errors.ts";
 import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
@@ -19,9 +19,9 @@ import {
   encodeKv,
   encodeNode,
   encodeService,
-  requireLocal,
+  requireNoPeer,
 } from "./wire/records.ts";
-import { listOrNil, pointer, type Struct, structs } from "./wire/values.ts";
+import { listOrNil, optionalStructField, type Struct, structsField } from "./wire/values.ts";
 
 export function txnHandlers(served: HandlerContext): readonly NamedHandler[] {
   return [
@@ -34,8 +34,8 @@ export const txnRead: ReadMethod<"txnRead"> = {
   kind: "txnRead",
   encode: ({ ops }) => ({ Ops: encodeTxnOps(ops) }),
   decode: (fields) => ({ kind: "txnRead", ops: decodeTxnOps(fields) }),
-  encodeAnswer: encodeTxnOutcome,
-  decodeAnswer: decodeTxnOutcome,
+  encodeResult: encodeTxnOutcome,
+  decodeResult: decodeTxnOutcome,
   list: {
     field: "Results",
     encodeItem: encodeResult,
@@ -61,7 +61,7 @@ export function decodeTxn(fields: Fields, now: LeaderTime): Command {
 
 export function encodeTxnResult(result: CommandResult): Struct {
   if (result.kind !== "txn") throw rejected("the transaction returned no result");
-  if (result.isCut === true) throw rejected(cutMessage);
+  if (result.isCut === true) throw rejected(truncatedResultsMessage);
   return encodeTxnOutcome(result);
 }
 
@@ -93,29 +93,29 @@ function encodeOp(op: TxnOp): Struct {
 
 /** Throws `Malformed`, or `rejected` if an operation is of no known kind. */
 function decodeTxnOps(fields: Fields): readonly TxnOp[] {
-  const given = structs(fields, "Ops");
+  const given = structsField(fields, "Ops");
   if (given.length > txnOpsMax) throw rejected(`Transaction contains too many operations (${given.length} > ${txnOpsMax})`);
   return given.map(decodeOp);
 }
 
 /** Does not check the verb, because the catalog refuses unknown verbs. */
 function decodeOp(fields: Fields): TxnOp {
-  const kv = pointer(fields, "KV");
+  const kv = optionalStructField(fields, "KV");
   if (kv !== undefined) {
     const { key, value, flags, modifyIndex, session = "" } = decodeKv(kv.fields("DirEnt"));
     return { on: "kv", verb: kv.text("Verb") as TxnKvVerb, key, value, flags, index: modifyIndex, session };
   }
-  const node = pointer(fields, "Node");
+  const node = optionalStructField(fields, "Node");
   if (node !== undefined) {
-    const { createIndex: _, ...record } = decodeNode(requireLocal(node.fields("Node")));
+    const { createIndex: _, ...record } = decodeNode(requireNoPeer(node.fields("Node")));
     return { on: "node", verb: node.text("Verb") as TxnVerb, node: record };
   }
-  const service = pointer(fields, "Service");
+  const service = optionalStructField(fields, "Service");
   if (service !== undefined) {
-    const { createIndex: _, ...record } = decodeService(requireLocal(service.fields("Service")));
+    const { createIndex: _, ...record } = decodeService(requireNoPeer(service.fields("Service")));
     return { on: "service", verb: service.text("Verb") as TxnVerb, node: service.text("Node"), service: record };
   }
-  const check = pointer(fields, "Check");
+  const check = optionalStructField(fields, "Check");
   if (check !== undefined) {
     const {
       createIndex: _c,
@@ -123,10 +123,10 @@ function decodeOp(fields: Fields): TxnOp {
       serviceName: _n,
       serviceTags: _t,
       ...record
-    } = decodeCheck(requireLocal(check.fields("Check")));
+    } = decodeCheck(requireNoPeer(check.fields("Check")));
     return { on: "check", verb: check.text("Verb") as TxnVerb, node: owner, check: record };
   }
-  if (pointer(fields, "Session") !== undefined || pointer(fields, "Intention") !== undefined)
+  if (optionalStructField(fields, "Session") !== undefined || optionalStructField(fields, "Intention") !== undefined)
     throw new AgentError("not-supported", { message: "Transactions on sessions and intentions are not supported" });
   throw rejected("no operation specified");
 }
@@ -144,8 +144,8 @@ function encodeTxnOutcome({ results, errors }: TxnOutcome): Struct {
 /** Throws `Malformed`. */
 function decodeTxnOutcome(fields: Fields): TxnOutcome {
   return {
-    results: structs(fields, "Results").map(decodeResult),
-    errors: structs(fields, "Errors").map((error) => ({ opIndex: error.unsigned("OpIndex"), what: error.text("What") })),
+    results: structsField(fields, "Results").map(decodeResult),
+    errors: structsField(fields, "Errors").map((error) => ({ opIndex: error.unsigned("OpIndex"), what: error.text("What") })),
   };
 }
 
@@ -167,13 +167,13 @@ function encodeResult(result: TxnResult): Struct {
 
 /** The reply does not name the node of a service. */
 function decodeResult(fields: Fields): TxnResult {
-  const kv = pointer(fields, "KV");
+  const kv = optionalStructField(fields, "KV");
   if (kv !== undefined) return { on: "kv", record: decodeKv(kv) };
-  const node = pointer(fields, "Node");
+  const node = optionalStructField(fields, "Node");
   if (node !== undefined) return { on: "node", record: decodeNode(node) };
-  const service = pointer(fields, "Service");
+  const service = optionalStructField(fields, "Service");
   if (service !== undefined) return { on: "service", record: decodeServiceRecord(service, "") };
-  const check = pointer(fields, "Check");
+  const check = optionalStructField(fields, "Check");
   if (check !== undefined) return { on: "check", record: decodeCheck(check) };
   throw new Malformed("a transaction result has no KV, Node, Service or Check");
 }

@@ -1,7 +1,7 @@
 /** Operator.Usage: counts the nodes, services and instances of a datacenter (Consul 1.15). */
 import type { ClusterApi } from "../api/cluster.ts";
-import { usageIn } from "../api/usage.ts";
-import type { Answers } from "../catalog/model/queries.ts";
+import { collectUsage } from "../api/usage.ts";
+import type { QueryResults } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { Logger } from "../ports/telemetry.ts";
 import type { HandlerContext, NamedHandler } from "./dispatch/method.ts";
@@ -9,15 +9,15 @@ import { type ReadMethod, readHandler } from "./dispatch/read-method.ts";
 import { decodeQueryOptions, encodeQueryMeta } from "./wire/query-options.ts";
 import type { Struct } from "./wire/values.ts";
 
-type Usage = Answers["usage"];
+type Usage = QueryResults["usage"];
 
 export const usage: ReadMethod<"usage"> = {
   method: "Operator.Usage",
   kind: "usage",
   encode: () => ({ Global: false }),
   decode: () => ({ kind: "usage" }),
-  encodeAnswer: (found) => ({ Usage: new Map([[found.datacenter, encodeUsage(found)]]) }),
-  decodeAnswer(fields) {
+  encodeResult: (found) => ({ Usage: new Map([[found.datacenter, encodeUsage(found)]]) }),
+  decodeResult(fields) {
     const all = fields.fields("Usage");
     const [datacenter = ""] = all.names();
     return { datacenter, ...decodeUsage(all.fields(datacenter)) };
@@ -34,9 +34,9 @@ export function usageHandler(served: HandlerContext & { readonly logger: Logger 
       const { consistency, token } = decodeQueryOptions(args);
       const options = { consistency, token, cancel: call.cancel };
       const own = served.config().datacenter;
-      const { meta, answer } = await served.store.read<"usage">({ kind: "usage" }, options);
+      const { meta, result } = await served.store.read<"usage">({ kind: "usage" }, options);
       const others = cluster.datacenters().filter((name) => name !== own);
-      const found = [[own, answer] as const, ...(await usageIn(others, served, options))];
+      const found = [[own, result] as const, ...(await collectUsage(others, served, options))];
       return { ...encodeQueryMeta(meta), Usage: new Map(found.map(([name, counts]) => [name, encodeUsage(counts)])) };
     },
   ];

@@ -17,15 +17,15 @@ const fractionDigitsMax = 18;
 
 export type ParsedDuration =
   | { readonly kind: "duration"; readonly millis: Millis }
-  | { readonly kind: "invalid"; readonly problem: string };
+  | { readonly kind: "invalid"; readonly error: string };
 
 /**
  * Reads what Go's `time.ParseDuration` reads: "1h15m30.5s", "-1.5h", "300ms", "0". The result may
- * have a fraction (nanoseconds) and may be negative. `problem` is Go's own sentence, since Consul's
+ * have a fraction (nanoseconds) and may be negative. `error` is Go's own sentence, since Consul's
  * messages end in it.
  */
 export function parseDuration(text: string): ParsedDuration {
-  const invalid: ParsedDuration = { kind: "invalid", problem: `time: invalid duration "${text}"` };
+  const invalid: ParsedDuration = { kind: "invalid", error: `time: invalid duration "${text}"` };
   const negative = text.startsWith("-");
   let rest = negative || text.startsWith("+") ? text.slice(1) : text;
   if (rest === "0") return { kind: "duration", millis: 0 };
@@ -40,9 +40,9 @@ export function parseDuration(text: string): ParsedDuration {
     rest = rest.slice(number[0].length);
 
     const unit = (/^[^.\d]*/.exec(rest) as RegExpExecArray)[0];
-    if (unit === "") return { kind: "invalid", problem: `time: missing unit in duration "${text}"` };
+    if (unit === "") return { kind: "invalid", error: `time: missing unit in duration "${text}"` };
     const nanoseconds = nanosecondsOf.get(unit);
-    if (nanoseconds === undefined) return { kind: "invalid", problem: `time: unknown unit "${unit}" in duration "${text}"` };
+    if (nanoseconds === undefined) return { kind: "invalid", error: `time: unknown unit "${unit}" in duration "${text}"` };
     rest = rest.slice(unit.length);
 
     // This order of operations is Go's, and is exact for all that formatDuration prints.

@@ -21,12 +21,12 @@ export interface HttpProxy {
 }
 
 /** Returns the proxy for a URL, or undefined if the request goes there directly. */
-export type ProxyChoice = (url: Pick<HttpUrl, "secure" | "host" | "port">) => HttpProxy | undefined;
+export type ProxySelector = (url: Pick<HttpUrl, "secure" | "host" | "port">) => HttpProxy | undefined;
 
 type Environment = Readonly<Record<string, string | undefined>>;
 type Exception = (host: string, port: number, ip: Bytes | undefined) => boolean;
 
-export function proxiesOf(env: Environment): ProxyChoice {
+export function proxyFromEnvironment(env: Environment): ProxySelector {
   const variable = (name: string): string => env[name] || env[name.toLowerCase()] || "";
   // A web server passes the client's header "Proxy" to its programs as HTTP_PROXY. REQUEST_METHOD
   // shows that this is such a program.

@@ -21,7 +21,7 @@ export interface HttpUrl {
 }
 
 /** Hides the password as Go's errors do, and the secret of an ACL token. */
-export function shownUrl(url: string): string {
+export function redactUrl(url: string): string {
   return withoutToken(url.replace(/^([a-z]+:\/\/[^/?#:]*):[^/?#]*@/i, "$1:***@"));
 }
 

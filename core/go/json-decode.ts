@@ -6,7 +6,7 @@
  * A {@link GoType} describes the struct; the decoded value has the canonical field names, and only
  * those that were sent.
  */
-import { goQuote, setOwn } from "./text.ts";
+import { goQuote, setOwnProperty } from "./text.ts";
 import { JsonError, type LiteralJson, NumberLiteral } from "./json.ts";
 import { type Bytes, emptyBytes, fromBase64 } from "../types/bytes.ts";
 
@@ -21,7 +21,7 @@ export type GoType =
   | Scalar
   | { readonly kind: "slice"; readonly of: GoType; readonly goName?: string }
   | { readonly kind: "map"; readonly of: GoType }
-  | { readonly kind: "struct"; readonly name: string; readonly fields: GoFields; readonly later: LaterFields }
+  | { readonly kind: "struct"; readonly name: string; readonly fields: GoFields; readonly later: UnsupportedFields }
   /** `null` in a list or map stays null; where no pointer is, it gives the zero value. */
   | { readonly kind: "pointer"; readonly to: GoType }
   /**
@@ -43,10 +43,10 @@ export type GoFields = Readonly<Record<string, GoType>>;
  * send them, most often empty. A field that asks for nothing is passed over, and one that asks for
  * something is refused.
  */
-export type LaterFields = Readonly<Record<string, LaterField>>;
-interface LaterField {
+export type UnsupportedFields = Readonly<Record<string, UnsupportedField>>;
+interface UnsupportedField {
   /** Says why the field is refused. It follows Go's text for an unknown field. */
-  readonly refusal?: string;
+  readonly rejectReason?: string;
   /** A text that asks for nothing, besides the empty one. */
   readonly neutral?: string;
   /** The field only informs, so any value is passed over. */
@@ -77,7 +77,7 @@ export const slice = (of: GoType, goName?: string): GoType => ({
   ...(goName === undefined ? {} : { goName }),
 });
 export const map = (of: GoType): GoType => ({ kind: "map", of });
-export const struct = (name: string, fields: GoFields, later: LaterFields = {}): GoType => ({
+export const struct = (name: string, fields: GoFields, later: UnsupportedFields = {}): GoType => ({
   kind: "struct",
   name,
   fields,
@@ -165,13 +165,13 @@ function decodeStruct(
 const shownNameMax = 1000;
 
 /** Throws {@link JsonError} unless `key` is a later field that asks for nothing. */
-function refuseUnlessLater(later: LaterFields, key: string, value: LiteralJson): void {
+function refuseUnlessLater(later: UnsupportedFields, key: string, value: LiteralJson): void {
   const plain = plainName(key);
   const field = Object.entries(later).find(([name]) => plainName(name) === plain)?.[1];
-  if (field !== undefined && (field.informs === true || asksForNothing(value, field.neutral))) return;
-  const refusal = field?.refusal === undefined ? "" : ` - ${field.refusal}`;
+  if (field !== undefined && (field.informs === true || isEmptyOrNeutral(value, field.neutral))) return;
+  const rejectReason = field?.rejectReason === undefined ? "" : ` - ${field.rejectReason}`;
   const shown = key.length > shownNameMax ? `${key.slice(0, shownNameMax)}…` : key;
-  throw new JsonError(`json: unknown field ${goQuote(shown)}${refusal}`);
+  throw new JsonError(`json: unknown field ${goQuote(shown)}${rejectReason}`);
 }
 
 /** The same for CamelCase and snake_case. */
@@ -180,11 +180,11 @@ function plainName(key: string): string {
 }
 
 /** Whether a value is empty, and so is everything in it. */
-function asksForNothing(value: LiteralJson, neutral: string | undefined): boolean {
+function isEmptyOrNeutral(value: LiteralJson, neutral: string | undefined): boolean {
   if (value === null || value === "" || value === false || value === neutral) return true;
   if (value instanceof NumberLiteral) return Number(value.literal) === 0;
   if (Array.isArray(value)) return value.length === 0;
-  return isObject(value) && Object.values(value).every((member) => asksForNothing(member, undefined));
+  return isObject(value) && Object.values(value).every((member) => isEmptyOrNeutral(member, undefined));
 }
 
 function isReference(type: GoType): boolean {
@@ -206,7 +206,8 @@ function fieldName(fields: GoFields, key: string): string | undefined {
 
 function decodeMap(of: GoType, node: LiteralObject, context: Context | undefined, rules: Rules): DecodedFields {
   const values: Record<string, Decoded> = {};
-  for (const [key, value] of Object.entries(node)) setOwn(values, key, decodeValue(of, value, context, rules) ?? zero(of));
+  for (const [key, value] of Object.entries(node))
+    setOwnProperty(values, key, decodeValue(of, value, context, rules) ?? zero(of));
   return values;
 }
 
@@ -260,7 +261,7 @@ function untyped(node: LiteralJson, context: Context | undefined): Decoded {
   if (node === null || typeof node !== "object") return node;
   if (!isObject(node)) return node.map((item) => untyped(item, context));
   const out: Record<string, Decoded> = {};
-  for (const [key, value] of Object.entries(node)) setOwn(out, key, untyped(value, context));
+  for (const [key, value] of Object.entries(node)) setOwnProperty(out, key, untyped(value, context));
   return out;
 }
 

@@ -5,7 +5,7 @@
  */
 import { type ExactJson, isObject, type StringMap } from "../types/json.ts";
 import { type Bytes, compareBytes, toBase64, utf8 } from "../types/bytes.ts";
-import { wellFormed } from "./text.ts";
+import { toWellFormed } from "./text.ts";
 
 const needsEscape = /["\\<>&\u0000-\u001f\u2028\u2029\ud800-\udfff]/;
 const escapes = /["\\<>&\u0000-\u001f\u2028\u2029]/g;
@@ -13,7 +13,7 @@ const escapes = /["\\<>&\u0000-\u001f\u2028\u2029]/g;
 /** A JSON string with its quotes. */
 export function jsonString(text: string): string {
   if (!needsEscape.test(text)) return `"${text}"`;
-  return `"${wellFormed(text).replace(escapes, escaped)}"`;
+  return `"${toWellFormed(text).replace(escapes, escaped)}"`;
 }
 
 function escaped(character: string): string {

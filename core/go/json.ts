@@ -8,7 +8,7 @@ import { AgentError } from "../types/errors.ts";
 import type { ExactJson, Json } from "../types/json.ts";
 import { type JsonLimits, jsonBodyMax } from "../types/work-limits.ts";
 import { stringEnd } from "./json-write.ts";
-import { goQuote, setOwn, wellFormed } from "./text.ts";
+import { goQuote, setOwnProperty, toWellFormed } from "./text.ts";
 
 /**
  * JSON with every number as it was written: Go reads `1.0` and `1e3` into a float, and refuses them
@@ -143,7 +143,7 @@ class JsonReader {
       const key = this.#string();
       this.#space();
       if (!this.#take(":")) throw this.#unexpected("after object key");
-      setOwn(object, key, this.value(depth + 1));
+      setOwnProperty(object, key, this.value(depth + 1));
       this.#space();
       if (this.#take("}")) return object;
       if (!this.#take(",")) throw this.#unexpected("after object key:value pair");
@@ -185,7 +185,7 @@ class JsonReader {
     }
     out += this.#text.slice(from, this.#at);
     this.#at++;
-    return from === start && bits < 0xd800 ? out : wellFormed(out);
+    return from === start && bits < 0xd800 ? out : toWellFormed(out);
   }
 
   /**
@@ -197,7 +197,7 @@ class JsonReader {
     try {
       const value = JSON.parse(this.#text.slice(start - 1, end + 1)) as string;
       this.#at = end + 1;
-      return wellFormed(value);
+      return toWellFormed(value);
     } catch {
       return undefined;
     }

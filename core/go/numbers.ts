@@ -10,11 +10,11 @@ export type Parsed<Value> = { readonly value: Value } | ParseFailure;
 export interface ParseFailure {
   /** Go's whole text: `strconv.ParseInt: parsing "x": invalid syntax`. */
   readonly error: string;
-  readonly problem: Problem;
+  readonly reason: FailureReason;
 }
 
 /** "range": a number, but one that 64 bits cannot hold. */
-type Problem = "syntax" | "range";
+type FailureReason = "syntax" | "range";
 
 const trueTexts: ReadonlySet<string> = new Set(["1", "t", "T", "TRUE", "true", "True"]);
 const falseTexts: ReadonlySet<string> = new Set(["0", "f", "F", "FALSE", "false", "False"]);
@@ -64,9 +64,9 @@ export function parseFloat64(text: string): Parsed<number> {
 }
 
 /** For callers whose limit is below 64 bits: `strconvFailure("Atoi", "99999", "range")`. */
-export function strconvFailure(name: string, text: string, problem: Problem): ParseFailure {
-  const what = problem === "syntax" ? "invalid syntax" : "value out of range";
-  return { error: `strconv.${name}: parsing ${goQuote(text)}: ${what}`, problem };
+export function strconvFailure(name: string, text: string, reason: FailureReason): ParseFailure {
+  const what = reason === "syntax" ? "invalid syntax" : "value out of range";
+  return { error: `strconv.${name}: parsing ${goQuote(text)}: ${what}`, reason };
 }
 
 function parseSigned(name: string, text: string, base: Base): Parsed<number | bigint> {
@@ -87,7 +87,7 @@ function shortened(value: number | bigint): number | bigint {
 const anyBase =
   /^(?:0[xX](?<hex>(?:_?[0-9a-fA-F])+)|0[bB](?<binary>(?:_?[01])+)|0[oO](?<octal>(?:_?[0-7])+)|0(?<plainOctal>(?:_?[0-7])+)|(?<decimal>0|[1-9](?:_?[0-9])*))$/;
 
-function parseMagnitude(text: string, base: Base): number | bigint | Problem {
+function parseMagnitude(text: string, base: Base): number | bigint | FailureReason {
   // Every blocking query has such an index.
   if (text.length <= 15 && /^(?:0|[1-9]\d*)$/.test(text)) return Number(text);
   const groups = base === 10 ? /^(?<decimal>\d+)$/.exec(text)?.groups : anyBase.exec(text)?.groups;

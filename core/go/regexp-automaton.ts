@@ -13,7 +13,7 @@
 import type { Budget } from "../types/budget.ts";
 import type { Assertion, CodeSet } from "./regexp-parser.ts";
 import type { Instruction } from "./regexp-program.ts";
-import { hasCode } from "./regexp-sets.ts";
+import { hasCodePoint } from "./regexp-sets.ts";
 
 /** The tables may hold this many numbers for each instruction, and at least `heldMin` in all. */
 const heldPerInstruction = 32;
@@ -39,14 +39,14 @@ interface CharacterClass {
 
 class State {
   /** Where the last character led to, in ascending order. A match may also begin anywhere. */
-  readonly places: readonly number[];
+  readonly pcs: readonly number[];
   /** The last character. */
   readonly before: CharacterKind;
   /** By the class of the next character. */
   readonly next: State[] = [];
 
-  constructor(places: readonly number[], before: CharacterKind) {
-    this.places = places;
+  constructor(pcs: readonly number[], before: CharacterKind) {
+    this.pcs = pcs;
     this.before = before;
   }
 }
@@ -117,11 +117,11 @@ export class Automaton {
     if (open === undefined) next = matched;
     else if (kind === none) next = failed;
     else {
-      const places = open.filter((place) => inSet[this.#setAt[place] as number]).map((place) => place + 1);
-      if (places.length === 0 && this.#anchored) next = failed;
+      const pcs = open.filter((pc) => inSet[this.#setAt[pc] as number]).map((pc) => pc + 1);
+      if (pcs.length === 0 && this.#anchored) next = failed;
       else
         next = this.#stateOf(
-          places.sort((left, right) => left - right),
+          pcs.sort((left, right) => left - right),
           kind,
         );
     }
@@ -133,42 +133,42 @@ export class Automaton {
    * The places that need a character, from those of `state` and from the beginning. Undefined on a
    * match.
    */
-  #follow({ places, before }: State, after: CharacterKind, budget: Budget | undefined): number[] | undefined {
+  #follow({ pcs, before }: State, after: CharacterKind, budget: Budget | undefined): number[] | undefined {
     const step = ++this.#step;
     const open: number[] = [];
     // A match may begin anywhere, so the beginning is followed, too.
-    const waiting = [0, ...places];
+    const waiting = [0, ...pcs];
     let visited = 0;
-    for (let place = waiting.pop(); place !== undefined; place = waiting.pop()) {
-      if (this.#reached[place] === step) continue;
-      this.#reached[place] = step;
+    for (let pc = waiting.pop(); pc !== undefined; pc = waiting.pop()) {
+      if (this.#reached[pc] === step) continue;
+      this.#reached[pc] = step;
       visited++;
-      const instruction = this.#program[place] as Instruction;
+      const instruction = this.#program[pc] as Instruction;
       if (instruction.kind === "match") return undefined;
-      if (instruction.kind === "set") open.push(place);
+      if (instruction.kind === "set") open.push(pc);
       else if (instruction.kind === "fork") waiting.push(instruction.a, instruction.b);
-      else if (holds(instruction.at, before, after)) waiting.push(place + 1);
+      else if (holds(instruction.at, before, after)) waiting.push(pc + 1);
     }
-    budget?.spend(stepsPerPlace * visited);
+    budget?.spend(stepsPerInstruction * visited);
     return open;
   }
 
-  #stateOf(places: readonly number[], before: CharacterKind): State {
-    const name = String.fromCharCode(before, ...places);
+  #stateOf(pcs: readonly number[], before: CharacterKind): State {
+    const name = String.fromCharCode(before, ...pcs);
     const known = this.#states.get(name);
     if (known !== undefined) return known;
     if (this.#held > this.#heldMax) this.#forget();
-    const state = new State(places, before);
+    const state = new State(pcs, before);
     this.#states.set(name, state);
-    this.#held += overhead + 2 * places.length;
+    this.#held += overhead + 2 * pcs.length;
     return state;
   }
 
   /** Returns the class of a character that has none yet. */
   #classify(code: number, budget: Budget | undefined): number {
-    budget?.spend(stepsPerPlace * this.#sets.length);
+    budget?.spend(stepsPerInstruction * this.#sets.length);
     const kind = kindOf(code, this.#marksWords);
-    const inSet = this.#sets.map((set) => code !== endCode && hasCode(set, code));
+    const inSet = this.#sets.map((set) => code !== endCode && hasCodePoint(set, code));
     const name = `${kind}${inSet.map(Number).join("")}`;
     let characters = this.#classNames.get(name);
     if (characters === undefined) {
@@ -196,10 +196,10 @@ export class Automaton {
 }
 
 /** Computing a state costs more for each place than reading a character. */
-const stepsPerPlace = 4;
+const stepsPerInstruction = 4;
 
 /** `before` and `after` are code points, or undefined at the ends of the text. */
-export function holdsBetween(assertion: Assertion, before = endCode, after = endCode): boolean {
+export function assertionHolds(assertion: Assertion, before = endCode, after = endCode): boolean {
   return holds(assertion, kindOf(before, true), kindOf(after, true));
 }
 

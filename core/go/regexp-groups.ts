@@ -4,9 +4,9 @@
  * most the size of the program times the length of the text: this is for short texts.
  */
 import type { Budget } from "../types/budget.ts";
-import { holdsBetween } from "./regexp-automaton.ts";
+import { assertionHolds } from "./regexp-automaton.ts";
 import type { Instruction } from "./regexp-program.ts";
-import { hasCode } from "./regexp-sets.ts";
+import { hasCodePoint } from "./regexp-sets.ts";
 
 const stepsPerTry = 8;
 
@@ -18,7 +18,7 @@ interface Marks {
 }
 
 interface Way {
-  readonly place: number;
+  readonly pc: number;
   readonly at: number;
   readonly marks: Marks | undefined;
 }
@@ -28,24 +28,24 @@ export function findGroups(program: readonly Instruction[], text: string, budget
   const codes = Array.from(text, (character) => character.codePointAt(0) as number);
   const tried = new Uint8Array(program.length * (codes.length + 1));
   const ways: Way[] = [];
-  for (let at = codes.length; at >= 0; at--) ways.push({ place: 0, at, marks: undefined });
+  for (let at = codes.length; at >= 0; at--) ways.push({ pc: 0, at, marks: undefined });
   for (let way = ways.pop(); way !== undefined; way = ways.pop()) {
-    const { place, at, marks } = way;
-    if (tried[at * program.length + place] === 1) continue;
-    tried[at * program.length + place] = 1;
+    const { pc, at, marks } = way;
+    if (tried[at * program.length + pc] === 1) continue;
+    tried[at * program.length + pc] = 1;
     budget?.spend(stepsPerTry);
-    const instruction = program[place] as Instruction;
+    const instruction = program[pc] as Instruction;
     const code = codes[at];
     if (instruction.kind === "match") return groupsOf(marks, codes);
     if (instruction.kind === "set") {
       budget?.spend(instruction.set.ranges.length + stepsPerTry * instruction.set.properties.length);
-      if (code !== undefined && hasCode(instruction.set, code)) ways.push({ place: place + 1, at: at + 1, marks });
+      if (code !== undefined && hasCodePoint(instruction.set, code)) ways.push({ pc: pc + 1, at: at + 1, marks });
     } else if (instruction.kind === "assert") {
-      if (holdsBetween(instruction.at, codes[at - 1], code)) ways.push({ place: place + 1, at, marks });
+      if (assertionHolds(instruction.at, codes[at - 1], code)) ways.push({ pc: pc + 1, at, marks });
     } else {
       const { a, b, slot, isLazy } = instruction;
-      if (a !== b) ways.push({ place: isLazy ? a : b, at, marks });
-      ways.push({ place: isLazy ? b : a, at, marks: slot === undefined ? marks : { slot, at, earlier: marks } });
+      if (a !== b) ways.push({ pc: isLazy ? a : b, at, marks });
+      ways.push({ pc: isLazy ? b : a, at, marks: slot === undefined ? marks : { slot, at, earlier: marks } });
     }
   }
   return new Map();

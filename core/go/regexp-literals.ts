@@ -5,7 +5,7 @@
  *   ^web-[0-9]+$    "web-"           (api|db)-\d    "api" or "db"          [a-z]+    nothing is known
  */
 import type { Pattern } from "./regexp-parser.ts";
-import { onlyCode } from "./regexp-sets.ts";
+import { singleCodePoint } from "./regexp-sets.ts";
 
 export interface Literals {
   /** Every match contains at least one of them. */
@@ -21,7 +21,7 @@ const alternativesMax = 8;
 export function literalsOf(pattern: Pattern): Literals | undefined {
   switch (pattern.kind) {
     case "set": {
-      const code = onlyCode(pattern.set);
+      const code = singleCodePoint(pattern.set);
       // Half a surrogate pair is found within a whole one, where it does not match.
       if (code === undefined || (code >= 0xd800 && code < 0xe000)) return undefined;
       return { anyOf: [String.fromCodePoint(code)], isExact: true };

@@ -100,20 +100,20 @@ const posixRanges: Readonly<Record<string, readonly Range[]>> = {
 const controlEscapes: Readonly<Record<string, number>> = { a: 7, f: 12, n: 10, r: 13, t: 9, v: 11 };
 
 /** Thrown and caught in this file. */
-class Fault extends Error {}
+class RegexSyntaxError extends Error {}
 
 /** With `marksGroups`, the tree tells where groups begin and end. */
-export function parseRegex(source: string, marksGroups = false): { readonly pattern: Pattern } | { readonly fault: string } {
+export function parseRegex(source: string, marksGroups = false): { readonly pattern: Pattern } | { readonly error: string } {
   try {
     return { pattern: new Parser(source, marksGroups).parse() };
   } catch (error) {
-    if (error instanceof Fault) return { fault: `error parsing regexp: ${error.message}` };
+    if (error instanceof RegexSyntaxError) return { error: `error parsing regexp: ${error.message}` };
     throw error;
   }
 }
 
-function fault(code: string, shown: string): Fault {
-  return new Fault(`${code}: \`${shown}\``);
+function syntaxError(code: string, shown: string): RegexSyntaxError {
+  return new RegexSyntaxError(`${code}: \`${shown}\``);
 }
 
 class Parser {
@@ -131,7 +131,7 @@ class Parser {
 
   parse(): Pattern {
     const pattern = this.#choice();
-    if (this.#at < this.#source.length) throw fault("unexpected )", this.#source);
+    if (this.#at < this.#source.length) throw syntaxError("unexpected )", this.#source);
     return this.#marked(pattern, 0);
   }
 
@@ -161,12 +161,13 @@ class Parser {
       }
       const isLazy = this.#take("?") !== this.#flags.ungreedy;
       const shown = this.#source.slice(start, this.#at);
-      if (lastRepeat !== undefined) throw fault("invalid nested repetition operator", this.#source.slice(lastRepeat, this.#at));
+      if (lastRepeat !== undefined)
+        throw syntaxError("invalid nested repetition operator", this.#source.slice(lastRepeat, this.#at));
       // The repetition applies to the last item pushed, also across flags, which push nothing.
       const inner = parts.pop();
-      if (inner === undefined) throw fault("missing argument to repetition operator", shown);
+      if (inner === undefined) throw syntaxError("missing argument to repetition operator", shown);
       const repeat: Pattern = { kind: "repeat", inner, ...bounds, isLazy };
-      if (bounds.counted && !withinRepeatMax(repeat, repeatMax)) throw fault("invalid repeat count", shown);
+      if (bounds.counted && !withinRepeatMax(repeat, repeatMax)) throw syntaxError("invalid repeat count", shown);
       parts.push(repeat);
       lastRepeat = start;
     }
@@ -195,7 +196,7 @@ class Parser {
     const min = Number(low);
     const max = comma === undefined ? min : high === undefined ? Number.POSITIVE_INFINITY : Number(high);
     if (min > repeatMax || (max !== Number.POSITIVE_INFINITY && (max > repeatMax || max < min)))
-      throw fault("invalid repeat count", shown);
+      throw syntaxError("invalid repeat count", shown);
     this.#at += shown.length;
     return { min, max, counted: true };
   }
@@ -233,11 +234,11 @@ class Parser {
     const kind = this.#take("?") ? this.#groupKind(start) : "capture";
     if (kind === "flags") return undefined;
     const group = kind === "capture" ? ++this.#groups : undefined;
-    if (++this.#nesting > nestingMax) throw fault("expression nests too deeply", this.#source.slice(start, start + 20));
+    if (++this.#nesting > nestingMax) throw syntaxError("expression nests too deeply", this.#source.slice(start, start + 20));
     const inner = this.#choice();
     this.#nesting--;
     this.#flags = before;
-    if (!this.#take(")")) throw fault("missing closing )", this.#source);
+    if (!this.#take(")")) throw syntaxError("missing closing )", this.#source);
     return this.#marked(inner, group);
   }
 
@@ -248,9 +249,9 @@ class Parser {
   #groupKind(start: number): "capture" | "group" | "flags" {
     if (this.#source.startsWith("P<", this.#at) && this.#at + 2 < this.#source.length) {
       const end = this.#source.indexOf(">", this.#at);
-      if (end < 0) throw fault("invalid named capture", this.#source.slice(start));
+      if (end < 0) throw syntaxError("invalid named capture", this.#source.slice(start));
       if (!/^[A-Za-z0-9_]+$/.test(this.#source.slice(this.#at + 2, end)))
-        throw fault("invalid named capture", this.#source.slice(start, end + 1));
+        throw syntaxError("invalid named capture", this.#source.slice(start, end + 1));
       this.#at = end + 1;
       return "capture";
     }
@@ -267,14 +268,14 @@ class Parser {
         some = false;
         continue;
       } else if ((flag === ":" || flag === ")") && (on || some)) return flag === ":" ? "group" : "flags";
-      else throw fault("invalid or unsupported Perl syntax", this.#source.slice(start, this.#at));
+      else throw syntaxError("invalid or unsupported Perl syntax", this.#source.slice(start, this.#at));
       some = true;
     }
   }
 
   #escape(): Pattern {
     const start = this.#at - 1;
-    if (this.#at >= this.#source.length) throw fault("trailing backslash at end of expression", "");
+    if (this.#at >= this.#source.length) throw syntaxError("trailing backslash at end of expression", "");
     switch (this.#source[this.#at]) {
       case "A":
         this.#at++;
@@ -289,7 +290,7 @@ class Parser {
         this.#at++;
         return { kind: "assert", at: "noWordEdge" };
       case "C":
-        throw fault("invalid escape sequence", "\\C");
+        throw syntaxError("invalid escape sequence", "\\C");
     }
     const set = this.#classEscape(start);
     if (set !== undefined) return { kind: "set", set: { ...set, folded: this.#flags.fold } };
@@ -306,11 +307,11 @@ class Parser {
     }
     if (kind !== "p" && kind !== "P") return undefined;
     const named = /^[pP](?:\{(\^?)([^}]*)\}|(.))/su.exec(this.#source.slice(this.#at));
-    if (named === null) throw fault("invalid character class range", this.#source.slice(start));
+    if (named === null) throw syntaxError("invalid character class range", this.#source.slice(start));
     this.#at += named[0].length;
     const name = named[2] ?? (named[3] as string);
     const test = propertyTest(name);
-    if (test === undefined) throw fault("invalid character class range", this.#source.slice(start, this.#at));
+    if (test === undefined) throw syntaxError("invalid character class range", this.#source.slice(start, this.#at));
     const negated = (kind === "P") !== (named[1] === "^");
     return { ranges: [], properties: [{ test, negated }], negated: false };
   }
@@ -332,12 +333,12 @@ class Parser {
     }
     const code = character.codePointAt(0) as number;
     if (code < 128 && !/[0-9A-Za-z]/.test(character)) return code;
-    throw fault("invalid escape sequence", this.#source.slice(start, this.#at));
+    throw syntaxError("invalid escape sequence", this.#source.slice(start, this.#at));
   }
 
   /** After `\\x`: two digits, or any number of them in braces. */
   #hexCode(start: number): number {
-    const invalid = (): Fault => fault("invalid escape sequence", this.#source.slice(start, this.#at));
+    const invalid = (): RegexSyntaxError => syntaxError("invalid escape sequence", this.#source.slice(start, this.#at));
     const digit = (): number => {
       const value = this.#at < this.#source.length ? "0123456789abcdef".indexOf(this.#next().toLowerCase()) : -1;
       if (value < 0) throw invalid();
@@ -368,7 +369,7 @@ class Parser {
     const properties: { readonly test: RegExp; readonly negated: boolean }[] = [];
     // A line break is in a negated class in Go, as in JavaScript.
     for (let first = true; first || this.#source[this.#at] !== "]"; first = false) {
-      if (this.#at >= this.#source.length) throw fault("missing closing ]", this.#source.slice(start));
+      if (this.#at >= this.#source.length) throw syntaxError("missing closing ]", this.#source.slice(start));
       const itemStart = this.#at;
       if (this.#posix(ranges)) continue;
       if (this.#source[this.#at] === "\\" && this.#at + 1 < this.#source.length) {
@@ -386,7 +387,7 @@ class Parser {
       if (this.#source[this.#at] === "-" && this.#at + 1 < this.#source.length && this.#source[this.#at + 1] !== "]") {
         this.#at++;
         high = this.#classCode(start);
-        if (high < low) throw fault("invalid character class range", this.#source.slice(itemStart, this.#at));
+        if (high < low) throw syntaxError("invalid character class range", this.#source.slice(itemStart, this.#at));
       }
       ranges.push([low, high]);
     }
@@ -395,11 +396,11 @@ class Parser {
   }
 
   #classCode(start: number): number {
-    if (this.#at >= this.#source.length) throw fault("missing closing ]", this.#source.slice(start));
+    if (this.#at >= this.#source.length) throw syntaxError("missing closing ]", this.#source.slice(start));
     const itemStart = this.#at;
     const character = this.#next();
     if (character !== "\\") return character.codePointAt(0) as number;
-    if (this.#at >= this.#source.length) throw fault("trailing backslash at end of expression", "");
+    if (this.#at >= this.#source.length) throw syntaxError("trailing backslash at end of expression", "");
     return this.#escapedCode(itemStart);
   }
 
@@ -407,7 +408,7 @@ class Parser {
     const named = /^\[:(\^?)([a-z]*):\]/.exec(this.#source.slice(this.#at, this.#at + 16));
     if (named === null) return false;
     const found = Object.hasOwn(posixRanges, named[2] as string) ? posixRanges[named[2] as string] : undefined;
-    if (found === undefined) throw fault("invalid character class range", named[0]);
+    if (found === undefined) throw syntaxError("invalid character class range", named[0]);
     ranges.push(...(named[1] === "^" ? complement(found) : found));
     this.#at += named[0].length;
     return true;

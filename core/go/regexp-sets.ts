@@ -1,12 +1,12 @@
 /** Whether a character belongs to a set of a regular expression. */
 import type { CodeSet } from "./regexp-parser.ts";
 
-export function hasCode(set: CodeSet, code: number): boolean {
+export function hasCodePoint(set: CodeSet, code: number): boolean {
   return (inside(set, code) || (set.folded && hasOtherCase(set, code))) !== set.negated;
 }
 
 /** The one character that a set consists of; undefined if it may be another one, too. */
-export function onlyCode({ ranges, properties, negated, folded }: CodeSet): number | undefined {
+export function singleCodePoint({ ranges, properties, negated, folded }: CodeSet): number | undefined {
   const [first] = ranges;
   if (first === undefined || ranges.length > 1 || properties.length > 0 || negated || first[0] !== first[1]) return undefined;
   const [code] = first;

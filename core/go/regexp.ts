@@ -40,34 +40,34 @@ export interface LinearRegex {
 }
 
 /**
- * `fault` is Go's whole text: "error parsing regexp: missing closing ): `(`". `size` is the number
+ * `error` is Go's whole text: "error parsing regexp: missing closing ): `(`". `size` is the number
  * of instructions, to which the time and memory of compiling are proportional.
  */
 export function compileRegex(
   source: string,
-): { readonly regex: LinearRegex; readonly size: number } | { readonly fault: string } {
+): { readonly regex: LinearRegex; readonly size: number } | { readonly error: string } {
   const compiled = compile(source, false);
-  if ("fault" in compiled) return compiled;
+  if ("error" in compiled) return compiled;
   return { regex: new Compiled(compiled.program, literalsOf(compiled.pattern)), size: compiled.program.length };
 }
 
 /** See {@link findGroups}. */
 export type GroupFinder = (text: string, budget?: Budget) => ReadonlyMap<number, string>;
 
-/** Compiles for Go's FindStringSubmatch. `fault` is as in {@link compileRegex}. */
-export function compileGroups(source: string): GroupFinder | { readonly fault: string } {
+/** Compiles for Go's FindStringSubmatch. `error` is as in {@link compileRegex}. */
+export function compileGroups(source: string): GroupFinder | { readonly error: string } {
   const compiled = compile(source, true);
-  return "fault" in compiled ? compiled : (text, budget) => findGroups(compiled.program, text, budget);
+  return "error" in compiled ? compiled : (text, budget) => findGroups(compiled.program, text, budget);
 }
 
 function compile(
   source: string,
   marksGroups: boolean,
-): { readonly pattern: Pattern; readonly program: readonly Instruction[] } | { readonly fault: string } {
+): { readonly pattern: Pattern; readonly program: readonly Instruction[] } | { readonly error: string } {
   const parsed = parseRegex(source, marksGroups);
-  if ("fault" in parsed) return parsed;
+  if ("error" in parsed) return parsed;
   const program = compileProgram(parsed.pattern);
-  if (program === undefined) return { fault: `error parsing regexp: expression too large: \`${source.slice(0, 100)}\`` };
+  if (program === undefined) return { error: `error parsing regexp: expression too large: \`${source.slice(0, 100)}\`` };
   return { ...parsed, program };
 }
 

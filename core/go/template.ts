@@ -23,8 +23,8 @@ export interface TemplateOptions {
 /** Says what is wrong with a template. */
 export class TemplateError extends Error {}
 
-export function fail(problem: string): never {
-  throw new TemplateError(problem);
+export function fail(message: string): never {
+  throw new TemplateError(message);
 }
 
 /** Nested loops could otherwise run forever. */

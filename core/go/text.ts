@@ -42,13 +42,13 @@ function hex(character: string, digits: number): string {
  * Several problems as one text, in the form of hashicorp/go-multierror that Consul prints
  * everywhere.
  */
-export function errorList(problems: readonly string[]): string {
-  const count = problems.length === 1 ? "1 error occurred" : `${problems.length} errors occurred`;
-  return `${count}:\n${problems.map((problem) => `\t* ${problem}\n`).join("")}\n`;
+export function formatMultiError(errors: readonly string[]): string {
+  const count = errors.length === 1 ? "1 error occurred" : `${errors.length} errors occurred`;
+  return `${count}:\n${errors.map((error) => `\t* ${error}\n`).join("")}\n`;
 }
 
 /** Sets an own property, also when the key is "__proto__": input decides the key. */
-export function setOwn<Value>(object: Record<string, Value>, key: string, value: Value): void {
+export function setOwnProperty<Value>(object: Record<string, Value>, key: string, value: Value): void {
   if (key === "__proto__") Object.defineProperty(object, key, { value, enumerable: true, configurable: true, writable: true });
   else object[key] = value;
 }
@@ -110,6 +110,6 @@ function escapeAt(body: string, at: number): { readonly bytes: Iterable<number>;
 }
 
 /** Half a surrogate pair becomes U+FFFD, as it would in UTF-8. */
-export function wellFormed(text: string): string {
+export function toWellFormed(text: string): string {
   return text.replace(/\p{Surrogate}/gu, "\ufffd");
 }

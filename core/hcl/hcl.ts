@@ -17,9 +17,9 @@
  * tests/cases/config/files.txt test them.
  */
 import { badRequest, messageOf } from "../types/errors.ts";
-import { setOwn } from "../go/text.ts";
+import { setOwnProperty } from "../go/text.ts";
 import { finish } from "../types/steps.ts";
-import { describe, type HclItem, type HclNode, parseHclFile } from "./parser.ts";
+import { formatParseError, type HclItem, type HclNode, parseHclFile } from "./parser.ts";
 import type { HclPosition, HclToken } from "./scanner.ts";
 import { unquoteHcl } from "./strings.ts";
 import { parseJson } from "../go/json.ts";
@@ -55,16 +55,16 @@ function decodeObject(items: readonly HclItem[], into: HclObject, name: string, 
   const labelled = new Set<string>();
   for (const item of items) {
     const first = item.keys[0];
-    if (first === undefined) throw badRequest(describe(at, `${name}: map must have string keys`));
+    if (first === undefined) throw badRequest(formatParseError(at, `${name}: map must have string keys`));
     const key = keyOf(first);
     if (labelled.has(key)) continue;
     const fieldName = `${name}.${key}`;
     const before = Object.hasOwn(into, key) ? into[key] : undefined;
     if (item.keys.length > 1) {
       labelled.add(key);
-      setOwn(into, key, decodeLabelled(withoutFirstKey(items, key), before, fieldName));
+      setOwnProperty(into, key, decodeLabelled(withoutFirstKey(items, key), before, fieldName));
     } else {
-      setOwn(into, key, decodeNode(item.value, before, fieldName, false));
+      setOwnProperty(into, key, decodeNode(item.value, before, fieldName, false));
     }
   }
   return into;
@@ -95,7 +95,7 @@ function withoutFirstKey(items: readonly HclItem[], key: string): readonly HclIt
  */
 function decodeNode(node: HclNode, before: HclValue | undefined, name: string, inList: boolean): HclValue {
   if (Array.isArray(before)) {
-    if (node.kind === "literal") throw badRequest(describe(node, "unknown slice type: *ast.LiteralType"));
+    if (node.kind === "literal") throw badRequest(formatParseError(node, "unknown slice type: *ast.LiteralType"));
     const more = decodeNode(node, undefined, name, false);
     for (const value of more as HclValue[]) before.push(value);
     return before;
@@ -145,7 +145,9 @@ function literalLike(before: HclValue, node: HclNode & { readonly kind: "literal
 function refuseUnless(fits: boolean, node: HclNode, name: string, before: HclValue | undefined): void {
   if (fits) return;
   const type = node.kind === "object" ? "ObjectType" : node.kind === "list" ? "ListType" : "LiteralType";
-  throw badRequest(describe(node, `${name}: unknown type${typeof before === "string" ? " for string" : ""} *ast.${type}`));
+  throw badRequest(
+    formatParseError(node, `${name}: unknown type${typeof before === "string" ? " for string" : ""} *ast.${type}`),
+  );
 }
 
 function keyOf(token: HclToken): string {
@@ -155,7 +157,7 @@ function keyOf(token: HclToken): string {
 /** The value of a STRING or HEREDOC. Throws `bad-request` if an escape is malformed. */
 export function stringOf(token: HclToken): string {
   const value = unquoteHcl(token);
-  if (value === undefined) throw badRequest(describe(token, `string cannot be unquoted: ${token.text}`));
+  if (value === undefined) throw badRequest(formatParseError(token, `string cannot be unquoted: ${token.text}`));
   return value;
 }
 

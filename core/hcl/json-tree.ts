@@ -5,7 +5,7 @@
 import { parseJson } from "../go/json.ts";
 import { badRequest, messageOf } from "../types/errors.ts";
 import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
-import { depthMax, describe, type HclItem, type HclNode } from "./parser.ts";
+import { depthMax, formatParseError, type HclItem, type HclNode } from "./parser.ts";
 import type { HclPosition, HclToken } from "./scanner.ts";
 
 /** The text of each STRING token is JSON. Throws `bad-request` with "At LINE:COLUMN: problem". */
@@ -100,7 +100,7 @@ class JsonTree {
     this.#at = { line, column: (found?.index ?? this.#text.length) - this.#lineStart + 1 };
   }
 
-  #fail(problem: string): never {
-    throw badRequest(describe(this.#at, problem));
+  #fail(error: string): never {
+    throw badRequest(formatParseError(this.#at, error));
   }
 }

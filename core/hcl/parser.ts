@@ -43,7 +43,7 @@ export function parseHclFile(text: string): Steps<readonly HclItem[]> {
  */
 type Failure =
   | { readonly kind: "end" }
-  | { readonly kind: "error"; readonly position: HclPosition | undefined; readonly problem: string };
+  | { readonly kind: "error"; readonly position: HclPosition | undefined; readonly error: string };
 class Stop {
   readonly failure: Failure;
   constructor(failure: Failure) {
@@ -71,9 +71,9 @@ class HclParser {
       if (!(thrown instanceof Stop)) throw thrown;
       failure = thrown.failure;
     }
-    const problem = this.#scanner.problem;
-    if (problem !== undefined) throw badRequest(describe(problem, problem.problem));
-    if (failure?.kind === "error") throw badRequest(describe(failure.position, failure.problem));
+    const error = this.#scanner.error;
+    if (error !== undefined) throw badRequest(formatParseError(error, error.error));
+    if (failure?.kind === "error") throw badRequest(formatParseError(failure.position, failure.error));
     return items;
   }
 
@@ -235,11 +235,11 @@ class HclParser {
       return yield* parse;
     } catch (thrown) {
       if (!(thrown instanceof Stop) || thrown.failure.kind === "end") throw thrown;
-      const { position, problem } = thrown.failure;
+      const { position, error } = thrown.failure;
       throw new Stop({
         kind: "error",
         position: at,
-        problem: `error while trying to parse ${what} within list: ${describe(position, problem)}`,
+        error: `error while trying to parse ${what} within list: ${formatParseError(position, error)}`,
       });
     }
   }
@@ -263,11 +263,11 @@ class HclParser {
     this.#unscan();
   }
 
-  #fail(problem: string): never {
-    throw new Stop({ kind: "error", position: this.#token, problem });
+  #fail(error: string): never {
+    throw new Stop({ kind: "error", position: this.#token, error });
   }
 }
 
-export function describe(position: HclPosition | undefined, problem: string): string {
-  return position === undefined ? `At -: ${problem}` : `At ${position.line}:${position.column}: ${problem}`;
+export function formatParseError(position: HclPosition | undefined, error: string): string {
+  return position === undefined ? `At -: ${error}` : `At ${position.line}:${position.column}: ${error}`;
 }

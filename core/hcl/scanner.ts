@@ -34,8 +34,8 @@ export interface HclToken extends HclPosition {
   readonly text: string;
 }
 
-export interface HclProblem extends HclPosition {
-  readonly problem: string;
+export interface HclScanError extends HclPosition {
+  readonly error: string;
 }
 
 const punctuation: Readonly<Record<string, HclTokenKind>> = {
@@ -57,7 +57,7 @@ export class HclScanner {
   /**
    * The last error that the scanner found. The parser reports it in preference to its own errors.
    */
-  problem: HclProblem | undefined;
+  error: HclScanError | undefined;
   readonly #characters: readonly string[];
   #at = 0;
   #line = 1;
@@ -311,10 +311,10 @@ export class HclScanner {
   }
 
   /** Reports a problem at the next character, without consuming it. */
-  #complainAbove(problem: string): void {
+  #complainAbove(error: string): void {
     const saved = { at: this.#at, line: this.#line, column: this.#column, lastLineLength: this.#lastLineLength };
     const atEnd = this.#next() === end;
-    this.#complain(problem);
+    this.#complain(error);
     // At the end of the text the column stays advanced, as in Consul.
     if (atEnd) return;
     this.#at = saved.at;
@@ -328,8 +328,8 @@ export class HclScanner {
     return this.#column > 0 ? { line: this.#line, column: this.#column } : { line: this.#line - 1, column: this.#lastLineLength };
   }
 
-  #complain(problem: string): void {
-    this.problem = { problem, ...this.#position() };
+  #complain(error: string): void {
+    this.error = { error, ...this.#position() };
   }
 }
 

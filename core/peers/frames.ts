@@ -6,7 +6,7 @@
  * Frames that are queued together leave as one write. The reader checks a frame's length before it
  * keeps any of it, and allocates nothing for bytes that have not arrived.
  */
-import { type Clock, runNext, runSoon } from "../ports/clock.ts";
+import { type Clock, runInMicrotask, runSoon } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { AgentError, badRequest } from "../types/errors.ts";
@@ -19,7 +19,7 @@ export const frameType = {
   /** The request's number (4 bytes), then the request. */
   request: 2,
   /** The request's number, then the answer. */
-  answer: 3,
+  response: 3,
   /** The request's number, then CBOR [code, message]. */
   failure: 4,
   /** Asks whether the other side is there. Empty. */
@@ -53,7 +53,7 @@ export function encodeFrame(type: number, body: Bytes, prefix?: number): Bytes {
 }
 
 /** Takes the number off a request, an answer or a failure. Undefined if the body is too short. */
-export function takeNumber(body: Bytes): { readonly id: number; readonly rest: Bytes } | undefined {
+export function splitRequestId(body: Bytes): { readonly id: number; readonly rest: Bytes } | undefined {
   if (body.length < 4) return undefined;
   const id = new DataView(body.buffer, body.byteOffset, 4).getUint32(0);
   return { id, rest: body.subarray(4) };
@@ -147,7 +147,7 @@ export class Outbox {
     // another client, so it pays to wait for more of them.
     if (droppable || this.#clock === undefined) {
       this.#flushing = true;
-      runNext(() => this.#flush());
+      runInMicrotask(() => this.#flush());
     } else if (!this.#due) {
       this.#due = true;
       runSoon(this.#clock, this.#onSoon);

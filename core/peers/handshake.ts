@@ -28,8 +28,8 @@ export interface Hello {
   readonly from: NodeId;
   /** The server that the sender expects at the other end. */
   readonly to: NodeId;
-  /** Names the process. A server that restarts keeps its ID and gets another `life`. */
-  readonly life: string;
+  /** Names the process. A server that restarts keeps its ID and gets another `bootId`. */
+  readonly bootId: string;
   /** The data format of the sender's release. */
   readonly format: number;
   readonly report: ServerStatus;
@@ -51,15 +51,15 @@ export interface ServerStatus {
 }
 
 /** Sends the handshake, and returns the answer. Rejects unless the server `to` gives it. */
-export async function greet(stream: ByteStream, reader: FrameReader, hello: Hello): Promise<Hello> {
+export async function exchangeHello(stream: ByteStream, reader: FrameReader, hello: Hello): Promise<Hello> {
   stream.write(Uint8Array.of(protocolByte));
   stream.write(encodeFrame(frameType.hello, encodeHello(hello)));
   const frame = await reader.read(helloBytesMax);
   if (frame?.type === frameType.failure) throw decodeFailure(frame.body);
-  const answer = frame?.type === frameType.hello ? decodeHello(frame.body) : undefined;
-  if (answer === undefined) throw rejected("handshake failed: the peer is not a Proconsul server");
-  if (answer.from !== hello.to) throw rejected(`the server at this address has a different node ID: ${answer.from}`);
-  return answer;
+  const response = frame?.type === frameType.hello ? decodeHello(frame.body) : undefined;
+  if (response === undefined) throw rejected("handshake failed: the peer is not a Proconsul server");
+  if (response.from !== hello.to) throw rejected(`the server at this address has a different node ID: ${response.from}`);
+  return response;
 }
 
 export function encodeHello(hello: Hello): Bytes {
@@ -70,12 +70,12 @@ export function encodeHello(hello: Hello): Bytes {
 export function decodeHello(bytes: Bytes): Hello | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;
-  const { version, datacenter, from, to, life, format, report } = value as Readonly<Record<string, unknown>>;
+  const { version, datacenter, from, to, life: bootId, format, report } = value as Readonly<Record<string, unknown>>;
   const versionNumber = checkedInteger(version);
-  if (versionNumber === undefined || !isText(datacenter) || !isText(from) || !isText(to) || !isText(life)) return undefined;
+  if (versionNumber === undefined || !isText(datacenter) || !isText(from) || !isText(to) || !isText(bootId)) return undefined;
   const [formatNumber, status] = [checkedInteger(format), reportOf(report)];
   if (formatNumber === undefined || status === undefined) return undefined;
-  return { version: versionNumber, datacenter, from, to, life, format: formatNumber, report: status };
+  return { version: versionNumber, datacenter, from, to, bootId, format: formatNumber, report: status };
 }
 
 export function encodePong(report: ServerStatus): Bytes {

@@ -20,8 +20,8 @@ import { CancelSource } from "../time/cancel-source.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { AgentError, badRequest, messageOf, rejected } from "../types/errors.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
-import { encodeFrame, FrameReader, frameType, Outbox, takeNumber } from "./frames.ts";
-import { decodeFailure, decodePong, greet, type Hello, type ServerStatus, sendBytesMax } from "./handshake.ts";
+import { encodeFrame, FrameReader, frameType, Outbox, splitRequestId } from "./frames.ts";
+import { decodeFailure, decodePong, exchangeHello, type Hello, type ServerStatus, sendBytesMax } from "./handshake.ts";
 
 const dialTimeout: Millis = 10_000;
 /** How long {@link Link.ping} waits. It is shorter than the time that a handshake may take. */
@@ -48,9 +48,9 @@ export interface LinkOptions {
   readonly to: NodeId;
   readonly at: Address;
   /** Returns why the process that answered at that address is not accepted as the server. */
-  readonly refusal: (at: Address, hello: Hello) => string | undefined;
+  readonly rejectReason: (at: Address, hello: Hello) => string | undefined;
   /** Called with each report of the process at the other end. */
-  readonly onReport: (report: ServerStatus, life: string) => void;
+  readonly onReport: (report: ServerStatus, bootId: string) => void;
   /** Called when the process at the other end has ended. */
   readonly onGone: () => void;
   /** Called when the process at the other end has stopped answering, but may still run. */
@@ -59,10 +59,10 @@ export interface LinkOptions {
   readonly onReset: () => void;
 }
 
-interface Asked {
+interface PendingRequest {
   readonly frame: Bytes;
   readonly sentAt: Millis;
-  readonly resolve: (answer: Bytes) => void;
+  readonly resolve: (response: Bytes) => void;
   readonly reject: (error: AgentError) => void;
   readonly timer: Timer;
 }
@@ -74,12 +74,12 @@ export class Link {
   #stream: ByteStream | undefined;
   #outbox: Outbox | undefined;
   #kept: Bytes[] = [];
-  readonly #asked = new Map<number, Asked>();
+  readonly #pendingRequests = new Map<number, PendingRequest>();
   #idLast = 0;
   #timer: Timer | undefined;
   #failures = 0;
-  /** The `life` of the process that the link was last connected to. */
-  #life: string | undefined;
+  /** The `bootId` of the process that the link was last connected to. */
+  #bootId: string | undefined;
   #format: number | undefined;
   #report: ServerStatus | undefined;
   /** Ends the attempt to connect. */
@@ -105,9 +105,9 @@ export class Link {
     return this.#state === "open";
   }
 
-  /** The `life` of the process at the other end. Undefined unless the link is open. */
-  get life(): string | undefined {
-    return this.isOpen ? this.#life : undefined;
+  /** The `bootId` of the process at the other end. Undefined unless the link is open. */
+  get bootId(): string | undefined {
+    return this.isOpen ? this.#bootId : undefined;
   }
 
   /** The latest report of that process. Undefined unless the link is open. */
@@ -173,7 +173,7 @@ export class Link {
     const outbox = this.#outbox;
     if (outbox === undefined || this.#isDraining())
       return Promise.reject(new AgentError("connection-refused", { message: `no connection to the server ${to}` }));
-    if (this.#asked.size >= requestsMax)
+    if (this.#pendingRequests.size >= requestsMax)
       return Promise.reject(
         new AgentError("rate-limited", { message: `${requestsMax} requests are already pending for the server ${to}` }),
       );
@@ -181,11 +181,11 @@ export class Link {
     const id = this.#idLast;
     return new Promise((resolve, reject) => {
       const timer = clock.after(timeout, () => {
-        this.#asked.delete(id);
+        this.#pendingRequests.delete(id);
         reject(new AgentError("timeout", { message: `the server ${to} did not answer in time` }));
       });
       const frame = encodeFrame(frameType.request, body, id);
-      this.#asked.set(id, { frame, sentAt: clock.monotonic(), resolve, reject, timer });
+      this.#pendingRequests.set(id, { frame, sentAt: clock.monotonic(), resolve, reject, timer });
       outbox.push(frame, false);
     });
   }
@@ -203,7 +203,7 @@ export class Link {
   }
 
   async #dial(): Promise<void> {
-    const { clock, streams, onGone, refusal } = this.#options;
+    const { clock, streams, onGone, rejectReason } = this.#options;
     const at = this.#at;
     this.#state = "dialing";
     this.#dialing = new CancelSource();
@@ -217,15 +217,15 @@ export class Link {
       }
       this.#stream = stream;
       const reader = new FrameReader(stream);
-      const hello = await greet(stream, reader, this.#options.hello());
+      const hello = await exchangeHello(stream, reader, this.#options.hello());
       timer.cancel();
-      const reason = at === this.#at ? refusal(at, hello) : "the server's address has changed";
+      const reason = at === this.#at ? rejectReason(at, hello) : "the server's address has changed";
       if (reason !== undefined) throw rejected(reason);
-      if (this.#life !== undefined && this.#life !== hello.life) {
+      if (this.#bootId !== undefined && this.#bootId !== hello.bootId) {
         this.#kept = []; // they were meant for the process that is gone
         onGone();
       }
-      this.#life = hello.life;
+      this.#bootId = hello.bootId;
       this.#format = hello.format;
       this.#onReport(hello.report);
       this.#open(stream);
@@ -240,7 +240,7 @@ export class Link {
 
   #onReport(report: ServerStatus | undefined): void {
     this.#report = report;
-    if (report !== undefined) this.#options.onReport(report, this.#life as string);
+    if (report !== undefined) this.#options.onReport(report, this.#bootId as string);
   }
 
   #open(stream: ByteStream): void {
@@ -283,15 +283,15 @@ export class Link {
         this.#onReport(decodePong(frame.body));
         this.#pong?.end();
       }
-      if (frame.type !== frameType.answer && frame.type !== frameType.failure) continue;
-      const numbered = takeNumber(frame.body);
+      if (frame.type !== frameType.response && frame.type !== frameType.failure) continue;
+      const numbered = splitRequestId(frame.body);
       if (numbered === undefined) throw badRequest("response has no request ID");
-      const asked = this.#asked.get(numbered.id);
-      if (asked === undefined) continue; // the answer came after the timeout
-      this.#asked.delete(numbered.id);
-      asked.timer.cancel();
-      if (frame.type === frameType.answer) asked.resolve(numbered.rest.slice());
-      else asked.reject(decodeFailure(numbered.rest));
+      const pending = this.#pendingRequests.get(numbered.id);
+      if (pending === undefined) continue; // the answer came after the timeout
+      this.#pendingRequests.delete(numbered.id);
+      pending.timer.cancel();
+      if (frame.type === frameType.response) pending.resolve(numbered.rest.slice());
+      else pending.reject(decodeFailure(numbered.rest));
       this.#endIfOutdated();
     }
   }
@@ -301,7 +301,7 @@ export class Link {
    * until no request is under way, because the outcome of that request would be unknown.
    */
   #endIfOutdated(): void {
-    if (!this.#isOutdated() || this.#state !== "open" || this.#asked.size > 0) return;
+    if (!this.#isOutdated() || this.#state !== "open" || this.#pendingRequests.size > 0) return;
     this.#outbox = undefined;
     this.#stream?.abort(new AgentError("cancelled", { message: "the settings of TLS have changed" }));
   }
@@ -312,7 +312,7 @@ export class Link {
    */
   #isDraining(): boolean {
     if (!this.#isOutdated()) return false;
-    const [oldest] = this.#asked.values();
+    const [oldest] = this.#pendingRequests.values();
     return oldest !== undefined && this.#options.clock.monotonic() - oldest.sentAt < drainTimeout;
   }
 
@@ -324,8 +324,8 @@ export class Link {
     if (this.#isClosed() || this.#dialing.aborted) return;
     const { logger, onGone, to } = this.#options;
     const refused = error instanceof AgentError && error.code === "connection-refused";
-    if (refused && this.#life !== undefined) {
-      this.#life = undefined;
+    if (refused && this.#bootId !== undefined) {
+      this.#bootId = undefined;
       onGone();
     }
     if (!this.#complained && this.#state === "dialing")
@@ -363,15 +363,15 @@ export class Link {
    */
   #failAll(): void {
     const unsent = new Set(this.#outbox?.unsent());
-    for (const asked of this.#asked.values()) {
-      asked.timer.cancel();
-      asked.reject(
-        unsent.has(asked.frame)
+    for (const pending of this.#pendingRequests.values()) {
+      pending.timer.cancel();
+      pending.reject(
+        unsent.has(pending.frame)
           ? new AgentError("connection-refused", { message: `no connection to the server ${this.#options.to}` })
           : new AgentError("connection-closed", { message: "EOF" }),
       );
     }
-    this.#asked.clear();
+    this.#pendingRequests.clear();
   }
 
   #isClosed(): boolean {

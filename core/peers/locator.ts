@@ -23,7 +23,7 @@ import type { ByteStream } from "../ports/streams.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { FrameReader } from "./frames.ts";
-import { greet, type Hello, type ServerStatus } from "./handshake.ts";
+import { exchangeHello, type Hello, type ServerStatus } from "./handshake.ts";
 import { Link, type LinkOptions } from "./link.ts";
 
 const probeTimeout: Millis = 5000;
@@ -34,7 +34,7 @@ const recheckInterval: Millis = 30_000;
 const claimsProbedMax = 4;
 
 /** The second processes that are remembered. */
-const rivalsMax = 16;
+const duplicateProcessesMax = 16;
 /** The first report after a rival was seen may have been sent before that one started. */
 const reportsOfOverlap = 2;
 
@@ -48,7 +48,7 @@ export interface Location {
   readonly claimed?: readonly Address[];
 }
 
-export interface LocatorOptions extends Omit<LinkOptions, "at" | "refusal" | "onReport" | "onTimeout"> {
+export interface LocatorOptions extends Omit<LinkOptions, "at" | "rejectReason" | "onReport" | "onTimeout"> {
   /** The last committed entry that the server is known to have acknowledged. */
   readonly knownIndex: () => LogIndex;
 }
@@ -58,17 +58,17 @@ export class Locator {
   readonly #options: LocatorOptions;
   #location: Location;
   /** The process that last dialed this server and sent a handshake, and its address. */
-  #caller: { readonly life: string; readonly at: Address } | undefined;
+  #caller: { readonly bootId: string; readonly at: Address } | undefined;
   /** The highest `keptIndex` that the server has reported. */
   #keptIndex: LogIndex = 0;
   /** The process that last reported, and the index that the ones before it had reached. */
-  #process = { life: "", indexBefore: 0 };
+  #process = { bootId: "", indexBefore: 0 };
   #lastReport: ServerStatus | undefined;
   #isReplaced = false;
   /** The address at which the server has stopped answering, until there is news from there. */
   #timedOutAt: Address | undefined;
   /** For each other process that was seen under this ID, the reports of the linked one since. */
-  readonly #rivals = new Map<string, number>();
+  readonly #duplicateProcesses = new Map<string, number>();
   readonly #probes = new Map<string, ByteStream | undefined>();
   #claimsProbed = 0;
   #movedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -83,8 +83,8 @@ export class Locator {
     this.link = new Link({
       ...options,
       at: (location.configured ?? location.claimed?.[0]) as Address,
-      refusal: (at, hello) => (isSame(at, this.#location.configured) ? undefined : this.#refusal(at, hello)),
-      onReport: (report, life) => this.#onReport(report, life),
+      rejectReason: (at, hello) => (isSame(at, this.#location.configured) ? undefined : this.#rejectReason(at, hello)),
+      onReport: (report, bootId) => this.#onReport(report, bootId),
       onTimeout: () => {
         if (isSame(this.link.at, this.#location.configured)) this.#timedOutAt = this.link.at;
       },
@@ -144,19 +144,20 @@ export class Locator {
   }
 
   /** Called when a process has sent a handshake under the ID. It knows its address best. */
-  onGreeting({ life, report }: Hello): void {
+  onGreeting({ bootId, report }: Hello): void {
     const at = parseAddress(report.address);
     this.link.poke();
-    if (at === undefined || life === this.#caller?.life) return;
-    this.#caller = { life, at };
+    if (at === undefined || bootId === this.#caller?.bootId) return;
+    this.#caller = { bootId, at };
     this.#search();
   }
 
   /** Called when another process than the one at the end of the open link has used the ID. */
-  onRival(life: string): void {
-    if (this.#rivals.has(life)) return;
-    if (this.#rivals.size >= rivalsMax) this.#rivals.delete(this.#rivals.keys().next().value as string);
-    this.#rivals.set(life, 0);
+  onDuplicateProcess(bootId: string): void {
+    if (this.#duplicateProcesses.has(bootId)) return;
+    if (this.#duplicateProcesses.size >= duplicateProcessesMax)
+      this.#duplicateProcesses.delete(this.#duplicateProcesses.keys().next().value as string);
+    this.#duplicateProcesses.set(bootId, 0);
     void this.link.ping().then(() => this.link.ping());
   }
 
@@ -167,16 +168,16 @@ export class Locator {
     for (const stream of this.#probes.values()) stream?.abort(probeEnded());
   }
 
-  #onReport(report: ServerStatus, life: string): void {
+  #onReport(report: ServerStatus, bootId: string): void {
     const { knownIndex, logger, to } = this.#options;
-    const wasWarned = this.#reported === life;
+    const wasWarned = this.#reported === bootId;
     this.#lastReport = report;
-    this.#rivals.delete(life);
-    for (const [rival, reports] of this.#rivals) this.#rivals.set(rival, reports + 1);
-    if (life !== this.#process.life) this.#process = { life, indexBefore: Math.max(this.#keptIndex, knownIndex()) };
+    this.#duplicateProcesses.delete(bootId);
+    for (const [duplicate, reports] of this.#duplicateProcesses) this.#duplicateProcesses.set(duplicate, reports + 1);
+    if (bootId !== this.#process.bootId) this.#process = { bootId, indexBefore: Math.max(this.#keptIndex, knownIndex()) };
     const { indexBefore } = this.#process;
     if (this.#location.needsLog === true && report.isLoaded && report.lastIndex < indexBefore && !wasWarned) {
-      this.#reported = life;
+      this.#reported = bootId;
       const fields = { id: to, address: report.address, last_index: report.lastIndex, index_before: indexBefore };
       logger.log(
         "warn",
@@ -229,7 +230,7 @@ export class Locator {
       this.#probes.set(key, stream);
       if (this.#isClosed) return;
       timer = clock.after(probeTimeout, () => stream.abort(probeEnded()));
-      this.#judge(at, await greet(stream, new FrameReader(stream), hello()));
+      this.#judge(at, await exchangeHello(stream, new FrameReader(stream), hello()));
     } catch {
       // The server is not there. Anybody can cause such a probe, so it is not logged.
     } finally {
@@ -246,31 +247,31 @@ export class Locator {
     // The link needs time to open at the server's own address. A relay must not pull it back first.
     if (hello.report.address === formatAddress(link.at) && now < this.#movedAt + probeTimeout) return;
     const isConfigured = isSame(at, this.#location.configured);
-    let refusal: string | undefined;
-    if (link.isOpen && hello.life !== link.life && !isConfigured) this.onRival(hello.life);
-    if (!link.isOpen) refusal = isConfigured ? undefined : this.#refusal(at, hello);
-    else if (hello.life === link.life) {
+    let rejectReason: string | undefined;
+    if (link.isOpen && hello.bootId !== link.bootId && !isConfigured) this.onDuplicateProcess(hello.bootId);
+    if (!link.isOpen) rejectReason = isConfigured ? undefined : this.#rejectReason(at, hello);
+    else if (hello.bootId === link.bootId) {
       // One process has two addresses. The one that it advertises counts. The link would be
       // refused there until the leader has filled its log.
       if (hello.report.address !== formatAddress(at) || this.lacksEntries) return;
-    } else refusal = isConfigured ? this.#refusal(at, hello) : "the server is still reachable at its first address";
-    if (refusal === undefined) {
+    } else rejectReason = isConfigured ? this.#rejectReason(at, hello) : "the server is still reachable at its first address";
+    if (rejectReason === undefined) {
       this.#movedAt = now;
       link.setAddress(at);
       this.#search();
-    } else if (hello.report.isLoaded && hello.life !== this.#reported) {
-      this.#reported = hello.life;
-      const fields = { id: hello.from, address: formatAddress(link.at), claimant: formatAddress(at), reason: refusal };
+    } else if (hello.report.isLoaded && hello.bootId !== this.#reported) {
+      this.#reported = hello.bootId;
+      const fields = { id: hello.from, address: formatAddress(link.at), claimant: formatAddress(at), reason: rejectReason };
       this.#options.logger.log("warn", "ignoring a second address for the node ID of a server", fields);
     }
   }
 
   /** Returns the reason why a handshake does not prove that the server is at this address. */
-  #refusal(at: Address, { report, life }: Hello): string | undefined {
+  #rejectReason(at: Address, { report, bootId }: Hello): string | undefined {
     if (report.address !== formatAddress(at)) return `the server at the new address advertises ${report.address}`;
     if (this.#location.needsLog !== true) return undefined;
     if (!report.isLoaded) return "it has not read its log yet";
-    if ((this.#rivals.get(life) ?? 0) >= reportsOfOverlap) {
+    if ((this.#duplicateProcesses.get(bootId) ?? 0) >= reportsOfOverlap) {
       this.#isReplaced = true;
       return "it has run at the same time as the voter, so it is a copy";
     }

@@ -17,7 +17,7 @@
  * the server named in the handshake. While the link to a server is open, no other process speaks
  * for it.
  */
-import { type Clock, readUntil, type Timer } from "../ports/clock.ts";
+import { type Clock, timeoutCutoff, type Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { Random } from "../ports/random.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
@@ -26,7 +26,7 @@ import type { Bytes } from "../types/bytes.ts";
 import { AgentError, badRequest, rejected, shuttingDown } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../types/ids.ts";
 import { dataFormat } from "../version.ts";
-import { encodeFrame, FrameReader, frameType, Outbox, takeNumber } from "./frames.ts";
+import { encodeFrame, FrameReader, frameType, Outbox, splitRequestId } from "./frames.ts";
 import {
   decodeHello,
   encodeFailure,
@@ -43,7 +43,7 @@ import { type Location, Locator } from "./locator.ts";
 
 const greetingTimeout: Millis = 5000;
 /** For this long the log does not repeat that servers are rejected for the same reason. */
-const refusalPause: Millis = 60_000;
+const rejectionLogInterval: Millis = 60_000;
 /** Requests of one other server that are being answered. */
 const requestsMax = 16_384;
 /**
@@ -68,7 +68,7 @@ export interface PeersOptions {
   readonly nodeId: NodeId;
   readonly datacenter: string;
   /** Names this process. Each start gets another one. */
-  readonly life: string;
+  readonly bootId: string;
 }
 
 export interface PeerEvents {
@@ -107,7 +107,7 @@ export class Peers {
   /** The connections that other servers have opened. */
   readonly #callers = new Set<Outbox>();
   #stopped = false;
-  #refusal = { reason: "", quietUntil: 0 };
+  #lastRejection = { reason: "", quietUntil: 0 };
 
   constructor(options: PeersOptions) {
     this.#options = options;
@@ -230,7 +230,7 @@ export class Peers {
           if (!this.#stopped) this.#events.onMessage(peer, frame.body, hello.report.address);
           break;
         case frameType.request: {
-          const request = takeNumber(frame.body);
+          const request = splitRequestId(frame.body);
           if (request === undefined) throw badRequest("request has no ID");
           if (open >= requestsMax) {
             const error = new AgentError("rate-limited", { message: `${requestsMax} requests are already in progress` });
@@ -238,7 +238,7 @@ export class Peers {
             break;
           }
           open++;
-          void this.#answer(peer, request.rest.slice(), request.id, outbox).then(() => open--);
+          void this.#handleRequest(peer, request.rest.slice(), request.id, outbox).then(() => open--);
           break;
         }
         case frameType.ping:
@@ -288,35 +288,35 @@ export class Peers {
   }
 
   #hello(to: NodeId): Hello {
-    const { nodeId, datacenter, life } = this.#options;
-    return { version: protocolVersion, datacenter, from: nodeId, to, life, format: dataFormat, report: this.#events.report() };
+    const { nodeId, datacenter, bootId } = this.#options;
+    return { version: protocolVersion, datacenter, from: nodeId, to, bootId, format: dataFormat, report: this.#events.report() };
   }
 
   /** True if the link to the sender's ID is open to another process. */
-  #isSecond({ from, life }: Hello): boolean {
-    return (this.#link(from)?.life ?? life) !== life;
+  #isSecond({ from, bootId }: Hello): boolean {
+    return (this.#link(from)?.bootId ?? bootId) !== bootId;
   }
 
   /** Returns the handshake of the server at the other end, or undefined if it was rejected. */
   async #greeted(stream: ByteStream, reader: FrameReader): Promise<Hello | undefined> {
-    const late = new AgentError("timeout", { message: "i/o timeout" });
-    const timer = this.#options.clock.after(greetingTimeout, () => stream.abort(late));
+    const timeoutError = new AgentError("timeout", { message: "i/o timeout" });
+    const timer = this.#options.clock.after(greetingTimeout, () => stream.abort(timeoutError));
     try {
       const frame = await reader.read(helloBytesMax);
       const hello = frame?.type === frameType.hello ? decodeHello(frame.body) : undefined;
       // After a restart, the link may not have noticed yet that the process before is gone.
       if (hello !== undefined && this.#isSecond(hello)) {
-        this.#locators.get(hello.from)?.onRival(hello.life);
+        this.#locators.get(hello.from)?.onDuplicateProcess(hello.bootId);
         await this.#link(hello.from)?.ping();
       }
-      const refusal = hello === undefined ? "no greeting" : this.#refusalOf(hello);
-      if (hello !== undefined && refusal === undefined) {
+      const rejectReason = hello === undefined ? "no greeting" : this.#rejectReasonOf(hello);
+      if (hello !== undefined && rejectReason === undefined) {
         stream.write(encodeFrame(frameType.hello, encodeHello(this.#hello(hello.from))));
         this.#locators.get(hello.from)?.onGreeting(hello);
         return hello;
       }
-      this.#logRefusal(stream.remote, refusal ?? "");
-      stream.write(encodeFrame(frameType.failure, encodeFailure(rejected(refusal ?? ""))));
+      this.#logRejection(stream.remote, rejectReason ?? "");
+      stream.write(encodeFrame(frameType.failure, encodeFailure(rejected(rejectReason ?? ""))));
       await stream.closeWrite();
       return undefined;
     } finally {
@@ -324,7 +324,7 @@ export class Peers {
     }
   }
 
-  #refusalOf(hello: Hello): string | undefined {
+  #rejectReasonOf(hello: Hello): string | undefined {
     const { nodeId, datacenter } = this.#options;
     if (hello.version !== protocolVersion) return `version ${hello.version} of the protocol is not supported by this server`;
     if (hello.datacenter !== datacenter) return `this server belongs to the datacenter ${datacenter}`;
@@ -336,19 +336,19 @@ export class Peers {
   }
 
   /** Writes one line in a while, because a server that is rejected keeps trying. */
-  #logRefusal(from: Address, reason: string): void {
+  #logRejection(from: Address, reason: string): void {
     const { clock, logger } = this.#options;
     const now = clock.monotonic();
-    const again = reason === this.#refusal.reason && now < this.#refusal.quietUntil;
+    const again = reason === this.#lastRejection.reason && now < this.#lastRejection.quietUntil;
     if (again) return;
-    this.#refusal = { reason, quietUntil: now + refusalPause };
+    this.#lastRejection = { reason, quietUntil: now + rejectionLogInterval };
     logger.log("warn", "rejected a server", { from: formatAddress(from), reason });
   }
 
-  async #answer(from: NodeId, body: Bytes, id: number, outbox: Outbox): Promise<void> {
+  async #handleRequest(from: NodeId, body: Bytes, id: number, outbox: Outbox): Promise<void> {
     try {
       if (this.#stopped) throw shuttingDown();
-      outbox.push(encodeFrame(frameType.answer, await this.#events.onRequest(from, body), id), false);
+      outbox.push(encodeFrame(frameType.response, await this.#events.onRequest(from, body), id), false);
     } catch (error) {
       outbox.push(encodeFrame(frameType.failure, encodeFailure(error), id), false);
     }
@@ -382,7 +382,7 @@ class Silence {
 
   #watch(left: Millis): Timer {
     return this.#clock.after(left, () => {
-      const still = this.#since + silenceMax - readUntil(this.#clock);
+      const still = this.#since + silenceMax - timeoutCutoff(this.#clock);
       if (still > 0) this.#timer = this.#watch(still);
       else this.#stream.abort(new AgentError("timeout", { message: "i/o timeout" }));
     });

@@ -31,8 +31,8 @@ export class PluginHost {
   readonly #ordered: readonly AnyPlugin[];
   readonly #extensions = new Map<string, unknown[]>();
   readonly #addresses = new Map<string, ListenAddress[]>();
-  #lives: readonly { readonly name: string; readonly life: Lifecycle | undefined }[] | undefined;
-  readonly #started: { readonly name: string; readonly life: Lifecycle }[] = [];
+  #lifecycles: readonly { readonly name: string; readonly lifecycle: Lifecycle | undefined }[] | undefined;
+  readonly #started: { readonly name: string; readonly lifecycle: Lifecycle }[] = [];
 
   /**
    * Throws `config-invalid` if the runtime lacks a port that a plugin needs, if two plugins have
@@ -58,21 +58,21 @@ export class PluginHost {
 
   /** Sets all plugins up, so that their hooks and extensions are in place. Nothing runs yet. */
   setUp(): void {
-    this.#lives ??= this.#ordered.map((plugin) => ({ name: plugin.name, life: this.#setUp(plugin) }));
+    this.#lifecycles ??= this.#ordered.map((plugin) => ({ name: plugin.name, lifecycle: this.#setUp(plugin) }));
   }
 
   /** Starts all plugins, after setting them up if that was not done yet. */
   async start(): Promise<void> {
     this.setUp();
-    for (const { name, life } of this.#lives ?? []) {
-      if (life === undefined) continue;
+    for (const { name, lifecycle } of this.#lifecycles ?? []) {
+      if (lifecycle === undefined) continue;
       try {
-        await life.start?.();
+        await lifecycle.start?.();
       } catch (error) {
         await this.stop(0);
         throw error;
       }
-      this.#started.push({ name, life });
+      this.#started.push({ name, lifecycle });
     }
   }
 
@@ -83,7 +83,7 @@ export class PluginHost {
   async stop(deadline: Millis): Promise<void> {
     for (let entry = this.#started.pop(); entry !== undefined; entry = this.#started.pop()) {
       try {
-        await entry.life.stop?.(deadline);
+        await entry.lifecycle.stop?.(deadline);
       } catch (error) {
         this.#options.logger.log("error", "plugin did not stop cleanly", { plugin: entry.name, error: messageOf(error) });
       }
@@ -93,7 +93,7 @@ export class PluginHost {
   #setUp(plugin: AnyPlugin): Lifecycle | undefined {
     const { runtime, agent, hooks, logger, sections, rpc, server, client } = this.#options;
     const config = plugin.config?.schema.parse(sections[plugin.config.key ?? plugin.name]);
-    const life = plugin.setup({
+    const lifecycle = plugin.setup({
       config,
       runtime,
       logger: logger.child(plugin.name),
@@ -113,7 +113,7 @@ export class PluginHost {
         else known.push(address);
       },
     });
-    return life ?? undefined;
+    return lifecycle ?? undefined;
   }
 
   #extend<Extension>(point: ExtensionPoint<Extension>, extension: Extension): void {

@@ -7,7 +7,7 @@ import { hasErrorCode, messageOf } from "../types/errors.ts";
  * "localhost" try ::1 first, where another user of the machine could otherwise take their tokens
  * and answer them. Never rejects, because a machine need not have IPv6.
  */
-export async function coverIpv6Loopback(
+export async function listenOnIpv6Loopback(
   bound: readonly ListenAddress[],
   logger: Logger,
   listen: (at: Address) => Promise<unknown>,

@@ -5,7 +5,7 @@ import type { Member } from "../api/cluster.ts";
 import type { Consistency, ReadOptions, StoreApi } from "../api/store.ts";
 import type { Catalog } from "../catalog/catalog.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
-import type { Answers, Evaluation, Query, QueryKind, QueryOf } from "../catalog/model/queries.ts";
+import type { QueryResults, Evaluation, Query, QueryKind, QueryOf } from "../catalog/model/queries.ts";
 import type { Call, ListCall } from "../endpoints/dispatch/method.ts";
 import type { Address, ByteStream, FileStore } from "../ports/mod.ts";
 import type { CallOutcome } from "../serf/calls.ts";
@@ -40,7 +40,7 @@ export interface Rpc extends RpcCaller {
 /** Evaluates queries at once on one server's copy of the state, without ACLs. */
 export interface CatalogReader {
   /** Throws `rejected` if the query is invalid. Do not change the records that it returns. */
-  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Evaluation<Answers[Kind]>;
+  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Evaluation<QueryResults[Kind]>;
   /**
    * Opens a long list for reading in turns, or returns undefined if `evaluate` should be used.
    * `items` yields undefined where the reader may pause. Call `release` at the end.

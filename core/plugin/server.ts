@@ -1,7 +1,7 @@
 /** The extension points of servers and of RPC. `proconsul/server` exports the public ones. */
 import type { WriteOptions } from "../api/store.ts";
 import type { Query } from "../catalog/model/queries.ts";
-import type { RpcNeeds } from "../endpoints/dispatch/needs.ts";
+import type { RpcPermissions } from "../endpoints/dispatch/needs.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import type { Bytes } from "../types/bytes.ts";
@@ -14,7 +14,7 @@ export interface RpcMethod {
   /** "Service.Method". The agent does not start if the name is taken. */
   readonly name: string;
   /** The permissions that a caller needs while ACLs are on. */
-  readonly needs: RpcNeeds;
+  readonly needs: RpcPermissions;
   /**
    * Serves callers without a client certificate although `verify_incoming` is set. The handler must
    * authenticate them in another way.

@@ -19,14 +19,14 @@ export interface Certificates {
   /** Cross-signs another CA (subject, key, limits), so its leaf certificates chain to both. */
   crossSign(authority: Credential, cert: string, validity: Validity): Promise<string>;
   /** Makes a certificate signing request (PKCS #10). */
-  createRequest(keys: KeyPair, fields: Names & { readonly commonName: string }): Promise<string>;
+  createRequest(keys: KeyPair, fields: SubjectAltNames & { readonly commonName: string }): Promise<string>;
   /**
    * Rejects unless the request is signed by its own key, that key is strong, and its names are of
-   * the three kinds in {@link Names}. The subject and all other wishes are ignored.
+   * the three kinds in {@link SubjectAltNames}. The subject and all other wishes are ignored.
    */
-  readRequest(pem: string): Promise<Names & { readonly publicKey: string }>;
+  readRequest(pem: string): Promise<SubjectAltNames & { readonly publicKey: string }>;
   /** Reads the first certificate of a text. Does not verify it. */
-  describe(pem: string): Promise<CertificateFacts>;
+  describe(pem: string): Promise<CertificateInfo>;
 }
 
 /** "ec" with 256, 384 or 521 bits, or "rsa". */
@@ -47,7 +47,7 @@ export interface Credential {
 }
 
 /** Subject alternative names. */
-export interface Names {
+export interface SubjectAltNames {
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
   readonly uris: readonly string[];
@@ -59,7 +59,7 @@ export interface Validity {
   readonly notAfter: number;
 }
 
-interface CommonFields extends Partial<Names>, Validity {
+interface CommonFields extends Partial<SubjectAltNames>, Validity {
   readonly commonName: string;
   /** The parts of the subject before the common name: a short name or an OID, and a value. */
   readonly subject?: readonly (readonly [string, string])[];
@@ -77,7 +77,7 @@ export interface LeafFields extends CommonFields {
   readonly usages: readonly ("serverAuth" | "clientAuth")[];
 }
 
-export interface CertificateFacts extends Names, Validity {
+export interface CertificateInfo extends SubjectAltNames, Validity {
   /** Hexadecimal, as are the next two. */
   readonly serial: string;
   /** The subject key identifier, or "". */

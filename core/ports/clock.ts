@@ -45,21 +45,21 @@ export function pauseAwareClock(clock: Clock): Clock {
 }
 
 /** The latest deadline that may count as missed. For owners of one timer for many deadlines. */
-export function readUntil(clock: Clock): Millis {
+export function timeoutCutoff(clock: Clock): Millis {
   return clock.readUntil?.() ?? clock.monotonic();
 }
 
 /** Calls `fire` through {@link Clock.soon}, or in a microtask when the clock does not have it. */
 export function runSoon(clock: Clock, fire: () => void): void {
   if (clock.soon !== undefined) clock.soon(fire);
-  else runNext(fire);
+  else runInMicrotask(fire);
 }
 
 /**
  * Calls `fire` in a microtask: after the code that runs now, but before anything else that is
  * ready.
  */
-export function runNext(fire: () => void): void {
+export function runInMicrotask(fire: () => void): void {
   void Promise.resolve().then(fire);
 }
 

@@ -17,7 +17,11 @@ export interface Datagrams {
    * `connection-refused` and Go's message if the other machine says that nobody listens there, and
    * with `cancelled`. Left out where there are no such sockets.
    */
-  ask?(to: Address, payload: Bytes, options: { readonly timeout: Millis; readonly cancel?: Cancel }): Promise<Bytes | undefined>;
+  exchange?(
+    to: Address,
+    payload: Bytes,
+    options: { readonly timeout: Millis; readonly cancel?: Cancel },
+  ): Promise<Bytes | undefined>;
   /**
    * Opens a socket at the port of a multicast group, which other sockets and programs may share.
    * A datagram that it sends to `group` leaves through the interface of `via`, and reaches all
@@ -36,7 +40,7 @@ interface BindOptions {
    * For servers. If the socket listens at all addresses of the machine, what is sent to the very
    * object `from` of a packet leaves from the address to which that packet was sent.
    */
-  readonly answers?: boolean;
+  readonly repliesFromDestination?: boolean;
   /**
    * Trades order for speed: a packet may be passed on after the `Clock.soon` of its turn. Not for a
    * protocol that takes silence for a failure.

@@ -40,7 +40,7 @@ export interface HttpServeOptions {
   /** Called for each handshake, so certificates can change while the listener runs. */
   readonly tls?: () => TlsOptions;
   /** Called before the body is read for `fetch`. If it gives an answer, `fetch` is not called. */
-  readonly refusal?: (peer?: PeerCertificate) => Promise<WebResponse | undefined>;
+  readonly checkPeer?: (peer?: PeerCertificate) => Promise<WebResponse | undefined>;
   /** `peer` is given with `tls`. An answer with "Connection: close" ends the connection. */
   readonly fetch: (request: WebRequest, from: Address, peer?: PeerCertificate) => WebResponse | Promise<WebResponse>;
   /**

@@ -24,7 +24,7 @@ export interface Http2ServeOptions {
   /** Most time for the client's preface, and for the headers of a request once they have begun. */
   readonly headTimeout: Millis;
   /** Answers a request. When it settles, the stream is reset unless the answer has ended. */
-  readonly answer: (stream: Http2ServerStream) => Promise<void>;
+  readonly handleRequest: (stream: Http2ServerStream) => Promise<void>;
 }
 
 export interface Http2Session {

@@ -17,7 +17,7 @@ import type { ProcessRunner } from "./process-runner.ts";
 import type { Random } from "./random.ts";
 import type { Storage } from "./storage.ts";
 import type { Streams, Tls } from "./streams.ts";
-import type { LogFollow, Logger, Metrics } from "./telemetry.ts";
+import type { LogMonitor, Logger, Metrics } from "./telemetry.ts";
 
 export type { Alarms } from "./alarms.ts";
 export type { Clock, Timer } from "./clock.ts";
@@ -31,12 +31,12 @@ export type { Http2, Http2Headers, Http2ServerStream, Http2Stream } from "./http
 export type { Compression } from "./compression.ts";
 export type { Address } from "./net.ts";
 export { formatAddress, parseAddress } from "./net.ts";
-export type { ProcessCommand, ProcessExit, ProcessResult, LiveCommand, ProcessRunner } from "./process-runner.ts";
+export type { ProcessCommand, ProcessExit, ProcessResult, StreamingCommand, ProcessRunner } from "./process-runner.ts";
 export type { Random } from "./random.ts";
-export { below, shuffle } from "./random.ts";
+export { randomBelow, shuffle } from "./random.ts";
 export type { FileStore, Storage } from "./storage.ts";
 export type { ByteStream, SecureStream, StreamListener, Streams, Tls, TlsOptions } from "./streams.ts";
-export type { Counter, LogFollow, Logger, LogLevel, Metrics, MetricsSettings, MetricListener, Sample } from "./telemetry.ts";
+export type { Counter, LogMonitor, Logger, LogLevel, Metrics, MetricsSettings, MetricListener, Sample } from "./telemetry.ts";
 export { noMetrics } from "./telemetry.ts";
 
 /**
@@ -63,7 +63,7 @@ export interface Runtime {
   readonly host?: Host;
   readonly memory?: Memory;
   readonly fileWatch?: FileWatch;
-  readonly logFollow?: LogFollow;
+  readonly logFollow?: LogMonitor;
   readonly compression?: Compression;
   readonly alarms?: Alarms;
 }

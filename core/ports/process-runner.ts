@@ -13,7 +13,7 @@ export interface ProcessRunner {
    * Starts a command without a time limit, in this process's own group. Never throws: if the start
    * fails, `ended` reports it.
    */
-  start(command: LiveCommand): RunningCommand;
+  start(command: StreamingCommand): RunningCommand;
   /**
    * Like `start`, in a process group of its own that does not outlive this process. The caller must
    * call `allow` at once. Left out where there are no process groups.
@@ -22,7 +22,7 @@ export interface ProcessRunner {
 }
 
 /** A command that writes to this process's own output. It has no controlling terminal. */
-export interface GroupCommand extends Omit<LiveCommand, "output"> {
+export interface GroupCommand extends Omit<StreamingCommand, "output"> {
   /** If this process dies, the group gets SIGTERM, and at most this much later SIGKILL. */
   readonly grace: Millis;
 }
@@ -41,7 +41,7 @@ export interface RunningGroup extends RunningCommand {
 }
 
 /** A command whose output is needed while it is being written. */
-export interface LiveCommand {
+export interface StreamingCommand {
   readonly argv: readonly [string, ...string[]];
   /** Added to this process's own environment. */
   readonly env: Readonly<Record<string, string>>;

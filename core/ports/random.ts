@@ -14,14 +14,14 @@ export function randomBetween(random: Random, low: number, high: number): number
 }
 
 /** A uniformly distributed whole number in [0, bound). `bound` is at most 2^32. */
-export function below(random: Random, bound: number): number {
+export function randomBelow(random: Random, bound: number): number {
   return Math.floor((random.uint32() / 4294967296) * bound);
 }
 
 /** Shuffles in place (Fisher–Yates), and returns the same array. */
 export function shuffle<Item>(random: Random, items: Item[]): Item[] {
   for (let last = items.length - 1; last > 0; last--) {
-    const other = below(random, last + 1);
+    const other = randomBelow(random, last + 1);
     const held = items[last] as Item;
     items[last] = items[other] as Item;
     items[other] = held;

@@ -79,9 +79,9 @@ export interface TlsOptions {
   /** Refuses a peer without a certificate signed by `caPem`. */
   readonly verifyPeer: boolean;
   /** With `verifyPeer`: returns a reason to refuse a peer whose signatures are good. */
-  readonly refusal?: (peer: PeerCertificate) => string | undefined;
+  readonly rejectReason?: (peer: PeerCertificate) => string | undefined;
   /** A server asks for a certificate even without `verifyPeer`, and takes any or none. */
-  readonly asksPeer?: boolean;
+  readonly requestsPeerCertificate?: boolean;
   /**
    * A client's `closeWrite` sends no closing alert. A server of Consul may leave the alert unread
    * after a request for a snapshot, so its system resets the connection and the answer is cut.
@@ -127,7 +127,7 @@ export interface Tls {
    * Says why peers that trust `authorities` would refuse a chain on one of `sides`, although Consul
    * accepts it, and how to correct that. Undefined if there is no such reason.
    */
-  usageProblem(chainPem: string, authorities: readonly string[], sides: readonly TlsSide[]): Promise<string | undefined>;
+  validateKeyUsage(chainPem: string, authorities: readonly string[], sides: readonly TlsSide[]): Promise<string | undefined>;
 }
 
 export type TlsSide = "client" | "server";

@@ -12,7 +12,7 @@ export interface Logger {
 }
 
 /** Lets others read the log while it is being written (`consul monitor`). */
-export interface LogFollow {
+export interface LogMonitor {
   /**
    * Calls `take` with each line at `level` or above, without its line break. The level of the
    * agent's own log does not matter. Ends when the returned function is called. `take` must not

@@ -20,11 +20,11 @@
 import type { RaftWrite } from "../ports/storage.ts";
 import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
-import { ownVoteDurable } from "./election.ts";
+import { onOwnVoteDurable } from "./election.ts";
 import type { WriteTicket } from "./messages.ts";
-import { acknowledgeOwed, advanceCommit, truncate } from "./replication.ts";
+import { sendPendingAcknowledgement, advanceCommit, truncate } from "./replication.ts";
 import type { RaftState } from "./state.ts";
-import { nameSuccessor } from "./transfer.ts";
+import { transferImmediately } from "./transfer.ts";
 
 export interface TakenWrite {
   readonly write: RaftWrite;
@@ -74,7 +74,7 @@ export function takeWrite(raft: RaftState, now: Millis): TakenWrite | undefined 
  * syncs. On a slow disk all of them together take longer than an election timeout, and the leader
  * would step down at each new file.
  */
-export function onWriting(raft: RaftState, ticket: WriteTicket): void {
+export function onWriteProgress(raft: RaftState, ticket: WriteTicket): void {
   if (raft.inFlight?.ticket !== ticket) return;
   const stalled = raft.diskStalled;
   raft.inFlight.progressAt = raft.now;
@@ -94,12 +94,12 @@ export function onWritten(raft: RaftState, ticket: WriteTicket): void {
     raft.hardStateDurable = done.hardStateVersion;
     if (raft.hardStateDurable === raft.hardStateVersion) {
       release(raft);
-      ownVoteDurable(raft);
+      onOwnVoteDurable(raft);
       waitAnew = true;
     }
   }
   if (waitAnew) waitForElection(raft);
-  acknowledgeOwed(raft);
+  sendPendingAcknowledgement(raft);
   advanceCommit(raft);
 }
 
@@ -131,9 +131,9 @@ export function skipPurged(raft: RaftState): void {
 /** Called when a write has failed, or when the store could only be read at the start. */
 export function stopParticipating(raft: RaftState): void {
   const { leadership, log } = raft;
-  nameSuccessor(raft);
+  transferImmediately(raft);
   raft.cannotWrite = true;
-  raft.acknowledgementOwed = false;
+  raft.isAcknowledgementPending = false;
   raft.held = [];
   // No leader may be left to say what is committed.
   const known = Math.min(raft.committedBefore, log.durable);

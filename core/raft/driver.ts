@@ -15,7 +15,7 @@
  * A write that fails is tried again for as long as the driver runs. disk.ts says what the machine
  * does meanwhile.
  */
-import { type Clock, runNext, runSoon, type Timer } from "../ports/clock.ts";
+import { type Clock, runInMicrotask, runSoon, type Timer } from "../ports/clock.ts";
 import type { LogEntry, RaftStore, SnapshotMeta, SnapshotStore } from "../ports/storage.ts";
 import type { Logger, Metrics } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
@@ -36,11 +36,11 @@ import {
 } from "./messages.ts";
 import { RaftMetrics } from "./metrics.ts";
 import { RaftMachine, type RaftMachineOptions } from "./raft.ts";
-import type { StoredState, Recovered } from "./recovery.ts";
+import type { StoredState, RecoveryRecord } from "./recovery.ts";
 import { Requests, waitMax } from "./requests.ts";
 import { beginCapture, type Sender, type SnapshotContent, SnapshotTransfer } from "./snapshot-transfer.ts";
 import { addressOf, type RaftStatus, statusOf } from "./status.ts";
-import type { Proposed } from "./waiters.ts";
+import type { AppliedProposal } from "./waiters.ts";
 import { WriteFailures } from "./write-failures.ts";
 
 /**
@@ -118,7 +118,7 @@ export async function loadRaft(
      * Called with what the stores hold, before the machine is made. Returns what an operator has
      * decided since, see recovery.ts.
      */
-    readonly recover?: (held: StoredState) => Promise<Recovered | undefined>;
+    readonly recover?: (held: StoredState) => Promise<RecoveryRecord | undefined>;
   },
 ): Promise<{
   readonly machine: RaftMachine;
@@ -242,7 +242,7 @@ export class RaftDriver {
    * `too-large`, `timeout` or `closed`. After `no-leader` the entry may still be committed, by the
    * next leader, if leadership was lost after the proposal.
    */
-  propose(data: Bytes, type: number = entryCommand): Promise<Proposed> {
+  propose(data: Bytes, type: number = entryCommand): Promise<AppliedProposal> {
     if (data.length > this.#machine.limits.entryBytesMax) {
       return Promise.reject(
         new AgentError("too-large", {
@@ -250,8 +250,8 @@ export class RaftDriver {
         }),
       );
     }
-    const refusal = this.#refusal(this.#requests.proposals);
-    if (refusal !== undefined) return Promise.reject(refusal);
+    const rejection = this.#checkAdmission(this.#requests.proposals);
+    if (rejection !== undefined) return Promise.reject(rejection);
     this.#metrics.apply.add(1);
     this.#queueTurn();
     return this.#requests.propose({ type, data });
@@ -261,9 +261,9 @@ export class RaftDriver {
    * Like {@link propose}, for entries that follow one another in the log: either all are accepted
    * or none is. Resolves with the last one's result.
    */
-  proposeAll(entries: readonly Proposal[]): Promise<Proposed> {
-    const refusal = this.#refusal(this.#requests.proposals + entries.length - 1);
-    if (refusal !== undefined) return Promise.reject(refusal);
+  proposeAll(entries: readonly Proposal[]): Promise<AppliedProposal> {
+    const rejection = this.#checkAdmission(this.#requests.proposals + entries.length - 1);
+    if (rejection !== undefined) return Promise.reject(rejection);
     for (const { data } of entries) assert(data.length <= this.#machine.limits.entryBytesMax, "each part fits an entry");
     this.#queueTurn();
     return this.#requests.proposeAll(entries);
@@ -273,9 +273,9 @@ export class RaftDriver {
    * Resolves when the new configuration is committed. Rejects as `propose` does, and with
    * `rejected` when the change is impossible.
    */
-  change(change: MembershipChange): Promise<Proposed> {
-    const refusal = this.#refusal(this.#requests.proposals);
-    if (refusal !== undefined) return Promise.reject(refusal);
+  change(change: MembershipChange): Promise<AppliedProposal> {
+    const rejection = this.#checkAdmission(this.#requests.proposals);
+    if (rejection !== undefined) return Promise.reject(rejection);
     return this.#requests.change(change, (input) => this.feed(input));
   }
 
@@ -289,8 +289,8 @@ export class RaftDriver {
     if (this.#running && machine.isSoleVoter && this.leaseValid() && machine.appliedIndex === machine.commitIndex) {
       return Promise.resolve(machine.appliedIndex);
     }
-    const refusal = this.#refusal(this.#requests.reads);
-    if (refusal !== undefined) return Promise.reject(refusal);
+    const rejection = this.#checkAdmission(this.#requests.reads);
+    if (rejection !== undefined) return Promise.reject(rejection);
     this.#queueTurn();
     return this.#requests.readIndex();
   }
@@ -301,8 +301,8 @@ export class RaftDriver {
    */
   whenApplied(index: LogIndex, timeout: Millis = waitMax): Promise<void> {
     if (this.#running && this.#machine.appliedIndex >= index) return Promise.resolve();
-    const refusal = this.#refusal(this.#requests.behind);
-    return refusal === undefined ? this.#requests.whenApplied(index, timeout) : Promise.reject(refusal);
+    const rejection = this.#checkAdmission(this.#requests.behind);
+    return rejection === undefined ? this.#requests.whenApplied(index, timeout) : Promise.reject(rejection);
   }
 
   get appliedIndex(): LogIndex {
@@ -396,7 +396,7 @@ export class RaftDriver {
     // arrived. A single server need not wait: its write in flight already gives inputs time to
     // gather.
     if (this.#machine.configuration.servers.length > 1) runSoon(this.#clock, this.#turn);
-    else runNext(this.#turn);
+    else runInMicrotask(this.#turn);
   }
 
   readonly #turn = (): void => {
@@ -545,7 +545,7 @@ export class RaftDriver {
     this.#queueTurn();
   };
 
-  #refusal(waiting: number): AgentError | undefined {
+  #checkAdmission(waiting: number): AgentError | undefined {
     if (!this.#running) return new AgentError("closed", { message: "The agent is not running" });
     if (waiting < waitersMax) return undefined;
     return new AgentError("rate-limited", { message: `${waiting} Raft requests are already pending` });
@@ -634,10 +634,10 @@ export class RaftDriver {
    * silence, a good leader would lose leadership. So the messages are handled first.
    */
   readonly #onTimer = (): void => {
-    const late = this.#clock.monotonic() - this.#timerAt;
+    const lag = this.#clock.monotonic() - this.#timerAt;
     this.#timer = undefined;
     this.#timerAt = Number.POSITIVE_INFINITY;
-    if (late < pauseMin) this.#onTime();
+    if (lag < pauseMin) this.#onTime();
     else runSoon(this.#clock, this.#onTime);
   };
 

@@ -30,7 +30,7 @@ const turnsPerTimeout = 50;
 const firstTurn = 0.25;
 
 /** Called when the election timeout has run out. */
-export function electionDue(raft: RaftState): void {
+export function onElectionTimeout(raft: RaftState): void {
   if (raft.diskStalled || !raft.mayCampaign) {
     // While the disk hangs, nothing that this server promises would become durable: it leaves the
     // election to the others until the disk is back. A server that has lost its vote for good never
@@ -68,7 +68,7 @@ function campaign(raft: RaftState, transfer: boolean): void {
 }
 
 /** Called when this server's own term and vote have become durable. */
-export function ownVoteDurable(raft: RaftState): void {
+export function onOwnVoteDurable(raft: RaftState): void {
   if (raft.role !== "candidate") return;
   raft.votes.add(raft.id);
   countVotes(raft);
@@ -76,7 +76,7 @@ export function ownVoteDurable(raft: RaftState): void {
 
 export function onPreVote(raft: RaftState, request: PreVote): void {
   const granted = request.term > raft.term && !hearsLeader(raft) && raft.log.isUpToDate(request.lastIndex, request.lastTerm);
-  if (raft.role === "preCandidate" && raft.isFirstRound && request.term === raft.term + 1) meetRival(raft, request);
+  if (raft.role === "preCandidate" && raft.isFirstRound && request.term === raft.term + 1) breakPreVoteTie(raft, request);
   // The answer promises nothing, so it need not wait for the disk.
   raft.messages.push({
     kind: "preVoteReply",
@@ -97,7 +97,7 @@ export function onPreVote(raft: RaftState, request: PreVote): void {
  * Both hold for the first round only. Later rounds must begin at random times, or a server that is
  * cut off from too many others could spoil each round of one that can win.
  */
-function meetRival(raft: RaftState, { from, lastIndex, lastTerm }: PreVote): void {
+function breakPreVoteTie(raft: RaftState, { from, lastIndex, lastTerm }: PreVote): void {
   const { log, timing } = raft;
   if (!log.isUpToDate(lastIndex, lastTerm))
     raft.electionDeadline = Math.min(raft.electionDeadline, raft.now + timing.heartbeat / turnsPerTimeout);
@@ -149,7 +149,7 @@ export function onTimeoutNow(raft: RaftState): void {
  * A firewall that refuses connections in the leader's name looks the same. So the followers neither
  * campaign nor vote while the leader may still answer reads under its lease.
  */
-export function leaderGone(raft: RaftState): void {
+export function onLeaderGone(raft: RaftState): void {
   const { leader } = raft;
   raft.becomeFollower(raft.term, undefined);
   const leaseEnd = raft.leaderContact + readLeaseOf(raft);

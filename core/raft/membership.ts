@@ -52,7 +52,7 @@ export function decodeConfiguration(bytes: Bytes): Configuration | undefined {
  * The configuration after one change; undefined when it would have no voter, or when the change
  * names an unknown server.
  */
-export function changed(configuration: Configuration, change: MembershipChange): Configuration | undefined {
+export function nextConfiguration(configuration: Configuration, change: MembershipChange): Configuration | undefined {
   const servers = configuration.servers.slice();
   const at = servers.findIndex((server) => server.id === (change.kind === "add" ? change.server.id : change.id));
   switch (change.kind) {

@@ -22,7 +22,7 @@ import type { LogIndex, Term } from "../types/ids.ts";
 import { entryCommand, entryPiece } from "./messages.ts";
 
 /** Larger commands are cut into pieces. */
-export const wholeBytesMax = 1024 * 1024;
+export const unsplitBytesMax = 1024 * 1024;
 /** The maximum number of bytes of one piece, with its header. Consul 1.8: 512 KiB. */
 export const pieceBytesMax = 512 * 1024;
 /**
@@ -33,10 +33,10 @@ export const commandBytesMax = 63 * 1024 * 1024;
 const headBytes = 8;
 
 /**
- * Cuts a command that is larger than {@link wholeBytesMax} into pieces of at most `pieceBytes`,
+ * Cuts a command that is larger than {@link unsplitBytesMax} into pieces of at most `pieceBytes`,
  * header included.
  */
-export function cut(command: Bytes, pieceBytes: number = pieceBytesMax): readonly Bytes[] {
+export function splitIntoPieces(command: Bytes, pieceBytes: number = pieceBytesMax): readonly Bytes[] {
   const pieces: Bytes[] = [];
   const bytesMax = pieceBytes - headBytes;
   for (let at = 0; at < command.length; at += bytesMax) {

@@ -32,16 +32,16 @@ export function majority(voters: number): number {
  */
 export function reachedByQuorum(raft: RaftState, reachedBy: (voter: NodeId) => number): number {
   const { membership, addresses } = raft;
-  const inPlace: number[] = [];
+  const byUnmoved: number[] = [];
   const mayHaveThird = membership.voters.length === 2 && membership.hasLostVoterSince(raft.knownCommitted);
   let byAll = mayHaveThird ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
   for (const server of membership.servers) {
     if (!server.voter) continue;
     const value = reachedBy(server.id);
     byAll = Math.min(byAll, value);
-    inPlace.push(hasMoved(server, addresses.get(server.id)) ? Number.NEGATIVE_INFINITY : value);
+    byUnmoved.push(hasMoved(server, addresses.get(server.id)) ? Number.NEGATIVE_INFINITY : value);
   }
-  return inPlace.length === 0 ? 0 : Math.max(byAll, reachedByMajority(inPlace));
+  return byUnmoved.length === 0 ? 0 : Math.max(byAll, reachedByMajority(byUnmoved));
 }
 
 /** True if the configuration does not confirm the address from which a server answers. */

@@ -33,8 +33,17 @@ import type { HardState, LogEntry } from "../ports/storage.ts";
 import { AgentError, assert, unreachable } from "../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
 import { checkSnapshot } from "./conflict.ts";
-import { onWriteFailed, onWriting, onWritten, stopParticipating, type TakenWrite, takeWrite } from "./disk.ts";
-import { electionDue, leaderGone, mayVote, onPreVote, onPreVoteReply, onTimeoutNow, onVote, onVoteReply } from "./election.ts";
+import { onWriteFailed, onWriteProgress, onWritten, stopParticipating, type TakenWrite, takeWrite } from "./disk.ts";
+import {
+  onElectionTimeout,
+  onLeaderGone,
+  mayVote,
+  onPreVote,
+  onPreVoteReply,
+  onTimeoutNow,
+  onVote,
+  onVoteReply,
+} from "./election.ts";
 import { RaftLog } from "./log.ts";
 import { encodeConfiguration } from "./membership.ts";
 import {
@@ -50,8 +59,8 @@ import {
   type SnapshotPoint,
 } from "./messages.ts";
 import { isInnerPiece } from "./pieces.ts";
-import { flushReads, leaseValid, majorityIsSilent, requestRead, sendHeartbeats } from "./reads.ts";
-import { type Recovered, restoredMembership } from "./recovery.ts";
+import { flushReads, leaseValid, hasLostQuorumContact, requestRead, sendHeartbeats } from "./reads.ts";
+import { type RecoveryRecord, restoredMembership } from "./recovery.ts";
 import {
   configurationChanged,
   onAppend,
@@ -68,17 +77,17 @@ import {
   onSnapshotInstalled,
   onSnapshotSent,
   onSnapshotTaken,
-  quietSnapshotAt,
+  idleSnapshotAt,
   requestSnapshot,
 } from "./snapshots.ts";
 import { RaftState } from "./state.ts";
-import { beginTransfer, transferDue } from "./transfer.ts";
+import { beginTransfer, onTransferTimeout } from "./transfer.ts";
 
 /**
  * The content of the stores when the server started. The state machine must be restored from
  * `snapshot` before the first `step`.
  */
-export interface RaftRestored {
+export interface RestoredRaftState {
   readonly hardState: HardState;
   readonly entries: readonly LogEntry[];
   readonly snapshot: SnapshotPoint | undefined;
@@ -101,14 +110,14 @@ export interface RaftMachineOptions {
   readonly random: Random;
   readonly timing: RaftTiming;
   readonly limits?: Partial<RaftLimits>;
-  readonly restored: RaftRestored;
+  readonly restored: RestoredRaftState;
   /** The cluster's first configuration. Ignored when a log or a snapshot was restored. */
   readonly bootstrap?: Configuration;
   /**
    * The configuration that an operator set after the cluster had lost its majority; see
    * recovery.ts.
    */
-  readonly recovered?: Recovered | undefined;
+  readonly recovered?: RecoveryRecord | undefined;
   /** The monotonic time. */
   readonly now: Millis;
 }
@@ -165,7 +174,7 @@ export class RaftMachine implements Machine<RaftInput> {
     raft.now = now;
     switch (input.kind) {
       case "wake":
-        if (now >= quietSnapshotAt(raft)) requestSnapshot(raft);
+        if (now >= idleSnapshotAt(raft)) requestSnapshot(raft);
         if (now >= this.#leaderWorkAt) this.#onTime();
         break;
       case "clock":
@@ -185,7 +194,7 @@ export class RaftMachine implements Machine<RaftInput> {
         requestRead(raft, input.id);
         break;
       case "writing":
-        onWriting(raft, input.ticket);
+        onWriteProgress(raft, input.ticket);
         break;
       case "written":
         onWritten(raft, input.ticket);
@@ -203,7 +212,7 @@ export class RaftMachine implements Machine<RaftInput> {
         this.#onBootstrap(input.configuration);
         break;
       case "peerGone":
-        if (raft.leader === input.peer && raft.role === "follower") leaderGone(raft);
+        if (raft.leader === input.peer && raft.role === "follower") onLeaderGone(raft);
         else raft.leadership?.progress.get(input.peer)?.forget();
         break;
       case "unreachable":
@@ -227,7 +236,7 @@ export class RaftMachine implements Machine<RaftInput> {
   }
 
   get wakeAt(): Millis {
-    return Math.min(this.#leaderWorkAt, quietSnapshotAt(this.#raft));
+    return Math.min(this.#leaderWorkAt, idleSnapshotAt(this.#raft));
   }
 
   /** When the current role has something to do. */
@@ -440,7 +449,7 @@ export class RaftMachine implements Machine<RaftInput> {
     if (raft.log.last > 0 || raft.leader !== undefined) return;
     this.#bootstrap(configuration);
     configurationChanged(raft);
-    if (raft.isVoter) electionDue(raft);
+    if (raft.isVoter) onElectionTimeout(raft);
   }
 
   #bootstrap(configuration: Configuration): void {
@@ -456,13 +465,13 @@ export class RaftMachine implements Machine<RaftInput> {
   #onTime(): void {
     const raft = this.#raft;
     if (raft.leadership === undefined) {
-      electionDue(raft);
+      onElectionTimeout(raft);
       return;
     }
-    transferDue(raft);
+    onTransferTimeout(raft);
     // A leader whose disk hangs can make nothing durable, and one that hears no majority may have
     // been replaced.
-    if (raft.now >= raft.diskDeadline || majorityIsSilent(raft)) {
+    if (raft.now >= raft.diskDeadline || hasLostQuorumContact(raft)) {
       raft.becomeFollower(raft.term, undefined, raft.now >= raft.diskDeadline ? "disk-hangs" : "no-majority");
       return;
     }
@@ -499,7 +508,7 @@ export class RaftMachine implements Machine<RaftInput> {
         break;
     }
     if (message.term < raft.term) {
-      this.#answerStale(message);
+      this.#replyToStaleTerm(message);
       return;
     }
     if (leads) {
@@ -564,7 +573,7 @@ export class RaftMachine implements Machine<RaftInput> {
    * Answers a message of an earlier term. A sender that leads or campaigns in that term must learn
    * the current one; other senders need no answer.
    */
-  #answerStale(message: RaftMessage): void {
+  #replyToStaleTerm(message: RaftMessage): void {
     const raft = this.#raft;
     const { term } = raft;
     if (message.kind === "vote") raft.send({ kind: "voteReply", from: raft.id, to: message.from, term, granted: false });

@@ -66,7 +66,7 @@ export function sendHeartbeats(raft: RaftState): void {
 }
 
 /** Notes that a server has answered a heartbeat round. */
-export function roundAnswered(raft: RaftState, progress: Progress, round: number): void {
+export function onRoundAcknowledged(raft: RaftState, progress: Progress, round: number): void {
   const { leadership } = raft;
   if (leadership === undefined || round > leadership.round || round <= progress.round) return;
   progress.round = round;
@@ -142,13 +142,13 @@ function majorityContact(raft: RaftState): Millis {
  * its term always asks: all servers are probably overloaded then, and each election would start the
  * time of all sessions again.
  */
-export function majorityIsSilent(raft: RaftState): boolean {
+export function hasLostQuorumContact(raft: RaftState): boolean {
   const { leadership, now, timing } = raft;
   if (leadership === undefined) return false;
-  const heard = majorityContact(raft);
-  if (now - Math.max(heard, leadership.pausedAt) <= timing.lease) return false;
+  const lastContact = majorityContact(raft);
+  if (now - Math.max(lastContact, leadership.pausedAt) <= timing.lease) return false;
   const wasPaused = now > leadership.nextHeartbeat + timing.heartbeat / roundsPerTimeout;
-  if (!wasPaused || heard <= leadership.pausedAt) return true;
+  if (!wasPaused || lastContact <= leadership.pausedAt) return true;
   leadership.wasPausedEarly ||= now < leadership.electedAt + earlyTimeouts * timing.heartbeat;
   if (!leadership.wasPausedEarly && now < leadership.pausedAt + timeoutsBetweenPauses * timing.heartbeat) return true;
   leadership.pausedAt = now;

@@ -26,7 +26,7 @@ export interface StoredState {
   readonly snapshot: SnapshotPoint | undefined;
 }
 
-export interface Recovered {
+export interface RecoveryRecord {
   readonly configuration: Configuration;
   /** This server's term is at least this one. Configurations of earlier terms are ignored. */
   readonly term: Term;
@@ -37,32 +37,32 @@ export interface Recovered {
  * differ a little, yet all must arrive at the same multiple. So it is far more than the elections
  * in a cluster's lifetime.
  */
-export const recoveryTerms: Term = 2 ** 20;
+export const recoveryTermStep: Term = 2 ** 20;
 
 /**
  * The first term of the recovered cluster, which no server of the old cluster has reached. `before`
  * is the record of an earlier attempt, after which the server may have crashed.
  */
-export function recoveryTerm(held: StoredState, before: Recovered | undefined): Term {
+export function recoveryTerm(held: StoredState, before: RecoveryRecord | undefined): Term {
   const { hardState, entries, snapshot } = held;
   const term = Math.max(hardState.term, entries[entries.length - 1]?.term ?? 0, snapshot?.term ?? 0);
   // The earlier attempt's term is still unused.
   if (before !== undefined && term <= before.term) return before.term;
-  return (Math.floor(term / recoveryTerms) + 1) * recoveryTerms;
+  return (Math.floor(term / recoveryTermStep) + 1) * recoveryTermStep;
 }
 
 /** True when nothing was ever stored here, so that there is no cluster to recover. */
-export function isUntouched({ hardState, entries, snapshot }: StoredState): boolean {
+export function isEmptyState({ hardState, entries, snapshot }: StoredState): boolean {
   return hardState.term === 0 && entries.length === 0 && snapshot === undefined;
 }
 
 /** True when a later snapshot contains the new configuration. */
-export function isOutdated(recovered: Recovered, held: StoredState): boolean {
+export function isOutdated(recovered: RecoveryRecord, held: StoredState): boolean {
   return held.snapshot !== undefined && held.snapshot.term >= recovered.term;
 }
 
 /** The membership to resume with; undefined when the snapshot's configuration cannot be read. */
-export function restoredMembership(held: StoredState, recovered: Recovered | undefined): Membership | undefined {
+export function restoredMembership(held: StoredState, recovered: RecoveryRecord | undefined): Membership | undefined {
   const { snapshot } = held;
   const index = snapshot?.configurationIndex ?? 0;
   if (recovered !== undefined && !isOutdated(recovered, held))
@@ -72,14 +72,14 @@ export function restoredMembership(held: StoredState, recovered: Recovered | und
 }
 
 /** The newest configuration in the stores, committed or not. */
-export function lastConfiguration(held: StoredState, recovered: Recovered | undefined): Configuration {
+export function lastConfiguration(held: StoredState, recovered: RecoveryRecord | undefined): Configuration {
   const membership = restoredMembership(held, recovered);
   membership?.appended(held.entries);
   return membership?.configuration ?? { servers: [] };
 }
 
 /** Why these servers cannot form a cluster, in the words of Consul 1.8; undefined when they can. */
-export function configurationFault({ servers }: Configuration): string | undefined {
+export function validateRaftConfiguration({ servers }: Configuration): string | undefined {
   const ids = new Set<string>();
   const addresses = new Set<string>();
   for (const server of servers) {
@@ -102,12 +102,12 @@ function describeServer({ id, address, voter }: Configuration["servers"][number]
   return `{${voter ? "Voter" : "Nonvoter"} ${id} ${address}}`;
 }
 
-export function encodeRecovered({ configuration, term }: Recovered): Bytes {
+export function encodeRecoveryRecord({ configuration, term }: RecoveryRecord): Bytes {
   return encode({ configuration: encodeConfiguration(configuration), term });
 }
 
 /** Undefined for bytes that are not such a record. */
-export function decodeRecovered(bytes: Bytes): Recovered | undefined {
+export function decodeRecoveryRecord(bytes: Bytes): RecoveryRecord | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;
   const fields = value as Readonly<Record<string, unknown>>;

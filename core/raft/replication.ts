@@ -14,7 +14,7 @@ import type { LogEntry } from "../ports/storage.ts";
 import { assert } from "../types/errors.ts";
 import type { LogIndex, NodeId } from "../types/ids.ts";
 import { checkAppend, withChecksum } from "./conflict.ts";
-import { changed, encodeConfiguration } from "./membership.ts";
+import { nextConfiguration, encodeConfiguration } from "./membership.ts";
 import {
   type Append,
   type AppendReply,
@@ -29,7 +29,7 @@ import {
 } from "./messages.ts";
 import type { Progress } from "./progress.ts";
 import { reachedByQuorum } from "./quorum.ts";
-import { recountRounds, roundAnswered, sendHeartbeats } from "./reads.ts";
+import { recountRounds, onRoundAcknowledged, sendHeartbeats } from "./reads.ts";
 import type { RaftState } from "./state.ts";
 import { continueTransfer } from "./transfer.ts";
 
@@ -47,9 +47,9 @@ export function beginLeadership(raft: RaftState): void {
 export function propose(raft: RaftState, id: number, proposals: readonly Proposal[]): void {
   let bytes = 0;
   for (const proposal of proposals) bytes += proposal.data.length;
-  const refusal = mayPropose(raft, bytes);
-  if (refusal !== undefined) {
-    raft.events.push({ kind: "dropped", id, reason: refusal });
+  const rejectReason = mayPropose(raft, bytes);
+  if (rejectReason !== undefined) {
+    raft.events.push({ kind: "dropped", id, reason: rejectReason });
     return;
   }
   raft.events.push({ kind: "accepted", id, index: raft.log.last + 1, count: proposals.length, term: raft.term });
@@ -57,10 +57,10 @@ export function propose(raft: RaftState, id: number, proposals: readonly Proposa
 }
 
 export function proposeChange(raft: RaftState, id: number, change: MembershipChange): void {
-  const configuration = changed(raft.membership.configuration, change);
-  const refusal = mayPropose(raft, 0) ?? mayChange(raft) ?? (configuration === undefined ? "change-refused" : undefined);
-  if (refusal !== undefined || configuration === undefined) {
-    raft.events.push({ kind: "dropped", id, reason: refusal ?? "change-refused" });
+  const configuration = nextConfiguration(raft.membership.configuration, change);
+  const rejectReason = mayPropose(raft, 0) ?? mayChange(raft) ?? (configuration === undefined ? "change-refused" : undefined);
+  if (rejectReason !== undefined || configuration === undefined) {
+    raft.events.push({ kind: "dropped", id, reason: rejectReason ?? "change-refused" });
     return;
   }
   raft.events.push({ kind: "accepted", id, index: raft.log.last + 1, count: 1, term: raft.term });
@@ -218,10 +218,10 @@ export function truncate(raft: RaftState, from: LogIndex): void {
 
 /**
  * Tells the leader that its entries are durable here. If the disk is still writing them,
- * {@link acknowledgeOwed} tells it later.
+ * {@link sendPendingAcknowledgement} tells it later.
  */
 export function acknowledge(raft: RaftState): void {
-  if (raft.matched > raft.log.durable && !raft.cannotWrite) raft.acknowledgementOwed = true;
+  if (raft.matched > raft.log.durable && !raft.cannotWrite) raft.isAcknowledgementPending = true;
   else sendAcknowledgement(raft);
 }
 
@@ -229,16 +229,17 @@ export function acknowledge(raft: RaftState): void {
  * Called when the disk has finished a write: acknowledges what the leader waits for, or a part of
  * it.
  */
-export function acknowledgeOwed(raft: RaftState): void {
+export function sendPendingAcknowledgement(raft: RaftState): void {
   // After a snapshot has replaced the log, a write that began before does not count.
   const recorded = raft.log.durable >= raft.log.purged;
-  if (raft.acknowledgementOwed && recorded && raft.leader !== undefined && raft.role === "follower") sendAcknowledgement(raft);
+  if (raft.isAcknowledgementPending && recorded && raft.leader !== undefined && raft.role === "follower")
+    sendAcknowledgement(raft);
 }
 
 function sendAcknowledgement(raft: RaftState): void {
   assert(raft.leader !== undefined, "a follower acknowledges only to a known leader");
   const index = raft.cannotWrite ? raft.matched : Math.min(raft.matched, raft.log.durable);
-  raft.acknowledgementOwed = index < raft.matched;
+  raft.isAcknowledgementPending = index < raft.matched;
   raft.send({
     kind: "appendReply",
     from: raft.id,
@@ -331,7 +332,7 @@ export function onHeartbeat(raft: RaftState, message: Heartbeat): void {
 export function onHeartbeatReply(raft: RaftState, reply: HeartbeatReply): void {
   const progress = raft.leadership?.progress.get(reply.from);
   if (progress === undefined) return;
-  if (reply.cannotWrite === undefined) roundAnswered(raft, progress, reply.round);
+  if (reply.cannotWrite === undefined) onRoundAcknowledged(raft, progress, reply.round);
   // The probe was sent before this round. As it is still unanswered, it or its answer was lost.
   if (reply.round > progress.waitingSince) progress.waiting = false;
   if (progress.state === "replicate" && progress.match < raft.log.last && mustWait(raft, progress))

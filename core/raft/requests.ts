@@ -15,7 +15,7 @@ import type { LogEntry } from "../ports/storage.ts";
 import { AgentError, assert, type ErrorCode, leadershipLost } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import type { DropReason, MembershipChange, Proposal, RaftEvent, RaftInput } from "./messages.ts";
-import { dropped, type Proposed, Waiter, WaiterQueue } from "./waiters.ts";
+import { proposalDroppedError, type AppliedProposal, Waiter, WaiterQueue } from "./waiters.ts";
 
 /** How long a proposal or read may wait. Consul 1.8: 30 s to enter the log. */
 export const waitMax: Millis = 30_000;
@@ -32,26 +32,27 @@ export class Requests {
   readonly #onResult: (took: Millis) => void;
   /** Not given to the machine yet. */
   #proposals: Proposal[] = [];
-  #proposers: Waiter<Proposed>[] = [];
+  #proposers: Waiter<AppliedProposal>[] = [];
   #readers: Waiter<LogIndex>[] = [];
   /**
-   * Given to the machine, and waiting for `accepted` or `dropped`, `readReady` or `readDropped`.
+   * Given to the machine, and waiting for `accepted` or `proposalDroppedError`, `readReady` or
+   * `readDropped`.
    */
-  readonly #asked = new Map<number, readonly Waiter<Proposed>[]>();
-  readonly #askedReads = new Map<number, readonly Waiter<LogIndex>[]>();
+  readonly #submittedProposals = new Map<number, readonly Waiter<AppliedProposal>[]>();
+  readonly #submittedReads = new Map<number, readonly Waiter<LogIndex>[]>();
   #idLast = 0;
   /** In the log, and waiting to be applied. */
-  readonly #proposed = new WaiterQueue<Proposed>();
+  readonly #proposed = new WaiterQueue<AppliedProposal>();
   /** Reads that may be answered once `index` is applied. */
   readonly #ready = new WaiterQueue<LogIndex>();
-  #readersAsked = 0;
+  #submittedReaders = 0;
   /**
    * Callers of `whenApplied`, for reads on followers. They are few, since the agent asks once for
    * many reads.
    */
   readonly #behind = new Set<Behind>();
   // Created once: a closure per proposal would cost as much as the proposal.
-  readonly #addProposer = (resolve: (value: Proposed) => void, reject: (error: AgentError) => void): void => {
+  readonly #addProposer = (resolve: (value: AppliedProposal) => void, reject: (error: AgentError) => void): void => {
     this.#proposers.push(new Waiter(resolve, reject, this.#clock.monotonic() + waitMax));
   };
   readonly #addReader = (resolve: (value: LogIndex) => void, reject: (error: AgentError) => void): void => {
@@ -70,7 +71,7 @@ export class Requests {
   }
   /** Number of waiting reads. */
   get reads(): number {
-    return this.#readers.length + this.#readersAsked + this.#ready.length;
+    return this.#readers.length + this.#submittedReaders + this.#ready.length;
   }
   /** Number of requests that wait for an index to be applied. */
   get behind(): number {
@@ -88,25 +89,25 @@ export class Requests {
     return Math.min(proposed, this.#ready.first?.deadline ?? Number.POSITIVE_INFINITY);
   }
 
-  propose(proposal: Proposal): Promise<Proposed> {
+  propose(proposal: Proposal): Promise<AppliedProposal> {
     this.#proposals.push(proposal);
     return new Promise(this.#addProposer);
   }
 
   /** Proposes entries that follow one another in the log. Settles when the last one does. */
-  proposeAll(proposals: readonly Proposal[]): Promise<Proposed> {
+  proposeAll(proposals: readonly Proposal[]): Promise<AppliedProposal> {
     assert(proposals.length > 0, "a batch has at least one proposal");
     const deadline = this.#clock.monotonic() + waitMax;
     for (const proposal of proposals) this.#proposals.push(proposal);
-    for (let at = 1; at < proposals.length; at++) this.#proposers.push(new Waiter<Proposed>(nothing, nothing, deadline));
+    for (let at = 1; at < proposals.length; at++) this.#proposers.push(new Waiter<AppliedProposal>(nothing, nothing, deadline));
     return new Promise(this.#addProposer);
   }
 
   /** Gives a change of membership to the machine at once, through `feed`. */
-  change(change: MembershipChange, feed: (input: RaftInput) => void): Promise<Proposed> {
+  change(change: MembershipChange, feed: (input: RaftInput) => void): Promise<AppliedProposal> {
     return new Promise((resolve, reject) => {
       const id = ++this.#idLast;
-      this.#asked.set(id, [new Waiter(resolve, reject, this.#clock.monotonic() + waitMax)]);
+      this.#submittedProposals.set(id, [new Waiter(resolve, reject, this.#clock.monotonic() + waitMax)]);
       feed({ kind: "change", id, change });
     });
   }
@@ -131,15 +132,15 @@ export class Requests {
     if (this.#proposals.length > 0) {
       const entries = this.#proposals;
       const id = ++this.#idLast;
-      this.#asked.set(id, this.#proposers);
+      this.#submittedProposals.set(id, this.#proposers);
       this.#proposals = [];
       this.#proposers = [];
       step({ kind: "propose", id, entries });
     }
     if (this.#readers.length > 0) {
       const id = ++this.#idLast;
-      this.#askedReads.set(id, this.#readers);
-      this.#readersAsked += this.#readers.length;
+      this.#submittedReads.set(id, this.#readers);
+      this.#submittedReaders += this.#readers.length;
       this.#readers = [];
       step({ kind: "read", id });
     }
@@ -147,7 +148,7 @@ export class Requests {
 
   accepted(event: Extract<RaftEvent, { kind: "accepted" }>): void {
     let index = event.index;
-    for (const waiter of take(this.#asked, event.id)) {
+    for (const waiter of take(this.#submittedProposals, event.id)) {
       waiter.index = index++;
       waiter.term = event.term;
       this.#proposed.push(waiter);
@@ -155,7 +156,7 @@ export class Requests {
   }
 
   dropped(id: number, reason: DropReason): void {
-    for (const waiter of take(this.#asked, id)) waiter.reject(dropped(reason));
+    for (const waiter of take(this.#submittedProposals, id)) waiter.reject(proposalDroppedError(reason));
   }
 
   readReady(id: number, index: LogIndex): void {
@@ -207,14 +208,14 @@ export class Requests {
     const error = new AgentError(code, { message });
     for (const waiter of this.#proposers) waiter.reject(error);
     for (const waiter of this.#readers) waiter.reject(error);
-    for (const waiters of this.#asked.values()) for (const waiter of waiters) waiter.reject(error);
-    for (const waiters of this.#askedReads.values()) for (const waiter of waiters) waiter.reject(error);
+    for (const waiters of this.#submittedProposals.values()) for (const waiter of waiters) waiter.reject(error);
+    for (const waiters of this.#submittedReads.values()) for (const waiter of waiters) waiter.reject(error);
     this.#proposals = [];
     this.#proposers = [];
     this.#readers = [];
-    this.#asked.clear();
-    this.#askedReads.clear();
-    this.#readersAsked = 0;
+    this.#submittedProposals.clear();
+    this.#submittedReads.clear();
+    this.#submittedReaders = 0;
     this.#proposed.rejectAll(code, message);
     this.#ready.rejectAll(code, message);
     for (const waiter of this.#behind) {
@@ -235,17 +236,17 @@ export class Requests {
   }
 
   #takeReaders(id: number): readonly Waiter<LogIndex>[] {
-    const waiters = take(this.#askedReads, id);
-    this.#readersAsked -= waiters.length;
+    const waiters = take(this.#submittedReads, id);
+    this.#submittedReaders -= waiters.length;
     return waiters;
   }
 }
 
 function nothing(): void {}
 
-function take<Value>(asked: Map<number, readonly Waiter<Value>[]>, id: number): readonly Waiter<Value>[] {
-  const waiters = asked.get(id);
+function take<Value>(submitted: Map<number, readonly Waiter<Value>[]>, id: number): readonly Waiter<Value>[] {
+  const waiters = submitted.get(id);
   assert(waiters !== undefined, "Raft completes each request once");
-  asked.delete(id);
+  submitted.delete(id);
   return waiters;
 }

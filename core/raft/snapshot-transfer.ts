@@ -173,7 +173,7 @@ export class SnapshotTransfer {
     if (failures === 0) return;
     const pause = Math.min(againAfterMax, againAfterMin * 2 ** Math.min(failures - 1, 10));
     const timer = this.#options.clock.after(pause, () => outgoing.give("late"));
-    for (let answer = await outgoing.reply(); answer !== undefined && answer !== "late"; answer = await outgoing.reply());
+    for (let response = await outgoing.reply(); response !== undefined && response !== "late"; response = await outgoing.reply());
     timer.cancel();
   }
 
@@ -207,9 +207,9 @@ export class SnapshotTransfer {
     for await (const part of snapshots.read(meta)) {
       for (let at = 0; at < part.length; at += chunkBytesMax) {
         if (pending !== undefined && offset + pending.length > taken) {
-          const answer = await this.#exchange(chunk(pending, false), outgoing);
-          if (answer === "installed") return meta.index;
-          taken = answer;
+          const response = await this.#exchange(chunk(pending, false), outgoing);
+          if (response === "installed") return meta.index;
+          taken = response;
         }
         offset += pending?.length ?? 0;
         pending = part.subarray(at, at + chunkBytesMax);
@@ -232,20 +232,20 @@ export class SnapshotTransfer {
       const reply = outgoing.reply();
       send(chunk);
       const timer = clock.after(replyTimeout, () => outgoing.give("late"));
-      for (let answer = await reply; ; answer = await outgoing.reply()) {
-        if (answer === "late") break;
-        if (answer === undefined || answer.status === "refused") {
+      for (let response = await reply; ; response = await outgoing.reply()) {
+        if (response === "late") break;
+        if (response === undefined || response.status === "refused") {
           timer.cancel();
           throw new AgentError("cancelled", {
-            message: answer === undefined ? "the transfer was aborted" : "the follower refused it",
+            message: response === undefined ? "the transfer was aborted" : "the follower refused it",
           });
         }
         // The follower is busy replacing its state machine. It is alive, however long that takes.
-        if (answer.status === "installing") sends = 0;
-        const taken = answer.status === "more" && answer.offset >= next && !chunk.last;
-        if (answer.status !== "installed" && !taken) continue;
+        if (response.status === "installing") sends = 0;
+        const taken = response.status === "more" && response.offset >= next && !chunk.last;
+        if (response.status !== "installed" && !taken) continue;
         timer.cancel();
-        return answer.status === "installed" ? "installed" : answer.offset;
+        return response.status === "installed" ? "installed" : response.offset;
       }
     }
     throw new AgentError("timeout", { message: "the follower does not answer" });
@@ -351,7 +351,7 @@ function attemptOf({ id, size }: SnapshotMeta): number {
 class Outgoing {
   /** `attempt` of the snapshot that is being sent, once it is known. */
   attempt: number | undefined;
-  #give: ((answer: SnapshotChunkReply | "late" | undefined) => void) | undefined;
+  #give: ((response: SnapshotChunkReply | "late" | undefined) => void) | undefined;
   #ended = false;
 
   /** The next answer; "late" when none arrives in time; undefined when the attempt is over. */
@@ -362,11 +362,11 @@ class Outgoing {
     });
   }
 
-  give(answer: SnapshotChunkReply | "late" | undefined): void {
-    if (answer === undefined) this.#ended = true;
+  give(response: SnapshotChunkReply | "late" | undefined): void {
+    if (response === undefined) this.#ended = true;
     const give = this.#give;
     this.#give = undefined;
-    give?.(answer);
+    give?.(response);
   }
 }
 

@@ -75,7 +75,7 @@ function jitterOf(raft: RaftState): number {
  * When a snapshot becomes due if nothing more is applied until then. Infinity when the log has
  * grown too little.
  */
-export function quietSnapshotAt(raft: RaftState): Millis {
+export function idleSnapshotAt(raft: RaftState): Millis {
   const { log, limits, snapshotRequested, appliedAt, appliedBytes, snapshotBytes } = raft;
   const worthIt = 4 * (log.applied - log.snapshot) >= limits.snapshotThreshold && 4 * appliedBytes >= snapshotBytes;
   if (!worthIt || snapshotRequested || raft.cannotWrite) return Number.POSITIVE_INFINITY;

@@ -152,7 +152,7 @@ export class RaftState {
   /** Follower: up to here, the log equals that of this term's leader. */
   matched: LogIndex = 0;
   /** Follower: the leader waits for an acknowledgement, which must wait for this server's disk. */
-  acknowledgementOwed = false;
+  isAcknowledgementPending = false;
 
   /**
    * Rises with each change of term or vote. hardStateDurable ≤ hardStateWritten ≤ hardStateVersion.
@@ -281,7 +281,7 @@ export class RaftState {
     // had sent but not stored.
     if (term > this.term || this.leader !== leader || this.role !== "follower") {
       this.matched = 0;
-      this.acknowledgementOwed = false;
+      this.isAcknowledgementPending = false;
     }
     if (term > this.term) this.changeHardState(term, undefined);
     this.#dropLeadership();

@@ -33,7 +33,7 @@ export function continueTransfer(raft: RaftState): void {
  * Tells the voter with the longest log to campaign, without waiting for it to catch up. The caller
  * steps down at once, which ends its lease. This spares the others an election timeout.
  */
-export function nameSuccessor(raft: RaftState): void {
+export function transferImmediately(raft: RaftState): void {
   const to = longestLog(raft);
   if (to !== undefined) raft.send({ kind: "timeoutNow", from: raft.id, to, term: raft.term });
 }
@@ -55,7 +55,7 @@ function longestLog(raft: RaftState): NodeId | undefined {
 }
 
 /** Ends a transfer whose time has run out. */
-export function transferDue(raft: RaftState): void {
+export function onTransferTimeout(raft: RaftState): void {
   const { leadership } = raft;
   if (leadership?.transfer !== undefined && raft.now >= leadership.transfer.deadline) leadership.transfer = undefined;
 }

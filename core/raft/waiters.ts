@@ -7,7 +7,7 @@ import type { LogIndex, Millis, Term } from "../types/ids.ts";
 import type { DropReason } from "./messages.ts";
 
 /** The answer to a proposer: the index of its entry, and the result of applying it. */
-export interface Proposed {
+export interface AppliedProposal {
   readonly index: LogIndex;
   readonly result: unknown;
 }
@@ -74,7 +74,7 @@ export class WaiterQueue<Value> {
 }
 
 /** The error for a proposal that the machine has dropped. */
-export function dropped(reason: DropReason): AgentError {
+export function proposalDroppedError(reason: DropReason): AgentError {
   switch (reason) {
     case "not-leader":
       return new AgentError("no-leader", { message: "No cluster leader" });

@@ -9,7 +9,7 @@
  * Decoding checks everything. A faulty peer, or an attacker that poses as one, can only make this
  * server drop a message.
  */
-import { encode, tryDecodeInPlace } from "../codec/cbor.ts";
+import { encode, tryDecodeZeroCopy } from "../codec/cbor.ts";
 import type { LogEntry } from "../ports/storage.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
@@ -77,7 +77,7 @@ function fieldsOf(message: RaftMessage): readonly unknown[] {
 export function decodeMessage(bytes: Bytes): RaftMessage | undefined {
   // The entries are kept, so they must not point into the caller's buffer. One copy of the message
   // is cheaper than one per entry.
-  const value = tryDecodeInPlace(new Uint8Array(bytes))?.value;
+  const value = tryDecodeZeroCopy(new Uint8Array(bytes))?.value;
   if (!Array.isArray(value)) return undefined;
   const fields = new Fields(value);
   const kind = kinds[fields.integer()];

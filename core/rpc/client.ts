@@ -11,7 +11,7 @@ import { withTimeout } from "../time/with-timeout.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, type ErrorCode, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { encodeRequest, type ReadBody, readResponse, readWhole, type RpcResponse } from "./codec.ts";
+import { encodeRequest, type ReadBody, readResponse, readDecodedBody, type RpcResponse } from "./codec.ts";
 import { firstByte } from "./first-byte.ts";
 import { YamuxSession, type YamuxStream } from "./yamux.ts";
 
@@ -62,7 +62,7 @@ export class RpcClient {
    * with `timeout`, `cancelled`, `connection-refused` or `connection-closed`.
    */
   call(to: Address, method: string, args: Encodable, options?: CallOptions): Promise<Value> {
-    return this.receive(to, method, args, readWhole, options);
+    return this.receive(to, method, args, readDecodedBody, options);
   }
 
   /**
@@ -208,7 +208,12 @@ export async function callOnce(
   const ended = new AgentError("connection-closed", { message: "rpc error making call: EOF" });
   try {
     stream.write(encodeRequest({ sequence: 1, method, args }));
-    const response = await withTimeout(clock, timeout, readResponse(new ValueReader(stream), readWhole), "i/o deadline reached");
+    const response = await withTimeout(
+      clock,
+      timeout,
+      readResponse(new ValueReader(stream), readDecodedBody),
+      "i/o deadline reached",
+    );
     if (response === undefined) throw ended;
     if (response.error !== "") throw failure(response.error);
     return response.body;

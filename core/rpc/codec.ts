@@ -6,7 +6,7 @@ import { Fields } from "../codec/fields.ts";
 import { type Encodable, encodeAll, type Encoded, encodePieces, Malformed, type Value } from "../codec/msgpack.ts";
 import type { ValueLimits, ValueReader } from "../codec/value-stream.ts";
 import type { Bytes } from "../types/bytes.ts";
-import { receivedArgs, sentArgs } from "./packed.ts";
+import { fromWireArgs, toWireArgs } from "./packed.ts";
 
 /** The limit for an answer's header, which contains the error text. */
 const headerBytesMax = 64 * 1024;
@@ -36,7 +36,7 @@ export interface RpcRequest {
    * Why the arguments could not be read. If it is set, the rest of the stream cannot be read
    * either.
    */
-  readonly fault?: Malformed;
+  readonly decodeError?: Malformed;
 }
 
 export interface RpcResponse<Body = Value> {
@@ -50,7 +50,7 @@ export interface RpcResponse<Body = Value> {
 export type ReadBody<Body> = (reader: ValueReader) => Promise<Body>;
 
 export function encodeRequest(request: { readonly sequence: number; readonly method: string; readonly args: Encodable }): Bytes {
-  return encodeAll({ Seq: request.sequence, ServiceMethod: request.method }, sentArgs(request.method, request.args));
+  return encodeAll({ Seq: request.sequence, ServiceMethod: request.method }, toWireArgs(request.method, request.args));
 }
 
 /**
@@ -79,9 +79,9 @@ export async function readRequest(reader: ValueReader, charge?: ValueLimits["cha
   try {
     const args = await reader.value(requestBytesMax, { valuesMax: requestValuesMax, ...(charge && { charge }) });
     if (args === undefined) throw new Malformed("connection ended after a request's header");
-    return { ...request, args: receivedArgs(request.method, args) };
+    return { ...request, args: fromWireArgs(request.method, args) };
   } catch (error) {
-    if (error instanceof Malformed) return { ...request, args: null, fault: error };
+    if (error instanceof Malformed) return { ...request, args: null, decodeError: error };
     throw error;
   }
 }
@@ -92,13 +92,13 @@ export async function readRequest(reader: ValueReader, charge?: ValueLimits["cha
  */
 export async function readResponse<Body = never>(
   reader: ValueReader,
-  readBody: ReadBody<Body | Value> = readWhole,
+  readBody: ReadBody<Body | Value> = readDecodedBody,
 ): Promise<RpcResponse<Body | Value> | undefined> {
   const header = await reader.value(headerBytesMax);
   if (header === undefined) return undefined;
   const fields = new Fields(header);
   const [sequence, error] = [fields.uint64("Seq"), fields.text("Error")];
-  return { sequence, error, body: await (error === "" ? readBody : readWhole)(reader) };
+  return { sequence, error, body: await (error === "" ? readBody : readDecodedBody)(reader) };
 }
 
 /**
@@ -106,7 +106,7 @@ export async function readResponse<Body = never>(
  * with true. Throws `Malformed`, also if the call fails or its stream ends before the last reply.
  */
 export async function readReplies(reader: ValueReader, take: (body: Value) => Promise<boolean>): Promise<void> {
-  let hasMore = await take(await readWhole(reader));
+  let hasMore = await take(await readDecodedBody(reader));
   // No variable holds a body while the next one is awaited, which may take minutes.
   const takeNext = (reply: RpcResponse | undefined): Promise<boolean> => {
     if (reply?.error !== "") throw new Malformed(reply?.error ?? "connection ended before the last reply");
@@ -116,12 +116,12 @@ export async function readReplies(reader: ValueReader, take: (body: Value) => Pr
 }
 
 /** Reads a body without decoding it, to forward it. */
-export function readToPass(reader: ValueReader): Promise<Encoded> {
+export function readRawBody(reader: ValueReader): Promise<Encoded> {
   return reader.encoded(passedBytesMax);
 }
 
 /** Reads and decodes a whole body. */
-export async function readWhole(reader: ValueReader): Promise<Value> {
+export async function readDecodedBody(reader: ValueReader): Promise<Value> {
   const body = await reader.value(bodyBytesMax);
   if (body === undefined) throw new Malformed("a response ends after its header");
   return body;

@@ -38,8 +38,8 @@ export async function readFirstByte(
   stream: ByteStream,
   limits: { readonly clock: Clock; readonly timeout: Millis },
 ): Promise<{ readonly type: number; readonly rest: ByteStream }> {
-  const late = new AgentError("timeout", { message: "i/o timeout" });
-  const timer = limits.clock.after(limits.timeout, () => stream.abort(late));
+  const timeoutError = new AgentError("timeout", { message: "i/o timeout" });
+  const timer = limits.clock.after(limits.timeout, () => stream.abort(timeoutError));
   try {
     for (;;) {
       const chunk = await stream.read();

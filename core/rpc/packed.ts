@@ -15,7 +15,7 @@ const packedArgsBytesMax = 4 * 1024 * 1024;
 const raw32 = 0xdb;
 
 /** Large pieces that are encoded already are not copied. */
-export function packed(...values: readonly Encodable[]): Encoded {
+export function packValues(...values: readonly Encodable[]): Encoded {
   const pieces = encodePieces(...values);
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
   return new Encoded([Uint8Array.of(raw32, length >>> 24, length >>> 16, length >>> 8, length), ...pieces]);
@@ -38,19 +38,19 @@ export class Unpacker {
 }
 
 /** The arguments of any call, as they are sent. */
-export function sentArgs(method: string, args: Encodable): Encodable {
+export function toWireArgs(method: string, args: Encodable): Encodable {
   if (!packedMethods.has(method)) return args;
   const fields: ReadonlyMap<string, Encodable> = isMap(args) ? args : new Map(Object.entries(args ?? {}));
-  return packed(fields.get("EntryKind") ?? "", args);
+  return packValues(fields.get("EntryKind") ?? "", args);
 }
 
-/** The reverse of {@link sentArgs}. Throws `Malformed`. */
-export function receivedArgs(method: string, args: Value): Value {
-  return packedMethods.has(method) ? unpackedArgs(args) : args;
+/** The reverse of {@link toWireArgs}. Throws `Malformed`. */
+export function fromWireArgs(method: string, args: Value): Value {
+  return packedMethods.has(method) ? unpackArgs(args) : args;
 }
 
 /** Throws `Malformed`. */
-export function unpackedArgs(args: Value): Value {
+export function unpackArgs(args: Value): Value {
   if (args instanceof Uint8Array && args.length > packedArgsBytesMax)
     throw new Malformed(`a config entry is larger than ${packedArgsBytesMax} bytes`);
   const values = new Unpacker(args);

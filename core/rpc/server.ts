@@ -7,7 +7,7 @@
  *                          ├─► TLS, unverified ────► plain calls of a few methods
  *                          └─► a protocol that the agent adds (`upgrades`): Raft between our servers, snapshots, gRPC
  */
-import { type ByteAllowance, ByteBudget, HeldBytes } from "../codec/byte-budget.ts";
+import { type ByteAllowance, ByteBudget, ByteReservation } from "../codec/byte-budget.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
@@ -23,7 +23,13 @@ import { FairSemaphore } from "../types/fair-semaphore.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import { withTimeout } from "../time/with-timeout.ts";
 import { meteredHandshake } from "../time/metered-handshake.ts";
-import { handshakeCost, slotsWithin, UnauthenticatedSlots, unauthenticatedShare, TimeBudget } from "../time/unauthenticated.ts";
+import {
+  handshakeCost,
+  capSlotsByDescriptors,
+  UnauthenticatedSlots,
+  unauthenticatedShare,
+  TimeBudget,
+} from "../time/unauthenticated.ts";
 import { SharedTurns } from "../time/turns.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";
@@ -125,7 +131,7 @@ class Server implements RpcServer {
   readonly #connections = new Map<ByteStream, AcceptedConnection | undefined>();
   readonly #unauthenticated: UnauthenticatedSlots;
   readonly #unauthenticatedTime: TimeBudget;
-  readonly #places: FairSemaphore;
+  readonly #semaphore: FairSemaphore;
   /** Streams of all yamux sessions. Each may hold a call that waits. */
   readonly #streams = new FairSemaphore(streamsMax, streamsPerClientMax);
   readonly #budget: ByteBudget;
@@ -141,8 +147,8 @@ class Server implements RpcServer {
     const { metrics = noMetrics, limits } = options;
     this.#budget = new ByteBudget(limits.requestBytesInFlightMax ?? requestBytesInFlightMaxDefault);
     this.#turns = new SharedTurns(options.clock);
-    this.#places = new FairSemaphore(limits.connectionsMax ?? connectionsMaxDefault, limits.connectionsPerClientMax);
-    this.#unauthenticated = new UnauthenticatedSlots(slotsWithin(limits.descriptorsMax, unverifiedConnectionsMax));
+    this.#semaphore = new FairSemaphore(limits.connectionsMax ?? connectionsMaxDefault, limits.connectionsPerClientMax);
+    this.#unauthenticated = new UnauthenticatedSlots(capSlotsByDescriptors(limits.descriptorsMax, unverifiedConnectionsMax));
     this.#unauthenticatedTime = new TimeBudget(options.clock, unauthenticatedShare);
     this.#accepted = metrics.counter("rpc.accept_conn");
     this.#requests = metrics.counter("rpc.request");
@@ -155,7 +161,7 @@ class Server implements RpcServer {
   }
 
   async start(): Promise<{ readonly port: number }> {
-    this.#options.acceptor?.onChange(() => void this.#askGateAgain());
+    this.#options.acceptor?.onChange(() => void this.#recheckConnections());
     this.#listener = await this.#options.streams.listen(this.#options.at, (stream) => void this.#accept(stream));
     return { port: this.#listener.local.port };
   }
@@ -170,7 +176,7 @@ class Server implements RpcServer {
   async #accept(stream: ByteStream): Promise<void> {
     const { logger } = this.#options;
     const client = stream.remote.host;
-    if (this.#stopped || !this.#places.take(client)) {
+    if (this.#stopped || !this.#semaphore.take(client)) {
       logger.log("error", "rpc: too many connections", { conn: from(stream) });
       stream.abort(new AgentError("rate-limited", { message: "too many connections" }));
       return;
@@ -188,7 +194,7 @@ class Server implements RpcServer {
     } finally {
       leave();
       this.#connections.delete(stream);
-      this.#places.leave(client);
+      this.#semaphore.leave(client);
     }
   }
 
@@ -211,11 +217,11 @@ class Server implements RpcServer {
   #admit(stream: ByteStream, opening: Opening, peer?: PeerCertificate): Opening | undefined {
     const entrant = { protocol: opening.type, peer };
     const isTls = opening.type === firstByte.tls || opening.type === firstByte.tlsInsecure;
-    const refusal = isTls
+    const rejectReason = isTls
       ? "TLS connection attempting to establish inner TLS connection"
-      : this.#options.acceptor?.refusal(entrant);
-    if (refusal !== undefined) {
-      this.#refuse(stream, refusal);
+      : this.#options.acceptor?.rejectReason(entrant);
+    if (rejectReason !== undefined) {
+      this.#refuse(stream, rejectReason);
       return undefined;
     }
     this.#connections.set(stream, entrant);
@@ -250,7 +256,7 @@ class Server implements RpcServer {
       default:
         break;
     }
-    const reason = refusals.get(type);
+    const reason = rejectReasons.get(type);
     logger.log(reason === undefined ? "error" : "warn", reason ?? "unrecognized RPC byte", { byte: type, conn: from(stream) });
     stream.abort(rejected(reason ?? "unrecognized RPC byte"));
   }
@@ -292,10 +298,10 @@ class Server implements RpcServer {
   }
 
   /** Connections last for months. One that would be refused now must not outlive the old rules. */
-  async #askGateAgain(): Promise<void> {
+  async #recheckConnections(): Promise<void> {
     for (const [stream, entrant] of this.#connections) {
-      const refusal = entrant && this.#options.acceptor?.refusal(entrant);
-      if (refusal !== undefined) this.#refuse(stream, refusal);
+      const rejectReason = entrant && this.#options.acceptor?.rejectReason(entrant);
+      if (rejectReason !== undefined) this.#refuse(stream, rejectReason);
       if (this.#turns.over) await this.#turns.next();
     }
   }
@@ -347,7 +353,7 @@ class Server implements RpcServer {
     allowance: ByteAllowance,
     handlers = this.#options.handlers,
   ): Promise<void> {
-    const held = new HeldBytes(allowance);
+    const held = new ByteReservation(allowance);
     try {
       const reader = new ValueReader(stream);
       while (await this.#serveCall(reader, held, stream, cancel, handlers)) {
@@ -362,7 +368,7 @@ class Server implements RpcServer {
   /** Answers one call. Returns false if the stream ends after it. */
   async #serveCall(
     reader: ValueReader,
-    held: HeldBytes,
+    held: ByteReservation,
     stream: ByteStream,
     cancel: Cancel,
     handlers: Handlers,
@@ -370,15 +376,15 @@ class Server implements RpcServer {
     const request = await readRequest(reader, (length) => held.charge(length));
     if (request === undefined) return false;
     this.#requests.add(1);
-    if (request.fault !== undefined) {
-      await send(stream, this.#refusal(request, request.fault, stream));
+    if (request.decodeError !== undefined) {
+      await send(stream, this.#malformedResponse(request, request.decodeError, stream));
       return false;
     }
     const handler = handlers.get(request.method);
     const response =
       handler === undefined
         ? encodeResponse(request, this.#missing(request.method, handlers), {})
-        : await this.#answer(handler, request, stream, cancel);
+        : await this.#handleRequest(handler, request, stream, cancel);
     if (response === undefined) return false;
     await send(stream, response);
     return handler !== undefined;
@@ -388,7 +394,7 @@ class Server implements RpcServer {
    * Returns undefined if this server is shutting down. The stream then ends without an answer, and
    * the caller tries the next server.
    */
-  async #answer(
+  async #handleRequest(
     handler: RpcHandler,
     request: RpcRequest,
     stream: ByteStream,
@@ -410,10 +416,10 @@ class Server implements RpcServer {
    * Answers a request whose arguments could not be read. The stream ends afterwards and further
    * input is ignored, as with Go's server.
    */
-  #refusal(request: RpcRequest, fault: Malformed, stream: ByteStream): readonly Bytes[] {
+  #malformedResponse(request: RpcRequest, decodeError: Malformed, stream: ByteStream): readonly Bytes[] {
     this.#requestErrors.add(1);
-    if (!isClosed(fault)) this.#options.logger.log("error", `rpc: ${fault.message}`, { conn: from(stream) });
-    return encodeResponse(request, `rpc: ${fault.message}`, {});
+    if (!isClosed(decodeError)) this.#options.logger.log("error", `rpc: ${decodeError.message}`, { conn: from(stream) });
+    return encodeResponse(request, `rpc: ${decodeError.message}`, {});
   }
 
   /** The error text of Go's net/rpc for an unknown method. */
@@ -426,7 +432,7 @@ class Server implements RpcServer {
   }
 }
 
-const refusals: ReadonlyMap<number, string> = new Map([
+const rejectReasons: ReadonlyMap<number, string> = new Map([
   [
     firstByte.raft,
     "refused a Raft connection: Proconsul's and Consul's servers cannot share a Raft cluster. See docs/guides/moving.md",

@@ -15,7 +15,7 @@ export interface TlsAcceptor {
    */
   secure(stream: ByteStream, protocol: "rpc" | "unverified"): Promise<SecureStream> | undefined;
   /** The reason why a connection is not served, or undefined. */
-  refusal(entrant: AcceptedConnection): string | undefined;
-  /** Calls `changed` whenever `refusal` may answer differently. */
+  rejectReason(entrant: AcceptedConnection): string | undefined;
+  /** Calls `changed` whenever `rejectReason` may answer differently. */
   onChange(changed: () => void): void;
 }

@@ -22,7 +22,7 @@
 import { Fields } from "../codec/fields.ts";
 import { decode, encode, Malformed } from "../codec/msgpack.ts";
 import { type Clock, type Crypto, type Timer, uuid } from "../ports/mod.ts";
-import { below, type Random } from "../ports/random.ts";
+import { randomBelow, type Random } from "../ports/random.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
 import type { CallFragment } from "./inputs.ts";
@@ -41,7 +41,7 @@ const callTimeMax: Millis = 50_000;
 export const callIdMin = 0x8000_0000;
 
 export type CallOutcome =
-  | { readonly kind: "answered"; readonly answer: Bytes }
+  | { readonly kind: "completed"; readonly response: Bytes }
   /**
    * "foreign": the member does not know calls. "busy": this member makes too many. "unreached": the
    * request was not carried out. "lost": it may have been.
@@ -80,7 +80,7 @@ interface Calling extends End {
 }
 
 interface Called extends End {
-  stage: "receiving" | "working" | "answering";
+  stage: "receiving" | "working" | "responding";
 }
 
 export class Calls {
@@ -93,7 +93,7 @@ export class Calls {
   constructor(options: CallsOptions) {
     this.#options = options;
     // A callee may still remember the IDs that this member used before a restart.
-    this.#count = below(options.random, callIdMin - 1);
+    this.#count = randomBelow(options.random, callIdMin - 1);
   }
 
   /** `request` has between 1 and `callBytesMax` bytes. Never rejects. */
@@ -103,17 +103,17 @@ export class Calls {
       const end = this.#open({ partner, id: callIdMin + (this.#count++ % callIdMin) });
       const call = { ...end, outgoing: request, deadline: end.heardAt + callTimeMax, resolve };
       this.#calling.set(keyOf(call), call);
-      this.#ask(call);
+      this.#sendRequest(call);
     });
   }
 
   receive(fragment: CallFragment): void {
     const content = decodeFragment(fragment.payload);
     const call = this.#calling.get(keyOf(fragment));
-    if (fragment.way === "ask" && content !== undefined) this.#onAsked(fragment, content);
+    if (fragment.way === "request" && content !== undefined) this.#onRequest(fragment, content);
     else if (call === undefined) return;
     else if (fragment.way === "ack") this.#end(call, { kind: "foreign" });
-    else if (content !== undefined) this.#onAnswered(call, content);
+    else if (content !== undefined) this.#onResponse(call, content);
   }
 
   stop(): void {
@@ -125,25 +125,25 @@ export class Calls {
     return { partner, id, ticket: "", outgoing: emptyBytes, delivered: 0, incoming: emptyBytes, heardAt };
   }
 
-  #ask(call: Calling): void {
+  #sendRequest(call: Calling): void {
     const { clock } = this.#options;
     call.timer?.cancel();
-    call.timer = clock.after(repeatInterval, () => this.#ask(call));
+    call.timer = clock.after(repeatInterval, () => this.#sendRequest(call));
     if (clock.monotonic() >= Math.min(call.deadline, call.heardAt + silenceMax)) this.#giveUp(call);
-    else this.#send("ask", call);
+    else this.#send("request", call);
   }
 
-  #onAnswered(call: Calling, content: Content): void {
+  #onResponse(call: Calling, content: Content): void {
     const isFirst = call.ticket === "";
     if (isFirst) call.ticket = content.ticket;
     if (content.ticket !== call.ticket) return;
     call.heardAt = this.#options.clock.monotonic();
     const hasMoved = take(call, content);
-    if (isComplete(call, content)) this.#end(call, { kind: "answered", answer: call.incoming });
-    else if (isFirst || hasMoved) this.#ask(call);
+    if (isComplete(call, content)) this.#end(call, { kind: "completed", response: call.incoming });
+    else if (isFirst || hasMoved) this.#sendRequest(call);
   }
 
-  #onAsked(fragment: CallFragment, content: Content): void {
+  #onRequest(fragment: CallFragment, content: Content): void {
     const { clock, serve } = this.#options;
     if (serve === undefined) return;
     const now = clock.monotonic();
@@ -155,7 +155,7 @@ export class Calls {
       take(call, content);
       if (call.stage === "receiving" && isComplete(call, content)) void this.#work(call, serve);
     }
-    this.#send("answer", call);
+    this.#send("response", call);
   }
 
   /** Makes room by forgetting the oldest call that is not at work. Undefined if all of them are. */
@@ -173,11 +173,11 @@ export class Calls {
   async #work(call: Called, serve: Serve): Promise<void> {
     call.stage = "working";
     call.outgoing = await serve(call.incoming, call.partner);
-    call.stage = "answering";
-    this.#send("answer", call);
+    call.stage = "responding";
+    this.#send("response", call);
   }
 
-  #send(way: "ask" | "answer", end: End): void {
+  #send(way: "request" | "response", end: End): void {
     this.#options.send({ kind: "fragment", way, partner: end.partner, id: end.id, payload: encodeFragment(end) });
   }
 

@@ -62,4 +62,4 @@ export const serfDefaults: Omit<SerfConfig, "name" | "tags"> = {
  * The versions that Consul 1.8 announces: memberlist's lowest, highest and current protocol, then
  * Serf's.
  */
-export const consulVersion: Uint8Array = Uint8Array.of(1, 5, 2, 2, 5, 4);
+export const consulProtocolVersions: Uint8Array = Uint8Array.of(1, 5, 2, 2, 5, 4);

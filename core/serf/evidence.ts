@@ -2,7 +2,7 @@
  * Why members of a gossip pool were accused of having failed, as far as this agent knows; see
  * core/swim/evidence.ts.
  */
-import type { Accusation as Heard } from "../swim/evidence.ts";
+import type { SuspicionRecord } from "../swim/evidence.ts";
 import type { SwimMachine } from "../swim/swim.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 
@@ -10,17 +10,17 @@ export interface Evidence {
   /** This agent's own health score: 0 is healthy. */
   readonly health: number;
   /** The latest few hundred accusations, oldest first. */
-  readonly accusations: readonly Accusation[];
+  readonly suspicions: readonly SuspicionReport[];
   /** When this agent's process was paused, and how late it then was. */
-  readonly stalls: readonly { readonly at: EpochMillis; readonly late: Millis }[];
+  readonly stalls: readonly { readonly at: EpochMillis; readonly lag: Millis }[];
 }
 
-export interface Accusation {
+export interface SuspicionReport {
   readonly node: string;
   readonly incarnation: number;
   readonly at: EpochMillis;
   readonly by: string;
-  readonly grounds: AccusationCause;
+  readonly cause: SuspicionReportCause;
   /** Other members that accused it, too. Each of them shortened its time to refute. */
   readonly confirmations: readonly { readonly by: string; readonly at: EpochMillis }[];
   readonly outcome: "open" | "refuted" | "dead" | "left";
@@ -31,14 +31,14 @@ export interface Accusation {
   readonly returnedAt: EpochMillis | undefined;
 }
 
-export type AccusationCause =
+export type SuspicionReportCause =
   /** This agent's own probe: a ping, then pings through helpers and over a stream. */
   | {
       readonly kind: "probe";
       readonly sentAt: EpochMillis;
       readonly directTimeout: Millis;
       readonly timeout: Millis;
-      readonly helpers: readonly { readonly via: string; readonly answer: "nack" | "silence" | "unasked" }[];
+      readonly helpers: readonly { readonly via: string; readonly result: "nack" | "silence" | "unasked" }[];
       readonly stream: "failed" | "silence" | "unasked";
       readonly health: number;
     }
@@ -49,7 +49,7 @@ export type AccusationCause =
   | { readonly kind: "gossip" | "exchange" };
 
 /** The evidence of an agent that is in no pool. */
-export const noEvidence: Evidence = { health: 0, accusations: [], stalls: [] };
+export const noEvidence: Evidence = { health: 0, suspicions: [], stalls: [] };
 
 /**
  * SWIM's evidence, with wall-clock times. `toWall` is the current wall time minus the current
@@ -59,20 +59,20 @@ export function evidenceOf(swim: SwimMachine, node: string | undefined, toWall: 
   const { evidence, healthScore } = swim;
   return {
     health: healthScore,
-    accusations: evidence.accusations(node).map((accusation) => dated(accusation, toWall)),
-    stalls: evidence.stalls.map(({ at, late }) => ({ at: at + toWall, late })),
+    suspicions: evidence.suspicions(node).map((suspicion) => dated(suspicion, toWall)),
+    stalls: evidence.stalls.map(({ at, lag }) => ({ at: at + toWall, lag })),
   };
 }
 
-function dated(heard: Heard, toWall: number): Accusation {
-  const { grounds, confirmations } = heard;
+function dated(record: SuspicionRecord, toWall: number): SuspicionReport {
+  const { cause, confirmations } = record;
   const wall = (time: Millis | undefined): number | undefined => (time === undefined ? undefined : time + toWall);
   return {
-    ...heard,
-    at: heard.at + toWall,
-    grounds: grounds.kind === "probe" ? { ...grounds, sentAt: grounds.sentAt + toWall } : grounds,
+    ...record,
+    at: record.at + toWall,
+    cause: cause.kind === "probe" ? { ...cause, sentAt: cause.sentAt + toWall } : cause,
     confirmations: confirmations.map(({ by, at }) => ({ by, at: at + toWall })),
-    settledAt: wall(heard.settledAt),
-    returnedAt: wall(heard.returnedAt),
+    settledAt: wall(record.settledAt),
+    returnedAt: wall(record.returnedAt),
   };
 }

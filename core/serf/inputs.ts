@@ -9,7 +9,7 @@ import type { MemberEventKind } from "./members.ts";
 export interface CallFragment {
   readonly kind: "fragment";
   /** Only members that do not know calls send "ack". */
-  readonly way: "ask" | "answer" | "ack";
+  readonly way: "request" | "response" | "ack";
   readonly partner: string;
   readonly id: number;
   readonly payload: Bytes;
@@ -39,10 +39,10 @@ export type SerfInput =
       readonly relayFactor?: number;
     }
   /**
-   * The key change that the event `keys` announced is on disk, or failed with `problem`. The member
+   * The key change that the event `keys` announced is on disk, or failed with `error`. The member
    * that asked for it gets its answer now.
    */
-  | { readonly kind: "keysStored"; readonly change: number; readonly problem: string | undefined };
+  | { readonly kind: "keysStored"; readonly change: number; readonly error: string | undefined };
 
 /** Reports from the machine to its owner, in the order in which things happened. */
 export type SerfEvent =
@@ -51,9 +51,9 @@ export type SerfEvent =
   | { readonly kind: "user"; readonly name: string; readonly payload: Bytes; readonly time: number; readonly coalesce: boolean }
   /** A query that Serf does not answer itself. */
   | { readonly kind: "query"; readonly name: string; readonly payload: Bytes; readonly from: string; readonly time: number }
-  | { readonly kind: "answer"; readonly token: number; readonly from: string; readonly payload: Bytes }
+  | { readonly kind: "response"; readonly token: number; readonly from: string; readonly payload: Bytes }
   /** The question is over, and no more answers follow. */
-  | { readonly kind: "answered"; readonly token: number }
+  | { readonly kind: "completed"; readonly token: number }
   /**
    * A query has changed the keyring, so far only in memory. The answer waits for the input
    * `keysStored`.

@@ -7,7 +7,7 @@ import { decode, Malformed } from "../codec/msgpack.ts";
 import type { Keyring } from "../swim/keyring.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
-import { messageLimits, serfType, typed } from "./wire.ts";
+import { messageLimits, serfType, encodeWithType } from "./wire.ts";
 
 export type KeyOperation = "install" | "use" | "remove" | "list";
 
@@ -47,7 +47,7 @@ export interface KeySummary {
 const listedKeysMax = 40;
 
 export function encodeKeyRequest(key: Bytes): Bytes {
-  return typed(serfType.keyRequest, { Key: key });
+  return encodeWithType(serfType.keyRequest, { Key: key });
 }
 
 /** Carries out a request. `changed`: the keyring may have changed and must be stored. */
@@ -56,7 +56,7 @@ export function applyKeyRequest(
   payload: Bytes | undefined,
   keyring: Keyring,
 ): { readonly response: KeyResponse; readonly changed: boolean } {
-  const refused = (message: string) => ({ response: refusedKeys(message), changed: false });
+  const refused = (message: string) => ({ response: keyErrorResponse(message), changed: false });
   if (keyring.primary === undefined) {
     return refused(
       operation === "list" ? "Keyring is empty (encryption not enabled)" : "No keyring to modify (encryption not enabled)",
@@ -74,12 +74,12 @@ export function applyKeyRequest(
     if (!(error instanceof Malformed)) throw error;
     return refused(`Failed to decode key request: ${error.message}`);
   }
-  const refusal = change(operation, key, keyring);
-  if (refusal !== undefined) return refused(refusal);
+  const rejectReason = change(operation, key, keyring);
+  if (rejectReason !== undefined) return refused(rejectReason);
   return { response: { result: true, message: "", keys: undefined, primaryKey: "" }, changed: true };
 }
 
-export function refusedKeys(message: string): KeyResponse {
+export function keyErrorResponse(message: string): KeyResponse {
   return { result: false, message, keys: undefined, primaryKey: "" };
 }
 
@@ -105,12 +105,15 @@ export function encodeKeyResponse(response: KeyResponse, fits: (payload: Bytes) 
 }
 
 /** Combines the answers. Never throws: an unreadable answer counts as an error of its member. */
-export function summarise(answers: readonly { readonly from: string; readonly payload: Bytes }[], nodes: number): KeySummary {
+export function summarizeKeyResponses(
+  responses: readonly { readonly from: string; readonly payload: Bytes }[],
+  nodes: number,
+): KeySummary {
   const messages: [string, string][] = [];
   const keys = new Map<string, number>();
   const primaryKeys = new Map<string, number>();
   let errors = 0;
-  for (const { from, payload } of answers) {
+  for (const { from, payload } of responses) {
     const response = decodeKeyResponse(payload);
     if (!response.result) errors++;
     if (!response.result || response.message !== "") messages.push([from, response.message]);
@@ -122,7 +125,7 @@ export function summarise(answers: readonly { readonly from: string; readonly pa
     keys: Object.fromEntries(keys),
     primaryKeys: Object.fromEntries(primaryKeys),
     nodes,
-    responses: answers.length,
+    responses: responses.length,
     errors,
   };
 }
@@ -141,7 +144,7 @@ function change(operation: "install" | "use" | "remove", key: Bytes, keyring: Ke
 }
 
 function encodeWhole(response: KeyResponse): Bytes {
-  return typed(serfType.keyResponse, {
+  return encodeWithType(serfType.keyResponse, {
     Keys: response.keys ?? null,
     Message: response.message,
     PrimaryKey: response.primaryKey,
@@ -150,7 +153,7 @@ function encodeWhole(response: KeyResponse): Bytes {
 }
 
 function decodeKeyResponse(payload: Bytes): KeyResponse {
-  if (payload[0] !== serfType.keyResponse) return refusedKeys(`Invalid key query response type: ${payload[0] ?? "none"}`);
+  if (payload[0] !== serfType.keyResponse) return keyErrorResponse(`Invalid key query response type: ${payload[0] ?? "none"}`);
   try {
     const fields = new Fields(decode(payload.subarray(1), messageLimits));
     return {
@@ -161,6 +164,6 @@ function decodeKeyResponse(payload: Bytes): KeyResponse {
     };
   } catch (error) {
     if (!(error instanceof Malformed)) throw error;
-    return refusedKeys(`Failed to decode key query response: ${error.message}`);
+    return keyErrorResponse(`Failed to decode key query response: ${error.message}`);
   }
 }

@@ -101,7 +101,7 @@ export class SerfMembers {
       status: intent?.kind === "leave" ? ("leaving" as const) : ("alive" as const),
       statusTime: known?.statusTime ?? intent?.time ?? 0,
     };
-    const agreed = this.#members.shared(state.name, (other) => isAlike(other, found));
+    const agreed = this.#members.interned(state.name, (other) => isAlike(other, found));
     // A spread with further fields would give each member a shape of its own in Node 20, and every
     // look at all members would take many times as long.
     return this.#put(agreed ?? Object.assign(memberOf(state, ownPort), found, { goneAt: 0, pruneAt: Number.POSITIVE_INFINITY }));
@@ -143,7 +143,7 @@ export class SerfMembers {
     if (member.status === "leaving") this.#put({ ...member, statusTime, status: "alive", pruneAt: Number.POSITIVE_INFINITY });
     else {
       const later = { ...member, statusTime };
-      this.#put(this.#members.shared(member.name, (other) => isAlike(other, later)) ?? later);
+      this.#put(this.#members.interned(member.name, (other) => isAlike(other, later)) ?? later);
     }
     return { rebroadcast: true };
   }

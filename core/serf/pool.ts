@@ -21,16 +21,16 @@ import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { mapConcurrently } from "../time/map-concurrently.ts";
 import { type CallOutcome, Calls } from "./calls.ts";
-import { consulVersion, serfDefaults, type SerfConfig } from "./config.ts";
-import { encodeKeyRequest, type KeyOperation, keyQueries, type KeySummary, summarise } from "./keys.ts";
+import { consulProtocolVersions, serfDefaults, type SerfConfig } from "./config.ts";
+import { encodeKeyRequest, type KeyOperation, keyQueries, type KeySummary, summarizeKeyResponses } from "./keys.ts";
 import type { SerfEvent, SerfInput } from "./inputs.ts";
 import { type SerfMeasure, SerfMetrics } from "./metrics.ts";
-import { SerfMachine, snapshotOf } from "./serf.ts";
+import { SerfMachine, toPublicMember } from "./serf.ts";
 import type { SnapshotContent } from "./snapshot.ts";
 import { loadSnapshot, SnapshotFile } from "./snapshot-file.ts";
 import { encodeSerf, encodeTags } from "./wire.ts";
 import { strconvFailure } from "../go/numbers.ts";
-import { errorList } from "../go/text.ts";
+import { formatMultiError } from "../go/text.ts";
 
 export interface PoolOptions {
   readonly clock: Clock;
@@ -78,7 +78,7 @@ export interface PoolOptions {
   readonly onEvent: (event: PoolEvent) => void;
 }
 
-export type PoolEvent = Exclude<SerfEvent, { readonly kind: "log" | "answer" | "answered" | "fragment" }>;
+export type PoolEvent = Exclude<SerfEvent, { readonly kind: "log" | "response" | "completed" | "fragment" }>;
 
 export interface Pool {
   /**
@@ -109,14 +109,14 @@ export interface Pool {
   leave(): Promise<void>;
   forceLeave(name: string, prune: boolean): Promise<void>;
   /** Something other than gossip suggests that this member is gone. It is probed at once. */
-  doubt(name: string): void;
+  probeNow(name: string): void;
   /** Sends an event to all members; each receives it once. Rejects with `too-large`. */
   userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void>;
   setTags(tags: Readonly<Record<string, string>>): void;
   /** Asks one member. Never rejects. */
   call(member: string, request: Bytes): Promise<CallOutcome>;
   /** Asks all members. Resolves to their answers when the time is up, or when all have answered. */
-  query(name: string, payload: Bytes | undefined, options?: QueryOptions): Promise<readonly PoolAnswer[]>;
+  query(name: string, payload: Bytes | undefined, options?: QueryOptions): Promise<readonly NodeResponse[]>;
   /**
    * Changes or lists the keys of all members. If some of them fail, this rejects with `rejected`
    * and a text such as "1/3 nodes reported failure", with the summary as cause.
@@ -150,7 +150,7 @@ interface QueryOptions {
   readonly relayFactor?: number;
 }
 
-interface PoolAnswer {
+interface NodeResponse {
   readonly from: string;
   readonly payload: Bytes;
 }
@@ -169,11 +169,11 @@ const joinedAtOnceMax = 8;
 /** How long to wait until the leave message was sent often enough. */
 const leaveTimeout: Millis = 5000;
 
-interface Question {
-  readonly answers: PoolAnswer[];
+interface PendingQuery {
+  readonly responses: NodeResponse[];
   /** When this many members have answered, no answer is missing. */
   readonly expected: number;
-  readonly resolve: (answers: readonly PoolAnswer[]) => void;
+  readonly resolve: (responses: readonly NodeResponse[]) => void;
 }
 
 class GossipPool implements Pool {
@@ -190,7 +190,7 @@ class GossipPool implements Pool {
   #port = 0;
   #stopped = false;
   readonly #waiters = new Set<() => void>();
-  readonly #questions = new Map<number, Question>();
+  readonly #pendingQueries = new Map<number, PendingQuery>();
   readonly #calls: Calls;
   #nextToken = 1;
   #snapshot: SnapshotFile | undefined;
@@ -261,7 +261,7 @@ class GossipPool implements Pool {
       // A separate generator, because the LAN pool and the WAN pool of one agent must not draw the
       // same numbers.
       random: random.fork(`gossip ${kind}`),
-      swim: { ...lanDefaults, ...gossip, ...timing, name, address, port: this.#port, version: consulVersion },
+      swim: { ...lanDefaults, ...gossip, ...timing, name, address, port: this.#port, version: consulProtocolVersions },
       serf: { ...serfDefaults, ...serf, name, tags, gossipInterval: gossip.gossipInterval },
     });
     this.#driver.run(this.#machine, () => this.#turn());
@@ -291,14 +291,14 @@ class GossipPool implements Pool {
   }
 
   members(): readonly Member[] {
-    return [...this.#running().members.values()].map(snapshotOf);
+    return [...this.#running().members.values()].map(toPublicMember);
   }
 
   self(): Member {
     const member = this.#running().members.get(this.#options.name);
     if (member === undefined)
       throw new AgentError("closed", { message: `${this.#options.name} is not a member of its own pool` });
-    return snapshotOf(member);
+    return toPublicMember(member);
   }
 
   async join(addresses: readonly string[], { quiet = false }: { readonly quiet?: boolean } = {}): Promise<number> {
@@ -318,7 +318,7 @@ class GossipPool implements Pool {
     const failures = outcomes.filter((outcome) => outcome !== undefined);
     const joined = outcomes.length - failures.length;
     if (joined > 0) this.#feed({ kind: "joinIntent" });
-    else if (failures.length > 0) throw new AgentError("rejected", { message: errorList(failures) });
+    else if (failures.length > 0) throw new AgentError("rejected", { message: formatMultiError(failures) });
     return joined;
   }
 
@@ -366,7 +366,7 @@ class GossipPool implements Pool {
       this.#serfLogger.log("warn", `serf: Not announcing the leave, because another node has the name ${name}`);
       return;
     }
-    const heard = machine.swim.members.some(
+    const hasPeers = machine.swim.members.some(
       (member) => member.name !== name && (member.condition === "alive" || member.condition === "suspect"),
     );
     this.#feed({ kind: "leaveIntent" });
@@ -375,7 +375,7 @@ class GossipPool implements Pool {
     await this.#until(() => machine.swim.leaveSent, leaveTimeout);
     // Members that have not heard the message yet still get answers to their pings, and so do not
     // report a failure.
-    if (heard) await this.#until(() => false, serf?.leavePropagateDelay ?? serfDefaults.leavePropagateDelay);
+    if (hasPeers) await this.#until(() => false, serf?.leavePropagateDelay ?? serfDefaults.leavePropagateDelay);
   }
 
   async forceLeave(name: string, prune: boolean): Promise<void> {
@@ -383,8 +383,8 @@ class GossipPool implements Pool {
     this.#feed({ kind: "forceLeave", node: name, prune });
   }
 
-  doubt(name: string): void {
-    this.#feed({ kind: "doubt", node: name });
+  probeNow(name: string): void {
+    this.#feed({ kind: "probeNow", node: name });
   }
 
   async userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void> {
@@ -409,11 +409,11 @@ class GossipPool implements Pool {
     this.#feed({ kind: "userEvent", name, payload, coalesce });
   }
 
-  query(name: string, payload: Bytes | undefined, options: QueryOptions = {}): Promise<readonly PoolAnswer[]> {
+  query(name: string, payload: Bytes | undefined, options: QueryOptions = {}): Promise<readonly NodeResponse[]> {
     const machine = this.#running();
     const token = this.#nextToken++;
     return new Promise((resolve) => {
-      this.#questions.set(token, { answers: [], expected: machine.members.count("alive"), resolve });
+      this.#pendingQueries.set(token, { responses: [], expected: machine.members.count("alive"), resolve });
       this.#feed({ kind: "query", token, name, payload, ...options });
       if (this.#stopped) this.#settle(token);
     });
@@ -426,7 +426,7 @@ class GossipPool implements Pool {
   async keys(operation: KeyOperation, key: Bytes = emptyBytes, options: QueryOptions = {}): Promise<KeySummary> {
     const nodes = this.#running().members.count("alive");
     const name = [...keyQueries].find(([, known]) => known === operation)?.[0] as string;
-    const summary = summarise(await this.query(name, encodeKeyRequest(key), options), nodes);
+    const summary = summarizeKeyResponses(await this.query(name, encodeKeyRequest(key), options), nodes);
     const { errors, responses } = summary;
     if (errors > 0) throw new AgentError("rejected", { message: `${errors}/${nodes} nodes reported failure`, cause: summary });
     if (responses !== nodes)
@@ -483,7 +483,7 @@ class GossipPool implements Pool {
     this.#stopped = true;
     this.#calls.stop();
     for (const check of [...this.#waiters]) check();
-    for (const token of [...this.#questions.keys()]) this.#settle(token);
+    for (const token of [...this.#pendingQueries.keys()]) this.#settle(token);
     await Promise.all([this.#driver.close(), this.#snapshot?.close()]);
   }
 
@@ -519,8 +519,8 @@ class GossipPool implements Pool {
       } else if (event.kind === "user") this.#serfMetrics.onUserEvent(event.name);
       else if (event.kind === "query") this.#serfMetrics.onQuery();
       if (event.kind === "keys") void this.#storeKeys(event.change);
-      if (event.kind === "answer") this.#answered(event.token, event);
-      else if (event.kind === "answered") this.#settle(event.token);
+      if (event.kind === "response") this.#onResponse(event.token, event);
+      else if (event.kind === "completed") this.#settle(event.token);
       else if (event.kind === "fragment") this.#calls.receive(event);
       else if (event.kind !== "log") this.#options.onEvent(event);
       else {
@@ -534,14 +534,14 @@ class GossipPool implements Pool {
 
   /** Never rejects. The member that asked for the change gets the error as its answer. */
   async #storeKeys(change: number): Promise<void> {
-    let problem: string | undefined;
+    let reason: string | undefined;
     try {
       await this.#options.storeKeys?.(this.#keyring.encoded());
     } catch (error) {
-      problem = `Failed to write keyring file: ${messageOf(error)}`;
-      this.#serfLogger.log("error", `serf: ${problem}`);
+      reason = `Failed to write keyring file: ${messageOf(error)}`;
+      this.#serfLogger.log("error", `serf: ${reason}`);
     }
-    this.#feed({ kind: "keysStored", change, problem });
+    this.#feed({ kind: "keysStored", change, error: reason });
   }
 
   /** Marks the snapshot for writing if anything in it has changed. */
@@ -589,17 +589,17 @@ class GossipPool implements Pool {
     if (known.size > 0 && !this.#stopped) this.#serfLogger.log("warn", "serf: Failed to re-join any previously known node");
   }
 
-  #answered(token: number, { from, payload }: PoolAnswer): void {
-    const question = this.#questions.get(token);
-    if (question === undefined) return;
-    question.answers.push({ from, payload });
-    if (question.answers.length >= question.expected) this.#settle(token);
+  #onResponse(token: number, { from, payload }: NodeResponse): void {
+    const pending = this.#pendingQueries.get(token);
+    if (pending === undefined) return;
+    pending.responses.push({ from, payload });
+    if (pending.responses.length >= pending.expected) this.#settle(token);
   }
 
   #settle(token: number): void {
-    const question = this.#questions.get(token);
-    this.#questions.delete(token);
-    question?.resolve(question.answers);
+    const pending = this.#pendingQueries.get(token);
+    this.#pendingQueries.delete(token);
+    pending?.resolve(pending.responses);
   }
 
   /**

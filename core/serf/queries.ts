@@ -11,7 +11,7 @@
  * old.
  */
 import type { Address } from "../ports/net.ts";
-import { below, type Random, shuffle } from "../ports/random.ts";
+import { randomBelow, type Random, shuffle } from "../ports/random.ts";
 import type { LogLevel } from "../ports/telemetry.ts";
 import type { Member } from "./member.ts";
 import { ceilLog10 } from "../structures/log2.ts";
@@ -22,7 +22,7 @@ import type { Millis } from "../types/ids.ts";
 import { callIdMin } from "./calls.ts";
 import type { SerfConfig } from "./config.ts";
 import type { CallFragment, SerfEvent, SerfInput } from "./inputs.ts";
-import { applyKeyRequest, encodeKeyResponse, type KeyOperation, type KeyResponse, keyQueries, refusedKeys } from "./keys.ts";
+import { applyKeyRequest, encodeKeyResponse, type KeyOperation, type KeyResponse, keyQueries, keyErrorResponse } from "./keys.ts";
 import type { LamportClock } from "./lamport.ts";
 import type { SerfMembers } from "./members.ts";
 import { type Query, type QueryResponse, queryFlags, type Relay, responseFlags } from "./messages.ts";
@@ -44,7 +44,7 @@ const unstoredMax = 64;
  * The maximum number of answers accepted to one query, in addition to two for each known member.
  * The extra ones are for members that have joined since. Any more must be forged.
  */
-const answersMin = 64;
+const responsesMin = 64;
 /** Protocol version from which members relay answers. */
 const relayProtocol = 5;
 
@@ -93,15 +93,15 @@ export class Queries {
     for (const { time, id } of this.#ring.expire(now)) {
       const token = this.#tokens.get(`${time} ${id}`);
       this.#tokens.delete(`${time} ${id}`);
-      if (token !== undefined) this.#options.emit({ kind: "answered", token });
+      if (token !== undefined) this.#options.emit({ kind: "completed", token });
     }
   }
 
-  ask(now: Millis, question: SerfInput & { readonly kind: "query" }): void {
-    const { token, name, payload, timeout = this.#timeout(), relayFactor = 0 } = question;
+  start(now: Millis, input: SerfInput & { readonly kind: "query" }): void {
+    const { token, name, payload, timeout = this.#timeout(), relayFactor = 0 } = input;
     const query: Query = {
       ...this.#origin(),
-      id: below(this.#options.random, callIdMin - 1),
+      id: randomBelow(this.#options.random, callIdMin - 1),
       flags: 0,
       relayFactor,
       timeout: timeout * nanosPerMilli,
@@ -110,9 +110,9 @@ export class Queries {
     };
     this.#options.clock.increment();
     const content = encodeSerf(query);
-    if (content.length > queryBytesMax || !this.#ring.asked(query, now + timeout)) {
+    if (content.length > queryBytesMax || !this.#ring.register(query, now + timeout)) {
       this.#log("error", `serf: query '${name}' cannot be sent: it is too large, or too many queries are pending`);
-      this.#options.emit({ kind: "answered", token });
+      this.#options.emit({ kind: "completed", token });
       return;
     }
     this.#tokens.set(`${query.time} ${query.id}`, token);
@@ -127,7 +127,7 @@ export class Queries {
     const query: Query = { ...this.#origin(), id, flags, relayFactor: 0, timeout: 0, name: callQuery, payload };
     this.#options.send(
       { host: to.address, port: to.port },
-      way === "ask" ? encodeSerf(query) : this.#response(query, payload, 0),
+      way === "request" ? encodeSerf(query) : this.#response(query, payload, 0),
     );
   }
 
@@ -143,7 +143,7 @@ export class Queries {
   /** `content` is the query as it arrived. It is passed on unchanged. */
   receive(query: Query, content: Bytes): void {
     if (query.name === callQuery) {
-      this.#onFragment("ask", query.sourceNode, query);
+      this.#onFragment("request", query.sourceNode, query);
       return;
     }
     if (!this.#options.clock.witness(query.time) || !this.#ring.admit(query, this.#options.clock.time)) return;
@@ -153,7 +153,7 @@ export class Queries {
     if (query.flags & queryFlags.ack) this.#respond(query, undefined, responseFlags.ack);
     if (query.name === "_serf_ping") return;
     if (query.name === "_serf_conflict") {
-      this.#answerConflict(query);
+      this.#respondToConflict(query);
       return;
     }
     const operation = keyQueries.get(query.name);
@@ -172,19 +172,19 @@ export class Queries {
 
   /**
    * The key change that the event `keys` announced is on disk, or could not be written because of
-   * `problem`.
+   * `error`.
    */
-  keysStored(change: number, problem: string | undefined): void {
+  keysStored(change: number, error: string | undefined): void {
     const waiting = this.#unstored.get(change);
     this.#unstored.delete(change);
-    if (waiting !== undefined) this.#respondKeys(waiting.query, problem === undefined ? waiting.response : refusedKeys(problem));
+    if (waiting !== undefined) this.#respondKeys(waiting.query, error === undefined ? waiting.response : keyErrorResponse(error));
   }
 
   #changeKeys(operation: KeyOperation, query: Query): void {
     const change = operation !== "list";
     const { response, changed } =
       change && this.#unstored.size >= unstoredMax
-        ? { response: refusedKeys("too many changes of the keyring are being stored"), changed: false }
+        ? { response: keyErrorResponse("too many changes of the keyring are being stored"), changed: false }
         : applyKeyRequest(operation, query.payload, this.#options.keyring);
     this.#logKeys(operation, response);
     if (!changed) {
@@ -214,7 +214,7 @@ export class Queries {
    * Answers the question which member has a disputed name, as far as this member knows. The member
    * with that name does not answer.
    */
-  #answerConflict(query: Query): void {
+  #respondToConflict(query: Query): void {
     const node = text(query.payload ?? emptyBytes);
     if (node === this.#options.config.name) return;
     this.#respond(query, encodeConflict(this.#options.members.get(node), this.#options.addressOf(node)), 0);
@@ -256,16 +256,16 @@ export class Queries {
     if (host !== undefined && relay.inner.length <= queryBytesMax) this.#options.send({ host, port: relay.port }, relay.inner);
   }
 
-  answered(response: QueryResponse): void {
+  onResponse(response: QueryResponse): void {
     if (response.id >= callIdMin) {
-      this.#onFragment(response.flags & responseFlags.ack ? "ack" : "answer", response.from, response);
+      this.#onFragment(response.flags & responseFlags.ack ? "ack" : "response", response.from, response);
       return;
     }
-    const asked = this.#ring.answered(response, answersMin + 2 * this.#options.members.size);
-    if (asked === undefined || response.flags & responseFlags.ack) return;
-    const token = this.#tokens.get(`${asked.time} ${asked.id}`);
+    const pending = this.#ring.recordResponse(response, responsesMin + 2 * this.#options.members.size);
+    if (pending === undefined || response.flags & responseFlags.ack) return;
+    const token = this.#tokens.get(`${pending.time} ${pending.id}`);
     if (token !== undefined)
-      this.#options.emit({ kind: "answer", token, from: response.from, payload: response.payload ?? emptyBytes });
+      this.#options.emit({ kind: "response", token, from: response.from, payload: response.payload ?? emptyBytes });
   }
 
   /**

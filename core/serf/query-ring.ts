@@ -7,16 +7,16 @@ const slotsMax = 512;
 /** The maximum number of queries with the same Lamport time. Only an attacker would send more. */
 const idsPerSlotMax = 256;
 /** The maximum number of of this member's own queries that are open at the same time. */
-const askedMax = 256;
+const pendingMax = 256;
 /** Longer patterns are not compiled, and the query is not answered then. */
 const expressionLengthMax = 1024;
 
-export interface SeenQuery {
+export interface OpenQuery {
   readonly time: number;
   readonly id: number;
   readonly deadline: Millis;
   readonly acked: Set<string>;
-  readonly answered: Set<string>;
+  readonly responded: Set<string>;
 }
 
 /** Remembers which queries were seen, and which of this member's own are waiting for answers. */
@@ -24,12 +24,12 @@ export class QueryRing {
   readonly #slots: ({ readonly time: number; readonly ids: number[] } | undefined)[] = new Array(slotsMax).fill(undefined);
   #timeMin = 0;
   /** By time and ID. Each one is removed at its deadline. */
-  readonly #asked = new Map<string, SeenQuery>();
+  readonly #pending = new Map<string, OpenQuery>();
 
   /** When the first of this member's own queries ends. */
   get wakeAt(): Millis {
     let next = Number.POSITIVE_INFINITY;
-    for (const asked of this.#asked.values()) next = Math.min(next, asked.deadline);
+    for (const pending of this.#pending.values()) next = Math.min(next, pending.deadline);
     return next;
   }
 
@@ -63,32 +63,32 @@ export class QueryRing {
   }
 
   /** Registers one of this member's own queries. False when too many are open. */
-  asked(query: Query, deadline: Millis): boolean {
-    if (this.#asked.size >= askedMax) return false;
-    this.#asked.set(keyOf(query), { time: query.time, id: query.id, deadline, acked: new Set(), answered: new Set() });
+  register(query: Query, deadline: Millis): boolean {
+    if (this.#pending.size >= pendingMax) return false;
+    this.#pending.set(keyOf(query), { time: query.time, id: query.id, deadline, acked: new Set(), responded: new Set() });
     return true;
   }
 
   /**
    * The query that `response` answers. Undefined when it is unknown, when the sender has answered
-   * before, and when there are `answersMax` answers already.
+   * before, and when there are `responsesMax` answers already.
    */
-  answered(response: QueryResponse, answersMax: number): SeenQuery | undefined {
-    const asked = this.#asked.get(keyOf(response));
-    if (asked === undefined) return undefined;
-    const heard = response.flags & responseFlags.ack ? asked.acked : asked.answered;
-    if (heard.has(response.from) || heard.size >= answersMax) return undefined;
-    heard.add(response.from);
-    return asked;
+  recordResponse(response: QueryResponse, responsesMax: number): OpenQuery | undefined {
+    const pending = this.#pending.get(keyOf(response));
+    if (pending === undefined) return undefined;
+    const senders = response.flags & responseFlags.ack ? pending.acked : pending.responded;
+    if (senders.has(response.from) || senders.size >= responsesMax) return undefined;
+    senders.add(response.from);
+    return pending;
   }
 
   /** Removes and returns the queries whose time is up. */
-  expire(now: Millis): readonly SeenQuery[] {
-    const over: SeenQuery[] = [];
-    for (const [key, asked] of this.#asked) {
-      if (asked.deadline > now) continue;
-      over.push(asked);
-      this.#asked.delete(key);
+  expire(now: Millis): readonly OpenQuery[] {
+    const over: OpenQuery[] = [];
+    for (const [key, pending] of this.#pending) {
+      if (pending.deadline > now) continue;
+      over.push(pending);
+      this.#pending.delete(key);
     }
     return over;
   }

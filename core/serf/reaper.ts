@@ -1,5 +1,5 @@
 import type { Address } from "../ports/net.ts";
-import { below, randomBetween, type Random } from "../ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../ports/random.ts";
 import type { LogLevel } from "../ports/telemetry.ts";
 import type { Member } from "./member.ts";
 import type { Millis } from "../types/ids.ts";
@@ -89,7 +89,7 @@ export class Reaper {
       this.#options.log("debug", "serf: forgoing reconnect for random throttling");
       return;
     }
-    const member = failed[below(this.#options.random, failed.length)] as Member;
+    const member = failed[randomBelow(this.#options.random, failed.length)] as Member;
     const to: Address = { host: member.address, port: member.port };
     this.#options.log("info", `serf: attempting reconnect to ${member.name} ${to.host}:${to.port}`);
     this.#options.reconnect(to);

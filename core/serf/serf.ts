@@ -26,7 +26,7 @@ import { GossipQueue } from "../swim/gossip-queue.ts";
 import { formatIp } from "../go/ip.ts";
 import { Keyring } from "../swim/keyring.ts";
 import type { MemberState } from "../swim/members.ts";
-import type { MemberClaim, Ping, PushPull } from "../swim/messages.ts";
+import type { PushNodeState, Ping, PushPull } from "../swim/messages.ts";
 import { Roster } from "../swim/roster.ts";
 import { type GossipMachine, type OutgoingPacket, type StreamRequest, SwimMachine } from "../swim/swim.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
@@ -91,7 +91,7 @@ export class SerfMachine implements GossipMachine {
     readonly random: Random;
     readonly keyring?: Keyring;
     /** See SwimMachine. */
-    readonly known?: readonly MemberClaim[];
+    readonly known?: readonly PushNodeState[];
     readonly rosters?: SerfRosters;
     /** Lamport times from before a restart. Anything seen until then is not news now. */
     readonly resume?: { readonly clock: number; readonly eventClock: number; readonly queryClock: number };
@@ -215,13 +215,13 @@ export class SerfMachine implements GossipMachine {
         this.#swim.step(now, { kind: "update" });
         break;
       case "query":
-        this.#queries.ask(now, input);
+        this.#queries.start(now, input);
         break;
       case "fragment":
         this.#queries.sendFragment(input);
         break;
       case "keysStored":
-        this.#queries.keysStored(input.change, input.problem);
+        this.#queries.keysStored(input.change, input.error);
         break;
       default:
         this.#swim.step(now, input);
@@ -246,8 +246,8 @@ export class SerfMachine implements GossipMachine {
     return this.#swim.localState(join);
   }
 
-  mergeRefusal(state: PushPull): string | undefined {
-    return this.#swim.mergeRefusal(state);
+  mergeRejectReason(state: PushPull): string | undefined {
+    return this.#swim.mergeRejectReason(state);
   }
 
   isMeant(ping: Ping): boolean {
@@ -294,7 +294,7 @@ export class SerfMachine implements GossipMachine {
     };
   }
 
-  #claimed(claim: MemberClaim): Member {
+  #claimed(claim: PushNodeState): Member {
     const { name, address, port, meta, version, condition } = claim;
     const member = memberOf({ name, address, port, meta, version, host: formatIp(address) ?? "" }, this.#ownPort);
     return { ...member, status: condition === "left" ? "left" : condition === "dead" ? "failed" : "alive" };
@@ -356,7 +356,7 @@ export class SerfMachine implements GossipMachine {
         this.#queries.receive(message, payload);
         return;
       case "queryResponse":
-        this.#queries.answered(message);
+        this.#queries.onResponse(message);
         return;
       case "relay":
         this.#queries.relay(message);
@@ -491,13 +491,13 @@ export class SerfMachine implements GossipMachine {
       this.#leaveIntent({ kind: "leave", time: (state.statusTimes.get(node) ?? 0) + 1, node, prune: false });
     }
     const { name } = this.#config;
-    const doubted =
+    const needsRefutation =
       !this.#leaving && !left.has(name) && (state.statusTimes.get(name) ?? 0) > (this.#members.get(name)?.statusTime ?? 0);
     for (const [node, time] of state.statusTimes) if (!left.has(node)) this.#joinIntent({ kind: "join", time, node });
     // The other side knows a later status time of this member than the member itself has ever sent.
     // Somebody who did not know that it is back has announced its leaving. Tell everyone that it is
     // here.
-    if (doubted) this.#announceJoin();
+    if (needsRefutation) this.#announceJoin();
     // After a join, earlier events are not news for this agent's listeners. After this member was
     // only cut off, they are.
     if (joining) this.#eventRing.ignoreBefore(Math.min(state.eventTime, this.#eventClock.time));
@@ -511,12 +511,12 @@ export class SerfMachine implements GossipMachine {
   #forgotten(member: SerfMember): void {
     this.#coordinates.forget(member.name);
     this.#log("info", `serf: EventMemberReap: ${member.name}`);
-    this.#push({ kind: "reap", member: snapshotOf(member) });
+    this.#push({ kind: "reap", member: toPublicMember(member) });
   }
 
   #emit(kind: MemberEventKind, name: string): void {
     const member = this.#members.get(name);
-    if (member !== undefined) this.#push({ kind, member: snapshotOf(member) });
+    if (member !== undefined) this.#push({ kind, member: toPublicMember(member) });
   }
 
   #log(level: LogLevel, message: string, fields?: Readonly<Record<string, unknown>>): void {
@@ -529,7 +529,7 @@ export class SerfMachine implements GossipMachine {
 }
 
 /** The fields of a member that are visible outside the pool. */
-export function snapshotOf(member: Member): Member {
+export function toPublicMember(member: Member): Member {
   const { name, address, port, tags, status, protocolMin, protocolMax, protocolCur, delegateMin, delegateMax, delegateCur } =
     member;
   return { name, address, port, tags, status, protocolMin, protocolMax, protocolCur, delegateMin, delegateMax, delegateCur };

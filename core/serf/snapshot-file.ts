@@ -20,7 +20,7 @@ import type { Millis } from "../types/ids.ts";
 import type { SerfMetrics } from "./metrics.ts";
 import {
   emptySnapshot,
-  isRememberable,
+  isStorableName,
   membersMax,
   parseSnapshot,
   renderChange,
@@ -36,7 +36,7 @@ const compactBytesMin = 128 * 1024;
 const bytesPerMember = 2 * 128;
 
 /** A file as it was found at the start. */
-export interface FoundSnapshot extends SnapshotContent {
+export interface LoadedSnapshot extends SnapshotContent {
   readonly bytes: number;
   /** True when lines can be added to the file. */
   readonly whole: boolean;
@@ -50,7 +50,7 @@ export async function loadSnapshot(
   files: FileStore,
   name: string,
   options: { readonly rejoinAfterLeave: boolean; readonly logger?: Logger },
-): Promise<FoundSnapshot | undefined> {
+): Promise<LoadedSnapshot | undefined> {
   try {
     const content = await files.get(name);
     if (content === undefined) return undefined;
@@ -71,7 +71,7 @@ export interface SnapshotFileOptions {
   readonly logger: Logger;
   readonly metrics?: Pick<SerfMetrics, "snapshotAppend" | "snapshotCompact">;
   /** The existing file. */
-  readonly found: FoundSnapshot | undefined;
+  readonly found: LoadedSnapshot | undefined;
   readonly content: () => SnapshotContent;
 }
 
@@ -143,8 +143,8 @@ export class SnapshotFile {
       // A part of a line may have been written.
       this.#whole = false;
       this.#recoverAt = clock.monotonic() + recoveryInterval;
-      const problem = recovering ? "Compaction failed, will reattempt after 30s" : "Failed to update snapshot";
-      logger.log("error", `serf: ${problem}: ${messageOf(error)}`);
+      const message = recovering ? "Compaction failed, will reattempt after 30s" : "Failed to update snapshot";
+      logger.log("error", `serf: ${message}: ${messageOf(error)}`);
       this.touch();
     }
   }
@@ -175,8 +175,8 @@ export class SnapshotFile {
 
 function rememberable(content: SnapshotContent): SnapshotContent {
   for (const name of content.alive.keys()) {
-    if (isRememberable(name)) continue;
-    return { ...content, alive: new Map([...content.alive].filter(([kept]) => isRememberable(kept))) };
+    if (isStorableName(name)) continue;
+    return { ...content, alive: new Map([...content.alive].filter(([kept]) => isStorableName(kept))) };
   }
   return content;
 }

@@ -82,7 +82,7 @@ export function renderChange(before: SnapshotContent, next: SnapshotContent): st
  * True when a name can be stored. Members choose their own names: one with a line break could add
  * lines to the file, and one with a space at its end would be read back without it.
  */
-export function isRememberable(name: string): boolean {
+export function isStorableName(name: string): boolean {
   return name !== "" && name === name.trim() && !name.includes("\n");
 }
 
@@ -103,5 +103,5 @@ function parseMember(value: string): { readonly name: string; readonly address: 
   if (space < 1 || colon < space || !Number.isInteger(port) || port < 1 || port > 65_535) return undefined;
   const name = value.slice(0, space);
   const host = value.slice(space + 1, colon).replace(/^\[(.*)\]$/, "$1");
-  return host === "" || !isRememberable(name) ? undefined : { name, address: { host, port } };
+  return host === "" || !isStorableName(name) ? undefined : { name, address: { host, port } };
 }

@@ -12,7 +12,7 @@ import {
   encode,
   Float,
   Malformed,
-  shortText,
+  decodeShortText,
   type Value,
 } from "../codec/msgpack.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
@@ -51,20 +51,20 @@ const coordinateVersion = 1;
 export function encodeSerf(message: SerfMessage): Bytes {
   switch (message.kind) {
     case "leave":
-      return typed(serfType.leave, { LTime: message.time, Node: message.node, Prune: message.prune });
+      return encodeWithType(serfType.leave, { LTime: message.time, Node: message.node, Prune: message.prune });
     case "join":
-      return typed(serfType.join, { LTime: message.time, Node: message.node });
+      return encodeWithType(serfType.join, { LTime: message.time, Node: message.node });
     case "userEvent":
-      return typed(serfType.userEvent, {
+      return encodeWithType(serfType.userEvent, {
         CC: message.coalesce,
         LTime: message.time,
         Name: message.name,
         Payload: message.payload ?? null,
       });
     case "query":
-      return typed(serfType.query, queryFields(message));
+      return encodeWithType(serfType.query, queryFields(message));
     case "queryResponse":
-      return typed(serfType.queryResponse, {
+      return encodeWithType(serfType.queryResponse, {
         Flags: message.flags,
         From: message.from,
         ID: message.id,
@@ -115,7 +115,7 @@ export function decodeSerf(bytes: Bytes): SerfMessage {
 }
 
 export function encodeState(state: SerfState): Bytes {
-  return typed(serfType.pushPull, {
+  return encodeWithType(serfType.pushPull, {
     EventLTime: state.eventTime,
     Events: state.events.map((slot) => (slot === undefined ? null : slotFields(slot))),
     LTime: state.time,
@@ -152,7 +152,7 @@ export function encodeTags(tags: Readonly<Record<string, string>>): Bytes {
 
 /** Never throws: unreadable tags count as none. */
 export function decodeTags(meta: Bytes | undefined): Readonly<Record<string, string>> {
-  if (meta === undefined || meta[0] !== tagsMagic) return { role: shortText(meta ?? emptyBytes) };
+  if (meta === undefined || meta[0] !== tagsMagic) return { role: decodeShortText(meta ?? emptyBytes) };
   try {
     return textMapOf(decode(meta.subarray(1)), "tags");
   } catch (error) {
@@ -169,7 +169,7 @@ export function encodeCoordinate(coordinate: Coordinate): Bytes {
     Height: new Float(coordinate.height),
     Vec: coordinate.vec.map((value) => new Float(value)),
   };
-  return typed(coordinateVersion, fields);
+  return encodeWithType(coordinateVersion, fields);
 }
 
 /**
@@ -202,7 +202,7 @@ const statusNumbers: Readonly<Record<Member["status"], number>> = { none: 0, ali
  */
 export function encodeConflict(member: Member | undefined, address: Bytes | undefined): Bytes {
   if (member === undefined) return concat([Uint8Array.of(serfType.conflictResponse), encode(null)]);
-  return typed(serfType.conflictResponse, {
+  return encodeWithType(serfType.conflictResponse, {
     Addr: address ?? null,
     DelegateCur: member.delegateCur,
     DelegateMax: member.delegateMax,
@@ -217,7 +217,7 @@ export function encodeConflict(member: Member | undefined, address: Bytes | unde
   });
 }
 
-export function typed(type: number, body: Encodable): Bytes {
+export function encodeWithType(type: number, body: Encodable): Bytes {
   return concat([Uint8Array.of(type), encode(body)]);
 }
 
@@ -260,9 +260,9 @@ const filterType = { nodes: 0, tag: 1 } as const;
 function encodeFilter(filter: QueryFilter): Bytes {
   switch (filter.kind) {
     case "nodes":
-      return typed(filterType.nodes, filter.nodes);
+      return encodeWithType(filterType.nodes, filter.nodes);
     case "tag":
-      return typed(filterType.tag, { Expr: filter.expression, Tag: filter.tag });
+      return encodeWithType(filterType.tag, { Expr: filter.expression, Tag: filter.tag });
     case "unknown":
       return filter.encoded;
     default:
@@ -324,5 +324,5 @@ function nameOf(fields: Fields, field: string): string {
   const bytes = fields.bytes(field);
   if (bytes === undefined) return "";
   if (bytes.length > nameBytesMax) throw new Malformed(`${field} is longer than ${nameBytesMax} bytes`);
-  return shortText(bytes);
+  return decodeShortText(bytes);
 }

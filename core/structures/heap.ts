@@ -67,10 +67,10 @@ export class Heap<Item extends HeapItem> {
       const above = (at - 1) >> 1;
       const parent = this.#items[above] as Item;
       if (!this.#before(item, parent)) break;
-      this.#place(parent, at);
+      this.#setAt(parent, at);
       at = above;
     }
-    this.#place(item, at);
+    this.#setAt(item, at);
   }
 
   #sink(item: Item, from: number): void {
@@ -83,13 +83,13 @@ export class Heap<Item extends HeapItem> {
       if (right < size && this.#before(this.#items[right] as Item, this.#items[below] as Item)) below = right;
       const child = this.#items[below] as Item;
       if (!this.#before(child, item)) break;
-      this.#place(child, at);
+      this.#setAt(child, at);
       at = below;
     }
-    this.#place(item, at);
+    this.#setAt(item, at);
   }
 
-  #place(item: Item, at: number): void {
+  #setAt(item: Item, at: number): void {
     this.#items[at] = item;
     item.heapAt = at;
   }

@@ -73,7 +73,7 @@ export class PackedRows {
   /** The slab that receives new rows. */
   #open: Slab | undefined;
   /** By ID: slab number × slabWordsMax + offset in words. For a free ID: the next free one. */
-  #places = new Uint32Array(16);
+  #locations = new Uint32Array(16);
   #ids = 0;
   #freeId = noneFree;
   #size = 0;
@@ -94,7 +94,7 @@ export class PackedRows {
   /** `bytes` are copied. */
   insert(first: number, second: number, third: number, bytes: Bytes): RowId {
     const id = this.#takeId();
-    this.#places[id] = this.#write(id, first, second, third, bytes);
+    this.#locations[id] = this.#write(id, first, second, third, bytes);
     this.#size++;
     return id;
   }
@@ -102,43 +102,43 @@ export class PackedRows {
   replace(id: RowId, first: number, second: number, third: number, bytes: Bytes): void {
     // Write the new row before releasing the old one, because `bytes` may belong to the old one.
     // Writing can move the old row, so its place is read afterwards.
-    const place = this.#write(id, first, second, third, bytes);
-    this.#bury(id, this.#places[id] as number);
-    this.#places[id] = place;
+    const location = this.#write(id, first, second, third, bytes);
+    this.#markDead(id, this.#locations[id] as number);
+    this.#locations[id] = location;
   }
 
   remove(id: RowId): void {
-    this.#bury(id, this.#places[id] as number);
-    this.#places[id] = this.#freeId;
+    this.#markDead(id, this.#locations[id] as number);
+    this.#locations[id] = this.#freeId;
     this.#freeId = id;
     this.#size--;
   }
 
   firstOf(id: RowId): number {
-    const place = this.#places[id] as number;
-    return this.#slabOf(place).numbers[(place & offsetMask) + 1] as number;
+    const location = this.#locations[id] as number;
+    return this.#slabOf(location).numbers[(location & offsetMask) + 1] as number;
   }
 
   secondOf(id: RowId): number {
-    const place = this.#places[id] as number;
-    return this.#slabOf(place).numbers[(place & offsetMask) + 2] as number;
+    const location = this.#locations[id] as number;
+    return this.#slabOf(location).numbers[(location & offsetMask) + 2] as number;
   }
 
   thirdOf(id: RowId): number {
-    const place = this.#places[id] as number;
-    return this.#slabOf(place).numbers[(place & offsetMask) + 3] as number;
+    const location = this.#locations[id] as number;
+    return this.#slabOf(location).numbers[(location & offsetMask) + 3] as number;
   }
 
   lengthOf(id: RowId): number {
-    const place = this.#places[id] as number;
-    return this.#slabOf(place).integers[2 * (place & offsetMask) + 1] as number;
+    const location = this.#locations[id] as number;
+    return this.#slabOf(location).integers[2 * (location & offsetMask) + 1] as number;
   }
 
   /** A view that stays unchanged, whatever happens to the row. Do not write to it. */
   bytesOf(id: RowId): Bytes {
-    const place = this.#places[id] as number;
-    const { bytes, integers } = this.#slabOf(place);
-    const at = place & offsetMask;
+    const location = this.#locations[id] as number;
+    const { bytes, integers } = this.#slabOf(location);
+    const at = location & offsetMask;
     const from = (at + headWords) * wordBytes;
     return bytes.subarray(from, from + (integers[2 * at + 1] as number));
   }
@@ -158,7 +158,7 @@ export class PackedRows {
         if (id === dead) continue;
         rows++;
         liveHere += wordsOf(slab.integers[2 * at + 1] as number);
-        assert(this.#places[id] === number * slabWordsMax + at, "a live row's ID maps to its offset");
+        assert(this.#locations[id] === number * slabWordsMax + at, "a live row's ID maps to its offset");
       }
       assert(liveHere === slab.live && slab.live <= slab.used && slab.used <= slab.capacity, "live ≤ used ≤ capacity");
     }
@@ -166,8 +166,8 @@ export class PackedRows {
     assert(rows === this.#size, "the count of live rows equals the size");
   }
 
-  #slabOf(place: number): Slab {
-    return this.#slabs[place >>> slabBits] as Slab;
+  #slabOf(location: number): Slab {
+    return this.#slabs[location >>> slabBits] as Slab;
   }
 
   /** Writes a row and returns its place. */
@@ -231,9 +231,9 @@ export class PackedRows {
     this.#allocatedWords -= slab.capacity;
   }
 
-  #bury(id: RowId, place: number): void {
-    const slab = this.#slabOf(place);
-    const at = place & offsetMask;
+  #markDead(id: RowId, location: number): void {
+    const slab = this.#slabOf(location);
+    const at = location & offsetMask;
     assert(slab.integers[2 * at] === id, "the row at this offset has the expected ID");
     const words = wordsOf(slab.integers[2 * at + 1] as number);
     slab.integers[2 * at] = dead;
@@ -273,7 +273,7 @@ export class PackedRows {
       if (id !== dead) {
         const target = this.#room(words);
         target.bytes.set(slab.bytes.subarray(at * wordBytes, (at + words) * wordBytes), target.used * wordBytes);
-        this.#places[id] = target.number * slabWordsMax + target.used;
+        this.#locations[id] = target.number * slabWordsMax + target.used;
         this.#grow(target, words);
         slab.integers[2 * at] = dead;
         slab.live -= words;
@@ -287,13 +287,13 @@ export class PackedRows {
   #takeId(): RowId {
     const free = this.#freeId;
     if (free !== noneFree) {
-      this.#freeId = this.#places[free] as number;
+      this.#freeId = this.#locations[free] as number;
       return free;
     }
-    if (this.#ids === this.#places.length) {
-      const larger = new Uint32Array(2 * this.#places.length);
-      larger.set(this.#places);
-      this.#places = larger;
+    if (this.#ids === this.#locations.length) {
+      const larger = new Uint32Array(2 * this.#locations.length);
+      larger.set(this.#locations);
+      this.#locations = larger;
     }
     return this.#ids++;
   }

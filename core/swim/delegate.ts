@@ -2,7 +2,7 @@ import type { LogLevel } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
 import type { MemberState } from "./members.ts";
-import type { Alive, MemberClaim } from "./messages.ts";
+import type { Alive, PushNodeState } from "./messages.ts";
 import type { SwimMeasure } from "./metrics.ts";
 
 /**
@@ -32,7 +32,7 @@ export interface SwimDelegate {
   /** `joining`: this member has asked to join, so what happened before is not news to it. */
   mergeState(state: Bytes, joining: boolean): void;
   /** Why `claims` may not be merged; undefined when they may. Called for joins only. */
-  refuseMerge(claims: readonly MemberClaim[]): string | undefined;
+  refuseMerge(claims: readonly PushNodeState[]): string | undefined;
   /** Why this member may not be in the pool; undefined when it may. */
   refuseAlive(alive: Alive): string | undefined;
 

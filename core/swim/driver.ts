@@ -4,7 +4,7 @@
  */
 import { ByteBudget, MeteredSource } from "../codec/byte-budget.ts";
 import { Malformed } from "../codec/msgpack.ts";
-import { type Clock, runNext, type Timer } from "../ports/clock.ts";
+import { type Clock, runInMicrotask, type Timer } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import type { DatagramSocket, Datagrams, Packet } from "../ports/datagrams.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
@@ -19,7 +19,7 @@ import { FairSemaphore } from "../types/fair-semaphore.ts";
 import { encryptionOverhead, sendingKey } from "./encryption.ts";
 import type { Keyring } from "./keyring.ts";
 import { SwimMetrics } from "./metrics.ts";
-import { openPacket, packPacket, undecipherable } from "./packets.ts";
+import { openPacket, packPacket, decryptFailedMessage } from "./packets.ts";
 import type { PushPull } from "./messages.ts";
 import type { StreamOutcome, StreamPing } from "./probe.ts";
 import { encodeStream, readStream, type StreamMessage, type StreamOptions } from "./streams.ts";
@@ -81,7 +81,7 @@ export class GossipDriver {
   /** Streams that others opened, until both ends are closed, and how each gives its place back. */
   readonly #inbound = new Map<ByteStream, () => void>();
   readonly #unproven = new UnauthenticatedSlots(unprovenStreamsMax);
-  readonly #places = new FairSemaphore(inboundStreamsMax);
+  readonly #semaphore = new FairSemaphore(inboundStreamsMax);
   readonly #inboundBytes = new ByteBudget(inboundBytesMax);
   #complainedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The last complaint since then, and their number. Logged when the interval is over. */
@@ -109,7 +109,9 @@ export class GossipDriver {
       const listener = await this.#ports.streams.listen(at, (stream) => void this.#accept(stream));
       const both = { host: at.host, port: listener.local.port };
       try {
-        this.#socket = await this.#ports.datagrams.bind(both, (packet) => this.#receive(packet), { answers: true });
+        this.#socket = await this.#ports.datagrams.bind(both, (packet) => this.#receive(packet), {
+          repliesFromDestination: true,
+        });
         this.#listener = listener;
         return both.port;
       } catch (error) {
@@ -143,7 +145,7 @@ export class GossipDriver {
   nudge(): void {
     if (this.#turnQueued || this.#closed) return;
     this.#turnQueued = true;
-    runNext(() => this.#turn());
+    runInMicrotask(() => this.#turn());
   }
 
   /** The time for `step`. It never goes back. */
@@ -161,11 +163,11 @@ export class GossipDriver {
     if (machine === undefined || this.#closed) throw new AgentError("closed", { message: "gossip is not running" });
     const begun = this.now();
     const reply = await this.#exchange(to, { kind: "pushPull", ...machine.localState(join) }, this.#streamTimeout);
-    if (reply?.kind === "refusal") throw new AgentError("rejected", { message: `remote error: ${reply.reason}` });
+    if (reply?.kind === "error") throw new AgentError("rejected", { message: `remote error: ${reply.reason}` });
     if (reply?.kind !== "pushPull") throw new AgentError("connection-closed", { message: "EOF" });
     const state = { join, members: reply.members, userState: reply.userState };
-    const refusal = machine.mergeRefusal(state);
-    if (refusal !== undefined) throw new AgentError("rejected", { message: refusal });
+    const rejectReason = machine.mergeRejectReason(state);
+    if (rejectReason !== undefined) throw new AgentError("rejected", { message: rejectReason });
     this.#metrics.pushPullNode.observe(this.now() - begun);
     this.#metrics.onClaims(state.members);
     await this.#merge(state, options.joining === true);
@@ -228,10 +230,10 @@ export class GossipDriver {
   #receive(packet: Packet): void {
     if (this.#machine === undefined || this.#closed) return;
     this.#metrics.udpReceived.add(packet.payload.length);
-    const { messages, problems } = openPacket(packet.payload, this.#streamOptions);
-    for (const problem of problems) {
-      const what = problem === undecipherable ? "Decrypt packet failed" : "Dropped a packet or a part of it";
-      this.#complain(`memberlist: ${what}: ${problem} from=${formatAddress(packet.from)}`);
+    const { messages, errors } = openPacket(packet.payload, this.#streamOptions);
+    for (const error of errors) {
+      const what = error === decryptFailedMessage ? "Decrypt packet failed" : "Dropped a packet or a part of it";
+      this.#complain(`memberlist: ${what}: ${error} from=${formatAddress(packet.from)}`);
     }
     const receivedAt = Math.min(packet.receivedAt, this.now());
     for (const message of messages) {
@@ -250,7 +252,7 @@ export class GossipDriver {
     this.#metrics.tcpAccept.add(1);
     this.#ports.logger.log("debug", `memberlist: Stream connection from=${formatAddress(stream.remote)}`);
     try {
-      await this.#within(stream, this.#streamTimeout, () => this.#answer(stream, source));
+      await this.#within(stream, this.#streamTimeout, () => this.#serveStream(stream, source));
     } catch (error) {
       this.#complain(`memberlist: stream from=${formatAddress(stream.remote)} failed: ${messageOf(error)}`);
     }
@@ -281,14 +283,14 @@ export class GossipDriver {
   /** Moves a stream to the slots of members. Throws if they are all taken. */
   #promote(stream: ByteStream): void {
     const { host } = stream.remote;
-    if (!this.#places.take(host)) throw tooManyStreams();
+    if (!this.#semaphore.take(host)) throw tooManyStreams();
     this.#inbound.get(stream)?.();
-    this.#inbound.set(stream, () => this.#places.leave(host));
+    this.#inbound.set(stream, () => this.#semaphore.leave(host));
   }
 
-  async #answer(stream: ByteStream, source: MeteredSource): Promise<void> {
+  async #serveStream(stream: ByteStream, source: MeteredSource): Promise<void> {
     try {
-      await this.#answerTo(stream, source);
+      await this.#handleStreamMessage(stream, source);
     } finally {
       // Only now, because the bytes read are held until the answer is sent, and the other side may
       // read slowly.
@@ -296,7 +298,7 @@ export class GossipDriver {
     }
   }
 
-  async #answerTo(stream: ByteStream, source: MeteredSource): Promise<void> {
+  async #handleStreamMessage(stream: ByteStream, source: MeteredSource): Promise<void> {
     const machine = this.#machine as GossipMachine;
     let message: StreamMessage | undefined;
     try {
@@ -306,16 +308,16 @@ export class GossipDriver {
       if (!(error instanceof Malformed)) throw error;
       this.#complain(`memberlist: failed to receive: ${error.message} from=${formatAddress(stream.remote)}`);
       source.settle();
-      await this.#write(stream, { kind: "refusal", reason: error.message });
+      await this.#write(stream, { kind: "error", reason: error.message });
       return;
     }
     if (message !== undefined) this.#promote(stream);
     if (message?.kind === "pushPull") {
       // Answer first, so that the other side does not have to wait for this member's merge.
       await this.#write(stream, { kind: "pushPull", ...machine.localState(message.join) });
-      const refusal = machine.mergeRefusal(message);
-      if (refusal !== undefined)
-        this.#complain(`memberlist: Failed push/pull merge: ${refusal} from=${formatAddress(stream.remote)}`);
+      const rejectReason = machine.mergeRejectReason(message);
+      if (rejectReason !== undefined)
+        this.#complain(`memberlist: Failed push/pull merge: ${rejectReason} from=${formatAddress(stream.remote)}`);
       else {
         this.#metrics.onClaims(message.members);
         await this.#merge(message, false);
@@ -364,8 +366,8 @@ export class GossipDriver {
 
   /** Runs an exchange over `stream` and ends the stream. Aborts it when the time is up. */
   async #within<Result>(stream: ByteStream, timeout: Millis, converse: () => Promise<Result>): Promise<Result> {
-    const late = new AgentError("timeout", { message: "i/o timeout" });
-    const timer = this.#ports.clock.after(timeout, () => stream.abort(late));
+    const timeoutError = new AgentError("timeout", { message: "i/o timeout" });
+    const timer = this.#ports.clock.after(timeout, () => stream.abort(timeoutError));
     this.#open.add(stream);
     try {
       const result = await converse();
@@ -373,7 +375,7 @@ export class GossipDriver {
       return result;
     } catch (error) {
       this.#ended(stream, timer);
-      stream.abort(error instanceof Error ? error : late);
+      stream.abort(error instanceof Error ? error : timeoutError);
       throw error;
     }
   }

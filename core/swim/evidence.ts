@@ -14,7 +14,7 @@ import type { Incarnation, Millis } from "../types/ids.ts";
 export interface IndirectProbeResult {
   readonly via: string;
   /** "unasked": its protocol version has no nacks, so its silence means nothing. */
-  readonly answer: "nack" | "silence" | "unasked";
+  readonly result: "nack" | "silence" | "unasked";
 }
 
 /** The evidence for an accusation. */
@@ -42,18 +42,18 @@ export type SuspicionCause =
    */
   | { readonly kind: "exchange" };
 
-type AccusationOutcome = "open" | "refuted" | "dead" | "left";
+type SuspicionOutcome = "open" | "refuted" | "dead" | "left";
 
-export interface Accusation {
+export interface SuspicionRecord {
   readonly node: string;
   readonly incarnation: Incarnation;
   readonly at: Millis;
   /** The accuser. After a push-pull exchange this is the local member itself, as in memberlist. */
   readonly by: string;
-  readonly grounds: SuspicionCause;
+  readonly cause: SuspicionCause;
   /** Independent accusers that shortened the time to refute, in order. */
   readonly confirmations: readonly { readonly by: string; readonly at: Millis }[];
-  readonly outcome: AccusationOutcome;
+  readonly outcome: SuspicionOutcome;
   /** When the outcome was reached. */
   readonly settledAt: Millis | undefined;
   /** The member that declared it dead, or the member itself when it left. */
@@ -62,17 +62,17 @@ export interface Accusation {
   readonly returnedAt: Millis | undefined;
 }
 
-/** A stall of this process: it acted `late` milliseconds after it should have. */
+/** A stall of this process: it acted `lag` milliseconds after it should have. */
 export interface Stall {
   readonly at: Millis;
-  readonly late: Millis;
+  readonly lag: Millis;
 }
 
-type AccusationRecord = { -readonly [Field in keyof Accusation]: Accusation[Field] } & {
+type MutableSuspicionRecord = { -readonly [Field in keyof SuspicionRecord]: SuspicionRecord[Field] } & {
   confirmations: { readonly by: string; readonly at: Millis }[];
 };
 
-const accusationsMax = 512;
+const suspicionsMax = 512;
 const stallsMax = 64;
 /**
  * The maximum number of confirmations kept for one accusation. No suspicion waits for that many.
@@ -80,26 +80,26 @@ const stallsMax = 64;
 const confirmationsMax = 16;
 
 export class EvidenceLog {
-  #accusations: AccusationRecord[] = [];
+  #suspicions: MutableSuspicionRecord[] = [];
   #stalls: Stall[] = [];
   /** The latest accusation against each member in the record. */
-  readonly #latest = new Map<string, AccusationRecord>();
+  readonly #latest = new Map<string, MutableSuspicionRecord>();
 
   /** Oldest first. If `node` is given, only accusations against that member. */
-  accusations(node?: string): readonly Accusation[] {
-    return this.#accusations.filter((accusation) => node === undefined || accusation.node === node);
+  suspicions(node?: string): readonly SuspicionRecord[] {
+    return this.#suspicions.filter((suspicion) => node === undefined || suspicion.node === node);
   }
 
   get stalls(): readonly Stall[] {
     return this.#stalls;
   }
 
-  accused(
+  suspected(
     now: Millis,
     about: { readonly node: string; readonly incarnation: Incarnation; readonly from: string },
-    grounds: SuspicionCause,
+    cause: SuspicionCause,
   ): void {
-    this.#open(now, about, grounds);
+    this.#open(now, about, cause);
   }
 
   confirmed(now: Millis, node: string, by: string): void {
@@ -131,39 +131,39 @@ export class EvidenceLog {
     latest.settledBy = about.from;
   }
 
-  stalled(now: Millis, late: Millis): void {
-    this.#stalls.push({ at: now, late });
+  stalled(now: Millis, lag: Millis): void {
+    this.#stalls.push({ at: now, lag });
     if (this.#stalls.length > stallsMax) this.#stalls = this.#stalls.slice(-stallsMax / 2);
   }
 
   #open(
     now: Millis,
     about: { readonly node: string; readonly incarnation: Incarnation; readonly from: string },
-    grounds: SuspicionCause,
-  ): AccusationRecord {
-    const accusation: AccusationRecord = {
+    cause: SuspicionCause,
+  ): MutableSuspicionRecord {
+    const suspicion: MutableSuspicionRecord = {
       node: about.node,
       incarnation: about.incarnation,
       at: now,
       by: about.from,
-      grounds,
+      cause,
       confirmations: [],
       outcome: "open",
       settledAt: undefined,
       settledBy: undefined,
       returnedAt: undefined,
     };
-    this.#accusations.push(accusation);
-    this.#latest.set(about.node, accusation);
-    if (this.#accusations.length > accusationsMax) this.#forgetOlderHalf();
-    return accusation;
+    this.#suspicions.push(suspicion);
+    this.#latest.set(about.node, suspicion);
+    if (this.#suspicions.length > suspicionsMax) this.#forgetOlderHalf();
+    return suspicion;
   }
 
   #forgetOlderHalf(): void {
-    const kept = this.#accusations.slice(-accusationsMax / 2);
-    for (const forgotten of this.#accusations.slice(0, -accusationsMax / 2)) {
+    const kept = this.#suspicions.slice(-suspicionsMax / 2);
+    for (const forgotten of this.#suspicions.slice(0, -suspicionsMax / 2)) {
       if (this.#latest.get(forgotten.node) === forgotten) this.#latest.delete(forgotten.node);
     }
-    this.#accusations = kept;
+    this.#suspicions = kept;
   }
 }

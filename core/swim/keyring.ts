@@ -22,8 +22,8 @@ export class Keyring {
    */
   constructor(keys: readonly Bytes[] = []) {
     for (const key of keys) {
-      const refusal = this.install(key);
-      assert(refusal === undefined, `the keyring's keys are valid: ${refusal}`);
+      const rejectReason = this.install(key);
+      assert(rejectReason === undefined, `the keyring's keys are valid: ${rejectReason}`);
     }
   }
 

@@ -1,15 +1,15 @@
 import type { Address } from "../ports/net.ts";
-import { below, type Random, shuffle } from "../ports/random.ts";
+import { randomBelow, type Random, shuffle } from "../ports/random.ts";
 import { type Bytes, emptyBytes, equalBytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
-import type { Alive, MemberClaim, MemberCondition } from "./messages.ts";
+import type { Alive, PushNodeState, MemberCondition } from "./messages.ts";
 import { type Roster, RosterTable } from "./roster.ts";
 
 /**
  * One member as this member knows it, and as it describes it in a push-pull exchange. The state and
  * its bytes are immutable.
  */
-export interface MemberState extends MemberClaim {
+export interface MemberState extends PushNodeState {
   /** `address` as text. */
   readonly host: string;
   /** When it was found to be dead or to have left; 0 while it is present. */
@@ -109,7 +109,7 @@ export class MemberTable {
    * is one. Using it saves memory.
    */
   agreed(name: string, said: MemberInfo): MemberState | undefined {
-    return this.#states.shared(name, (state) => state.incarnation === said.incarnation && isSameAs(state, said));
+    return this.#states.interned(name, (state) => state.incarnation === said.incarnation && isSameAs(state, said));
   }
 
   /**
@@ -139,7 +139,7 @@ export class MemberTable {
     if (size <= 3 * count) return shuffle(this.#random, this.all().filter(eligible)).slice(0, count);
     const chosen: MemberState[] = [];
     for (let tries = 0; tries < 3 * size && chosen.length < count; tries++) {
-      const member = this.#inOrder(below(this.#random, size));
+      const member = this.#inOrder(randomBelow(this.#random, size));
       if (eligible(member) && !chosen.includes(member)) chosen.push(member);
     }
     return chosen;
@@ -158,7 +158,7 @@ export class MemberTable {
     }
     // Swap with a random place, as memberlist does. That is cheaper than moving all later members,
     // and equally random.
-    const at = below(this.#random, last + 1);
+    const at = randomBelow(this.#random, last + 1);
     this.#order[last] = this.#order[at] as number;
     this.#order[at] = number;
   }

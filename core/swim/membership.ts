@@ -26,7 +26,7 @@ import { EvidenceLog, type SuspicionCause } from "./evidence.ts";
 import type { GossipQueue } from "./gossip-queue.ts";
 import { formatIp, isIpLength } from "../go/ip.ts";
 import { isGone, isSameMeta, type MemberState, type MemberTable, type MemberInfo } from "./members.ts";
-import type { Alive, Dead, MemberClaim, Suspect } from "./messages.ts";
+import type { Alive, Dead, PushNodeState, Suspect } from "./messages.ts";
 import { Suspicion } from "./suspicion.ts";
 import { encodeMessage } from "./wire.ts";
 
@@ -50,7 +50,7 @@ export interface MembershipOptions {
   readonly challenge: (member: MemberState, dead: Dead) => void;
 }
 
-const heard: SuspicionCause = { kind: "gossip" };
+const gossipCause: SuspicionCause = { kind: "gossip" };
 
 export class Membership {
   readonly evidence = new EvidenceLog();
@@ -163,9 +163,9 @@ export class Membership {
     const moved = known !== undefined && (known.port !== alive.port || !equalBytes(known.address, alive.address));
     // Nothing new, like most of a push-pull exchange. The layer above need not be asked about it.
     if (known !== undefined && !own && !moved && alive.incarnation <= known.incarnation) return;
-    const refusal = this.#delegate.refuseAlive(alive);
-    if (refusal !== undefined) {
-      this.#delegate.log("warn", `memberlist: ignoring alive message for '${alive.node}': ${refusal}`);
+    const rejectReason = this.#delegate.refuseAlive(alive);
+    if (rejectReason !== undefined) {
+      this.#delegate.log("warn", `memberlist: ignoring alive message for '${alive.node}': ${rejectReason}`);
       return;
     }
     if (known === undefined) {
@@ -202,7 +202,7 @@ export class Membership {
     this.#dueBy(deadline);
   }
 
-  suspect(now: Millis, suspect: Suspect, grounds: SuspicionCause = heard): void {
+  suspect(now: Millis, suspect: Suspect, cause: SuspicionCause = gossipCause): void {
     const member = this.#table.get(suspect.node);
     if (member === undefined || suspect.incarnation < member.incarnation) return;
     if (!isCredible(suspect.incarnation, member, this.#room(member))) return;
@@ -215,7 +215,7 @@ export class Membership {
       return;
     }
     if (member.condition !== "alive") return;
-    this.evidence.accused(now, suspect, grounds);
+    this.evidence.suspected(now, suspect, cause);
     if (member.name === this.#config.name) {
       this.#refute(member, suspect.incarnation);
       this.evidence.refuted(now, member.name);
@@ -260,16 +260,20 @@ export class Membership {
       sent();
       return;
     }
-    const heard = this.#table.all().some((member) => member !== self && !isGone(member));
-    this.dead(now, { kind: "dead", node: self.name, incarnation: self.incarnation, from: self.name }, heard ? sent : undefined);
-    if (!heard) sent();
+    const hasPeers = this.#table.all().some((member) => member !== self && !isGone(member));
+    this.dead(
+      now,
+      { kind: "dead", node: self.name, incarnation: self.incarnation, from: self.name },
+      hasPeers ? sent : undefined,
+    );
+    if (!hasPeers) sent();
   }
 
   /**
    * Handles what a push-pull exchange says about one member. If the other side calls it dead, it is
    * only suspected here, because it may be reachable from this member.
    */
-  merge(now: Millis, claim: MemberClaim): void {
+  merge(now: Millis, claim: PushNodeState): void {
     const { name: node, incarnation } = claim;
     switch (claim.condition) {
       case "alive":
@@ -296,7 +300,7 @@ export class Membership {
   }
 
   /** Adds a member that everyone knows already, so that nobody is told about it. */
-  introduce(claim: MemberClaim): void {
+  introduce(claim: PushNodeState): void {
     const member = this.#table.agreed(claim.name, claim) ?? stateOf(claim.name, claim);
     if (member !== undefined && this.#table.put(member)) this.#delegate.joined(member);
   }
@@ -333,8 +337,8 @@ export class Membership {
     this.#delegate.log("warn", `memberlist: Refuting an alive message for '${self.name}' (${self.host}:${self.port})`);
   }
 
-  #refute(self: MemberState, accused: Incarnation): void {
-    this.#incarnation = Math.max(this.#incarnation, accused) + 1;
+  #refute(self: MemberState, suspected: Incarnation): void {
+    this.#incarnation = Math.max(this.#incarnation, suspected) + 1;
     this.#table.put({ ...self, incarnation: this.#incarnation });
     // Others accused this member wrongly, which suggests that it was slow.
     this.#awareness.apply(1);
@@ -343,15 +347,15 @@ export class Membership {
     this.#say(self, this.#incarnation, `refutation of ${self.host}`);
     // Above `incarnationMax`, others accept only small steps. Those that have not heard the
     // accusation need this message first, and accept the refutation afterwards.
-    if (accused > incarnationMax) this.#say(self, accused, `step to the refutation of ${self.host}`);
+    if (suspected > incarnationMax) this.#say(self, suspected, `step to the refutation of ${self.host}`);
   }
 
   /**
    * How far the incarnation in an accusation may exceed the known one. It may be higher only for
    * this member itself, because others may remember an earlier run of it.
    */
-  #room(accused: MemberState): number {
-    return accused.name === this.#config.name ? incarnationStepMax : 0;
+  #room(suspected: MemberState): number {
+    return suspected.name === this.#config.name ? incarnationStepMax : 0;
   }
 
   #say(self: MemberState, incarnation: Incarnation, key: string): void {

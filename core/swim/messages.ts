@@ -73,21 +73,21 @@ export interface Dead {
 }
 
 /** A message for the layer above. */
-export interface User {
+export interface UserMessage {
   readonly kind: "user";
   readonly payload: Bytes;
 }
 
 /** The other side could not take part in an exchange over a stream. `reason` is its own text. */
 export interface ErrorResponse {
-  readonly kind: "refusal";
+  readonly kind: "error";
   readonly reason: string;
 }
 
-export type SwimMessage = Ping | IndirectPing | Ack | Nack | Suspect | Alive | Dead | User | ErrorResponse;
+export type SwimMessage = Ping | IndirectPing | Ack | Nack | Suspect | Alive | Dead | UserMessage | ErrorResponse;
 
 /** The part of a push-pull exchange that is about one member. */
-export interface MemberClaim {
+export interface PushNodeState {
   readonly name: string;
   readonly address: Bytes;
   readonly port: number;
@@ -102,7 +102,7 @@ export type MemberCondition = "alive" | "suspect" | "dead" | "left";
 /** One side of a push-pull exchange. Both directions have the same form. */
 export interface PushPull {
   readonly join: boolean;
-  readonly members: readonly MemberClaim[];
+  readonly members: readonly PushNodeState[];
   /** The state of the layer above, opaque here. */
   readonly userState: Bytes;
 }

@@ -3,7 +3,7 @@
  * bytes.
  */
 import { type Counter, type Metrics, noMetrics, type Sample } from "../ports/telemetry.ts";
-import type { MemberClaim, SwimMessage } from "./messages.ts";
+import type { PushNodeState, SwimMessage } from "./messages.ts";
 
 /**
  * The machine's measurements:
@@ -61,7 +61,7 @@ export class SwimMetrics {
   }
 
   /** Counts each claim of a push-pull exchange like a message. */
-  onClaims(claims: readonly MemberClaim[]): void {
+  onClaims(claims: readonly PushNodeState[]): void {
     for (const { condition } of claims)
       (condition === "alive" ? this.#alive : condition === "suspect" ? this.#suspect : this.#dead).add(1);
   }

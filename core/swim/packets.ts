@@ -15,7 +15,7 @@ import type { SwimMessage } from "./messages.ts";
 import { decodeMessage, messageLimits, messageType } from "./wire.ts";
 
 /** memberlist's text for a packet or frame that no installed key can decrypt. */
-export const undecipherable = "No installed keys could decrypt the message";
+export const decryptFailedMessage = "No installed keys could decrypt the message";
 
 /**
  * The maximum number of bytes that one datagram may unpack to, through all its layers. memberlist's
@@ -52,7 +52,7 @@ export interface PackOptions {
 export function packPacket(parts: readonly Bytes[], options: PackOptions): Bytes {
   let packet = parts.length === 1 ? (parts[0] as Bytes) : compound(parts);
   if (options.compress && packet.length >= compressBytesMin) {
-    const smaller = compressed(packet);
+    const smaller = compressPayload(packet);
     if (smaller.length < packet.length) packet = smaller;
   }
   if (options.checksum) packet = concat([checksumOf(packet), packet]);
@@ -63,7 +63,7 @@ export function packPacket(parts: readonly Bytes[], options: PackOptions): Bytes
 export interface OpenedPacket {
   readonly messages: readonly SwimMessage[];
   /** Why the packet, or parts of it, were dropped. */
-  readonly problems: readonly string[];
+  readonly errors: readonly string[];
 }
 
 export interface OpenOptions {
@@ -79,19 +79,19 @@ export interface OpenOptions {
 export function openPacket(payload: Bytes, options: OpenOptions): OpenedPacket {
   const opened = new PacketDecoder();
   const plain = decrypted(payload, options);
-  if (plain === undefined) return { messages: [], problems: [undecipherable] };
+  if (plain === undefined) return { messages: [], errors: [decryptFailedMessage] };
   let inner = plain;
   if (plain[0] === messageType.checksum && plain.length >= checksumLength) {
     inner = plain.subarray(checksumLength);
     const stated = new DataView(plain.buffer, plain.byteOffset, plain.length).getUint32(1);
-    if (crc32(inner) !== stated) return { messages: [], problems: ["its checksum is wrong"] };
+    if (crc32(inner) !== stated) return { messages: [], errors: ["its checksum is wrong"] };
   }
   opened.unwrap(inner, 0);
-  return { messages: opened.messages, problems: opened.problems };
+  return { messages: opened.messages, errors: opened.errors };
 }
 
 /** `payload` in a compress layer, even if that makes it larger. */
-export function compressed(payload: Bytes): Bytes {
+export function compressPayload(payload: Bytes): Bytes {
   return compressLayer(lzwEncode(payload));
 }
 
@@ -101,7 +101,7 @@ export function compressLayer(packed: Bytes): Bytes {
 }
 
 /** The content of a compress layer, given its fields. Throws `Malformed`. */
-export function decompressed(fields: Fields, bytesMax: number): Bytes {
+export function decompressPayload(fields: Fields, bytesMax: number): Bytes {
   if (fields.unsigned("Algo") !== 0) throw new Malformed("compression is not LZW");
   const plain = lzwDecode(fields.bytes("Buf") ?? emptyBytes, bytesMax);
   if (plain === undefined) throw new Malformed("compressed content is broken or too large");
@@ -117,30 +117,30 @@ function decrypted(payload: Bytes, options: OpenOptions): Bytes | undefined {
 /** One datagram while it is being unpacked, with what is left of its limits. */
 class PacketDecoder {
   readonly messages: SwimMessage[] = [];
-  readonly problems: string[] = [];
+  readonly errors: string[] = [];
   #piecesLeft = piecesMax;
   #bytesLeft = unpackedBytesMax;
   #pingsLeft = pingsMax;
 
   unwrap(content: Bytes, depth: number): void {
     if (this.#piecesLeft === 0) return;
-    if (--this.#piecesLeft === 0) this.problems.push(`it holds more than ${piecesMax} pieces`);
-    else if (depth > layersMax) this.problems.push("its layers nest too deep");
+    if (--this.#piecesLeft === 0) this.errors.push(`it holds more than ${piecesMax} pieces`);
+    else if (depth > layersMax) this.errors.push("its layers nest too deep");
     else {
       try {
         this.#dispatch(content, depth);
       } catch (error) {
         if (!(error instanceof Malformed)) throw error;
-        this.problems.push(error.message);
+        this.errors.push(error.message);
       }
     }
   }
 
   #dispatch(content: Bytes, depth: number): void {
     if (content[0] === messageType.compound) {
-      for (const part of compoundParts(content, this.problems)) this.unwrap(part, depth + 1);
+      for (const part of compoundParts(content, this.errors)) this.unwrap(part, depth + 1);
     } else if (content[0] === messageType.compress) {
-      const plain = decompressed(new Fields(decode(content.subarray(1), messageLimits)), this.#bytesLeft);
+      const plain = decompressPayload(new Fields(decode(content.subarray(1), messageLimits)), this.#bytesLeft);
       this.#bytesLeft -= plain.length;
       this.unwrap(plain, depth + 1);
     } else this.#take(decodeMessage(content));
@@ -149,7 +149,7 @@ class PacketDecoder {
   #take(message: SwimMessage): void {
     const isPing = message.kind === "ping" || message.kind === "indirectPing";
     if (!isPing || this.#pingsLeft > 0) this.messages.push(message);
-    else if (this.#pingsLeft === 0) this.problems.push(`it holds more than ${pingsMax} pings`);
+    else if (this.#pingsLeft === 0) this.errors.push(`it holds more than ${pingsMax} pings`);
     if (isPing) this.#pingsLeft--;
   }
 }
@@ -171,10 +171,10 @@ function compound(parts: readonly Bytes[]): Bytes {
  * The parts of a compound, up to the end of its content. Missing parts are reported as a problem,
  * and the others are kept.
  */
-function compoundParts(content: Bytes, problems: string[]): readonly Bytes[] {
+function compoundParts(content: Bytes, errors: string[]): readonly Bytes[] {
   const count = content[1];
   if (count === undefined || content.length < 2 + 2 * count) {
-    problems.push("compound message is shorter than its header");
+    errors.push("compound message is shorter than its header");
     return [];
   }
   const parts: Bytes[] = [];
@@ -182,7 +182,7 @@ function compoundParts(content: Bytes, problems: string[]): readonly Bytes[] {
   for (let index = 0; index < count; index++) {
     const length = ((content[2 + 2 * index] as number) << 8) | (content[3 + 2 * index] as number);
     if (at + length > content.length) {
-      problems.push(`compound is truncated: ${count - index} of ${count} parts are missing`);
+      errors.push(`compound is truncated: ${count - index} of ${count} parts are missing`);
       break;
     }
     parts.push(content.subarray(at, at + length));

@@ -27,7 +27,7 @@ const relaysMax = 4096;
  * The maximum number of members that wait to be probed before their turn. Further ones are not
  * added.
  */
-const doubtedMax = 16;
+const urgentMax = 16;
 /** Protocol versions from which members send nacks, and answer pings over streams. */
 const nackProtocol = 4;
 const streamPingProtocol = 3;
@@ -47,8 +47,8 @@ export interface ProbeOptions {
   readonly awareness: Awareness;
   readonly delegate: SwimDelegate;
   readonly send: (to: Address, messages: readonly SwimMessage[], options?: { readonly checksum: boolean }) => void;
-  readonly askStream: (ping: StreamPing) => void;
-  readonly suspect: (now: Millis, suspect: Suspect, grounds: SuspicionCause) => void;
+  readonly sendStreamPing: (ping: StreamPing) => void;
+  readonly suspect: (now: Millis, suspect: Suspect, cause: SuspicionCause) => void;
 }
 
 /** A member that was asked to ping the target. */
@@ -92,7 +92,7 @@ export class Probe {
   #running: Running | undefined;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #sequence = 0;
-  readonly #doubted = new Set<string>();
+  readonly #urgent = new Set<string>();
   /**
    * By the sequence number of this member's own ping. All relays live equally long, so the first
    * one in the map expires first.
@@ -132,15 +132,15 @@ export class Probe {
   }
 
   /** Probes a member before its turn: at once, or after the probe that is under way. */
-  doubt(now: Millis, name: string): void {
+  probeNow(now: Millis, name: string): void {
     const member = this.#options.table.get(name);
     if (member === undefined || !this.#mayBeProbed(member)) return;
     if (this.#running?.target.name === name) {
       if (this.#running.timeoutAt !== Number.POSITIVE_INFINITY) this.#running.timeoutAt = now;
       return;
     }
-    if (this.#doubted.size >= doubtedMax) return;
-    this.#doubted.add(name);
+    if (this.#urgent.size >= urgentMax) return;
+    this.#urgent.add(name);
     if (this.#running === undefined && this.#nextAt !== Number.POSITIVE_INFINITY) this.#nextAt = now;
   }
 
@@ -189,7 +189,7 @@ export class Probe {
     if (helper !== undefined) helper.nacked = true;
   }
 
-  streamAnswered(sequence: number, outcome: StreamOutcome): void {
+  onStreamOutcome(sequence: number, outcome: StreamOutcome): void {
     if (this.#running?.ping.sequence === sequence) this.#running.stream = outcome;
   }
 
@@ -205,8 +205,8 @@ export class Probe {
 
   #probeNext(now: Millis): void {
     const { config, table, awareness } = this.#options;
-    const doubted = this.#nextDoubted();
-    const target = doubted ?? table.nextToProbe(now - config.gossipToTheDead, (member) => this.#mayBeProbed(member));
+    const urgent = this.#nextUrgent();
+    const target = urgent ?? table.nextToProbe(now - config.gossipToTheDead, (member) => this.#mayBeProbed(member));
     this.#nextAt = now + config.probeInterval;
     if (target === undefined) {
       // A member that is alone can accuse nobody wrongly, so it counts as healthy again after a
@@ -214,10 +214,10 @@ export class Probe {
       awareness.apply(-1);
       return;
     }
-    this.#ping(now, { target, isDoubted: doubted !== undefined });
+    this.#ping(now, { target, isUrgent: urgent !== undefined });
   }
 
-  #ping(now: Millis, { target, isDoubted }: { readonly target: MemberState; readonly isDoubted: boolean }): void {
+  #ping(now: Millis, { target, isUrgent }: { readonly target: MemberState; readonly isUrgent: boolean }): void {
     const { config, awareness, delegate, send } = this.#options;
     if (awareness.score > 0) delegate.measured?.("degradedProbe", 1);
     const ping: Ping = { kind: "ping", sequence: this.#nextSequence(), node: target.name, origin: this.#origin };
@@ -226,7 +226,7 @@ export class Probe {
       ping,
       sentAt: now,
       // In doubt, all ways are tried at once. Otherwise the nacks come just after the deadline.
-      timeoutAt: isDoubted ? now : now + config.probeTimeout,
+      timeoutAt: isUrgent ? now : now + config.probeTimeout,
       deadline: now + awareness.scale(config.probeInterval),
       helpers: [],
       nacksExpected: 0,
@@ -247,9 +247,9 @@ export class Probe {
     return member.name !== this.#options.config.name && !isGone(member);
   }
 
-  #nextDoubted(): MemberState | undefined {
-    for (const name of this.#doubted) {
-      this.#doubted.delete(name);
+  #nextUrgent(): MemberState | undefined {
+    for (const name of this.#urgent) {
+      this.#urgent.delete(name);
       const member = this.#options.table.get(name);
       if (member !== undefined && this.#mayBeProbed(member)) return member;
     }
@@ -257,7 +257,7 @@ export class Probe {
   }
 
   #probeIndirectly(now: Millis, running: Running): void {
-    const { config, table, send, askStream } = this.#options;
+    const { config, table, send, sendStreamPing } = this.#options;
     const { target, ping } = running;
     running.timeoutAt = Number.POSITIVE_INFINITY;
     const helpers = table.sample(
@@ -287,14 +287,14 @@ export class Probe {
     }
     if (protocolMax(target) < streamPingProtocol) return;
     running.stream = "silence";
-    askStream({ kind: "ping", to, ping, timeout: running.deadline - now });
+    sendStreamPing({ kind: "ping", to, ping, timeout: running.deadline - now });
   }
 
   #succeed(now: Millis, running: Running): void {
     this.#running = undefined;
     this.#options.delegate.measured?.("probe", now - running.sentAt);
     this.#options.awareness.apply(-1);
-    this.#nextAt = this.#doubted.size > 0 ? now : Math.max(now, running.sentAt + this.#options.config.probeInterval);
+    this.#nextAt = this.#urgent.size > 0 ? now : Math.max(now, running.sentAt + this.#options.config.probeInterval);
   }
 
   #fail(now: Millis, running: Running): void {
@@ -319,16 +319,16 @@ export class Probe {
     awareness.apply(running.nacksExpected > 0 ? Math.max(0, running.nacksExpected - running.nacks) : 1);
     if (target === undefined || isGone(target) || target.incarnation !== running.target.incarnation) return;
     delegate.log("info", `memberlist: Suspect ${target.name} has failed, no acks received`);
-    const grounds: SuspicionCause = {
+    const cause: SuspicionCause = {
       kind: "probe",
       sentAt: running.sentAt,
       directTimeout: config.probeTimeout,
       timeout: now - running.sentAt,
-      helpers: running.helpers.map(answerOf),
+      helpers: running.helpers.map(resultOf),
       stream: running.stream,
       health,
     };
-    suspect(now, { kind: "suspect", node: target.name, incarnation: target.incarnation, from: config.name }, grounds);
+    suspect(now, { kind: "suspect", node: target.name, incarnation: target.incarnation, from: config.name }, cause);
   }
 
   #nextSequence(): number {
@@ -337,8 +337,8 @@ export class Probe {
   }
 }
 
-function answerOf({ name, nackExpected, nacked }: Helper): IndirectProbeResult {
-  return { via: name, answer: nacked ? "nack" : nackExpected ? "silence" : "unasked" };
+function resultOf({ name, nackExpected, nacked }: Helper): IndirectProbeResult {
+  return { via: name, result: nacked ? "nack" : nackExpected ? "silence" : "unasked" };
 }
 
 /**

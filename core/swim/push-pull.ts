@@ -1,7 +1,7 @@
 /** The full exchange of state over a stream: how often it happens, and when two pools may merge. */
 import { ceilLog2 } from "../structures/log2.ts";
 import type { Millis } from "../types/ids.ts";
-import type { MemberClaim } from "./messages.ts";
+import type { PushNodeState } from "./messages.ts";
 
 /**
  * Up to this many members, the interval is as configured. Beyond that it grows, because each
@@ -18,14 +18,14 @@ export function pushPullInterval(interval: Millis, memberCount: number): Millis 
  * Why two pools with the members `known` and `claims` cannot merge: one member would speak a
  * protocol version that another does not understand. Undefined when they can.
  */
-export function versionConflict(known: readonly MemberClaim[], claims: readonly MemberClaim[]): string | undefined {
+export function versionConflict(known: readonly PushNodeState[], claims: readonly PushNodeState[]): string | undefined {
   const both = [known, claims];
   return rangeConflict(both, { kind: "protocol", at: 0 }) ?? rangeConflict(both, { kind: "delegate protocol", at: 3 });
 }
 
 /** `at`: the position in a version where min, max and current of this kind start. */
 function rangeConflict(
-  both: readonly (readonly MemberClaim[])[],
+  both: readonly (readonly PushNodeState[])[],
   what: { readonly kind: string; readonly at: number },
 ): string | undefined {
   let highestMin = 0;

@@ -21,7 +21,7 @@ import { assert } from "../types/errors.ts";
 const sharedMax = 4;
 const none: readonly never[] = [];
 
-interface Shared<State> {
+interface InternedStates<State> {
   readonly states: State[];
   /** Where the next state goes. It replaces the oldest one. */
   next: number;
@@ -32,7 +32,7 @@ export class Roster<State extends { readonly name: string }> {
   /** The next three arrays are indexed by number. */
   readonly #names: string[] = [];
   readonly #holders: number[] = [];
-  readonly #shared: (Shared<State> | undefined)[] = [];
+  readonly #interned: (InternedStates<State> | undefined)[] = [];
   /** Numbers whose names no table holds any more. */
   readonly #free: number[] = [];
 
@@ -51,7 +51,7 @@ export class Roster<State extends { readonly name: string }> {
     const number = this.#free.pop() ?? this.#names.length;
     this.#names[number] = name;
     this.#holders[number] = 1;
-    this.#shared[number] = undefined;
+    this.#interned[number] = undefined;
     this.#numbers.set(name, number);
     return number;
   }
@@ -64,7 +64,7 @@ export class Roster<State extends { readonly name: string }> {
     if (holders > 1) return;
     this.#numbers.delete(this.#names[number] as string);
     this.#names[number] = "";
-    this.#shared[number] = undefined;
+    this.#interned[number] = undefined;
     this.#free.push(number);
   }
 
@@ -72,8 +72,8 @@ export class Roster<State extends { readonly name: string }> {
    * States of this member that tables hold, or held a moment ago. A table can use one of them
    * instead of an equal copy.
    */
-  shared(number: number): readonly State[] {
-    return this.#shared[number]?.states ?? none;
+  interned(number: number): readonly State[] {
+    return this.#interned[number]?.states ?? none;
   }
 
   /**
@@ -82,15 +82,15 @@ export class Roster<State extends { readonly name: string }> {
    */
   share(number: number, state: State): void {
     if (this.#holders[number] === 1) return;
-    let shared = this.#shared[number];
-    if (shared === undefined) {
-      shared = { states: [], next: 0 };
-      this.#shared[number] = shared;
+    let interned = this.#interned[number];
+    if (interned === undefined) {
+      interned = { states: [], next: 0 };
+      this.#interned[number] = interned;
     }
-    if (shared.states.includes(state)) return;
+    if (interned.states.includes(state)) return;
     Object.freeze(state);
-    shared.states[shared.next] = state;
-    shared.next = (shared.next + 1) % sharedMax;
+    interned.states[interned.next] = state;
+    interned.next = (interned.next + 1) % sharedMax;
   }
 }
 
@@ -125,9 +125,9 @@ export class RosterTable<State extends { readonly name: string }> {
   }
 
   /** A shared state of `name` for which `holds` is true, from any table in this process. */
-  shared(name: string, holds: (state: State) => boolean): State | undefined {
+  interned(name: string, holds: (state: State) => boolean): State | undefined {
     const number = this.#roster.find(name);
-    return number === undefined ? undefined : this.#roster.shared(number).find(holds);
+    return number === undefined ? undefined : this.#roster.interned(number).find(holds);
   }
 
   /**

@@ -25,7 +25,7 @@ import type { SwimConfig } from "./config.ts";
 export const postponementsMax = 3;
 
 export interface StallAdjustment {
-  readonly late: Millis;
+  readonly lag: Millis;
   /** Added to the health score; a positive number makes it worse. */
   readonly awareness: number;
   /** Added to every deadline after which this member would accuse somebody. */
@@ -44,9 +44,9 @@ export function stallOf(of: {
   readonly now: Millis;
   readonly config: Pick<SwimConfig, "stallTolerance" | "probeInterval" | "probeTimeout">;
 }): StallAdjustment | undefined {
-  const late = of.now - of.dueAt;
+  const lag = of.now - of.dueAt;
   const { stallTolerance, probeInterval, probeTimeout } = of.config;
-  if (!(late > stallTolerance)) return undefined;
-  const missed = Math.floor(late / Math.max(probeInterval, probeCountedMin));
-  return { late, awareness: 1 + missed, postpone: late + probeTimeout };
+  if (!(lag > stallTolerance)) return undefined;
+  const missed = Math.floor(lag / Math.max(probeInterval, probeCountedMin));
+  return { lag, awareness: 1 + missed, postpone: lag + probeTimeout };
 }

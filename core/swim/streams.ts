@@ -4,16 +4,16 @@
  * encrypted, with the frame's head authenticated.
  */
 import { Fields } from "../codec/fields.ts";
-import { lzwEncoding } from "../codec/lzw.ts";
+import { lzwEncodeInSteps } from "../codec/lzw.ts";
 import { encode, Malformed } from "../codec/msgpack.ts";
 import { type ByteSource, sourceOf, ValueReader } from "../codec/value-stream.ts";
 import type { Turns } from "../time/turns.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
 import { encryptionOverhead, open, type Sealer, seal, sendingKey } from "./encryption.ts";
-import type { Ack, MemberClaim, Ping, PushPull, ErrorResponse, User } from "./messages.ts";
-import { compressLayer, decompressed, undecipherable } from "./packets.ts";
-import { decodeClaim, decodePing, encodeClaim, encodeMessage, messageLimits, messageType } from "./wire.ts";
+import type { Ack, PushNodeState, Ping, PushPull, ErrorResponse, UserMessage } from "./messages.ts";
+import { compressLayer, decompressPayload, decryptFailedMessage } from "./packets.ts";
+import { decodePushNodeState, decodePing, encodePushNodeState, encodeMessage, messageLimits, messageType } from "./wire.ts";
 
 /** memberlist has this limit for encrypted state only; here it applies to all streams. */
 const streamBytesMax = 20 * 1024 * 1024;
@@ -24,7 +24,7 @@ const streamBytesMax = 20 * 1024 * 1024;
 const smallValueBytesMax = 64 * 1024;
 const frameHeadLength = 5;
 
-export type StreamMessage = ({ readonly kind: "pushPull" } & PushPull) | Ping | Ack | User | ErrorResponse;
+export type StreamMessage = ({ readonly kind: "pushPull" } & PushPull) | Ping | Ack | UserMessage | ErrorResponse;
 
 export interface StreamOptions {
   readonly sealer: Sealer;
@@ -43,7 +43,7 @@ export interface StreamOptions {
 /** Pauses, because the state of a large pool has megabytes. */
 export function* encodeStream(message: StreamMessage, options: Pick<StreamOptions, "sealer" | "compress">): Steps<Bytes> {
   const plain = yield* encodePlain(message);
-  const content = options.compress ? compressLayer(yield* lzwEncoding(plain)) : plain;
+  const content = options.compress ? compressLayer(yield* lzwEncodeInSteps(plain)) : plain;
   const key = sendingKey(options.sealer);
   if (key === undefined) return content;
   const head = new Uint8Array(frameHeadLength);
@@ -69,7 +69,7 @@ export async function readStream(source: ByteSource, options: StreamOptions): Pr
     throw new Malformed("Encryption is configured but remote state is not encrypted");
   if (type === messageType.compress) {
     const fields = new Fields((await reader.value(streamBytesMax, messageLimits)) ?? null);
-    const plain = decompressed(fields, streamBytesMax);
+    const plain = decompressPayload(fields, streamBytesMax);
     options.charge?.(plain.length);
     reader = new ValueReader(sourceOf(plain));
     type = await reader.byte();
@@ -83,7 +83,7 @@ async function decryptedFrame(reader: ValueReader, sealer: Sealer): Promise<Byte
   if (length > streamBytesMax) throw new Malformed(`Remote node state is larger than limit (${length})`);
   const head = concat([Uint8Array.of(messageType.encrypt), lengthBytes]);
   const plain = open(sealer, await reader.exactly(length), head);
-  if (plain === undefined) throw new Malformed(undecipherable);
+  if (plain === undefined) throw new Malformed(decryptFailedMessage);
   return plain;
 }
 
@@ -99,8 +99,8 @@ async function readPlain(type: number | undefined, reader: ValueReader, turns: T
       return decodePing((await reader.value(smallValueBytesMax, messageLimits)) ?? null);
     case messageType.ack:
       return { kind: "ack", sequence: (await readFields(reader)).unsigned("SeqNo"), payload: undefined };
-    case messageType.refusal:
-      return { kind: "refusal", reason: (await readFields(reader)).text("Error") };
+    case messageType.error:
+      return { kind: "error", reason: (await readFields(reader)).text("Error") };
     default:
       throw new Malformed(`Received invalid msgType (${type ?? "none"})`);
   }
@@ -110,7 +110,7 @@ async function readPushPull(reader: ValueReader, turns: Turns | undefined): Prom
   const header = await readFields(reader);
   const count = header.unsigned("Nodes");
   const userStateLength = header.unsigned("UserStateLen");
-  const members: MemberClaim[] = [];
+  const members: PushNodeState[] = [];
   let bytesLeft = streamBytesMax;
   let { taken } = reader;
   for (let index = 0; index < count; index++) {
@@ -119,7 +119,7 @@ async function readPushPull(reader: ValueReader, turns: Turns | undefined): Prom
     bytesLeft -= Math.max(claimBytesMin, reader.taken - taken);
     taken = reader.taken;
     if (bytesLeft < 0) throw new Malformed("remote state is larger than limit");
-    if (members.push(decodeClaim(value)) % rowsBetweenPauses === 0 && turns?.over === true) await turns.next();
+    if (members.push(decodePushNodeState(value)) % rowsBetweenPauses === 0 && turns?.over === true) await turns.next();
   }
   if (userStateLength > bytesLeft) throw new Malformed(`Remote node state is larger than limit (${userStateLength})`);
   const userState = userStateLength === 0 ? emptyBytes : await reader.exactly(userStateLength);
@@ -140,7 +140,7 @@ function* encodePlain(message: StreamMessage): Steps<Bytes> {
   if (message.kind === "pushPull") {
     const header = { Join: message.join, Nodes: message.members.length, UserStateLen: message.userState.length };
     const parts = [Uint8Array.of(messageType.pushPull), encode(header)];
-    for (const member of message.members) if (parts.push(encodeClaim(member)) % rowsBetweenPauses === 0) yield;
+    for (const member of message.members) if (parts.push(encodePushNodeState(member)) % rowsBetweenPauses === 0) yield;
     return concat([...parts, message.userState]);
   }
   if (message.kind === "user") {

@@ -29,23 +29,23 @@ export class Suspicion {
    * All members that have accused, at most a handful. The first one does not count as a
    * confirmation, and cannot confirm its own accusation.
    */
-  readonly #accusers: string[];
+  readonly #reporters: string[];
   #deadline: Millis;
   #postponements = 0;
 
   /** `memberCount` includes dead members that are still remembered. */
-  constructor(config: SuspicionConfig, memberCount: number, accuser: string, now: Millis) {
+  constructor(config: SuspicionConfig, memberCount: number, reporter: string, now: Millis) {
     this.#start = now;
     this.#min = suspicionMin(config, memberCount);
     this.#max = config.suspicionMaxMult * this.#min;
     const expected = config.suspicionMult - 2;
     this.#expected = memberCount - 2 < expected ? 0 : Math.max(0, expected);
-    this.#accusers = [accuser];
+    this.#reporters = [reporter];
     this.#deadline = this.#computed();
   }
 
   get confirmations(): number {
-    return this.#accusers.length - 1;
+    return this.#reporters.length - 1;
   }
 
   /** True when as many members have confirmed as can be expected. */
@@ -65,12 +65,12 @@ export class Suspicion {
   }
 
   /**
-   * Adds a confirmation. False when it changes nothing, because `accuser` has accused before or
+   * Adds a confirmation. False when it changes nothing, because `reporter` has accused before or
    * enough members have confirmed.
    */
-  confirm(accuser: string): boolean {
-    if (this.isConfirmed || this.#accusers.includes(accuser)) return false;
-    this.#accusers.push(accuser);
+  confirm(reporter: string): boolean {
+    if (this.isConfirmed || this.#reporters.includes(reporter)) return false;
+    this.#reporters.push(reporter);
     this.#deadline = this.#computed();
     return true;
   }

@@ -19,7 +19,7 @@
  */
 import type { Machine } from "../machine.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
-import { below, type Random } from "../ports/random.ts";
+import { randomBelow, type Random } from "../ports/random.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
@@ -30,7 +30,7 @@ import type { EvidenceLog } from "./evidence.ts";
 import { GossipQueue } from "./gossip-queue.ts";
 import { addressOf, type MemberState, MemberTable, protocolMax } from "./members.ts";
 import { Membership } from "./membership.ts";
-import type { MemberClaim, Ping, PushPull, SwimMessage } from "./messages.ts";
+import type { PushNodeState, Ping, PushPull, SwimMessage } from "./messages.ts";
 import { Probe, replyAddress, type StreamOutcome, type StreamPing } from "./probe.ts";
 import { Roster } from "./roster.ts";
 import { pushPullInterval, versionConflict } from "./push-pull.ts";
@@ -45,8 +45,8 @@ export type SwimInput =
   /** The result of a ping over a stream. */
   | { readonly kind: "streamProbe"; readonly sequence: number; readonly outcome: StreamOutcome }
   /**
-   * The other side's state from a push-pull exchange, after `mergeRefusal` had nothing against it.
-   * `joining`: this member asked to join.
+   * The other side's state from a push-pull exchange, after `mergeRejectReason` had nothing against
+   * it. `joining`: this member asked to join.
    */
   | { readonly kind: "remoteState"; readonly state: PushPull; readonly joining?: boolean }
   /** The delegate's meta has changed. */
@@ -55,7 +55,7 @@ export type SwimInput =
    * Another connection to this member has worked, and now shows that its process is gone. The
    * member is probed next, and at once.
    */
-  | { readonly kind: "doubt"; readonly node: string }
+  | { readonly kind: "probeNow"; readonly node: string }
   | { readonly kind: "leave" };
 
 export type StreamRequest = StreamPing | { readonly kind: "pushPull"; readonly to: Address; readonly join: boolean };
@@ -79,7 +79,7 @@ export interface GossipMachine extends Machine<SwimInput> {
   /** This member's side of a push-pull exchange. */
   localState(join: boolean): PushPull;
   /** Why a remote state must not be merged; undefined when it may. */
-  mergeRefusal(state: PushPull): string | undefined;
+  mergeRejectReason(state: PushPull): string | undefined;
   /** True when a ping names this member, or names nobody. */
   isMeant(ping: Ping): boolean;
 }
@@ -109,7 +109,7 @@ export class SwimMachine implements GossipMachine {
   readonly #config: SwimConfig;
   readonly #random: Random;
   readonly #delegate: SwimDelegate;
-  #known: readonly MemberClaim[];
+  #known: readonly PushNodeState[];
   readonly #table: MemberTable;
   readonly #queue: GossipQueue;
   readonly #awareness: Awareness;
@@ -131,7 +131,7 @@ export class SwimMachine implements GossipMachine {
      * Members of a pool that already exists. They are known from the start, and nobody is told
      * about them. For simulations.
      */
-    readonly known?: readonly MemberClaim[];
+    readonly known?: readonly PushNodeState[];
     /**
      * Holds the states that this machine can share with others of the same process. By default it
      * shares with none.
@@ -169,8 +169,8 @@ export class SwimMachine implements GossipMachine {
       delegate,
       send: (to, messages, options) =>
         this.#post(to, messages.map(encodeMessage), options?.checksum ?? this.#isNamedLike(to), true),
-      askStream: (ping) => this.#ask(ping),
-      suspect: (now, suspect, grounds) => this.#membership.suspect(now, suspect, grounds),
+      sendStreamPing: (ping) => this.#requestStream(ping),
+      suspect: (now, suspect, cause) => this.#membership.suspect(now, suspect, cause),
     });
   }
 
@@ -245,7 +245,7 @@ export class SwimMachine implements GossipMachine {
     this.#outbox = [];
     const packets: OutgoingPacket[] = [];
     for (const { to, primary, checksum, piggyback } of outbox) {
-      const parts = piggyback ? [...primary, ...this.#riders(primary, bytesMax)] : primary;
+      const parts = piggyback ? [...primary, ...this.#piggyback(primary, bytesMax)] : primary;
       if (parts.length > 0) packets.push({ to, parts, checksum });
     }
     return packets;
@@ -261,7 +261,7 @@ export class SwimMachine implements GossipMachine {
     return { join, members: this.#table.all(), userState: this.#delegate.localState(join) };
   }
 
-  mergeRefusal(state: PushPull): string | undefined {
+  mergeRejectReason(state: PushPull): string | undefined {
     return (
       versionConflict(this.#table.all(), state.members) ?? (state.join ? this.#delegate.refuseMerge(state.members) : undefined)
     );
@@ -278,7 +278,7 @@ export class SwimMachine implements GossipMachine {
 
   /** Asks for a push-pull exchange now, besides the regular ones. */
   requestPushPull(to: Address, join: boolean): void {
-    this.#ask({ kind: "pushPull", to, join });
+    this.#requestStream({ kind: "pushPull", to, join });
   }
 
   #handle(now: Millis, input: SwimInput): void {
@@ -293,7 +293,7 @@ export class SwimMachine implements GossipMachine {
         this.#receive(now, input.message, input.from, input.receivedAt ?? now);
         break;
       case "streamProbe":
-        this.#probe.streamAnswered(input.sequence, input.outcome);
+        this.#probe.onStreamOutcome(input.sequence, input.outcome);
         break;
       case "remoteState":
         this.#merge(now, input.state, input.joining === true);
@@ -301,8 +301,8 @@ export class SwimMachine implements GossipMachine {
       case "update":
         this.#membership.announce(now);
         break;
-      case "doubt":
-        this.#probe.doubt(now, input.node);
+      case "probeNow":
+        this.#probe.probeNow(now, input.node);
         break;
       case "leave":
         this.#membership.leave(now, () => {
@@ -332,19 +332,19 @@ export class SwimMachine implements GossipMachine {
     for (const claim of this.#known) if (claim.name !== this.#config.name) this.#membership.introduce(claim);
     this.#known = [];
     // Members that start together must not keep acting at the same moments.
-    this.#probe.start(now + below(this.#random, Math.ceil(probeInterval)));
-    this.#gossipAt = now + below(this.#random, Math.ceil(gossipInterval));
-    this.#pushPullAt = now + below(this.#random, Math.ceil(interval));
+    this.#probe.start(now + randomBelow(this.#random, Math.ceil(probeInterval)));
+    this.#gossipAt = now + randomBelow(this.#random, Math.ceil(gossipInterval));
+    this.#pushPullAt = now + randomBelow(this.#random, Math.ceil(interval));
   }
 
   #stalled(now: Millis, stall: StallAdjustment): void {
     this.#awareness.apply(stall.awareness);
     this.#probe.postpone(stall.postpone);
     this.#membership.postpone(stall.postpone);
-    this.evidence.stalled(now, stall.late);
+    this.evidence.stalled(now, stall.lag);
     this.#delegate.log(
       "warn",
-      `memberlist: This process was paused for ${Math.round(stall.late)}ms, extending its failure timeouts`,
+      `memberlist: This process was paused for ${Math.round(stall.lag)}ms, extending its failure timeouts`,
     );
   }
 
@@ -368,7 +368,7 @@ export class SwimMachine implements GossipMachine {
   #receive(now: Millis, message: SwimMessage, from: Address, receivedAt: Millis): void {
     switch (message.kind) {
       case "ping":
-        this.#answer(message, from);
+        this.#handlePing(message, from);
         return;
       case "indirectPing":
         this.#probe.relay(now, message, from);
@@ -391,14 +391,14 @@ export class SwimMachine implements GossipMachine {
       case "user":
         this.#delegate.received(message.payload);
         return;
-      case "refusal":
+      case "error":
         return;
       default:
         unreachable(message);
     }
   }
 
-  #answer(ping: Ping, from: Address): void {
+  #handlePing(ping: Ping, from: Address): void {
     if (!this.isMeant(ping)) {
       this.#delegate.log("warn", `memberlist: Got ping for unexpected node '${ping.node}' from=${formatAddress(from)}`);
       return;
@@ -424,26 +424,26 @@ export class SwimMachine implements GossipMachine {
   }
 
   /** The gossip that fits beside `primary`: first about members, then from the layer above. */
-  #riders(primary: readonly Bytes[], bytesMax: number): readonly Bytes[] {
+  #piggyback(primary: readonly Bytes[], bytesMax: number): readonly Bytes[] {
     let bytesLeft = bytesMax - compoundOverhead;
     for (const part of primary) bytesLeft -= part.length + (primary.length > 1 ? partOverhead : 0);
-    const riders = [...this.#queue.take(partOverhead, bytesLeft)];
-    for (const rider of riders) bytesLeft -= rider.length + partOverhead;
+    const piggyback = [...this.#queue.take(partOverhead, bytesLeft)];
+    for (const broadcast of piggyback) bytesLeft -= broadcast.length + partOverhead;
     const userOverhead = partOverhead + 1;
     if (bytesLeft > userOverhead) {
       for (const payload of this.#delegate.broadcasts(userOverhead, bytesLeft))
-        riders.push(concat([Uint8Array.of(messageType.user), payload]));
+        piggyback.push(concat([Uint8Array.of(messageType.user), payload]));
     }
     // 1,400 bytes hold fewer than 255 messages of a dozen bytes. Only a larger packet could reach
     // this limit.
-    return riders.slice(0, partsMax - primary.length);
+    return piggyback.slice(0, partsMax - primary.length);
   }
 
   #post(to: Address, primary: readonly Bytes[], checksum: boolean, piggyback: boolean): void {
     if (this.#outbox.length < outboxMax) this.#outbox.push({ to, primary, checksum, piggyback });
   }
 
-  #ask(request: StreamRequest): void {
+  #requestStream(request: StreamRequest): void {
     if (this.#streamRequests.length < streamRequestsMax) this.#streamRequests.push(request);
   }
 

@@ -4,12 +4,12 @@
  * are in packets.ts and streams.ts.
  */
 import { Fields } from "../codec/fields.ts";
-import { decode, type DecodeLimits, type Encodable, encode, Malformed, shortText, type Value } from "../codec/msgpack.ts";
+import { decode, type DecodeLimits, type Encodable, encode, Malformed, decodeShortText, type Value } from "../codec/msgpack.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import {
   type Alive,
-  type MemberClaim,
+  type PushNodeState,
   type MemberCondition,
   metaBytesMax,
   nameBytesMax,
@@ -32,7 +32,7 @@ export const messageType = {
   encrypt: 10,
   nack: 11,
   checksum: 12,
-  refusal: 13,
+  error: 13,
 } as const;
 
 /**
@@ -76,8 +76,8 @@ export function encodeMessage(message: SwimMessage): Bytes {
       });
     case "user":
       return concat([Uint8Array.of(messageType.user), message.payload]);
-    case "refusal":
-      return typed(messageType.refusal, { Error: message.reason });
+    case "error":
+      return typed(messageType.error, { Error: message.reason });
     default:
       return unreachable(message);
   }
@@ -110,13 +110,13 @@ function decodeBody(type: number | undefined, fields: Fields): SwimMessage {
     case messageType.nack:
       return { kind: "nack", sequence: fields.unsigned("SeqNo", uint32Max) };
     case messageType.suspect:
-      return { kind: "suspect", ...accusationOf(fields) };
+      return { kind: "suspect", ...decodeSuspectFields(fields) };
     case messageType.dead:
-      return { kind: "dead", ...accusationOf(fields) };
+      return { kind: "dead", ...decodeSuspectFields(fields) };
     case messageType.alive:
       return aliveOf(fields);
-    case messageType.refusal:
-      return { kind: "refusal", reason: fields.text("Error") };
+    case messageType.error:
+      return { kind: "error", reason: fields.text("Error") };
     default:
       throw new Malformed(`message type ${type} is not known`);
   }
@@ -127,7 +127,7 @@ export function decodePing(value: Value): SwimMessage & { readonly kind: "ping" 
   return pingOf(new Fields(value));
 }
 
-export function encodeClaim(claim: MemberClaim): Bytes {
+export function encodePushNodeState(claim: PushNodeState): Bytes {
   return encode({
     Addr: claim.address,
     Incarnation: claim.incarnation,
@@ -140,7 +140,7 @@ export function encodeClaim(claim: MemberClaim): Bytes {
 }
 
 /** Throws `Malformed`. */
-export function decodeClaim(value: Value): MemberClaim {
+export function decodePushNodeState(value: Value): PushNodeState {
   const fields = new Fields(value);
   const condition = conditions[fields.unsigned("State")];
   if (condition === undefined) throw new Malformed("State is not known");
@@ -175,7 +175,7 @@ function aliveOf(fields: Fields): Alive {
   };
 }
 
-function accusationOf(fields: Fields): { readonly node: string; readonly incarnation: number; readonly from: string } {
+function decodeSuspectFields(fields: Fields): { readonly node: string; readonly incarnation: number; readonly from: string } {
   return { node: nameOf(fields, "Node"), incarnation: fields.unsigned("Incarnation", uint32Max), from: nameOf(fields, "From") };
 }
 
@@ -183,7 +183,7 @@ function nameOf(fields: Fields, field: string): string {
   const bytes = fields.bytes(field);
   if (bytes === undefined) return "";
   if (bytes.length > nameBytesMax) throw new Malformed(`${field} is longer than ${nameBytesMax} bytes`);
-  return shortText(bytes);
+  return decodeShortText(bytes);
 }
 
 function metaOf(fields: Fields): Bytes | undefined {

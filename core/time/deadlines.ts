@@ -5,7 +5,7 @@
  *
  *   waiters.ts                         many callers that wait for an answer, each with a deadline
  *   with-timeout.ts                    a bound on the wait for a promise
- *   cancel-source.ts, late-cancel.ts   ending work that nobody wants any more
+ *   cancel-source.ts, delayed-cancel.ts   ending work that nobody wants any more
  *   turns.ts, map-concurrently.ts      long work in short turns, or several pieces at a time
  *   rate-limit.ts                      how often something may happen
  */
@@ -33,8 +33,8 @@ export class Deadlines<Waiter extends Deadline> {
   #timerAt: Millis = Number.POSITIVE_INFINITY;
 
   /**
-   * `onDue` must remove entries that {@link late} returns. If it leaves some, it is called again
-   * soon.
+   * `onDue` must remove entries that {@link firstExpired} returns. If it leaves some, it is called
+   * again soon.
    */
   constructor(clock: Clock, onDue: (now: Millis) => void) {
     this.#clock = clock;
@@ -55,7 +55,7 @@ export class Deadlines<Waiter extends Deadline> {
   }
 
   /** Returns the entry with the earliest deadline, if that deadline has passed at `now`. */
-  late(now: Millis): Waiter | undefined {
+  firstExpired(now: Millis): Waiter | undefined {
     const first = this.#heap.peek();
     return first !== undefined && first.deadline <= now ? first : undefined;
   }

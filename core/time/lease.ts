@@ -26,15 +26,15 @@ const trustedShare = 0.8;
 const renewalShare = 0.2;
 
 /** Wraps each single request that creates or renews the session. Its success extends the lease. */
-export type Extend = <Answer>(request: () => Promise<Answer>) => Promise<Answer>;
+export type LeaseExtender = <Result>(request: () => Promise<Result>) => Promise<Result>;
 
 export interface LeaseOptions {
   readonly clock: Pick<Clock, "monotonic" | "after">;
   readonly ttl: Millis;
   /** Creates a session with these fields, and resolves with its ID. */
-  create(extend: Extend, fields: object): Promise<string>;
+  create(extend: LeaseExtender, fields: object): Promise<string>;
   /** A rejection ends the lease, so this resolves after a failure that may pass. */
-  renew(extend: Extend, session: string, timeout: Millis): Promise<unknown>;
+  renew(extend: LeaseExtender, session: string, timeout: Millis): Promise<unknown>;
   /** Receives the monotonic time before which nobody else can get the session's locks. */
   onExtended?(exclusiveUntil: Millis): void;
   onEnded(why: unknown): void;
@@ -67,19 +67,19 @@ export async function startLease({ clock, ttl, create, renew, onExtended, onEnde
   const verify = (): void => {
     if (clock.monotonic() >= endsAt) end();
   };
-  const extend: Extend = async (request) => {
+  const extend: LeaseExtender = async (request) => {
     const start = clock.monotonic();
     sentAt = start;
-    const answer = await request();
+    const result = await request();
     verify();
     // Requests may overlap, and be answered in any order.
-    if (hasEnded || start < extendedFrom) return answer;
+    if (hasEnded || start < extendedFrom) return result;
     extendedFrom = start;
     endsAt = start + ttl * trustedShare;
     expiry?.cancel();
     expiry = clock.after(endsAt - clock.monotonic(), () => end());
     onExtended?.(start + ttl);
-    return answer;
+    return result;
   };
 
   // The session has no checks, so that it outlives a failure of the agent that created it.
@@ -97,7 +97,7 @@ export async function startLease({ clock, ttl, create, renew, onExtended, onEnde
  * The fence of a session that holds a key, or undefined if it does not. `entry` must come from a
  * consistent read after the acquisition. Its `ModifyIndex` is then greater for each later holder.
  */
-export function fenceOf<Index>(
+export function fencingTokenOf<Index>(
   session: string,
   entry: { readonly session?: string | undefined; readonly index: Index } | undefined,
 ): Index | undefined {

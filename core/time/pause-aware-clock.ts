@@ -12,7 +12,7 @@
  * {@link readingTime} and {@link readingSamples} samples have passed since the first sample after
  * its deadline. A pause can delay each sample once.
  */
-import { type Clock, runNext, runSoon, type Timer } from "../ports/clock.ts";
+import { type Clock, runInMicrotask, runSoon, type Timer } from "../ports/clock.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 
 /** While a timer is set, the clock samples the time this often. */
@@ -74,7 +74,7 @@ export class PauseAwareClock implements Clock {
       isOver = true;
       this.#deferred.delete(waiter);
       // The owner may replace its only timer, and the pause must not be forgotten then.
-      if (--this.#waiting === 0) runNext(() => this.#stopIfIdle());
+      if (--this.#waiting === 0) runInMicrotask(() => this.#stopIfIdle());
     };
     const waiter: Waiter = {
       due: this.#clock.monotonic() + delay,

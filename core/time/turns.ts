@@ -114,7 +114,7 @@ export class SharedTurns {
  * Work that is done in the order in which it comes: at once as long as that takes no longer than a
  * turn, and then in further turns.
  */
-export class Lane {
+export class SerialQueue {
   readonly #clock: Clock;
   readonly #waitingMax: number;
   readonly #waiting: Steps<void>[] = [];

@@ -31,21 +31,21 @@ const provenMax = 16_384;
 const descriptorShare = 1 / 8;
 
 /** Caps a number of slots, so that unauthenticated callers cannot exhaust file descriptors. */
-export function slotsWithin(descriptors: number | undefined, placesMax: number): number {
-  return Math.min(placesMax, Math.ceil((descriptors ?? Number.POSITIVE_INFINITY) * descriptorShare));
+export function capSlotsByDescriptors(descriptors: number | undefined, slotsMax: number): number {
+  return Math.min(slotsMax, Math.ceil((descriptors ?? Number.POSITIVE_INFINITY) * descriptorShare));
 }
 
 /** Connection slots that never reject a new caller, because it may be a member. */
 export class UnauthenticatedSlots {
-  readonly #placesMax: number;
+  readonly #slotsMax: number;
   /** For each source, the functions that evict its holders, oldest first. */
   readonly #holders = new Map<string, Set<() => void>>();
   /** At index n, the sources that hold n + 1 slots. The last set is never empty. */
   readonly #sourcesByCount: Set<string>[] = [];
   #taken = 0;
 
-  constructor(placesMax: number) {
-    this.#placesMax = placesMax;
+  constructor(slotsMax: number) {
+    this.#slotsMax = slotsMax;
   }
 
   /**
@@ -53,7 +53,7 @@ export class UnauthenticatedSlots {
    * and may be called more than once.
    */
   take(source: string, onEvicted: () => void): () => void {
-    if (this.#taken >= this.#placesMax) this.evict();
+    if (this.#taken >= this.#slotsMax) this.evict();
     const held = this.#holders.get(source) ?? new Set();
     const leave = (): void => {
       if (held.delete(evict)) this.#recount(source, held, -1);
@@ -108,7 +108,7 @@ export class TimeBudget {
   readonly #clock: Clock;
   readonly #share: number;
   readonly #proven = new Set<string>();
-  readonly #places = new UnauthenticatedSlots(waitingMax);
+  readonly #slots = new UnauthenticatedSlots(waitingMax);
   /** By source, the next one first. No queue is empty. */
   readonly #queues = new Map<string, Set<() => void>>();
   #balance: Millis;
@@ -196,7 +196,7 @@ export class TimeBudget {
         reject(new AgentError("rate-limited", { message: "Rate limit reached, try again later" }));
       };
       const timer = this.#clock.after(waitMax, refuse);
-      const leave = this.#places.take(source, refuse);
+      const leave = this.#slots.take(source, refuse);
       this.#queues.set(source, queue.add(begin));
       this.#serve();
     });

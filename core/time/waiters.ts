@@ -40,14 +40,14 @@ export interface WaitOptions {
 
 export interface Waiter<Entry, Wanted extends WaitOptions, Result> extends Deadline {
   readonly entry: Entry;
-  readonly terms: Wanted;
-  readonly resolve: (answer: Result | Promise<Result>) => void;
+  readonly options: Wanted;
+  readonly resolve: (result: Result | Promise<Result>) => void;
   readonly reject: (error: unknown) => void;
   readonly onAbort: () => void;
 }
 
 /** An entry that callers can wait for. */
-export interface Awaited<Entry, Wanted extends WaitOptions, Result> {
+export interface Waitable<Entry, Wanted extends WaitOptions, Result> {
   readonly waiters: Set<Waiter<Entry, Wanted, Result>>;
 }
 
@@ -61,7 +61,7 @@ export interface WaitersOptions<Entry, Wanted extends WaitOptions, Result> {
   readonly onCancelled: (entry: Entry) => void;
 }
 
-export class Waiters<Entry extends Awaited<Entry, Wanted, Result>, Wanted extends WaitOptions, Result> {
+export class Waiters<Entry extends Waitable<Entry, Wanted, Result>, Wanted extends WaitOptions, Result> {
   readonly #max: number;
   readonly #deadlines: Deadlines<Waiter<Entry, Wanted, Result>>;
   readonly #onCancelled: (entry: Entry) => void;
@@ -71,7 +71,7 @@ export class Waiters<Entry extends Awaited<Entry, Wanted, Result>, Wanted extend
     this.#deadlines = new Deadlines(clock, (now) => {
       // Thousands may be due together if this process was paused.
       const turns = new Turns(clock);
-      for (let due = this.#deadlines.late(now); due !== undefined && !turns.over; due = this.#deadlines.late(now))
+      for (let due = this.#deadlines.firstExpired(now); due !== undefined && !turns.over; due = this.#deadlines.firstExpired(now))
         onDue(due, now);
     });
     this.#onCancelled = onCancelled;
@@ -82,27 +82,27 @@ export class Waiters<Entry extends Awaited<Entry, Wanted, Result>, Wanted extend
   }
 
   /** Returns an error if a new caller may not wait: `cancelled` or `rate-limited`. */
-  refusal(cancel: Cancel | undefined): AgentError | undefined {
+  rejectReason(cancel: Cancel | undefined): AgentError | undefined {
     if (cancel?.aborted === true) return cancelledError();
     if (this.size < this.#max) return undefined;
     return new AgentError("rate-limited", { message: `Cannot wait: ${this.#max} blocking queries are waiting already` });
   }
 
   /**
-   * Waits for an answer. The caller must have checked {@link refusal} before. Rejects with
+   * Waits for an answer. The caller must have checked {@link rejectReason} before. Rejects with
    * `cancelled`, or with an error of the owner's.
    */
-  add(entry: Entry, terms: Wanted): Promise<Result> {
+  add(entry: Entry, options: Wanted): Promise<Result> {
     return new Promise((resolve, reject) => {
       const onAbort = (): void => {
         this.free(waiter);
         this.#onCancelled(entry);
         reject(cancelledError());
       };
-      const waiter = { entry, terms, deadline: terms.deadline, resolve, reject, onAbort, heapAt: -1 };
+      const waiter = { entry, options, deadline: options.deadline, resolve, reject, onAbort, heapAt: -1 };
       entry.waiters.add(waiter);
       this.#deadlines.add(waiter);
-      terms.cancel?.addEventListener("abort", onAbort);
+      options.cancel?.addEventListener("abort", onAbort);
     });
   }
 
@@ -110,7 +110,7 @@ export class Waiters<Entry extends Awaited<Entry, Wanted, Result>, Wanted extend
   free(waiter: Waiter<Entry, Wanted, Result>): void {
     waiter.entry.waiters.delete(waiter);
     this.#deadlines.remove(waiter);
-    waiter.terms.cancel?.removeEventListener("abort", waiter.onAbort);
+    waiter.options.cancel?.removeEventListener("abort", waiter.onAbort);
   }
 
   resolve(waiter: Waiter<Entry, Wanted, Result>, result: Result | Promise<Result>): void {
@@ -127,7 +127,7 @@ export class Waiters<Entry extends Awaited<Entry, Wanted, Result>, Wanted extend
 
   /** The waiters that a result with `index` wakes. A restore may lower indexes, so it wakes all. */
   wokenBy(entry: Entry, index: LogIndex, isRestored = false): Waiter<Entry, Wanted, Result>[] {
-    return [...entry.waiters].filter(({ terms }) => isRestored || terms.minIndex <= 0 || terms.minIndex < index);
+    return [...entry.waiters].filter(({ options }) => isRestored || options.minIndex <= 0 || options.minIndex < index);
   }
 
   /** Cancels the timer. */

@@ -4,7 +4,7 @@ import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
 import { autoEncryptExpiryNotice, expiryNotice } from "../types/thresholds.ts";
 import { localTime, utc } from "../types/time-zone.ts";
-import type { Certificate, Loaded } from "./files.ts";
+import type { Certificate, LoadedTlsConfig } from "./files.ts";
 
 const hour: Millis = 3_600_000;
 const day: Millis = 24 * hour;
@@ -23,7 +23,7 @@ interface ExpiryPorts {
   readonly metrics: Metrics;
 }
 
-export class Expiry {
+export class ExpiryMonitor {
   readonly #ports: ExpiryPorts;
   #lifetimes: readonly Lifetime[] = [];
   readonly #quietUntil = new WeakMap<Lifetime, EpochMillis>();
@@ -33,7 +33,7 @@ export class Expiry {
   }
 
   /** Follows these certificates from now on. Of several CAs, the first to expire counts. */
-  follow({ config, rpc, https }: Loaded, adopted: Certificate | undefined): void {
+  follow({ config, rpc, https }: LoadedTlsConfig, adopted: Certificate | undefined): void {
     const all: Lifetime[] = [];
     const add = (
       name: Lifetime["name"],

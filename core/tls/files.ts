@@ -1,9 +1,9 @@
 /** Reads and checks the files that the configuration names. Errors begin with Consul's texts. */
 import { splitCertificates } from "../codec/pem.ts";
-import { filesBelow } from "../config/ca-path.ts";
+import { listFilesRecursively } from "../config/ca-path.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { ProtocolTls, TlsConfig } from "../config/tls.ts";
-import { refuse } from "../config/schema/values.ts";
+import { configError } from "../config/schema/values.ts";
 import type { Host, Runtime, Tls } from "../ports/mod.ts";
 import type { TlsSide } from "../ports/streams.ts";
 import { text } from "../types/bytes.ts";
@@ -26,7 +26,7 @@ export interface ProtocolFiles {
 }
 
 /** A configuration with the content of its files. */
-export interface Loaded {
+export interface LoadedTlsConfig {
   readonly config: TlsConfig;
   readonly rpc: ProtocolFiles;
   readonly https: ProtocolFiles;
@@ -40,7 +40,7 @@ type Uses = Pick<AgentConfig, "server" | "autoEncrypt" | "httpsAddrs" | "dnsTlsA
 const fileBytesMax = 1024 * 1024;
 
 /** Rejects with `config-invalid`, also if a file is lacking that a `verify_*` key needs. */
-export async function loadFiles(runtime: Runtime, config: TlsConfig, agent: Uses): Promise<Loaded> {
+export async function loadFiles(runtime: Runtime, config: TlsConfig, agent: Uses): Promise<LoadedTlsConfig> {
   const isAutoEncrypted = agent.autoEncrypt.tls;
   // An agent that demands certificates is taken to be among agents that demand its own.
   const dialing: readonly TlsSide[] = config.rpc.verifyIncoming || config.https.verifyIncoming ? ["client"] : [];
@@ -48,23 +48,27 @@ export async function loadFiles(runtime: Runtime, config: TlsConfig, agent: Uses
   const isServing = agent.httpsAddrs.length + agent.dnsTlsAddrs.length > 0;
   const loaded = { config, rpc, https: await loadProtocol(runtime, config.https, isServing ? ["server"] : []) };
   if (config.verifyOutgoing && loaded.rpc.authorities.length === 0)
-    throw refuse("VerifyOutgoing set, and no CA certificate provided! Set ca_file or ca_path");
+    throw configError("VerifyOutgoing set, and no CA certificate provided! Set ca_file or ca_path");
   for (const protocol of ["rpc", "https"] as const) {
     if (!config[protocol].verifyIncoming) continue;
     if (loaded[protocol].authorities.length === 0)
-      throw refuse("VerifyIncoming set but no CA certificates were provided. Set ca_file or ca_path");
+      throw configError("VerifyIncoming set but no CA certificates were provided. Set ca_file or ca_path");
     if (loaded[protocol].identity === undefined && !isAutoEncrypted)
-      throw refuse("VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt be enabled");
+      throw configError(
+        "VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt be enabled",
+      );
   }
   return loaded;
 }
 
 /** Throws `config-invalid` if an expired certificate would replace one that peers still accept. */
-export function requireNotExpired(next: Loaded, current: Loaded, now: EpochMillis): void {
+export function requireNotExpired(next: LoadedTlsConfig, current: LoadedTlsConfig, now: EpochMillis): void {
   for (const protocol of ["rpc", "https"] as const) {
     const [before, after] = [current[protocol].identity, next[protocol].identity];
     if (before !== undefined && after !== undefined && before.expiresAt > now && after.expiresAt <= now)
-      throw refuse(`A certificate in ${next.config[protocol].certFile} has expired, and the one in use has not. Make a new one`);
+      throw configError(
+        `A certificate in ${next.config[protocol].certFile} has expired, and the one in use has not. Make a new one`,
+      );
   }
 }
 
@@ -75,7 +79,7 @@ export function pathsOf({ caFile, caPath, certFile, keyFile }: ProtocolTls): rea
 /** Throws if the chain cannot be read, or if the key is not that of its first certificate. */
 export function identityOf(tls: Tls, pair: { readonly certificatePem: string; readonly keyPem: string }): Identity {
   const chain = certificatesIn(tls, pair.certificatePem);
-  if (!tls.isPair(pair)) throw refuse("tls: private key does not match public key");
+  if (!tls.isPair(pair)) throw configError("tls: private key does not match public key");
   return { pem: pair.certificatePem, keyPem: pair.keyPem, expiresAt: Math.min(...chain.map((link) => link.expiresAt)) };
 }
 
@@ -86,10 +90,14 @@ async function loadProtocol(
 ): Promise<ProtocolFiles> {
   if (pathsOf(config).length === 0) return noFiles;
   if (host === undefined || tls === undefined)
-    throw refuse(`The runtime "${name}" has no TLS of its own: remove the certificates from the configuration`);
+    throw configError(`The runtime "${name}" has no TLS of its own: remove the certificates from the configuration`);
   const { caFile, caPath, certFile, keyFile } = config;
   const authorities: Certificate[] = [];
-  const caFiles = caFile ? [caFile] : caPath ? await doing("Error loading from CAPath", () => filesBelow(host, caPath)) : [];
+  const caFiles = caFile
+    ? [caFile]
+    : caPath
+      ? await doing("Error loading from CAPath", () => listFilesRecursively(host, caPath))
+      : [];
   for (const path of caFiles)
     authorities.push(...(await doing(`Error loading from ${path}`, async () => certificatesIn(tls, await read(host, path)))));
   if (certFile === "" || keyFile === "") return { authorities, identity: undefined };
@@ -97,28 +105,28 @@ async function loadProtocol(
     identityOf(tls, { certificatePem: await read(host, certFile), keyPem: await read(host, keyFile) }),
   );
   const trusted = authorities.map(({ pem }) => pem);
-  const problem = await doing(`Error loading from ${certFile}`, () => tls.usageProblem(identity.pem, trusted, sides));
-  if (problem !== undefined) throw refuse(`Peers would refuse the certificate in ${certFile}: ${problem}`);
+  const error = await doing(`Error loading from ${certFile}`, () => tls.validateKeyUsage(identity.pem, trusted, sides));
+  if (error !== undefined) throw configError(`Peers would refuse the certificate in ${certFile}: ${error}`);
   return { authorities, identity };
 }
 
 /** Unlike Consul's, the error does not quote the text, which may be a key in the wrong place. */
 function certificatesIn(tls: Tls, content: string): readonly Certificate[] {
   const found = splitCertificates(content);
-  if (found.length === 0) throw refuse("Couldn't parse PEM: the file holds no certificate");
+  if (found.length === 0) throw configError("Couldn't parse PEM: the file holds no certificate");
   // A file that is half written would drop a CA, or a link of the chain.
   if (found.length < content.split("-----BEGIN CERTIFICATE-----").length - 1)
-    throw refuse("Couldn't parse PEM: a certificate in the file is cut off");
+    throw configError("Couldn't parse PEM: a certificate in the file is cut off");
   return found.map((pem) => ({ pem: `${pem}\n`, expiresAt: tls.expiryOf(pem) }));
 }
 
 async function read(host: Host, path: string): Promise<string> {
   const file = await host.stat(path);
   if (file !== undefined && (file.kind !== "file" || file.size > fileBytesMax))
-    throw refuse(`${path} is not a plain file of at most ${fileBytesMax} bytes`);
+    throw configError(`${path} is not a plain file of at most ${fileBytesMax} bytes`);
   return text(await host.readFile(path));
 }
 
 function doing<Value>(failure: string, work: () => Promise<Value>): Promise<Value> {
-  return work().catch((error: unknown) => Promise.reject(refuse(`${failure}: ${messageOf(error)}`)));
+  return work().catch((error: unknown) => Promise.reject(configError(`${failure}: ${messageOf(error)}`)));
 }

@@ -2,7 +2,7 @@
 import type { ProtocolTls } from "../config/tls.ts";
 import { parseSpiffe } from "../connect/spiffe.ts";
 import type { PeerCertificate, TlsOptions } from "../ports/streams.ts";
-import type { Certificate, Identity, Loaded } from "./files.ts";
+import type { Certificate, Identity, LoadedTlsConfig } from "./files.ts";
 
 /** The servers' answer to a client with auto_encrypt. */
 interface Adopted {
@@ -12,7 +12,7 @@ interface Adopted {
 }
 
 export interface PolicySources {
-  readonly loaded: Loaded;
+  readonly loaded: LoadedTlsConfig;
   readonly adopted: Adopted | undefined;
   /** CAs that vouch for callers, but never for servers. */
   readonly callerRoots: readonly string[];
@@ -43,14 +43,14 @@ export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Polic
         ...rpc,
         caPem: [...serverRoots, ...callerRoots],
         verifyPeer: config.rpc.verifyIncoming,
-        asksPeer: serverRoots.length > 0,
+        requestsPeerCertificate: serverRoots.length > 0,
       },
       unverified: rpc,
       https: {
         ...https,
         caPem: [...httpsRoots, ...callerRoots],
         verifyPeer: config.https.verifyIncoming,
-        refusal: (peer) => meshRefusal(peer, callerRoots.length > 0 ? httpsRoots : undefined),
+        rejectReason: (peer) => meshRejectReason(peer, callerRoots.length > 0 ? httpsRoots : undefined),
       },
       dns: https,
     },
@@ -61,23 +61,25 @@ export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Polic
  * Returns the reason why the server port turns a caller away, or undefined. `serverName` is given
  * if the caller speaks as a server of the cluster, which may write anything (CVE-2021-37219).
  */
-export function refusalOf(policy: Policy, peer: PeerCertificate | undefined, serverName?: string): string | undefined {
+export function rejectReasonOf(policy: Policy, peer: PeerCertificate | undefined, serverName?: string): string | undefined {
   const { verifyPeer, caPem = [] } = policy.serving.rpc;
   if (!verifyPeer) return undefined;
   if (peer === undefined) return "Non-TLS connection attempted with VerifyIncoming set";
   if (serverName === undefined)
-    return peer.isFrom(caPem) ? meshRefusal(peer, policy.dialing.caPem) : "refused a caller without a certificate of a known CA";
+    return peer.isFrom(caPem)
+      ? meshRejectReason(peer, policy.dialing.caPem)
+      : "refused a caller without a certificate of a known CA";
   if (!peer.isFrom(policy.dialing.caPem)) return "refused a Raft connection: its certificate is not from ca_file or ca_path";
   if (policy.verifyServerHostname && !peer.isFor(serverName))
     return `refused a Raft connection: its certificate is not valid for ${serverName}`;
-  return meshRefusal(peer, undefined);
+  return meshRejectReason(peer, undefined);
 }
 
 /**
  * The servers' own CA also signs for services, which must not pass for agents. `manualRoots`
  * are the CAs in files. Undefined says that the peer is known to be from one of them.
  */
-export function meshRefusal(peer: PeerCertificate, manualRoots: readonly string[] | undefined): string | undefined {
+export function meshRejectReason(peer: PeerCertificate, manualRoots: readonly string[] | undefined): string | undefined {
   const kinds = peer.uris().map((uri) => parseSpiffe(uri)?.kind);
   if (kinds.includes("service")) return "refused a peer with the certificate of a service";
   if (manualRoots === undefined || (kinds.length === 1 && kinds[0] === "agent") || peer.isFrom(manualRoots)) return undefined;

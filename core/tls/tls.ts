@@ -16,9 +16,9 @@ import { firstByte } from "../rpc/first-byte.ts";
 import type { TlsAcceptor } from "../rpc/tls-acceptor.ts";
 import { AgentError, assert, messageOf } from "../types/errors.ts";
 import { deepEqual } from "../types/same.ts";
-import { Expiry } from "./expiry.ts";
-import { identityOf, type Loaded, loadFiles, noFiles, pathsOf, requireNotExpired } from "./files.ts";
-import { meshRefusal, type Policy, policyOf, type PolicySources, refusalOf, type TlsProtocol } from "./policy.ts";
+import { ExpiryMonitor } from "./expiry.ts";
+import { identityOf, type LoadedTlsConfig, loadFiles, noFiles, pathsOf, requireNotExpired } from "./files.ts";
+import { meshRejectReason, type Policy, policyOf, type PolicySources, rejectReasonOf, type TlsProtocol } from "./policy.ts";
 
 /** The servers that connections lead to. */
 interface Purpose {
@@ -37,7 +37,7 @@ interface Issued {
 }
 
 export class AgentTls {
-  readonly expiry: Expiry;
+  readonly expiry: ExpiryMonitor;
   readonly #runtime: Runtime;
   readonly #config: AgentConfig;
   readonly #logger: Logger;
@@ -52,7 +52,7 @@ export class AgentTls {
     this.#runtime = runtime;
     this.#config = config;
     this.#logger = logger.child("tls");
-    this.expiry = new Expiry({ clock: runtime.clock, metrics: runtime.metrics, logger: this.#logger });
+    this.expiry = new ExpiryMonitor({ clock: runtime.clock, metrics: runtime.metrics, logger: this.#logger });
     this.#sources = { loaded: { config: config.tls, rpc: noFiles, https: noFiles }, adopted: undefined, callerRoots: [] };
     this.#policy = policyOf(this.#sources);
   }
@@ -67,14 +67,14 @@ export class AgentTls {
   }
 
   /** Reads the files for {@link use}, and changes nothing. Rejects with `config-invalid`. */
-  async load(config: TlsConfig): Promise<Loaded> {
+  async load(config: TlsConfig): Promise<LoadedTlsConfig> {
     const loaded = await loadFiles(this.#runtime, config, this.#config);
     requireNotExpired(loaded, this.#sources.loaded, this.#runtime.clock.wall());
     return loaded;
   }
 
   /** Takes the files over, and reads them again whenever they change. */
-  use(loaded: Loaded): void {
+  use(loaded: LoadedTlsConfig): void {
     this.#change({ loaded });
     this.#unfollow?.();
     const paths = new Set([...pathsOf(loaded.config.rpc), ...pathsOf(loaded.config.https)]);
@@ -136,7 +136,8 @@ export class AgentTls {
         const options = { ...this.serving(protocol), timeout: this.#config.limits.rpcHandshakeTimeout };
         return options.certificatePem === undefined ? undefined : this.#port.wrap(stream, "server", options);
       },
-      refusal: ({ protocol, peer }) => refusalOf(this.#policy, peer, protocol === firstByte.ownRaft ? serverName : undefined),
+      rejectReason: ({ protocol, peer }) =>
+        rejectReasonOf(this.#policy, peer, protocol === firstByte.ownRaft ? serverName : undefined),
       onChange: (changed) => {
         this.#onChange = changed;
       },
@@ -153,7 +154,7 @@ export class AgentTls {
       verifyPeer: true,
       endsWithoutAlert,
       // An operator may give Connect the CA that is in ca_file.
-      refusal: (peer) => meshRefusal(peer, undefined),
+      rejectReason: (peer) => meshRejectReason(peer, undefined),
       ...(verifyServerHostname && { serverName }),
     });
     // Some runtimes are content with the name in the subject. The server port is not.

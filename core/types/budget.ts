@@ -3,7 +3,7 @@
  * spent. The limits are in work-limits.ts.
  */
 import { type AgentError, badRequest, rejected } from "./errors.ts";
-import { eventFilter, longFilter, shortFilter, type StepLimits } from "./work-limits.ts";
+import { eventFilterLimits, longFilterLimits, shortFilterLimits, type StepLimits } from "./work-limits.ts";
 
 export class Budget {
   readonly #stepsAtOnce: number;
@@ -33,12 +33,12 @@ export class Budget {
 
 /** Throws `bad-request` when it is spent. */
 export function filterBudget(isInTurns: boolean): Budget {
-  return new Budget(isInTurns ? longFilter : shortFilter, filterTooCostly);
+  return new Budget(isInTurns ? longFilterLimits : shortFilterLimits, filterTooCostly);
 }
 
 /** Throws `rejected` when it is spent. */
 export function eventBudget(): Budget {
-  return new Budget(eventFilter, () => rejected("its regular expressions take too long"));
+  return new Budget(eventFilterLimits, () => rejected("its regular expressions take too long"));
 }
 
 function filterTooCostly(): AgentError {

@@ -146,7 +146,7 @@ export function fromBase64(encoded: string): { readonly bytes: Bytes } | { reado
       digits = 0;
     }
   }
-  const badPadding = paddingFault(encoded, at, digits);
+  const badPadding = badPaddingOffset(encoded, at, digits);
   if (badPadding !== undefined) return { badAt: badPadding };
   if (digits === 0) return { bytes: bytes.slice(0, used) };
   if (digits === 2) bytes[used++] = group >> 4;
@@ -161,7 +161,7 @@ export function fromBase64(encoded: string): { readonly bytes: Bytes } | { reado
  * The offset of what is wrong after the digits, which end at `at`; undefined when nothing is.
  * `digits` of the last group were read.
  */
-function paddingFault(encoded: string, at: number, digits: number): number | undefined {
+function badPaddingOffset(encoded: string, at: number, digits: number): number | undefined {
   if (at === encoded.length) return digits === 0 ? undefined : at - digits;
   if (digits < 2) return at;
   let next = afterLineBreaks(encoded, at + 1);

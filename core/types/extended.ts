@@ -3,6 +3,6 @@
  * field, V8 gives each result a shape of its own. That takes microseconds, and slows every reader.
  * The names of the fields must be ours, because `__proto__` would be assigned.
  */
-export function extended<Base extends object, More extends object>(base: Base, more: More): Base & More {
+export function withFields<Base extends object, More extends object>(base: Base, more: More): Base & More {
   return Object.assign({}, base, more);
 }

@@ -6,7 +6,7 @@
  * Shared-Memory Packet Switches").
  */
 export class FairSemaphore {
-  readonly #placesMax: number;
+  readonly #slotsMax: number;
   readonly #perClientMax: () => number;
   readonly #taken = new Map<string, number>();
   #takenByAll = 0;
@@ -14,15 +14,15 @@ export class FairSemaphore {
   /**
    * `perClientMax` limits a single client further. It is a function where a reload may change it.
    */
-  constructor(placesMax: number, perClientMax: number | (() => number) = Number.POSITIVE_INFINITY) {
-    this.#placesMax = placesMax;
+  constructor(slotsMax: number, perClientMax: number | (() => number) = Number.POSITIVE_INFINITY) {
+    this.#slotsMax = slotsMax;
     this.#perClientMax = typeof perClientMax === "number" ? () => perClientMax : perClientMax;
   }
 
   /** Whether the client could take a place. */
   hasRoom(client: string): boolean {
     const taken = this.#taken.get(client) ?? 0;
-    return taken < this.#perClientMax() && taken < this.#placesMax - this.#takenByAll;
+    return taken < this.#perClientMax() && taken < this.#slotsMax - this.#takenByAll;
   }
 
   /** Takes a place, unless the client has too many. If this returns true, `leave` must follow. */

@@ -24,7 +24,7 @@ export function* visitAll<Item>(items: Iterable<Item>, visit: (item: Item) => vo
 }
 
 /** The items that `matches` selects. Pauses after each, because one test may take milliseconds. */
-export function* filtered<Item>(items: readonly Item[], matches: (item: Item) => boolean): Steps<Item[]> {
+export function* filterInSteps<Item>(items: readonly Item[], matches: (item: Item) => boolean): Steps<Item[]> {
   const found: Item[] = [];
   for (const item of items) {
     if (matches(item)) found.push(item);
@@ -34,7 +34,7 @@ export function* filtered<Item>(items: readonly Item[], matches: (item: Item) =>
 }
 
 /** Keeps the items of a long answer, in which undefined asks for a pause. */
-export function* collected<Item>(items: Iterable<Item | undefined>): Steps<Item[]> {
+export function* collectInSteps<Item>(items: Iterable<Item | undefined>): Steps<Item[]> {
   const all: Item[] = [];
   for (const item of items) if (item === undefined || all.push(item) % rowsBetweenPauses === 0) yield;
   return all;
@@ -46,7 +46,7 @@ const sortedAtOnceMax = 1024;
 const mergedAtOnceMax = 4096;
 
 /** Sorts a copy, for lists of any length. Items that compare as equal keep their order. */
-export function* sorted<Item>(items: readonly Item[], compare: (left: Item, right: Item) => number): Steps<Item[]> {
+export function* sortInSteps<Item>(items: readonly Item[], compare: (left: Item, right: Item) => number): Steps<Item[]> {
   let runs: Item[][] = [];
   for (let at = 0; at < items.length; at += sortedAtOnceMax) {
     if (at > 0) yield;

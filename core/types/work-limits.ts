@@ -35,7 +35,7 @@ export interface TreeLimits {
  * The trees that a transaction may read if it does not write. It could name the whole table 64
  * times, and the answer is held in memory.
  */
-export const readTreesMax: TreeLimits = { rows: 1_000_000, bytes: 256 * 1024 * 1024 };
+export const readTxnTreesMax: TreeLimits = { rows: 1_000_000, bytes: 256 * 1024 * 1024 };
 
 // ---- Requests
 
@@ -57,7 +57,7 @@ export const jsonBodyMax: JsonLimits = { values: 50_000, fields: 8000 };
  * The levels of free-form data, such as the `Config` of a proxy. With the answer around it, it must
  * fit the wire's depth, or no client agent could read a list that holds it.
  */
-export const freeDepthMax = 16;
+export const freeFormDepthMax = 16;
 
 // ---- Filters. A step is as much as comparing a character: about five nanoseconds.
 
@@ -70,11 +70,11 @@ export interface StepLimits {
 /** About ten milliseconds, for compiling a filter and for each row. */
 const stepsAtOnce = 2_000_000;
 /** About a second, in turns. */
-export const longFilter: StepLimits = { steps: 200_000_000, stepsAtOnce };
+export const longFilterLimits: StepLimits = { steps: 200_000_000, stepsAtOnce };
 /** For short answers, which are evaluated in a single turn. */
-export const shortFilter: StepLimits = { steps: 8_000_000, stepsAtOnce };
+export const shortFilterLimits: StepLimits = { steps: 8_000_000, stepsAtOnce };
 /** For the filters of a user event, which every agent applies to each of its services. */
-export const eventFilter: StepLimits = { steps: 4_000_000, stepsAtOnce };
+export const eventFilterLimits: StepLimits = { steps: 4_000_000, stepsAtOnce };
 
 // ---- Prepared queries
 
@@ -87,7 +87,7 @@ export const queryNameLengthMax = 512;
 /** The expression of a template is compiled at once, before the writer's permissions are known. */
 export const queryRegexpLengthMax = 1024;
 /** For filling in one template. */
-export const queryTemplate: StepLimits = { steps: stepsAtOnce, stepsAtOnce };
+export const queryTemplateLimits: StepLimits = { steps: stepsAtOnce, stepsAtOnce };
 
 // ---- The rules of ACLs, in characters. A rule has about fifty.
 
@@ -105,7 +105,7 @@ export const compilationsMax = 4096;
 // every replay must come to the same result.
 
 /** The trees that a transaction may read if it also writes. They are read while it is applied. */
-export const appliedTreesMax: TreeLimits = { rows: shortRowsMax, bytes: 8 * 1024 * 1024 };
+export const writeTxnTreesMax: TreeLimits = { rows: shortRowsMax, bytes: 8 * 1024 * 1024 };
 /** Services, checks and locks that go with what a transaction deletes. About 50 ms. */
 export const effectsPerTxnMax = 5000;
 /** The work for one discovery chain. A route, split or failover target takes about five steps. */
@@ -125,9 +125,9 @@ export const locksPerEntryMax = 500;
 /** Rows that are deleted with one entry, where a node or check has many. */
 export const rowsPerEntryMax = 100;
 /** Deleted trees whose keys are remembered one by one. A larger tree is a single change. */
-export const listedTreesMax: TreeLimits = { rows: 1000, bytes: 2 * 1024 * 1024 };
+export const itemizedTreeDeleteMax: TreeLimits = { rows: 1000, bytes: 2 * 1024 * 1024 };
 /** Old changes, and old versions, that one entry forgets after their limit was lowered. */
-export const forgottenPerEntryMax = 10_000;
+export const prunedPerEntryMax = 10_000;
 /**
  * The agent's cache keeps so many watched answers, and as many fetched ones (docs/guides/cache.md).
  */
@@ -141,8 +141,8 @@ export const changeBytesMax = 16 * 1024 * 1024;
 /** The most versions that can be kept of one key. They are read in one turn. */
 export const versionsPerKeyMax = 1000;
 /** The largest memory that can be configured. Each snapshot copies a pointer for each row. */
-export const rememberedChangesMax = 1_000_000;
-export const rememberedBytesMax = 512 * 1024 * 1024;
+export const retainedChangesMax = 1_000_000;
+export const retainedBytesMax = 512 * 1024 * 1024;
 /** Each write of a key is compared with all prefixes that have their own number of versions. */
 export const historyPrefixesMax = 256;
 export const historyPrefixLengthMax = 1024;

@@ -11,8 +11,8 @@ export const counting: Plugin = {
       methods: ["GET"],
       async handle({ rest: service }) {
         const query = { kind: "checkedInstances", service, passingOnly: true } as const;
-        const { answer } = await agent.store.read(query, { consistency: "default" });
-        return Response.json({ service, healthy: answer.length });
+        const { result } = await agent.store.read(query, { consistency: "default" });
+        return Response.json({ service, healthy: result.length });
       },
     });
   },

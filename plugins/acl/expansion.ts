@@ -11,7 +11,7 @@ import {
   readCall,
   type ReadOptions,
   type Struct,
-  structs,
+  structsField,
   type TokenRecord,
 } from "../../core/agent/internal.ts";
 import type { AgentConfig, StoreApi } from "../../core/plugin/mod.ts";
@@ -27,7 +27,7 @@ interface Expansion {
 }
 
 /** Expands a token with the settings of this agent. */
-export async function expansionOf(
+export async function expandToken(
   token: TokenRecord,
   { store, config }: { readonly store: StoreApi; readonly config: AgentConfig },
   options: ReadOptions,
@@ -35,8 +35,8 @@ export async function expansionOf(
   const linked = async <Table extends "policies" | "roles">(table: Table, links: readonly Link[]) => {
     const found: AclRecords[Table][] = [];
     for (const id of new Set(links.map((link) => link.id))) {
-      const { answer } = await store.read<AclRecordKind>(aclRecordQuery(table, id), options);
-      if (answer !== undefined) found.push(answer as AclRecords[Table]);
+      const { result } = await store.read<AclRecordKind>(aclRecordQuery(table, id), options);
+      if (result !== undefined) found.push(result as AclRecords[Table]);
     }
     return found;
   };
@@ -62,8 +62,8 @@ export function expansionCall(accessor: string): Call<Expansion | undefined> {
     const fields = new Fields(reply);
     if (fields.text("ResolvedByAgent") === "") return undefined;
     return {
-      roles: structs(fields, "ExpandedRoles").map((role) => decodeAclRecord("roles", role)),
-      policies: structs(fields, "ExpandedPolicies").map((policy) => decodeAclRecord("policies", policy)),
+      roles: structsField(fields, "ExpandedRoles").map((role) => decodeAclRecord("roles", role)),
+      policies: structsField(fields, "ExpandedPolicies").map((policy) => decodeAclRecord("policies", policy)),
       defaultPolicy: fields.text("AgentACLDefaultPolicy"),
       downPolicy: fields.text("AgentACLDownPolicy"),
       resolvedBy: fields.text("ResolvedByAgent"),

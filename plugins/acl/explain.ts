@@ -1,23 +1,23 @@
 /** Explains the decisions about one token, and finds the rules that it lacks. */
 import {
-  anonymous,
+  anonymousToken,
   type Caller,
-  comparedName,
-  countsIn,
-  hasNames,
+  normalizeResourceName,
+  appliesInDatacenter,
+  isNamedResource,
   hclQuote,
   mergeRules,
   permits,
   type Rule,
   rulesOf,
-  type Source,
+  type GrantSource,
   sourcesOf,
-  subjectOf,
+  ruleKeyOf,
   visitAll,
   withImpliedIntentions,
 } from "../../core/agent/internal.ts";
 import type { Permission, Steps } from "../../core/plugin/mod.ts";
-import { type Explanation, questionOf, type Suggestion } from "./questions.ts";
+import { type Explanation, authorizationRequestOf, type PolicySuggestion } from "./authorization.ts";
 
 const notesMax = 20;
 /** Added to a prefix, this gives a name that has no rule of its own. */
@@ -25,16 +25,16 @@ const unnamed = "\uffff";
 
 export class AclExplainer {
   readonly #subject: Caller;
-  readonly #counting: readonly Source[];
-  readonly #remote: readonly Source[];
+  readonly #counting: readonly GrantSource[];
+  readonly #remote: readonly GrantSource[];
   /** The merged rules by their subject, as they were written. */
   readonly #written = new Map<string, Rule>();
   readonly #effective: readonly Rule[];
 
-  private constructor(subject: Caller, datacenter: string, sources: readonly Source[], effective: readonly Rule[]) {
+  private constructor(subject: Caller, datacenter: string, sources: readonly GrantSource[], effective: readonly Rule[]) {
     this.#subject = subject;
-    this.#counting = sources.filter((source) => countsIn(source, datacenter));
-    this.#remote = sources.filter((source) => !countsIn(source, datacenter));
+    this.#counting = sources.filter((source) => appliesInDatacenter(source, datacenter));
+    this.#remote = sources.filter((source) => !appliesInDatacenter(source, datacenter));
     this.#effective = effective;
   }
 
@@ -43,19 +43,19 @@ export class AclExplainer {
     const merged = grants === undefined ? [] : yield* mergeRules(yield* rulesOf(grants, datacenter));
     const effective = merged.filter(({ resource }) => resource !== "intention").concat(yield* withImpliedIntentions(merged));
     const advice = new AclExplainer(subject, datacenter, grants === undefined ? [] : yield* sourcesOf(grants), effective);
-    yield* visitAll(merged, (rule) => advice.#written.set(subjectOf(rule), rule));
+    yield* visitAll(merged, (rule) => advice.#written.set(ruleKeyOf(rule), rule));
     return advice;
   }
 
   *explain(permission: Permission): Steps<Explanation> {
     const { isAllowed, rule } = this.#subject.authorizer.decide(permission);
-    const answer = { AccessorID: this.#subject.accessor, ...questionOf(permission), Allow: isAllowed };
+    const decision = { AccessorID: this.#subject.accessor, ...authorizationRequestOf(permission), Allow: isAllowed };
     const [unreadable] = this.#unreadable();
-    if (unreadable !== undefined) return { ...answer, Reason: unreadable, Rule: "", Sources: [], WouldAllow: "", Notes: [] };
+    if (unreadable !== undefined) return { ...decision, Reason: unreadable, Rule: "", Sources: [], WouldAllow: "", Notes: [] };
     const written = rule && this.#asWritten(rule);
     const missing = isAllowed ? [] : this.#missing(permission);
     return {
-      ...answer,
+      ...decision,
       Reason: rule === undefined ? defaultReason(permission, isAllowed) : ruleReason(permission, rule),
       Rule: written === undefined ? "" : yield* this.#text([written]),
       Sources: (written === undefined ? [] : this.#sourcesOf(written)).map(({ kind, name, role }) => ({
@@ -69,8 +69,8 @@ export class AclExplainer {
   }
 
   /** The least-privilege rules that allow all of `denied`. No name is widened to a prefix. */
-  *suggest(denied: readonly Permission[]): Steps<Suggestion> {
-    const distinct = new Map(denied.map((permission) => [JSON.stringify(questionOf(permission)), permission]));
+  *suggest(denied: readonly Permission[]): Steps<PolicySuggestion> {
+    const distinct = new Map(denied.map((permission) => [JSON.stringify(authorizationRequestOf(permission)), permission]));
     const open = [...distinct.values()].filter((permission) => !this.#subject.authorizer.decide(permission).isAllowed);
     const missing: Rule[][] = [];
     for (const permission of open) {
@@ -87,10 +87,15 @@ export class AclExplainer {
     if (rules.some(({ resource, level }) => resource === "acl" && level === "write")) {
       Notes.push('With acl = "write", the token can give itself every other right.');
     }
-    if (rules.length > 0 && this.#subject.accessor === anonymous.accessor) {
+    if (rules.length > 0 && this.#subject.accessor === anonymousToken.accessor) {
       Notes.push("Everybody has the permissions of the anonymous token. Give programs and agents their own tokens instead.");
     }
-    return { AccessorID: this.#subject.accessor, Rules: yield* this.#text(rules), Denied: open.map(questionOf), Notes };
+    return {
+      AccessorID: this.#subject.accessor,
+      Rules: yield* this.#text(rules),
+      Denied: open.map(authorizationRequestOf),
+      Notes,
+    };
   }
 
   /** A whole tree also needs a rule against each weaker rule inside it. */
@@ -107,11 +112,11 @@ export class AclExplainer {
     const notes: string[] = [];
     for (const wanted of yield* mergeRules(missing)) {
       yield;
-      const rival = this.#written.get(subjectOf(wanted));
-      if (rival?.level !== "deny") continue;
-      const holders = this.#sourcesOf(rival).map(sourceText).join(" and ");
+      const conflictingRule = this.#written.get(ruleKeyOf(wanted));
+      if (conflictingRule?.level !== "deny") continue;
+      const holders = this.#sourcesOf(conflictingRule).map(sourceText).join(" and ");
       notes.push(
-        `Remove ${yield* this.#text([rival])} from ${holders} first: "deny" wins over every other rule for the same name.`,
+        `Remove ${yield* this.#text([conflictingRule])} from ${holders} first: "deny" wins over every other rule for the same name.`,
       );
       if (notes.length === notesMax) break;
     }
@@ -137,19 +142,19 @@ export class AclExplainer {
   /** An implied rule about intentions was written as one about its service. */
   #asWritten(rule: Rule): Rule | undefined {
     return (
-      this.#written.get(subjectOf(rule)) ??
+      this.#written.get(ruleKeyOf(rule)) ??
       (rule.resource === "intention" ? this.#asWritten({ ...rule, resource: "service" }) : undefined)
     );
   }
 
-  #sourcesOf(written: Rule): readonly Source[] {
-    const isSame = (rule: Rule): boolean => rule.level === written.level && subjectOf(rule) === subjectOf(written);
+  #sourcesOf(written: Rule): readonly GrantSource[] {
+    const isSame = (rule: Rule): boolean => rule.level === written.level && ruleKeyOf(rule) === ruleKeyOf(written);
     return this.#counting.filter(({ rules }) => rules?.some(isSame));
   }
 
   /** One block rules a service and its intentions, so a new block must keep its other half. */
   *#text(rules: readonly Rule[]): Steps<string> {
-    const stated = new Set(rules.map(subjectOf));
+    const stated = new Set(rules.map(ruleKeyOf));
     const mayWrite = (half: Rule): boolean =>
       rules.some((rule) => rule.level === "write" && rule.isPrefix && covers(rule, half)) ||
       this.#subject.authorizer.allows(
@@ -160,7 +165,7 @@ export class AclExplainer {
     const halves = rules.flatMap((rule): Rule[] => {
       if (rule.resource !== "service" && rule.resource !== "intention") return [];
       const half: Rule = { ...rule, resource: rule.resource === "service" ? "intention" : "service", level: "write" };
-      if (stated.has(subjectOf(half))) return [];
+      if (stated.has(ruleKeyOf(half))) return [];
       const written = this.#asWritten(half);
       if (half.resource === "intention") return written === undefined && mayWrite(half) ? [half] : [];
       return [written ?? (mayWrite(half) ? half : { ...half, level: "read" })];
@@ -174,11 +179,11 @@ function isAboutTree({ resource, action, name }: Permission): boolean {
 }
 
 function covers(rule: Rule, { resource, name }: Pick<Rule, "resource" | "name">): boolean {
-  const [asked, ruled] = [comparedName(resource, name), comparedName(resource, rule.name)];
-  return rule.resource === resource && (rule.isPrefix ? asked.startsWith(ruled) : asked === ruled);
+  const [requested, ruled] = [normalizeResourceName(resource, name), normalizeResourceName(resource, rule.name)];
+  return rule.resource === resource && (rule.isPrefix ? requested.startsWith(ruled) : requested === ruled);
 }
 
-function sourceText({ kind, name, role }: Source): string {
+function sourceText({ kind, name, role }: GrantSource): string {
   return `${kind.replace("-", " ")} "${name}"${role === "" ? "" : ` of role "${role}"`}`;
 }
 
@@ -196,11 +201,11 @@ function ruleReason(permission: Permission, rule: Rule): string {
 
 /** One line for each merged rule. A rule about intentions joins that of its service. */
 export function rulesText(rules: readonly Rule[]): string {
-  const levels = new Map(rules.map((rule) => [subjectOf(rule), rule.level]));
+  const levels = new Map(rules.map((rule) => [ruleKeyOf(rule), rule.level]));
   const lineOf = (rule: Rule): string => {
     const { resource, name, isPrefix, level } = rule;
-    if (!hasNames(resource)) return `${resource} = "${level}"`;
-    const intentions = resource === "service" ? levels.get(subjectOf({ ...rule, resource: "intention" })) : undefined;
+    if (!isNamedResource(resource)) return `${resource} = "${level}"`;
+    const intentions = resource === "service" ? levels.get(ruleKeyOf({ ...rule, resource: "intention" })) : undefined;
     return `${resource}${isPrefix ? "_prefix" : ""} ${hclQuote(name)} { policy = "${level}"${intentions ? ` intentions = "${intentions}"` : ""} }`;
   };
   return rules

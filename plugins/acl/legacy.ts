@@ -13,7 +13,7 @@ export interface LegacyDraft {
 export type LegacyToken = LegacyDraft & Indexed;
 
 /** Leaves out the tokens that the old API cannot express. */
-export function legacyTokens(tokens: readonly (TokenRecord | undefined)[]): readonly LegacyToken[] {
+export function toLegacyTokens(tokens: readonly (TokenRecord | undefined)[]): readonly LegacyToken[] {
   return tokens.flatMap((token) => {
     if (token?.legacy === undefined) return [];
     const { secret, description: name, createIndex, modifyIndex } = token;
@@ -22,10 +22,17 @@ export function legacyTokens(tokens: readonly (TokenRecord | undefined)[]): read
 }
 
 /** Consul's struct, for JSON and for RPC. */
-export function writeLegacy({ secret, name, type, rules, createIndex = 0, modifyIndex = 0 }: LegacyDraft & Partial<Indexed>) {
+export function encodeLegacyToken({
+  secret,
+  name,
+  type,
+  rules,
+  createIndex = 0,
+  modifyIndex = 0,
+}: LegacyDraft & Partial<Indexed>) {
   return { ID: secret, Name: name, Type: type, Rules: rules, CreateIndex: createIndex, ModifyIndex: modifyIndex };
 }
 
-export function readLegacy(from: Pick<StructReader, "text">): LegacyDraft {
+export function decodeLegacyDraft(from: Pick<StructReader, "text">): LegacyDraft {
   return { secret: from.text("ID"), name: from.text("Name"), type: from.text("Type"), rules: from.text("Rules") };
 }

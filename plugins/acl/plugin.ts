@@ -6,14 +6,14 @@
  *
  *   requests.ts   what can be asked       records.ts        lookups and built-in records
  *   login/        verifies credentials    leader/           built-in records, expiry, replication
- *   explain.ts    explain and suggest     questions.ts      their shapes
+ *   explain.ts    explain and suggest     permission-queries.ts      their shapes
  *   legacy.ts     tokens of Consul 1.3    server-token.ts   a server's own agent token
  */
 import { leaderRoutines, type Rpc, rpcMethods, type ServerContext } from "../../core/agent/internal.ts";
 import type { AgentTokensApi, Lifecycle, Plugin, PluginContext } from "../../core/plugin/mod.ts";
 import { apiContext, httpRoutes } from "../http/internal.ts";
 import { AclAdmin } from "./admin/admin.ts";
-import { AclRoutine } from "./leader/leader.ts";
+import { AclLeaderRoutine } from "./leader/leader.ts";
 import { AclReplicator } from "./leader/replication.ts";
 import type { AclAdminApi, AclRequest } from "./requests.ts";
 import { aclRoutes } from "./routes/routes.ts";
@@ -37,7 +37,7 @@ function setUpServer({ agent, rpc, runtime, logger, hooks, extend }: PluginConte
   const { acl, store } = rpc;
   const options = { ...server, config, nodeId, tokens, acl, runtime, clock, crypto, logger };
   const replication = new AclReplicator(options);
-  const routine = new AclRoutine({ ...options, replication });
+  const routine = new AclLeaderRoutine({ ...options, replication });
   const admin = new AclAdmin({ ...options, replication, routine });
   const issuer = new ServerTokenIssuer(options);
   extend(leaderRoutines, routine);

@@ -29,7 +29,7 @@ export const namePatterns = {
 } as const;
 
 /** The IDs of built-in records begin like this. */
-export const reservedPrefix = "00000000-0000-0000-0000-0000000000";
+export const reservedIdPrefix = "00000000-0000-0000-0000-0000000000";
 
 function rulesForEverything(level: "read" | "write"): string {
   const plain = (word: string): string => `${word} = "${level}"`;
@@ -52,7 +52,7 @@ function rulesForEverything(level: "read" | "write"): string {
 }
 
 const globalManagement: AclFields<"policies"> = {
-  id: `${reservedPrefix}01`,
+  id: `${reservedIdPrefix}01`,
   name: "global-management",
   description: "A built-in policy that grants read and write access to all Consul features",
   rules: rulesForEverything("write"),
@@ -74,21 +74,21 @@ export const builtInPolicies: ReadonlyMap<string, AclFields<"policies">> = new M
 );
 
 /** Also finds a token that has expired and is not deleted yet. */
-export function find<Table extends AclTable>(
+export function findRecord<Table extends AclTable>(
   { catalog }: RecordOptions,
   table: Table,
   id: string,
 ): AclRecords[Table] | undefined {
-  return catalog.evaluate<AclRecordKind>(aclRecordQuery(table, id)).answer as AclRecords[Table] | undefined;
+  return catalog.evaluate<AclRecordKind>(aclRecordQuery(table, id)).result as AclRecords[Table] | undefined;
 }
 
 export function findByName({ catalog }: RecordOptions, table: "policies" | "roles", name: string) {
   return catalog.evaluate<"aclPolicy" | "aclRole">({ kind: table === "roles" ? "aclRole" : "aclPolicy", by: "name", value: name })
-    .answer;
+    .result;
 }
 
 export function findBySecret({ catalog, crypto }: RecordOptions, secret: string): TokenRecord | undefined {
-  return catalog.evaluate<"aclGrants">({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) }).answer?.token;
+  return catalog.evaluate<"aclGrants">({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) }).result?.token;
 }
 
 export function managementToken(options: RecordOptions, fields: Partial<AclFields<"tokens">>): AclFields<"tokens"> {

@@ -3,7 +3,7 @@ import type {
   AclDraft,
   AclRecords,
   AclTable,
-  Blocking,
+  BlockingOptions,
   Consistency,
   Grants,
   LogIndex,
@@ -12,7 +12,7 @@ import type {
 } from "../../core/agent/internal.ts";
 import type { EpochMillis, Permission, StringMap } from "../../core/plugin/mod.ts";
 import type { LegacyDraft, LegacyToken } from "./legacy.ts";
-import type { Explanation, Suggestion } from "./questions.ts";
+import type { Explanation, PolicySuggestion } from "./authorization.ts";
 
 export interface AclAdminApi {
   /**
@@ -48,20 +48,20 @@ export type AclRequest =
   /** Deletes the caller's token, if a login made it. */
   | { readonly kind: "logout" }
   /** Reads the caller's token. With `blocking`, it first waits for a change. */
-  | { readonly kind: "self"; readonly blocking?: Omit<Blocking, "cancel"> }
+  | { readonly kind: "self"; readonly blocking?: Omit<BlockingOptions, "cancel"> }
   | { readonly kind: "replication" }
   | LegacyRequest
-  | AclQuestion;
+  | PermissionQuery;
 
 /** The API from before Consul 1.4. All need "acl:write". */
 export type LegacyRequest =
   /** Creates or replaces the token with the draft's secret, and returns the secret. */
   | ({ readonly kind: "legacyPut" } & LegacyDraft)
   | { readonly kind: "legacyDelete"; readonly secret: string }
-  | { readonly kind: "legacyList"; readonly blocking?: Omit<Blocking, "cancel"> };
+  | { readonly kind: "legacyList"; readonly blocking?: Omit<BlockingOptions, "cancel"> };
 
 /** The `accessor` "" stands for the caller's token. Any other token needs "acl:read". */
-export type AclQuestion =
+export type PermissionQuery =
   | { readonly kind: "authorize"; readonly permissions: readonly Permission[] }
   | { readonly kind: "explain"; readonly accessor: string; readonly permission: Permission }
   /** Finds the rules for `denied`, and for all that this agent and the servers have denied. */
@@ -80,18 +80,18 @@ export interface AclResults {
   readonly logout: undefined;
   readonly self: { readonly token: TokenRecord | undefined; readonly index: LogIndex };
   /** Undefined in the primary datacenter. */
-  readonly replication: AclReplication | undefined;
+  readonly replication: AclReplicationStatus | undefined;
   readonly legacyPut: string;
   readonly legacyDelete: undefined;
   readonly legacyList: { readonly tokens: readonly LegacyToken[]; readonly index: LogIndex };
   readonly authorize: readonly boolean[];
   readonly explain: Explanation;
-  readonly suggest: Suggestion;
+  readonly suggest: PolicySuggestion;
   readonly denials: readonly Permission[];
 }
 
 /** How far a secondary datacenter has copied the records of the primary one. */
-export interface AclReplication {
+export interface AclReplicationStatus {
   readonly isRunning: boolean;
   readonly source: string;
   readonly includesTokens: boolean;
@@ -103,7 +103,10 @@ export interface AclReplication {
 }
 
 /** Consul's struct, for JSON and for RPC. */
-export function writeReplication<Time>(status: AclReplication | undefined, time: (time: EpochMillis | undefined) => Time) {
+export function encodeReplicationStatus<Time>(
+  status: AclReplicationStatus | undefined,
+  time: (time: EpochMillis | undefined) => Time,
+) {
   return {
     Enabled: status !== undefined,
     Running: status?.isRunning ?? false,

@@ -18,7 +18,7 @@ import {
   type StoreApi,
   type Timer,
 } from "../../core/plugin/mod.ts";
-import { find, type RecordOptions } from "./records.ts";
+import { findRecord, type RecordOptions } from "./records.ts";
 
 interface IssuerOptions extends RecordOptions {
   readonly catalog: Pick<Catalog, "evaluate" | "watches">;
@@ -61,7 +61,7 @@ export class ServerTokenIssuer {
   #look(pause: Millis): void {
     if (this.#unwatch === undefined) return;
     const { crypto, clock, tokens } = this.#options;
-    const token = find(this.#options, "tokens", agentTokenAccessor(crypto, this.#self));
+    const token = findRecord(this.#options, "tokens", agentTokenAccessor(crypto, this.#self));
     if (token !== undefined) tokens.adopt(token.secret);
     else this.#attempt ??= clock.after(pause, () => void this.#createOwn());
   }

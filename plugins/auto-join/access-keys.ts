@@ -3,7 +3,7 @@ import { AgentError, type DiscoveryKey, type DiscoveryOptions, type Runtime } fr
 import { readCredential } from "./files.ts";
 import type { ProviderRequest } from "./request.ts";
 
-export const accessKeys: Readonly<Record<string, DiscoveryKey>> = {
+export const credentialOptionKeys: Readonly<Record<string, DiscoveryKey>> = {
   token: { help: 'Sent as "Authorization: Bearer TOKEN".' },
   token_file: { help: "A file with the token, if that is not given. It is read for each request." },
   ca_file: { help: "The CAs to trust, as PEM. Default: those of this machine." },

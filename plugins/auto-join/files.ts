@@ -1,12 +1,12 @@
 /** Reads the files that the keys of a provider name. */
 import { AgentError, type Bytes, type Runtime, text } from "../../core/plugin/mod.ts";
-import { need } from "./needs.ts";
+import { requireCapability } from "./needs.ts";
 
 const credentialBytesMax = 1024 * 1024;
 
 /** Rejects unless `path` is a regular file within the bound: a pipe or a device may never end. */
 export async function readBounded(runtime: Runtime, path: string, bytesMax: number): Promise<Bytes> {
-  const host = need(runtime, "host");
+  const host = requireCapability(runtime, "host");
   const found = await host.stat(path);
   if (found !== undefined && (found.kind !== "file" || found.size > bytesMax))
     throw new AgentError("config-invalid", { message: `${path} must be a regular file of at most ${bytesMax} bytes` });

@@ -1,11 +1,11 @@
 /** The keys of an entry, as its provider declares them. */
-import { type Expander, expandWithin } from "../../core/config/addresses/addresses.ts";
+import { type InterfaceSource, expandEmbeddedAddress } from "../../core/config/addresses/addresses.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { StringMap } from "../../core/types/json.ts";
 import type { DiscoveryOptions, DiscoveryProvider } from "../../core/plugin/discovery.ts";
 
 /** Fills in the defaults and address templates. Throws `config-invalid`, which names the key. */
-export function checkedOptions({ keys }: DiscoveryProvider, given: StringMap, host?: Expander): DiscoveryOptions {
+export function resolveProviderOptions({ keys }: DiscoveryProvider, given: StringMap, host?: InterfaceSource): DiscoveryOptions {
   const options = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== ""));
   if (keys === undefined) return options;
   const unknown = Object.keys(given).find((name) => !Object.hasOwn(keys, name));
@@ -15,9 +15,9 @@ export function checkedOptions({ keys }: DiscoveryProvider, given: StringMap, ho
     if (value === undefined && key.required === true) throw invalid(`the key ${name} is missing. ${key.help}`);
     if (value === undefined) continue;
     if (key.oneOf?.includes(value) === false) throw invalid(`${name} must be one of ${key.oneOf.join(", ")}`);
-    const problems: string[] = [];
-    options[name] = key.isAddress === true && host !== undefined ? expandWithin(name, value, host, problems) : value;
-    if (problems.length > 0) throw invalid(problems.join("; "));
+    const errors: string[] = [];
+    options[name] = key.isAddress === true && host !== undefined ? expandEmbeddedAddress(name, value, host, errors) : value;
+    if (errors.length > 0) throw invalid(errors.join("; "));
   }
   return options;
 }

@@ -16,7 +16,7 @@ import {
   text,
   utf8,
 } from "../../core/plugin/mod.ts";
-import { need } from "./needs.ts";
+import { requireCapability } from "./needs.ts";
 
 const defaults = { timeout: 15_000, bytesMax: 1024 * 1024, attemptsMax: 4, redirectsMax: 0 };
 const firstDelay: Millis = 250;
@@ -25,7 +25,7 @@ const delayMax: Millis = 10_000;
 const quotedLengthMax = 400;
 const parsedAtOnceMax = 64 * 1024;
 
-export interface Caller {
+export interface FetchContext {
   readonly runtime: Runtime;
   readonly signal: Cancel;
 }
@@ -44,60 +44,60 @@ export interface ProviderRequest extends Pick<HttpClientRequest, "url" | "tls" |
   /** Only for GET. Another origin gets neither the headers nor the client's certificate. */
   readonly redirectsMax?: number;
   /** Recognizes further answers that mean "try again", besides 429, 500, 502, 503 and 504. */
-  readonly isThrottled?: (answer: HttpClientResponse) => boolean;
+  readonly isThrottled?: (response: HttpClientResponse) => boolean;
 }
 
 /** Resolves with the last answer, whatever its status. Rejects if there is none, or a long one. */
-async function send(caller: Caller, request: ProviderRequest): Promise<HttpClientResponse> {
+async function send(caller: FetchContext, request: ProviderRequest): Promise<HttpClientResponse> {
   const { clock, random } = caller.runtime;
   const { attemptsMax = defaults.attemptsMax, redirectsMax = defaults.redirectsMax } = request;
   for (let attempt = 1; ; attempt++) {
-    const answer = await exchange(caller, request);
-    const { location, "retry-after": seconds } = answer.headers;
-    if ([301, 302, 303, 307, 308].includes(answer.status) && location !== undefined && redirectsMax > 0)
+    const response = await exchange(caller, request);
+    const { location, "retry-after": seconds } = response.headers;
+    if ([301, 302, 303, 307, 308].includes(response.status) && location !== undefined && redirectsMax > 0)
       return send(caller, { ...redirected(request, location), redirectsMax: redirectsMax - 1 });
-    const mayPass = [429, 500, 502, 503, 504].includes(answer.status) || request.isThrottled?.(answer) === true;
+    const mayPass = [429, 500, 502, 503, 504].includes(response.status) || request.isThrottled?.(response) === true;
     // Agents that were started together must not come back together.
     const delay = Math.max(1000 * Number(seconds) || 0, randomBetween(random, 0.5, 1) * firstDelay * 2 ** (attempt - 1));
-    if (!mayPass || attempt >= attemptsMax || delay > delayMax) return answer;
+    if (!mayPass || attempt >= attemptsMax || delay > delayMax) return response;
     await pause(clock, delay, caller.signal);
   }
 }
 
 /** Like {@link send}, but any status other than 2xx is an error that quotes the server. */
-export async function fetchBytes(caller: Caller, request: ProviderRequest): Promise<Bytes> {
-  const answer = await send(caller, request);
-  if (answer.status < 200 || answer.status > 299) throw refusal(request, answer);
-  return answer.body;
+export async function fetchBytes(caller: FetchContext, request: ProviderRequest): Promise<Bytes> {
+  const response = await send(caller, request);
+  if (response.status < 200 || response.status > 299) throw statusError(request, response);
+  return response.body;
 }
 
 /** Like {@link fetchBytes}. */
-export async function fetchText(caller: Caller, request: ProviderRequest): Promise<string> {
+export async function fetchText(caller: FetchContext, request: ProviderRequest): Promise<string> {
   return text(await fetchBytes(caller, request));
 }
 
 /** Like {@link fetchBytes}. The shape of the value is not checked. */
-export async function fetchJson(caller: Caller, request: ProviderRequest): Promise<Json> {
+export async function fetchJson(caller: FetchContext, request: ProviderRequest): Promise<Json> {
   const body = await fetchBytes(caller, request);
   const long = body.length > parsedAtOnceMax ? await import("./long-json.ts") : undefined;
   try {
-    return long === undefined ? (JSON.parse(text(body)) as Json) : await workFor(caller, long.parseLongJson(body));
+    return long === undefined ? (JSON.parse(text(body)) as Json) : await runCancellableSteps(caller, long.parseLongJson(body));
   } catch (error) {
     if (error instanceof AgentError) throw error;
     // A parser's own message would quote the answer, which may hold secrets.
-    throw badAnswer(request, error instanceof RangeError ? `has ${error.message}` : "is not JSON");
+    throw badResponseError(request, error instanceof RangeError ? `has ${error.message}` : "is not JSON");
   }
 }
 
 /** Runs `steps` in turns. Rejects with `cancelled` as soon as the caller has given up. */
-export function workFor<Result>({ runtime, signal }: Caller, steps: Steps<Result>): Promise<Result> {
+export function runCancellableSteps<Result>({ runtime, signal }: FetchContext, steps: Steps<Result>): Promise<Result> {
   return inTurns(runtime.clock, steps, () => {
     if (signal.aborted) throw new AgentError("cancelled", { message: "cancelled" });
   });
 }
 
 /** The error for an answer with a bad status. Its code is `permission-denied` for 401 and 403. */
-function refusal(request: ProviderRequest, { status, body }: HttpClientResponse): AgentError {
+function statusError(request: ProviderRequest, { status, body }: HttpClientResponse): AgentError {
   const isDenied = status === 401 || status === 403;
   const advice = isDenied ? " (check the credentials and their permissions)" : "";
   const said = withoutCredentials(text(body.subarray(0, parsedAtOnceMax)), request)
@@ -107,20 +107,20 @@ function refusal(request: ProviderRequest, { status, body }: HttpClientResponse)
   return new AgentError(isDenied ? "permission-denied" : "rejected", { message });
 }
 
-/** `problem` continues the sentence "the answer of URL …". */
-export function badAnswer({ url }: ProviderRequest, problem: string): AgentError {
-  return new AgentError("rejected", { message: `the answer of ${shown(url)} ${problem}` });
+/** `reason` continues the sentence "the answer of URL …". */
+export function badResponseError({ url }: ProviderRequest, reason: string): AgentError {
+  return new AgentError("rejected", { message: `the answer of ${shown(url)} ${reason}` });
 }
 
 /** The request for the page at `link`. Throws if that would take credentials to another origin. */
-export function linkedPage(request: ProviderRequest, link: string): ProviderRequest {
+export function linkedPageRequest(request: ProviderRequest, link: string): ProviderRequest {
   const to = resolved(request, link);
-  if (to.origin !== new URL(request.url).origin) throw badAnswer(request, `links to another server, ${to.origin}`);
+  if (to.origin !== new URL(request.url).origin) throw badResponseError(request, `links to another server, ${to.origin}`);
   return { ...request, url: to.href };
 }
 
-async function exchange({ runtime, signal }: Caller, request: ProviderRequest): Promise<HttpClientResponse> {
-  const client = need(runtime, "httpClient");
+async function exchange({ runtime, signal }: FetchContext, request: ProviderRequest): Promise<HttpClientResponse> {
+  const client = requireCapability(runtime, "httpClient");
   const { body, bytesMax = defaults.bytesMax, ...given } = request;
   const sent: HttpClientRequest = {
     timeout: defaults.timeout,
@@ -131,24 +131,25 @@ async function exchange({ runtime, signal }: Caller, request: ProviderRequest): 
     closeAfter: true,
     cancel: signal,
   };
-  const answer = await client.request(sent).catch(({ code, message }: AgentError) => {
+  const response = await client.request(sent).catch(({ code, message }: AgentError) => {
     // The client quotes the whole URL, and a header's value if that has a line break.
     throw new AgentError(code, { message: message.replace(/\?[^"\s]*/, "").replace(/(field value) ".*"/, "$1") });
   });
-  if (answer.truncated) throw badAnswer(request, `is longer than ${bytesMax} bytes`);
-  return answer;
+  if (response.truncated) throw badResponseError(request, `is longer than ${bytesMax} bytes`);
+  return response;
 }
 
 function redirected(request: ProviderRequest, location: string): ProviderRequest {
   const [from, to] = [new URL(request.url), resolved(request, location)];
   if (to.origin === from.origin) return { ...request, url: to.href };
-  if (from.protocol === "https:" && to.protocol !== "https:") throw badAnswer(request, "redirects to an address without TLS");
+  if (from.protocol === "https:" && to.protocol !== "https:")
+    throw badResponseError(request, "redirects to an address without TLS");
   const { headers: _headers, body: _body, socketPath: _socketPath, tls, ...harmless } = request;
   return { ...harmless, url: to.href, tls: tls?.caPem === undefined ? {} : { caPem: tls.caPem } };
 }
 
 function resolved(request: ProviderRequest, link: string): URL {
-  if (!URL.canParse(link, request.url)) throw badAnswer(request, "has a link that is no URL");
+  if (!URL.canParse(link, request.url)) throw badResponseError(request, "has a link that is no URL");
   return new URL(link, request.url);
 }
 

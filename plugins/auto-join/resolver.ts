@@ -8,12 +8,12 @@ import {
   type Runtime,
   text,
 } from "../../core/plugin/mod.ts";
-import { need } from "./needs.ts";
+import { requireCapability } from "./needs.ts";
 import { parsePort } from "./port-key.ts";
 
 const dnsPort = 53;
 
-export const serverKey: DiscoveryKey = {
+export const dnsServerOption: DiscoveryKey = {
   help: "The DNS server to ask, as HOST or HOST:PORT. Default: those of this machine.",
   isAddress: true,
 };
@@ -21,8 +21,14 @@ export const serverKey: DiscoveryKey = {
 /** With a `server`, the machine's hosts file and search domains play no part. */
 export async function openResolver(runtime: Runtime, server: string | undefined): Promise<DnsResolver> {
   const { clock, crypto } = runtime;
-  const host = need(runtime, "host");
-  const ports = { clock, crypto, host, datagrams: need(runtime, "datagrams"), streams: need(runtime, "streams") };
+  const host = requireCapability(runtime, "host");
+  const ports = {
+    clock,
+    crypto,
+    host,
+    datagrams: requireCapability(runtime, "datagrams"),
+    streams: requireCapability(runtime, "streams"),
+  };
   const machine = new DnsResolver({ ...ports, readText: (path) => host.readFile(path).then(text, () => undefined) });
   if (server === undefined) return machine;
   const named = parseServer(server);

@@ -10,9 +10,9 @@ import type { Millis } from "../../core/types/ids.ts";
 import { oneLine } from "../../core/types/one-line.ts";
 import { loadProvider } from "./built-in.ts";
 import type { DiscoveryContext, DiscoveryProvider } from "../../core/plugin/discovery.ts";
-import { checkedOptions, hideSecrets } from "./options.ts";
+import { resolveProviderOptions, hideSecrets } from "./options.ts";
 
-const answerTimeMax: Millis = 30_000;
+const discoveryTimeout: Millis = 30_000;
 const addressesMax = 1000;
 const errorLengthMax = 1000;
 const watchAgainMin: Millis = 1000;
@@ -25,19 +25,19 @@ export function openSource(entry: string, added: readonly DiscoveryProvider[], c
   let keys: DiscoveryProvider["keys"];
   const loaded = loadProvider(name, added).then((provider) => {
     keys = provider.keys;
-    return { provider, options: checkedOptions(provider, given, context.runtime.host) };
+    return { provider, options: resolveProviderOptions(provider, given, context.runtime.host) };
   });
   const usable = loaded.catch(() => undefined); // `find` reports the error
   const describe = (error: unknown): string =>
     `provider=${name}: ${oneLine(hideSecrets(textOf(error), given, keys), errorLengthMax)}`;
-  const warn = (problem: unknown): void => context.logger.log("warn", describe(problem));
+  const warn = (reason: unknown): void => context.logger.log("warn", describe(reason));
   return {
     async find(cancel) {
       try {
         await usable; // lets `watch` begin first
         const { provider, options } = await loaded;
         return addressesIn(
-          await askCancellably(clock, cancel, async (signal) => provider.discover(options, signal, context)),
+          await runWithTimeout(clock, cancel, async (signal) => provider.discover(options, signal, context)),
           warn,
         );
       } catch (cause) {
@@ -70,30 +70,34 @@ function linkedTo(cancel: Cancel): { readonly signal: AbortSignal; abort(): void
   return { signal: controller.signal, abort: abortWith(cancel, controller) };
 }
 
-async function askCancellably(clock: Clock, cancel: Cancel, ask: (signal: AbortSignal) => Promise<unknown>): Promise<unknown> {
+async function runWithTimeout(
+  clock: Clock,
+  cancel: Cancel,
+  discover: (signal: AbortSignal) => Promise<unknown>,
+): Promise<unknown> {
   const { signal, abort } = linkedTo(cancel);
-  const late = pause(clock, answerTimeMax, signal).then(() => {
-    throw new Error(cancel.aborted ? "cancelled" : `no answer within ${answerTimeMax / 1000} s`);
+  const timedOut = pause(clock, discoveryTimeout, signal).then(() => {
+    throw new Error(cancel.aborted ? "cancelled" : `no answer within ${discoveryTimeout / 1000} s`);
   });
-  return Promise.race([ask(signal), late]).finally(abort);
+  return Promise.race([discover(signal), timedOut]).finally(abort);
 }
 
 /** Leaves out what is no address, so that one bad line does not keep an agent from joining. */
-function addressesIn(answer: unknown, warn: (problem: string) => void): readonly string[] {
-  if (!Array.isArray(answer))
+function addressesIn(result: unknown, warn: (reason: string) => void): readonly string[] {
+  if (!Array.isArray(result))
     throw new Error(
-      `discover must return a list such as ["10.0.0.1:8301"], but returned ${answer === null ? null : typeof answer}`,
+      `discover must return a list such as ["10.0.0.1:8301"], but returned ${result === null ? null : typeof result}`,
     );
-  if (answer.length === 0) throw new Error("found no addresses");
-  if (answer.length > addressesMax) warn(`found ${answer.length} addresses; only the first ${addressesMax} are used`);
-  const items = Array.from(answer.slice(0, addressesMax), (item: unknown) => (typeof item === "string" ? item.trim() : item));
+  if (result.length === 0) throw new Error("found no addresses");
+  if (result.length > addressesMax) warn(`found ${result.length} addresses; only the first ${addressesMax} are used`);
+  const items = Array.from(result.slice(0, addressesMax), (item: unknown) => (typeof item === "string" ? item.trim() : item));
   const addresses = items.filter(isAddress);
   if (addresses.length < items.length) {
     const odd = items.find((item) => !isAddress(item));
     const example = typeof odd === "string" ? JSON.stringify(odd.slice(0, 60)) : `one of type ${typeof odd}`;
-    const problem = `${items.length - addresses.length} of ${items.length} items are not HOST or HOST:PORT, such as ${example}`;
-    if (addresses.length === 0) throw new Error(problem);
-    warn(problem);
+    const reason = `${items.length - addresses.length} of ${items.length} items are not HOST or HOST:PORT, such as ${example}`;
+    if (addresses.length === 0) throw new Error(reason);
+    warn(reason);
   }
   return [...new Set(addresses)];
 }

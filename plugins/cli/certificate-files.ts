@@ -2,10 +2,10 @@
  * The parts that the commands of `consul tls` share: checks of their flags, their files, and the
  * certificates, whose fields are Consul's.
  */
-import { isDnsName, validFor } from "../../core/connect/connect.ts";
-import type { Certificates, Credential, Names, Validity } from "../../core/ports/certificates.ts";
+import { isDnsName, validityForDays } from "../../core/connect/connect.ts";
+import type { Certificates, Credential, SubjectAltNames, Validity } from "../../core/ports/certificates.ts";
 import { toHex, utf8 } from "../../core/types/bytes.ts";
-import { CommandError, orFail, say } from "./command.ts";
+import { CommandError, orFail, printLine } from "./command.ts";
 import type { CliContext } from "./context.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 
@@ -29,11 +29,11 @@ export function certificatesOf({ certificates }: CliContext): Certificates {
 
 export function validityOf({ clock }: CliContext, days: number): Validity {
   if (days < 1 || days > daysMax) throw new CommandError(`-days must be between 1 and ${daysMax}`);
-  return validFor({ now: clock.wall(), days });
+  return validityForDays({ now: clock.wall(), days });
 }
 
 /** Throws unless all values are DNS names. The keys are the flags that gave them. */
-export function demandDnsNames(given: Readonly<Record<string, readonly string[]>>): void {
+export function requireDnsNames(given: Readonly<Record<string, readonly string[]>>): void {
   for (const [flag, names] of Object.entries(given))
     for (const name of names)
       if (!isDnsName(name.replace(/^\*?\.|\.$/g, "")))
@@ -41,7 +41,7 @@ export function demandDnsNames(given: Readonly<Record<string, readonly string[]>
 }
 
 /** Returns the first of `STEM.pem` and `STEM-key.pem` that exists. */
-export async function takenFile({ host }: CliContext, stem: string): Promise<string | undefined> {
+export async function findExistingFile({ host }: CliContext, stem: string): Promise<string | undefined> {
   for (const path of [`${stem}.pem`, `${stem}-key.pem`])
     if ((await host.isLink(path)) || (await host.stat(path)) !== undefined) return path;
   return undefined;
@@ -55,11 +55,11 @@ export async function saveCredential(context: CliContext, stem: string, { cert, 
 
 export async function save(context: CliContext, file: { path: string; content: string; mode: number }): Promise<void> {
   await orFail(`Error saving ${file.path}`, context.host.createFile(file.path, utf8(file.content), file.mode));
-  say(context, `==> Saved ${file.path}`);
+  printLine(context, `==> Saved ${file.path}`);
 }
 
 /** The names are added to those that the role always has. */
-export interface RoleFields extends Partial<Omit<Names, "uris">>, Validity {
+export interface RoleFields extends Partial<Omit<SubjectAltNames, "uris">>, Validity {
   readonly role: keyof typeof usages;
   readonly datacenter: string;
   readonly domain: string;

@@ -19,7 +19,7 @@ export function childArgv(
 }
 
 /** Describes a failure in the words of Go's os/exec. Returns undefined if the program succeeded. */
-export function exitProblem(end: ProcessExit): string | undefined {
+export function exitErrorOf(end: ProcessExit): string | undefined {
   switch (end.kind) {
     case "exited":
       return end.code === 0 ? undefined : `exit status ${end.code}`;

@@ -6,7 +6,7 @@ import { splitCertificates } from "../../core/codec/pem.ts";
 import type { TlsOptions } from "../../core/ports/streams.ts";
 import { text, toBase64, utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
-import { complain, CommandError } from "./command.ts";
+import { printError, CommandError } from "./command.ts";
 import type { CliContext } from "./context.ts";
 import { parseBool } from "../../core/go/numbers.ts";
 
@@ -122,8 +122,8 @@ async function tlsSettings(
   let files: readonly string[] = caFile === "" ? [] : [caFile];
   if (caFile === "" && caPath !== "") {
     if ((await context.host.stat(caPath)) === undefined) fail(`lstat ${caPath}: no such file or directory`);
-    const { filesBelow } = await import("../../core/config/ca-path.ts");
-    files = await filesBelow(context.host, caPath).catch((error: unknown) => unusable(messageOf(error)));
+    const { listFilesRecursively } = await import("../../core/config/ca-path.ts");
+    files = await listFilesRecursively(context.host, caPath).catch((error: unknown) => unusable(messageOf(error)));
   }
   for (const file of files) {
     const content = await readText(context, file, unusable);
@@ -147,7 +147,7 @@ async function readPair(
   const pair = { certificatePem: await readText(context, certificate, fail), keyPem: await readText(context, key, fail) };
   let reason: string | undefined = "tls: private key does not match public key";
   try {
-    if (context.tls?.isPair(pair) !== false) reason = await context.tls?.usageProblem(pair.certificatePem, [], ["client"]);
+    if (context.tls?.isPair(pair) !== false) reason = await context.tls?.validateKeyUsage(pair.certificatePem, [], ["client"]);
   } catch (error) {
     reason = messageOf(error);
   }
@@ -167,6 +167,6 @@ function booleanVariable(context: CliContext, name: string, initial: boolean): b
   if (word === undefined || word === "") return initial;
   const parsed = parseBool(word);
   if ("value" in parsed) return parsed.value;
-  complain(context, `[WARN]  consul-api: could not parse ${name}: error="${parsed.error}"`);
+  printError(context, `[WARN]  consul-api: could not parse ${name}: error="${parsed.error}"`);
   return initial;
 }

@@ -14,7 +14,7 @@
  * each command loads only what it needs.
  */
 import { messageOf } from "../../core/types/errors.ts";
-import { type Call, CommandError, complain, type LoadedCommand, say } from "./command.ts";
+import { type Call, CommandError, printError, type LoadedCommand, printLine } from "./command.ts";
 import { children, entries, type Entry } from "./command-table.ts";
 import { commandHelp } from "./command-help.ts";
 import type { CliContext } from "./context.ts";
@@ -47,23 +47,23 @@ export async function runCommandLine(context: CliContext): Promise<number> {
   }
   if (words.help) return showHelp(context, entry);
   if (words.strayFlags) {
-    complain(
+    printError(
       context,
       "Invalid flags before the subcommand. If these flags are for\nthe subcommand, please put them after the subcommand.\n",
     );
-    complain(context, `Run "consul ${entry.path} -h" for its options and examples.`);
+    printError(context, `Run "consul ${entry.path} -h" for its options and examples.`);
     return 1;
   }
   return runEntry(context, entry, args);
 }
 
 async function changeCompletion(context: CliContext, change: "install" | "uninstall"): Promise<number> {
-  const { changeShells } = await import("./completion.ts");
+  const { updateShellProfiles } = await import("./completion.ts");
   try {
-    say(context, await changeShells(context, change));
+    printLine(context, await updateShellProfiles(context, change));
     return 0;
   } catch (error) {
-    complain(context, messageOf(error));
+    printError(context, messageOf(error));
     return 1;
   }
 }
@@ -154,7 +154,7 @@ async function runEntry(context: CliContext, entry: Entry, args: readonly string
       context.host.stderr(groupHelp(entry));
       return 1;
     case "needs-envoy":
-      complain(context, withoutEnvoy(entry));
+      printError(context, withoutEnvoy(entry));
       return 1;
     default:
       return runCommand(context, entry, await entry.does(), args);
@@ -165,7 +165,7 @@ async function runCommand(context: CliContext, entry: Entry, command: LoadedComm
   const parsed = parseFlags(command.flags, args, command.flagsAnywhere);
   if (parsed.kind !== "parsed") {
     if (parsed.kind === "invalid") {
-      complain(context, parsed.message);
+      printError(context, parsed.message);
       suggestFlag(context, command.flags, parsed.message);
     }
     context.host.stderr(usageLine(entry, command));
@@ -176,25 +176,25 @@ async function runCommand(context: CliContext, entry: Entry, command: LoadedComm
   try {
     return await command.run(call);
   } catch (error) {
-    complain(context, messageOf(error));
+    printError(context, messageOf(error));
     return error instanceof CommandError ? error.exitCode : 1;
   }
 }
 
 function unknown(context: CliContext, path: string, word: string): void {
   const prefix = path === "" ? "" : `${path} `;
-  const like = nearest(
+  const like = closestMatch(
     word,
     children(path).map((entry) => entry.path.slice(prefix.length)),
   );
   const known = path === "" ? "consul: no command" : `consul ${path}: no subcommand`;
-  complain(context, `${known} "${word}"${like === undefined ? "" : `. Did you mean "consul ${prefix}${like}"?`}`);
+  printError(context, `${known} "${word}"${like === undefined ? "" : `. Did you mean "consul ${prefix}${like}"?`}`);
 }
 
 function suggestFlag(context: CliContext, flags: Flags, message: string): void {
   const name = /^flag provided but not defined: -(.*)$/.exec(message)?.[1];
-  const like = name === undefined ? undefined : nearest(name, Object.keys(flags));
-  if (like !== undefined) complain(context, `Did you mean -${like}?`);
+  const like = name === undefined ? undefined : closestMatch(name, Object.keys(flags));
+  if (like !== undefined) printError(context, `Did you mean -${like}?`);
 }
 
 /** A word with more differences than this is not considered a typing mistake. */
@@ -204,7 +204,7 @@ const editsMax = 2;
  * Finds the candidate that is most similar to a mistyped word, for "Did you mean". Returns
  * undefined if none is similar enough. The first of several equally similar candidates wins.
  */
-export function nearest(word: string, candidates: Iterable<string>): string | undefined {
+export function closestMatch(word: string, candidates: Iterable<string>): string | undefined {
   let best: string | undefined;
   let fewest = Math.min(editsMax, Math.floor(word.length / 2)) + 1;
   for (const candidate of candidates) {

@@ -91,11 +91,11 @@ export function withoutLeadingSlash(key: string): string {
 }
 
 /** Prints one line to standard output. */
-export function say(context: CliContext, line: string): void {
+export function printLine(context: CliContext, line: string): void {
   context.host.stdout(`${line}\n`);
 }
 
 /** Prints one line to standard error. */
-export function complain(context: CliContext, line: string): void {
+export function printError(context: CliContext, line: string): void {
   context.host.stderr(`${line}\n`);
 }

@@ -47,7 +47,7 @@ const shellFiles: readonly { readonly file: string; readonly lines: string }[] =
 ];
 
 /** Adds completion to the start files of the user's shells, or removes it. Prints what was done. */
-export async function changeShells({ host }: CliContext, change: "install" | "uninstall"): Promise<string> {
+export async function updateShellProfiles({ host }: CliContext, change: "install" | "uninstall"): Promise<string> {
   const home = host.env["HOME"] ?? "";
   if (home === "") throw new CommandError("Cannot find the startup files of your shell: the variable HOME is not set");
   const changed: string[] = [];

@@ -28,25 +28,23 @@ const inert = {
   "X-Content-Type-Options": "nosniff",
   "Cache-Control": "no-store",
 };
-const refusalHeaders = { "Content-Type": "text/plain; charset=utf-8", ...inert };
+const errorHeaders = { "Content-Type": "text/plain; charset=utf-8", ...inert };
 /** A client asks for server-sent events with these, and resumes them. */
 const passedHeaders = ["accept", "last-event-id"];
 
 /** `direct` sees every request first, and leaves only the permitted calls to `fetch`. */
 export function consoleHandlers(proxy: ConsoleProxy): Required<Pick<HttpServeOptions, "direct" | "fetch">> {
   return {
-    direct: (request) => answerHere(proxy, request),
+    direct: (request) => handleLocally(proxy, request),
     fetch: (request) =>
-      forward(proxy, request as Request).catch(
-        (error) => new Response(messageOf(error), { status: 502, headers: refusalHeaders }),
-      ),
+      forward(proxy, request as Request).catch((error) => new Response(messageOf(error), { status: 502, headers: errorHeaders })),
   };
 }
 
-function answerHere({ prefix }: ConsoleProxy, request: DirectRequest): DirectResponse | Promise<DirectResponse> | undefined {
+function handleLocally({ prefix }: ConsoleProxy, request: DirectRequest): DirectResponse | Promise<DirectResponse> | undefined {
   if (!loopbackHost.test(request.header("host") ?? ""))
-    return refusal(403, "The web UI answers only at 127.0.0.1 and localhost.");
-  if (!request.target.startsWith(`${prefix}/`)) return refusal(404, "Open the address that `consul console` has printed.");
+    return errorResponse(403, "The web UI answers only at 127.0.0.1 and localhost.");
+  if (!request.target.startsWith(`${prefix}/`)) return errorResponse(404, "Open the address that `consul console` has printed.");
   const target = request.target.slice(prefix.length);
   const [path = ""] = target.split(/[?#]/);
   if (path === "/" || path === "/ui") return { status: 302, headers: ["Location", "ui/"], body: emptyBytes };
@@ -57,8 +55,9 @@ function answerHere({ prefix }: ConsoleProxy, request: DirectRequest): DirectRes
       rest: path.slice("/ui/".length),
       header: (name) => request.header(name),
     });
-  if (!path.startsWith("/v1/") || isChangedByUrlParser(target)) return refusal(404, "The web UI serves only /ui/ and /v1/.");
-  if (isForeign(request)) return refusal(403, "Only the web UI's own page may call the agent through this address.");
+  if (!path.startsWith("/v1/") || isChangedByUrlParser(target))
+    return errorResponse(404, "The web UI serves only /ui/ and /v1/.");
+  if (isForeign(request)) return errorResponse(403, "Only the web UI's own page may call the agent through this address.");
   return undefined;
 }
 
@@ -75,7 +74,7 @@ function isForeign(request: DirectRequest): boolean {
  */
 async function forward({ api, prefix }: ConsoleProxy, request: Request): Promise<Response> {
   const { pathname, search } = new URL(request.url);
-  const asked = {
+  const upstreamRequest = {
     method: request.method,
     target: pathname.slice(prefix.length) + search,
     token: request.headers.get("x-consul-token") || undefined,
@@ -84,10 +83,10 @@ async function forward({ api, prefix }: ConsoleProxy, request: Request): Promise
   };
   const { readable, writable } = new TransformStream<Bytes, Bytes>();
   const writer = writable.getWriter();
-  const answer = await new Promise<Pick<HttpClientResponse, "status" | "headers"> & { body: unknown }>((resolve, reject) => {
+  const response = await new Promise<Pick<HttpClientResponse, "status" | "headers"> & { body: unknown }>((resolve, reject) => {
     api
       .sendRaw({
-        ...asked,
+        ...upstreamRequest,
         cancel: request.signal,
         responseBytesMax,
         receiveHead: (head) => resolve({ ...head, body: readable }),
@@ -106,10 +105,13 @@ async function forward({ api, prefix }: ConsoleProxy, request: Request): Promise
         return writer.abort(error);
       });
   });
-  const headers = Object.entries(answer.headers).filter(([name]) => name === "content-type" || name.startsWith("x-consul-"));
-  return new Response(answer.body as BodyInit | null, { status: answer.status, headers: [...headers, ...Object.entries(inert)] });
+  const headers = Object.entries(response.headers).filter(([name]) => name === "content-type" || name.startsWith("x-consul-"));
+  return new Response(response.body as BodyInit | null, {
+    status: response.status,
+    headers: [...headers, ...Object.entries(inert)],
+  });
 }
 
-function refusal(status: number, message: string): DirectResponse {
-  return { status, headers: Object.entries(refusalHeaders).flat(), body: utf8(message) };
+function errorResponse(status: number, message: string): DirectResponse {
+  return { status, headers: Object.entries(errorHeaders).flat(), body: utf8(message) };
 }

@@ -15,7 +15,7 @@ export function openDiscovery({ context, flags }: Pick<Call<typeof pluginFlags>,
 }
 
 /** Puts an entry together that the shell has split, and restores the quotes that it has removed. */
-export function entryOf(words: readonly string[]): string {
+export function joinDiscoveryArguments(words: readonly string[]): string {
   const quoted = (word: string): string => word.replace(/=((?!").*[\s"\\].*)/s, (_, value: string) => `=${goQuote(value)}`);
   return words.map((word) => (namesProvider(word) ? word : quoted(word))).join(" ");
 }

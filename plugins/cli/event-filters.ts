@@ -28,7 +28,7 @@ export function checkFilters({ node, service, tag }: Filters): void {
 
 function compile(kind: string, source: string): void {
   const compiled = compileRegex(source);
-  if ("fault" in compiled) throw new CommandError(`Failed to compile ${kind} filter regexp: ${compiled.fault}`);
+  if ("error" in compiled) throw new CommandError(`Failed to compile ${kind} filter regexp: ${compiled.error}`);
 }
 
 /** The filters as parameters of /v1/event/fire. */

@@ -3,16 +3,16 @@
  * last.
  */
 import { type ExactJson, isObject } from "../../core/types/json.ts";
-import { table } from "./table.ts";
+import { formatTable } from "./table.ts";
 import { fieldsOf, listOf } from "./api/fields.ts";
 
-export function evidenceTable(answer: ExactJson): string {
-  const found = fieldsOf(answer);
-  const accusations = listOf(found["Accusations"]).map((one) => [
+export function evidenceTable(response: ExactJson): string {
+  const found = fieldsOf(response);
+  const suspicions = listOf(found["Accusations"]).map((one) => [
     textOf(one["Time"]),
     textOf(one["Node"]),
     textOf(one["By"]),
-    groundsOf(one["Grounds"]),
+    causeText(one["Grounds"]),
     listOf(one["Confirmations"])
       .map((confirmation) => textOf(confirmation["By"]))
       .join(",") || "-",
@@ -21,20 +21,20 @@ export function evidenceTable(answer: ExactJson): string {
   const lines = [`Own health score: ${textOf(found["HealthScore"])} (0 is healthy)`];
   for (const stall of listOf(found["Stalls"]))
     lines.push(`This agent was paused for ${textOf(stall["LateMillis"])} ms until ${textOf(stall["Time"])}`);
-  for (const { Provider, Time, Addresses, Error: problem } of listOf(found["Discovered"])) {
+  for (const { Provider, Time, Addresses, Error: error } of listOf(found["Discovered"])) {
     if (Array.isArray(Addresses) && Addresses.length > 0) lines.push(`provider=${textOf(Provider)} found ${Addresses.join(" ")}`);
-    if (problem !== "") lines.push(`${textOf(problem)} (${textOf(Time)})`);
+    if (error !== "") lines.push(`${textOf(error)} (${textOf(Time)})`);
   }
-  if (accusations.length === 0) lines.push("Nobody was accused");
-  else lines.push(table([["Time", "Node", "Accuser", "Grounds", "Confirmed by", "Outcome"], ...accusations]));
+  if (suspicions.length === 0) lines.push("Nobody was accused");
+  else lines.push(formatTable([["Time", "Node", "Accuser", "Grounds", "Confirmed by", "Outcome"], ...suspicions]));
   return lines.join("\n");
 }
 
-function groundsOf(grounds: ExactJson | undefined): string {
-  if (!isObject(grounds)) return "-";
-  if (grounds["Kind"] !== "probe") return `heard by ${textOf(grounds["Kind"])}`;
-  const helpers = listOf(grounds["Indirect"]).map((helper) => `${textOf(helper["Via"])}:${textOf(helper["Answer"])}`);
-  return `no answer in ${textOf(grounds["TotalMillis"])} ms, via ${helpers.join(",") || "nobody"}, TCP ${textOf(grounds["TCP"])}`;
+function causeText(cause: ExactJson | undefined): string {
+  if (!isObject(cause)) return "-";
+  if (cause["Kind"] !== "probe") return `heard by ${textOf(cause["Kind"])}`;
+  const helpers = listOf(cause["Indirect"]).map((helper) => `${textOf(helper["Via"])}:${textOf(helper["Answer"])}`);
+  return `no answer in ${textOf(cause["TotalMillis"])} ms, via ${helpers.join(",") || "nobody"}, TCP ${textOf(cause["TCP"])}`;
 }
 
 function outcomeOf(one: { readonly [key: string]: ExactJson | undefined }): string {

@@ -9,7 +9,7 @@
  * So the parser must know the flags' definitions. Rewriting "-x" to "--x" for another parser would
  * not work.
  */
-import { goQuote, setOwn } from "../../core/go/text.ts";
+import { goQuote, setOwnProperty } from "../../core/go/text.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { unreachable } from "../../core/types/errors.ts";
 import { atoi, parseBool, parseInt64, parseUint64 } from "../../core/go/numbers.ts";
@@ -148,13 +148,13 @@ export function parseFlags<Definitions extends Flags>(
       if (at === args.length) return { kind: "invalid", message: `flag needs an argument: -${name}` };
       value = args[at++] as string;
     }
-    const problem = setValue(values, name, flag, value);
-    if (problem !== undefined) {
+    const error = setValue(values, name, flag, value);
+    if (error !== undefined) {
       const what =
         flag.kind === "bool"
           ? `invalid boolean value ${goQuote(value)} for -${name}`
           : `invalid value ${goQuote(value)} for flag -${name}`;
-      return { kind: "invalid", message: `${what}: ${problem}` };
+      return { kind: "invalid", message: `${what}: ${error}` };
     }
     occurrences.push({ name, value });
   }
@@ -194,7 +194,7 @@ function setValue(values: Map<string, FlagValue>, name: string, flag: Flag, text
       return setInteger(values, name, flag, text);
     case "duration": {
       const parsed = parseDuration(text);
-      if (parsed.kind === "invalid") return flag.errorStyle === "strconv" ? parsed.problem : "parse error";
+      if (parsed.kind === "invalid") return flag.errorStyle === "strconv" ? parsed.error : "parse error";
       values.set(name, parsed.millis);
       return undefined;
     }
@@ -204,7 +204,7 @@ function setValue(values: Map<string, FlagValue>, name: string, flag: Flag, text
     case "map": {
       const equals = text.indexOf("=");
       if (equals < 0) return `Missing "=" value in argument: ${text}`;
-      setOwn(values.get(name) as Record<string, string>, text.slice(0, equals), text.slice(equals + 1));
+      setOwnProperty(values.get(name) as Record<string, string>, text.slice(0, equals), text.slice(equals + 1));
       return undefined;
     }
     default:
@@ -217,7 +217,7 @@ function setInteger(values: Map<string, FlagValue>, name: string, flag: IntFlag 
   // accepts only decimal digits.
   const isStrconv = flag.errorStyle === "strconv";
   const parsed = flag.kind === "uint" ? parseUint64(text, 0) : isStrconv ? atoi(text) : parseInt64(text, 0);
-  if ("error" in parsed) return isStrconv ? parsed.error : parsed.problem === "range" ? "value out of range" : "parse error";
+  if ("error" in parsed) return isStrconv ? parsed.error : parsed.reason === "range" ? "value out of range" : "parse error";
   values.set(name, flag.kind === "int" ? Number(parsed.value) : BigInt(parsed.value));
   return undefined;
 }

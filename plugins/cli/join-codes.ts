@@ -2,26 +2,26 @@
 import { formatDuration } from "../../core/go/duration.ts";
 import { describeIssuer, isOnLoopback, parseCode } from "../../core/acl/join-code.ts";
 import {
-  defaultTerms,
-  joinCodeIdForm,
-  type JoinCodeTerms,
+  defaultJoinCodeLimits,
+  joinCodeIdPattern,
+  type JoinCodeLimits,
   type ListedJoinCode,
-  termsFault,
+  validateJoinCodeLimits,
 } from "../../core/catalog/model/join-code-records.ts";
-import { type Call, CommandError, complain, orFail, say } from "./command.ts";
-import { table } from "./table.ts";
+import { type Call, CommandError, printError, orFail, printLine } from "./command.ts";
+import { formatTable } from "./table.ts";
 import { switchFlag, textFlag } from "./flags.ts";
 
 export const inviteFlags = {
-  ttl: { kind: "duration", initial: defaultTerms.ttl, help: "How long the code can be used, up to 720h." },
-  uses: { kind: "int", initial: defaultTerms.usesMax, help: "How many agents the code admits, up to 1000." },
+  ttl: { kind: "duration", initial: defaultJoinCodeLimits.ttl, help: "How long the code can be used, up to 720h." },
+  uses: { kind: "int", initial: defaultJoinCodeLimits.usesMax, help: "How many agents the code admits, up to 1000." },
   list: switchFlag("List the codes by ID, with the agents that used them."),
   revoke: textFlag("Revoke a code. Agents that have joined stay.", "ID"),
 } as const;
 
 /** An issuer, as a command reaches it. */
 export interface JoinCodeIssuer {
-  create(terms: JoinCodeTerms): Promise<{ readonly ID: string; readonly Code: string; readonly Encrypted: boolean }>;
+  create(limits: JoinCodeLimits): Promise<{ readonly ID: string; readonly Code: string; readonly Encrypted: boolean }>;
   list(): Promise<readonly ListedJoinCode[]>;
   revoke(id: string): Promise<unknown>;
   /** The sentences that end the two warnings. */
@@ -37,30 +37,30 @@ export async function runInvite(call: InviteCall, issuer: JoinCodeIssuer): Promi
   if (flags.list) {
     const codes = await orFail("Error listing the join codes", issuer.list());
     const head = ["ID", ...(codes[0]?.Infrastructure ? ["Infrastructure"] : []), "Status", "Expires in", "Uses", "Used by"];
-    say(context, codes.length === 0 ? "There are no join codes" : table([head, ...codes.map(rowOf)]));
+    printLine(context, codes.length === 0 ? "There are no join codes" : formatTable([head, ...codes.map(rowOf)]));
   } else if (given.has("revoke")) {
     // A code in the place of its ID would end up in the logs of requests.
-    if (!joinCodeIdForm.test(flags.revoke)) throw new CommandError("-revoke takes the ID of a code, as -list shows it");
+    if (!joinCodeIdPattern.test(flags.revoke)) throw new CommandError("-revoke takes the ID of a code, as -list shows it");
     await orFail("Error revoking the join code", issuer.revoke(flags.revoke));
-    say(context, `Revoked the join code ${flags.revoke}`);
+    printLine(context, `Revoked the join code ${flags.revoke}`);
   } else await create(call, issuer);
   return 0;
 }
 
 /** Standard output gets the code alone, for `$(consul invite)`. */
 async function create({ context, flags: { ttl, uses } }: InviteCall, issuer: JoinCodeIssuer): Promise<void> {
-  const terms = { ttl, usesMax: uses };
-  const fault = termsFault(terms);
-  if (fault !== undefined) throw new CommandError(fault);
-  const { ID, Code, Encrypted } = await orFail("Error creating a join code", issuer.create(terms));
+  const limits = { ttl, usesMax: uses };
+  const error = validateJoinCodeLimits(limits);
+  if (error !== undefined) throw new CommandError(error);
+  const { ID, Code, Encrypted } = await orFail("Error creating a join code", issuer.create(limits));
   const code = parseCode(Code);
-  say(context, Code);
+  printLine(context, Code);
   const agents = uses === 1 ? "1 agent" : `${uses} agents`;
-  complain(context, `This code (ID ${ID}) admits ${agents} within ${formatDuration(ttl)}: consul agent -join-code=CODE`);
+  printError(context, `This code (ID ${ID}) admits ${agents} within ${formatDuration(ttl)}: consul agent -join-code=CODE`);
   if (isOnLoopback(code.issuer))
-    complain(context, `Warning: other machines cannot reach ${describeIssuer(code.issuer)}. ${issuer.remedies.loopback}`);
+    printError(context, `Warning: other machines cannot reach ${describeIssuer(code.issuer)}. ${issuer.remedies.loopback}`);
   if (!Encrypted)
-    complain(
+    printError(
       context,
       `Warning: without a gossip key, anyone who reaches an agent can join with no code. ${issuer.remedies.unencrypted}`,
     );

@@ -4,7 +4,7 @@
  * A table in the layout of the package columnize, which Consul uses. Cells are trimmed, and there
  * are two spaces between columns. There is no newline at the end.
  */
-export function table(rows: readonly (readonly string[])[]): string {
+export function formatTable(rows: readonly (readonly string[])[]): string {
   const trimmed = rows.map((row) => row.map((cell) => cell.trim()));
   return layout(trimmed, 2);
 }
@@ -14,7 +14,7 @@ export function table(rows: readonly (readonly string[])[]): string {
  * text/tabwriter with Consul's settings: the width of a column depends only on cells that are
  * followed by another cell.
  */
-export function record(rows: readonly (readonly string[])[]): string {
+export function formatRecord(rows: readonly (readonly string[])[]): string {
   return layout(rows, 6);
 }
 

@@ -9,7 +9,7 @@
  * which needs no certificate. So a client recovers even after its own has expired.
  */
 import {
-  below,
+  randomBelow,
   type Call,
   type Certificates,
   type ClientContext,
@@ -33,7 +33,7 @@ import {
   type StoreApi,
 } from "../../core/plugin/mod.ts";
 import { leafNames, unknownTrustDomain } from "./ca/names.ts";
-import { enrolCall, type Enrolment } from "./ca/rpc.ts";
+import { autoEncryptSignCall, type AutoEncryptResponse } from "./ca/rpc.ts";
 import { renewalDelay } from "./leaf-holder.ts";
 
 /** How often a client that knows no server looks for one. */
@@ -54,7 +54,7 @@ interface AutoEncryptOptions {
   /** The server ports of the servers that are alive. */
   readonly servers: () => readonly Address[];
   /** Calls a server without a certificate, and with the agent's token. */
-  readonly ask: (server: Address, call: Call<Enrolment>) => Promise<Enrolment>;
+  readonly callServer: (server: Address, call: Call<AutoEncryptResponse>) => Promise<AutoEncryptResponse>;
   /** Called after each new certificate. Calls may have failed for the lack of it. */
   readonly onAdopted: () => void;
 }
@@ -71,7 +71,7 @@ export class AutoEncrypt {
   readonly #stopping = new CancelSource();
   /** Aborted at the first certificate, and at the end. */
   readonly #waiting = new CancelSource();
-  #problem = "no server has answered";
+  #lastError = "no server has answered";
 
   constructor(options: AutoEncryptOptions) {
     this.#options = options;
@@ -81,7 +81,7 @@ export class AutoEncrypt {
   async awaitCertificate(timeout: Millis): Promise<void> {
     await pause(this.#options.clock, timeout, this.#waiting);
     if (!this.#waiting.aborted || this.#stopping.aborted)
-      throw new AgentError("connection-refused", { message: `auto_encrypt has no certificate yet: ${this.#problem}` });
+      throw new AgentError("connection-refused", { message: `auto_encrypt has no certificate yet: ${this.#lastError}` });
   }
 
   /** Resolves after {@link stop}. Never rejects. */
@@ -94,14 +94,14 @@ export class AutoEncrypt {
         await pause(clock, glance, this.#stopping);
         continue;
       }
-      const server = known[below(random, known.length)] as Address;
+      const server = known[randomBelow(random, known.length)] as Address;
       try {
         await this.#hold(await this.#enrol(server), store);
         retry = retryMin;
       } catch (error) {
         if (this.#stopping.aborted) return;
-        this.#problem = messageOf(error);
-        logger.log("error", "AutoEncrypt.Sign RPC failed", { addr: formatAddress(server), error: this.#problem });
+        this.#lastError = messageOf(error);
+        logger.log("error", "AutoEncrypt.Sign RPC failed", { addr: formatAddress(server), error: this.#lastError });
         await pause(clock, randomBetween(random, retry / 2, retry), this.#stopping);
         retry = Math.min(2 * retry, retryMax);
       }
@@ -114,13 +114,13 @@ export class AutoEncrypt {
   }
 
   async #enrol(server: Address): Promise<Held> {
-    const { certificates, config, clock, random, tls, logger, ask, onAdopted } = this.#options;
+    const { certificates, config, clock, random, tls, logger, callServer, onAdopted } = this.#options;
     const { dnsSan, ipSan } = config.autoEncrypt;
     const id = { trustDomain: unknownTrustDomain, datacenter: config.datacenter, node: config.nodeName };
     const names = { dnsNames: ["localhost", ...dnsSan], ipAddresses: ["127.0.0.1", "::1", ...ipSan] };
     const keys = await certificates.createKeys();
     const request = await certificates.createRequest(keys, leafNames(id, names));
-    const { cert, roots, manualRoots, verifyServerHostname } = await ask(server, enrolCall(request));
+    const { cert, roots, manualRoots, verifyServerHostname } = await callServer(server, autoEncryptSignCall(request));
     const validity = await certificates.describe(cert);
     if (this.#stopping.aborted) throw new AgentError("closed", { message: "The agent has stopped" });
     tls.adopt({ cert, key: keys.privateKey, roots: manualRoots, verifyServerHostname });
@@ -140,8 +140,8 @@ export class AutoEncrypt {
       await pause(clock, randomBetween(random, rootsInterval / 2, rootsInterval), cancel);
       if (cancel.aborted || clock.monotonic() >= renewAt.monotonic || clock.wall() >= renewAt.wall) return;
       const read = await store.read<"caRoots">({ kind: "caRoots" }, { consistency: "stale", cancel }).catch(() => undefined);
-      if (read?.answer.activeId !== rootId) return;
-      this.#options.tls.trustAlso(read.answer.roots.map(({ cert }) => cert));
+      if (read?.result.activeId !== rootId) return;
+      this.#options.tls.trustAlso(read.result.roots.map(({ cert }) => cert));
     }
   }
 }
@@ -160,7 +160,7 @@ export function setUpAutoEncrypt(context: PluginContext<unknown>, client: Client
     random: random.fork("auto-encrypt"),
     logger: runtime.logger.child("agent").child("auto_encrypt"),
     servers: () => client.servers(),
-    ask: (server, call) => client.callUnverified(server, call, callTimeout, agent.tokens.get("agent")),
+    callServer: (server, call) => client.callUnverified(server, call, callTimeout, agent.tokens.get("agent")),
     onAdopted: () => client.syncFull(),
   });
   extend(dialPrerequisites, (timeout) => autoEncrypt.awaitCertificate(timeout));

@@ -4,7 +4,7 @@
  */
 import {
   caseInsensitiveKey,
-  checkedEntry,
+  normalizeAndValidateEntry,
   type Command,
   type ConfigEntry,
   type ConfigEntryRecord,
@@ -13,24 +13,24 @@ import {
   type Intention,
   intentionsKind,
   isEntryKind,
-  isPrimary,
+  isPrimaryDatacenter,
   type LeaderRoutine,
-  omittedKinds,
+  unsupportedEntryKinds,
   Replication,
   type ReplicationOptions,
 } from "../../core/agent/internal.ts";
 import { type AgentConfig, messageOf } from "../../core/plugin/mod.ts";
-import { knowsLaterKinds } from "./later-kinds.ts";
-import { type CopiedList, tableCopy, type TableCopyOptions } from "./table-copy.ts";
+import { supportsIntentionEntries } from "./supported-kinds.ts";
+import { type ReplicatedList, tableReplicator, type TableReplicatorOptions } from "./table-copy.ts";
 
-interface ConfigEntryRoutineOptions extends ReplicationOptions, TableCopyOptions {
+interface ConfigEntryRoutineOptions extends ReplicationOptions, TableReplicatorOptions {
   readonly currentConfig: () => Pick<AgentConfig, "bootstrapEntries">;
 }
 
 export function configEntryRoutine(options: ConfigEntryRoutineOptions): LeaderRoutine {
-  if (isPrimary(options.config)) return { initialize: () => bootstrap(options), reconfigure: () => bootstrap(options) };
+  if (isPrimaryDatacenter(options.config)) return { initialize: () => bootstrap(options), reconfigure: () => bootstrap(options) };
   const named = new Set<string>();
-  const copied = copiedEntries([...entryKinds.filter((kind) => kind !== intentionsKind), ...omittedKinds], (kind) => {
+  const copied = copiedEntries([...entryKinds.filter((kind) => kind !== intentionsKind), ...unsupportedEntryKinds], (kind) => {
     if (named.size === named.add(kind).size) return;
     options.logger.log(
       "warn",
@@ -40,7 +40,7 @@ export function configEntryRoutine(options: ConfigEntryRoutineOptions): LeaderRo
       },
     );
   });
-  return new Replication(options, "Config entry", (asking) => tableCopy(options, copied, asking));
+  return new Replication(options, "Config entry", (readOptions) => tableReplicator(options, copied, readOptions));
 }
 
 /** A faulty entry is logged, because it must not keep a leader from work. */
@@ -51,21 +51,21 @@ async function bootstrap({ currentConfig, store, raft, logger }: ConfigEntryRout
       logger.log("error", "Cannot write an entry of config_entries.bootstrap. Fix it, and reload", { kind, name, error });
     let entry: ConfigEntry;
     try {
-      entry = checkedEntry(given);
+      entry = normalizeAndValidateEntry(given);
     } catch (error) {
       complain(messageOf(error));
       continue;
     }
-    const { answer } = await store.read<"configEntry">(
+    const { result: response } = await store.read<"configEntry">(
       { kind: "configEntry", entryKind: kind, name: entry.Name },
       { consistency: "stale" },
     );
-    const result = answer === undefined ? await raft.write({ kind: "configEntryPut", entry, index: 0 }) : undefined;
+    const result = response === undefined ? await raft.write({ kind: "configEntryPut", entry, index: 0 }) : undefined;
     if (result?.kind === "rejected") complain(result.message);
   }
 }
 
-function copiedEntries(kinds: readonly string[], onOmitted?: (kind: string) => void): CopiedList<"configEntries"> {
+function copiedEntries(kinds: readonly string[], onOmitted?: (kind: string) => void): ReplicatedList<"configEntries"> {
   return {
     query: { kind: "configEntries", entryKinds: kinds },
     keyOf: ({ entry: { Kind, Name } }) => caseInsensitiveKey(Kind, Name),
@@ -93,14 +93,14 @@ function foundationsFirst(entries: readonly ConfigEntry[]): ConfigEntry[] {
  * A secondary datacenter copies the primary's intentions: as entries, or one by one from Consul
  * 1.8.
  */
-export function intentionRoutine(options: ReplicationOptions & TableCopyOptions): LeaderRoutine {
-  return new Replication<"rows">(options, "Intention", (asking) => {
-    let copy = tableCopy(options, copiedEntries([intentionsKind]), asking);
+export function intentionReplicationRoutine(options: ReplicationOptions & TableReplicatorOptions): LeaderRoutine {
+  return new Replication<"rows">(options, "Intention", (readOptions) => {
+    let copy = tableReplicator(options, copiedEntries([intentionsKind]), readOptions);
     return {
       tables: copy.tables,
       async update() {
-        if (!(await knowsLaterKinds(options.datacenters.store(asking.datacenter), asking)))
-          copy = tableCopy(options, copiedIntentions, asking);
+        if (!(await supportsIntentionEntries(options.datacenters.store(readOptions.datacenter), readOptions)))
+          copy = tableReplicator(options, replicatedIntentions, readOptions);
         return copy.update();
       },
       changeOf: (table, minIndex) => copy.changeOf(table, minIndex),
@@ -109,7 +109,7 @@ export function intentionRoutine(options: ReplicationOptions & TableCopyOptions)
 }
 
 /** Denials come first and go last, so that a half-made copy errs towards denying. */
-export const copiedIntentions: CopiedList<"intentions"> = {
+export const replicatedIntentions: ReplicatedList<"intentions"> = {
   query: { kind: "intentions" },
   keyOf: idOf,
   commandsFor: ({ changed, gone }) => [

@@ -9,14 +9,14 @@
  * tokens never share a key.
  */
 import {
-  type Blocking,
+  type BlockingOptions,
   BoundedMap,
   type CacheMeta,
   FairSemaphore,
   type ServiceId,
   Turns,
-  waitOf,
-  whilePermissionsLast,
+  effectiveWait,
+  untilPermissionsChange,
   type WriteOptions,
 } from "../../core/agent/internal.ts";
 import {
@@ -30,9 +30,9 @@ import {
   toHex,
   utf8,
 } from "../../core/plugin/mod.ts";
-import { leafNames, refusal } from "./ca/names.ts";
-import type { CaApi, Issued } from "./ca/rpc.ts";
-import { Holder, type Leaf } from "./leaf-holder.ts";
+import { leafNames, csrError } from "./ca/names.ts";
+import type { CaApi, IssuedCert } from "./ca/rpc.ts";
+import { LeafRenewer, type Leaf } from "./leaf-holder.ts";
 
 /** A certificate with its key and chain takes about 2 KB. */
 const leavesMax = 8192;
@@ -59,9 +59,9 @@ export class LeafCertificates {
   readonly #agent: Agent;
   readonly #runtime: Runtime;
   readonly #ca: Pick<CaApi, "sign">;
-  readonly #holders = new BoundedMap<string, Holder>(leavesMax);
+  readonly #holders = new BoundedMap<string, LeafRenewer>(leavesMax);
   /** Holders without a certificate yet. Requests that fail must not push out those with one. */
-  readonly #pending = new BoundedMap<string, Holder>(signingMax);
+  readonly #pending = new BoundedMap<string, LeafRenewer>(signingMax);
   readonly #signing = new FairSemaphore(signingMax);
   /** Keys are made one after another. Made together, they would all be encoded in one turn. */
   #made: Promise<unknown> = Promise.resolve();
@@ -77,18 +77,18 @@ export class LeafCertificates {
    * write on the service, for as long as it waits. Rejects like `CaApi.sign`, unless an earlier
    * certificate is still valid.
    */
-  async read(service: string, where: WriteOptions = {}, blocking?: Omit<Blocking, "cancel">): Promise<FoundLeaf> {
+  async read(service: string, where: WriteOptions = {}, blocking?: Omit<BlockingOptions, "cancel">): Promise<FoundLeaf> {
     const { acl, cache, config, tokens } = this.#agent;
     const { clock } = this.#runtime;
     const token = tokens.toSend(where.token);
     const datacenter = where.datacenter || config.datacenter;
-    const asked = { ...where, consistency: "default" } as const;
-    const deadline = clock.monotonic() + (blocking === undefined ? 0 : waitOf(config, blocking.wait));
+    const readOptions = { ...where, consistency: "default" } as const;
+    const deadline = clock.monotonic() + (blocking === undefined ? 0 : effectiveWait(config, blocking.wait));
     let known: Leaf | undefined;
     while (where.cancel?.aborted !== true) {
       const caller = await acl.resolve(where.token, where.cancel);
       acl.demand(caller, { resource: "service", action: "write", name: service, isIdentity: true });
-      const { meta, answer: roots } = await cache.read<"caRoots">({ kind: "caRoots" }, asked);
+      const { meta, result: roots } = await cache.read<"caRoots">({ kind: "caRoots" }, readOptions);
       const holder = this.#holder({ trustDomain: roots.trustDomain, datacenter, service }, token);
       known ??= holder.leaf;
       const { leaf, signedAt, renewAt } = await holder.current(roots);
@@ -97,9 +97,9 @@ export class LeafCertificates {
       if (left <= 0 || leaf !== known || leaf.index > (blocking?.minIndex ?? 0))
         return { leaf, isHit: leaf === known, age: clock.monotonic() - signedAt };
       const wait = Math.max(1, Math.min(left, glance, renewAt - clock.monotonic()));
-      await whilePermissionsLast(acl, where, caller, async (cancel) => {
+      await untilPermissionsChange(acl, where, caller, async (cancel) => {
         await cache
-          .read<"caRoots">({ kind: "caRoots" }, asked, { minIndex: meta.index, wait, cancel })
+          .read<"caRoots">({ kind: "caRoots" }, readOptions, { minIndex: meta.index, wait, cancel })
           .catch((error: unknown) => {
             if (!cancel.aborted) throw error;
           });
@@ -108,16 +108,16 @@ export class LeafCertificates {
     throw cancelledError();
   }
 
-  #holder(id: ServiceId, token: string): Holder {
-    if (id.service === "") throw refusal("URI must be either service or agent");
-    if (id.service.length > nameLengthMax) throw refusal(`The name in a certificate may have ${nameLengthMax} characters`);
+  #holder(id: ServiceId, token: string): LeafRenewer {
+    if (id.service === "") throw csrError("URI must be either service or agent");
+    if (id.service.length > nameLengthMax) throw csrError(`The name in a certificate may have ${nameLengthMax} characters`);
     const { clock, random, logger, crypto } = this.#runtime;
     const identity = utf8(JSON.stringify([id, token]));
     const key = toHex(crypto.sha256().update(identity).digest());
-    const holder: Holder =
+    const holder: LeafRenewer =
       this.#holders.get(key) ??
       this.#pending.get(key) ??
-      new Holder({
+      new LeafRenewer({
         clock,
         random,
         logger: logger.child("agent").child("leaves"),
@@ -153,7 +153,7 @@ export class LeafCertificates {
   }
 
   /** Asks again while the signer is busy. */
-  async #submit(request: string, where: WriteOptions): Promise<Issued> {
+  async #submit(request: string, where: WriteOptions): Promise<IssuedCert> {
     const { clock, random } = this.#runtime;
     for (let attempt = 1; ; attempt++) {
       try {

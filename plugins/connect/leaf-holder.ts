@@ -1,12 +1,12 @@
 /** Holds one certificate, and decides when the next one is due. */
 import type { Random, Validity } from "../../core/agent/internal.ts";
 import { AgentError, type EpochMillis, messageOf, type Millis, randomBetween, type Runtime } from "../../core/plugin/mod.ts";
-import type { Issued } from "./ca/rpc.ts";
+import type { IssuedCert } from "./ca/rpc.ts";
 
 const retryMin: Millis = 5000;
 const retryMax: Millis = 30_000;
 
-export interface Leaf extends Issued {
+export interface Leaf extends IssuedCert {
   /** PEM. The agent keeps it in memory, and the servers never see it. */
   readonly key: string;
 }
@@ -34,7 +34,7 @@ interface Held {
   isSuperseded: boolean;
 }
 
-export class Holder {
+export class LeafRenewer {
   readonly #options: HolderOptions;
   #held: Held | undefined;
   #renewing: Promise<Held> | undefined;

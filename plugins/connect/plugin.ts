@@ -6,7 +6,7 @@
  *   leaf-certificates.ts   an agent makes keys for its services, and renews their certificates
  *   auto-encrypt.ts        a client agent gets its own certificate
  *   config-entries.ts      the leader bootstraps and replicates config entries and intentions
- *   later-kinds.ts         tells servers of Consul 1.8 from later ones
+ *   supported-kinds.ts         tells servers of Consul 1.8 from later ones
  *   table-copy.ts          copies a table from the primary datacenter
  *   routes/                the HTTP API
  *
@@ -18,7 +18,7 @@ import {
   caRoots,
   checkBootstrapEntries,
   discoveryChain,
-  intentionWriter,
+  intentionApplyHandler,
   leaderRoutines,
   meshHandlers,
   permissionsTo,
@@ -32,9 +32,9 @@ import { type ApiContext, apiContext, httpRoutes, type Route } from "../http/int
 import { setUpAutoEncrypt } from "./auto-encrypt.ts";
 import { CaProvider } from "./ca/provider.ts";
 import { Ca } from "./ca/ca.ts";
-import { CaRoutine } from "./ca/leader.ts";
+import { CaLeaderRoutine } from "./ca/leader.ts";
 import { type CaApi, caMethods, remoteCa } from "./ca/rpc.ts";
-import { configEntryRoutine, intentionRoutine } from "./config-entries.ts";
+import { configEntryRoutine, intentionReplicationRoutine } from "./config-entries.ts";
 import { LeafCertificates } from "./leaf-certificates.ts";
 import { authorizeRoutes } from "./routes/authorize.ts";
 import { caRoutes } from "./routes/ca.ts";
@@ -84,13 +84,13 @@ function setUpServer({ agent, runtime, logger, rpc, extend }: PluginContext<unkn
   extend(queryPrerequisites, provider);
 
   const leading = { clock, crypto, config, currentConfig, tokens, logger, catalog, store, datacenters, provider, raft };
-  for (const routine of [intentionRoutine(leading), new CaRoutine(leading), configEntryRoutine(leading)])
+  for (const routine of [intentionReplicationRoutine(leading), new CaLeaderRoutine(leading), configEntryRoutine(leading)])
     extend(leaderRoutines, routine);
 
   const served = { acl: rpc.acl, store: rpc.store, config: currentConfig };
   for (const read of [caRoots, discoveryChain])
     extend(rpcMethods, { name: read.method, needs: "store", handle: readHandler(served, read) });
-  for (const [name, handle] of [...meshHandlers(served), intentionWriter({ ...served, clock, crypto })])
+  for (const [name, handle] of [...meshHandlers(served), intentionApplyHandler({ ...served, clock, crypto })])
     extend(rpcMethods, { name, needs: "store", handle });
   for (const method of caMethods(ca)) extend(rpcMethods, method);
   return ca;

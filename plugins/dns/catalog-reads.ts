@@ -7,19 +7,25 @@
  * to build and hash one.
  */
 import { unknownToken } from "../../core/acl/denial.ts";
-import { type Executed, type Execution, executionKey, type QueryExecutor } from "../../core/api/prepared-queries.ts";
-import { type Answers, answerOf, type ItemOf, type QueryKind, type QueryOf } from "../../core/catalog/model/queries.ts";
+import { type ExecuteResponse, type ExecuteRequest, executionKey, type QueryExecutor } from "../../core/api/prepared-queries.ts";
+import {
+  type QueryResults,
+  resultFromItems,
+  type ItemOf,
+  type QueryKind,
+  type QueryOf,
+} from "../../core/catalog/model/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { NodeRecord } from "../../core/catalog/model/records.ts";
 import { sizeOf } from "../../core/catalog/model/size.ts";
 import { stalenessOf } from "../../core/api/cache.ts";
-import { type Consistency, type Shared, type SharedRead, viewStalenessMax } from "../../core/api/store.ts";
+import { type Consistency, type CachedResult, type SharedRead, viewStalenessMax } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { hasErrorCode, messageOf } from "../../core/types/errors.ts";
-import { collected, type Steps } from "../../core/types/steps.ts";
+import { collectInSteps, type Steps } from "../../core/types/steps.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
-import { encodedMeta, ServiceView } from "./instances.ts";
+import { encodeNodeMetaTxt, ServiceRecords } from "./instances.ts";
 import type { ServiceTarget } from "./names.ts";
 import type { Settings } from "./settings.ts";
 import type { Freshness } from "./stale.ts";
@@ -31,7 +37,7 @@ export interface CatalogReadsOptions {
   readonly metrics: Metrics;
 }
 
-interface NodeView {
+interface NodeRecords {
   /** Undefined if no node has the name. */
   readonly node: NodeRecord | undefined;
   /** The contents of the node's TXT records. */
@@ -40,7 +46,7 @@ interface NodeView {
   readonly bytes: number;
 }
 
-interface AddressView {
+interface AddressRecords {
   /** "NAME.node" or "NAME.service". Undefined if nothing has the address. */
   readonly prefix: string | undefined;
 }
@@ -54,14 +60,14 @@ export interface DottedNames {
   readonly bytes: number;
 }
 
-interface Read<Kind extends QueryKind, View> {
+interface Read<Kind extends QueryKind, Records> {
   /** Identifies the query. */
   readonly key: string;
   readonly query: QueryOf<Kind>;
   readonly datacenter: string;
-  readonly make: (answer: Answers[Kind]) => View;
+  readonly make: (result: QueryResults[Kind]) => Records;
   /** Whether the name does not exist. */
-  readonly isNegative?: (records: View) => boolean;
+  readonly isNegative?: (records: Records) => boolean;
   readonly freshness: Freshness;
 }
 
@@ -84,51 +90,51 @@ const literalDot = /\\\.|\[\.\]/;
 export class CatalogReads {
   readonly #options: CatalogReadsOptions;
   readonly #staleQueries: Counter;
-  readonly #noInstances: ServiceView;
+  readonly #noInstances: ServiceRecords;
 
   constructor(options: CatalogReadsOptions) {
     this.#options = options;
-    this.#noInstances = new ServiceView([], options.clock);
+    this.#noInstances = new ServiceRecords([], options.clock);
     this.#staleQueries = options.metrics.counter("dns.stale_queries");
   }
 
   /** The instances of a service that may appear in answers: those without a critical check. */
-  serviceView(target: ServiceTarget, settings: Settings, freshness: Freshness): MaybePromise<ServiceView> {
-    const found = this.#serviceView(target, settings, freshness);
-    return target.port === "" ? found : then(found, (view) => view.atPort(target.port));
+  serviceRecords(target: ServiceTarget, settings: Settings, freshness: Freshness): MaybePromise<ServiceRecords> {
+    const found = this.#serviceRecords(target, settings, freshness);
+    return target.port === "" ? found : then(found, (records) => records.atPort(target.port));
   }
 
-  #serviceView(target: ServiceTarget, settings: Settings, freshness: Freshness): MaybePromise<ServiceView> {
+  #serviceRecords(target: ServiceTarget, settings: Settings, freshness: Freshness): MaybePromise<ServiceRecords> {
     const { onlyPassing } = settings.config.dns;
     const { service, tag, through } = target;
     let query: QueryOf<"checkedInstances"> = { kind: "checkedInstances", service, passingOnly: onlyPassing };
     if (tag !== "") query = { ...query, tags: [tag] };
     if (through !== undefined) query = { ...query, through };
-    const make = (instances: Answers["checkedInstances"]): ServiceView =>
-      instances.length === 0 ? this.#noInstances : new ServiceView(instances.filter(isHealthy), this.#options.clock);
+    const make = (instances: QueryResults["checkedInstances"]): ServiceRecords =>
+      instances.length === 0 ? this.#noInstances : new ServiceRecords(instances.filter(isHealthy), this.#options.clock);
     const key = `dns ${through ?? "service"} ${onlyPassing} ${tag.length} ${tag}${service}`;
-    const isNegative = (records: ServiceView) => records === this.#noInstances;
-    const view = this.#read({ key, query, datacenter: target.datacenter, make, isNegative, freshness }, settings);
-    if (through === undefined || !(view instanceof Promise)) return view;
+    const isNegative = (records: ServiceRecords) => records === this.#noInstances;
+    const records = this.#read({ key, query, datacenter: target.datacenter, make, isNegative, freshness }, settings);
+    if (through === undefined || !(records instanceof Promise)) return records;
     // These lists are denied without `service:read`. SERVFAIL would make resolvers ask again.
-    return view.catch((error: unknown) => {
+    return records.catch((error: unknown) => {
       if (hasErrorCode(error, "permission-denied") && !messageOf(error).endsWith(unknownToken().message))
         return this.#noInstances;
       throw error;
     });
   }
 
-  nodeView(name: string, datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<NodeView> {
+  nodeRecords(name: string, datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<NodeRecords> {
     const query: QueryOf<"nodeServices"> = { kind: "nodeServices", node: name };
-    const isNegative = ({ node }: NodeView) => node === undefined;
-    return this.#read({ key: `dns node ${name}`, query, datacenter, make: nodeViewOf, isNegative, freshness }, settings);
+    const isNegative = ({ node }: NodeRecords) => node === undefined;
+    return this.#read({ key: `dns node ${name}`, query, datacenter, make: nodeRecordsOf, isNegative, freshness }, settings);
   }
 
-  addressView(address: string, settings: Settings, freshness: Freshness): MaybePromise<AddressView> {
+  addressRecords(address: string, settings: Settings, freshness: Freshness): MaybePromise<AddressRecords> {
     const query: QueryOf<"byAddress"> = { kind: "byAddress", address };
-    const isNegative = ({ prefix }: AddressView) => prefix === undefined;
+    const isNegative = ({ prefix }: AddressRecords) => prefix === undefined;
     return this.#read(
-      { key: `dns address ${address}`, query, datacenter: "", make: addressViewOf, isNegative, freshness },
+      { key: `dns address ${address}`, query, datacenter: "", make: addressRecordsOf, isNegative, freshness },
       settings,
     );
   }
@@ -136,13 +142,13 @@ export class CatalogReads {
   /** At least one node of each domain. All questions share this read, whatever their names. */
   dottedNodes(datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<DottedNames> {
     const query: QueryOf<"nodes"> = { kind: "nodes", filter: '"." in Node', onePerDomain: true };
-    const make = (nodes: Answers["nodes"]) => dottedNamesOf(nodes.map(({ node }) => node));
+    const make = (nodes: QueryResults["nodes"]) => dottedNamesOf(nodes.map(({ node }) => node));
     return this.#read({ key: "dns dotted nodes", query, datacenter, make, freshness }, settings);
   }
 
   dottedQueries(datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<DottedNames> {
     const query: QueryOf<"preparedQueries"> = { kind: "preparedQueries" };
-    const make = (queries: Answers["preparedQueries"]): DottedNames => ({
+    const make = (queries: QueryResults["preparedQueries"]): DottedNames => ({
       ...dottedNamesOf(queries.map(({ name }) => name)),
       isOpen: queries.some(
         ({ name, template }) => template.type !== "" && (name.includes(".") || literalDot.test(template.regexp)),
@@ -154,7 +160,7 @@ export class CatalogReads {
   /** True also if no server tells, because a resolver would keep a wrong NXDOMAIN. */
   hasDatacenter(datacenter: string, settings: Settings): MaybePromise<boolean> {
     const { cluster } = this.#options.agent;
-    if (isOwn(datacenter, settings) || cluster.datacenters().includes(datacenter)) return true;
+    if (isLocalDatacenter(datacenter, settings) || cluster.datacenters().includes(datacenter)) return true;
     return (
       cluster.currentDatacenters?.().then(
         (all) => all.includes(datacenter),
@@ -166,33 +172,33 @@ export class CatalogReads {
   /** Executes a prepared query. Undefined if there is no such query. */
   async execute(
     executor: QueryExecutor,
-    execution: Execution,
+    execution: ExecuteRequest,
     datacenter: string,
     settings: Settings,
     freshness: Freshness,
-  ): Promise<Executed["answer"] | undefined> {
+  ): Promise<ExecuteResponse["result"] | undefined> {
     const { cache } = this.#options.agent;
     const { useCache, cacheMaxAge, allowStale, maxStale, serveStaleMaxAge } = settings.config.dns;
     const options = { consistency: consistencyOf(settings), datacenter, token: this.#token };
-    const load = async (): Promise<Executed["answer"] | undefined> => {
+    const load = async (): Promise<ExecuteResponse["result"] | undefined> => {
       try {
         const first = await executor.execute(execution, options);
-        if (!this.#tooStale(first.meta.lastContact, settings)) return first.answer;
-        return (await executor.execute(execution, { ...options, consistency: "default" })).answer;
+        if (!this.#tooStale(first.meta.lastContact, settings)) return first.result;
+        return (await executor.execute(execution, { ...options, consistency: "default" })).result;
       } catch (error) {
         if (hasErrorCode(error, "not-found")) return undefined;
         throw error;
       }
     };
     if (!useCache) return load();
-    const terms = {
+    const cacheOptions = {
       token: options.token,
       maxAge: cacheMaxAge || executionAgeMaxDefault,
       staleIfError: allowStale ? Math.min(maxStale, serveStaleMaxAge || maxStale) : 0,
       waitMax: executionTimeout,
     };
-    const { value, age } = await cache.fetch(`dns ${executionKey(execution, options)}`, terms, load);
-    if (age >= terms.maxAge && serveStaleMaxAge > 0) freshness.isStale = true;
+    const { value, age } = await cache.fetch(`dns ${executionKey(execution, options)}`, cacheOptions, load);
+    if (age >= cacheOptions.maxAge && serveStaleMaxAge > 0) freshness.isStale = true;
     return value;
   }
 
@@ -201,7 +207,7 @@ export class CatalogReads {
     const { store, cache } = this.#options.agent;
     const { query, make, freshness } = read;
     const { server, dns } = settings.config;
-    const datacenter = isOwn(read.datacenter, settings) ? "" : read.datacenter;
+    const datacenter = isLocalDatacenter(read.datacenter, settings) ? "" : read.datacenter;
     const hasCatalog = server && datacenter === "";
     const usesCache = dns.useCache && !hasCatalog && query.kind !== "byAddress";
     const keepsView = !server && dns.allowStale && dns.maxStale >= viewStalenessMax;
@@ -224,12 +230,12 @@ export class CatalogReads {
     if (servesStale) request.servesStale = true;
     // A node's records do not contain its services, so they never take long.
     if (hasCatalog && query.kind !== "nodeServices") request.renderLong = (items) => fromItems(read, items);
-    const pending: Promise<Shared<Records>> = usesCache
+    const pending: Promise<CachedResult<Records>> = usesCache
       ? cache.readShared({ key, query, options, ...sizedEncoders(read) })
       : store.readShared(request);
     return pending.then((found) =>
       this.#tooStale(stalenessOf(found), settings) || isPastMaxAge(found, settings)
-        ? store.read(query, { ...options, consistency: "default" }).then(({ answer }) => make(answer))
+        ? store.read(query, { ...options, consistency: "default" }).then(({ result }) => make(result))
         : noted(found, settings, freshness),
     );
   }
@@ -246,22 +252,22 @@ export class CatalogReads {
 }
 
 /** With 0, `use_cache` keeps its answers for as long as Consul does. */
-function isPastMaxAge({ age = 0 }: Shared<object> & { readonly age?: number }, { config }: Settings): boolean {
+function isPastMaxAge({ age = 0 }: CachedResult<object> & { readonly age?: number }, { config }: Settings): boolean {
   return config.dns.serveStaleMaxAge > 0 && age >= config.dns.serveStaleMaxAge;
 }
 
 /** Returns the view, and notes if it is stale. The cache has an `age` while its watch fails. */
-function noted<View extends object>(
-  found: Shared<View> & { readonly age?: number },
+function noted<Records extends object>(
+  found: CachedResult<Records> & { readonly age?: number },
   settings: Settings,
   freshness: Freshness,
-): View {
+): Records {
   if (found.meta.isStale || ((found.age ?? 0) > 0 && settings.config.dns.serveStaleMaxAge > 0)) freshness.isStale = true;
   return found.rendered;
 }
 
-function nodeViewOf(found: Answers["nodeServices"]): NodeView {
-  const texts = found === undefined ? [] : encodedMeta(found.node);
+function nodeRecordsOf(found: QueryResults["nodeServices"]): NodeRecords {
+  const texts = found === undefined ? [] : encodeNodeMetaTxt(found.node);
   return { node: found?.node, texts, bytes: texts.reduce((sum, text) => sum + text.length, viewBytes) };
 }
 
@@ -270,11 +276,11 @@ function dottedNamesOf(all: readonly string[]): DottedNames {
   return { names, isOpen: false, bytes: viewBytes + sizeOf(names) };
 }
 
-function addressViewOf({ nodes: [node], services: [instance] }: Answers["byAddress"]): AddressView {
+function addressRecordsOf({ nodes: [node], services: [instance] }: QueryResults["byAddress"]): AddressRecords {
   return { prefix: node === undefined ? instance && `${instance.service.service}.service` : `${node.node}.node` };
 }
 
-function isHealthy({ checks }: Answers["checkedInstances"][number]): boolean {
+function isHealthy({ checks }: QueryResults["checkedInstances"][number]): boolean {
   return checks.every((check) => check.status !== "critical");
 }
 
@@ -283,13 +289,13 @@ function consistencyOf(settings: Settings): Consistency {
 }
 
 function* fromItems<Kind extends QueryKind, Records>({ make }: Read<Kind, Records>, items: Iterable<unknown>): Steps<Records> {
-  return make((yield* collected(items)) as unknown as Answers[Kind]);
+  return make((yield* collectInSteps(items)) as unknown as QueryResults[Kind]);
 }
 
 /** The agent cache holds the only copy of the rows, so their size counts for the records. */
 function sizedEncoders<Kind extends QueryKind, Records extends object>({ query, make }: Read<Kind, Records>) {
   return {
-    render: (result: Answers[Kind]) => Object.assign(make(result), { bytes: sizeOf(result) }),
+    render: (result: QueryResults[Kind]) => Object.assign(make(result), { bytes: sizeOf(result) }),
     *renderLong(items: Iterable<ItemOf<Kind> | undefined>): Steps<Records & { readonly bytes: number }> {
       const list: ItemOf<Kind>[] = [];
       let bytes = 0;
@@ -298,12 +304,12 @@ function sizedEncoders<Kind extends QueryKind, Records extends object>({ query, 
         bytes += sizeOf(item);
         yield;
       }
-      return Object.assign(make(answerOf(query.kind as Kind, list)), { bytes });
+      return Object.assign(make(resultFromItems(query.kind as Kind, list)), { bytes });
     },
   };
 }
 
 /** Whether `datacenter` is this agent's own. "" also means the agent's own. */
-export function isOwn(datacenter: string, settings: Settings): boolean {
+export function isLocalDatacenter(datacenter: string, settings: Settings): boolean {
   return datacenter === "" || datacenter === settings.datacenter;
 }

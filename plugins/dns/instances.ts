@@ -2,10 +2,10 @@
  * The instances of a service as DNS records. They are listed once per change of the service, and
  * shared by all questions. The records of unchanged instances are not made again.
  *
- *   ServiceView ── entries(SRV) ──► per instance: one SRV record, its address, and the metadata of its node
+ *   ServiceRecords ── entries(SRV) ──► per instance: one SRV record, its address, and the metadata of its node
  *              └── entries(A)   ──► per instance: one address, or a host name that must be resolved
  */
-import type { CheckedInstance, NodeRecord, ServiceFields } from "../../core/catalog/model/records.ts";
+import type { CheckServiceNode, NodeRecord, ServiceFields } from "../../core/catalog/model/records.ts";
 import type { Clock } from "../../core/ports/mod.ts";
 import { inTurns } from "../../core/time/turns.ts";
 import { BoundedMap } from "../../core/types/bounded-map.ts";
@@ -15,11 +15,11 @@ import { shortRowsMax } from "../../core/types/work-limits.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodeTxt, nameFits } from "./message.ts";
-import { addressRecord, type DnsRecord, metaTexts, type Owner, recordTypes, wantsAddress } from "./records.ts";
+import { addressRecord, type DnsRecord, metaTexts, type OwnerName, recordTypes, wantsAddress } from "./records.ts";
 import type { Settings } from "./settings.ts";
 import { memoizeByRow } from "../../core/catalog/model/memoize-by-row.ts";
 
-export interface Entry {
+export interface AnswerEntry {
   /** Entries with equal keys count as one answer. */
   readonly key: string;
   readonly answer: DnsRecord;
@@ -30,20 +30,20 @@ export interface Entry {
    */
   readonly host: string;
   /** The entry that uses the address of the instance's node instead. Set only if `host` is. */
-  readonly ofNode?: Entry;
+  readonly ofNode?: AnswerEntry;
 }
 
 /** Entries from which some are drawn. */
-export interface Pool {
-  readonly list: readonly Entry[];
+export interface AnswerPool {
+  readonly list: readonly AnswerEntry[];
   /** The number of different keys. */
   readonly distinct: number;
 }
 
-export interface Entries {
-  readonly all: Pool;
+export interface AnswerEntries {
+  readonly all: AnswerPool;
   /** Those with an IP address. */
-  readonly addresses: Pool;
+  readonly addresses: AnswerPool;
   /** The host names of the others, in lower case. */
   readonly hosts: ReadonlySet<string>;
   /** Answers take the first entries instead of drawing some. */
@@ -56,39 +56,39 @@ type EntryKind = "srv" | "a" | "aaaa" | "any" | "none";
 /** The approximate memory of the records of one instance. */
 const instanceBytes = 1024;
 
-export class ServiceView {
+export class ServiceRecords {
   /** The memory that the store counts for these records. */
   readonly bytes: number;
-  readonly instances: readonly CheckedInstance[];
+  readonly instances: readonly CheckServiceNode[];
   readonly #clock: Clock;
   #settings: Settings | undefined;
-  #entries = new Map<EntryKind, MaybePromise<Entries>>();
+  #entries = new Map<EntryKind, MaybePromise<AnswerEntries>>();
   #nameservers: readonly Nameserver[] | undefined;
-  readonly #byPort = new Map<string, ServiceView>();
-  #selected: { readonly by: unknown; readonly view: ServiceView } | undefined;
+  readonly #byPort = new Map<string, ServiceRecords>();
+  #selected: { readonly by: unknown; readonly view: ServiceRecords } | undefined;
 
-  constructor(instances: readonly CheckedInstance[], clock: Clock) {
+  constructor(instances: readonly CheckServiceNode[], clock: Clock) {
     this.instances = instances;
     this.bytes = instances.length * instanceBytes;
     this.#clock = clock;
   }
 
   /** The instances that `isWanted` accepts. The result is kept until another function is given. */
-  where(isWanted: (instance: CheckedInstance) => boolean): ServiceView {
+  where(isWanted: (instance: CheckServiceNode) => boolean): ServiceRecords {
     if (this.#selected?.by !== isWanted)
-      this.#selected = { by: isWanted, view: new ServiceView(this.instances.filter(isWanted), this.#clock) };
+      this.#selected = { by: isWanted, view: new ServiceRecords(this.instances.filter(isWanted), this.#clock) };
     return this.#selected.view;
   }
 
   /** The instances that have a port with this name, which becomes their only port. */
-  atPort(name: string): ServiceView {
+  atPort(name: string): ServiceRecords {
     const known = this.#byPort.get(name);
     if (known !== undefined) return known;
     const instances = this.instances.flatMap(({ node, service, checks }) => {
       const port = service.ports?.find((one) => one.name.toLowerCase() === name)?.port;
       return port === undefined ? [] : [{ node, checks, service: { ...service, port, taggedAddresses: atOwnPort(service) } }];
     });
-    const view = new ServiceView(instances, this.#clock);
+    const view = new ServiceRecords(instances, this.#clock);
     // Anyone could fill the memory with names that do not exist.
     if (instances.length > 0) this.#byPort.set(name, view);
     return view;
@@ -98,12 +98,12 @@ export class ServiceView {
    * `service` and `datacenter` are those of the question. They are always the same for one view. If
    * there are many instances, their entries are made in turns.
    */
-  entries(type: number, service: string, datacenter: string, settings: Settings): MaybePromise<Entries> {
+  entries(type: number, service: string, datacenter: string, settings: Settings): MaybePromise<AnswerEntries> {
     this.#follow(settings);
     const kind = entryKind(type);
     const known = this.#entries.get(kind);
     if (known !== undefined) return known;
-    const steps = makeEntries(this.instances, type, { datacenter, ttl: settings.serviceTtl(service), settings });
+    const steps = buildAnswerEntries(this.instances, type, { datacenter, ttl: settings.serviceTtl(service), settings });
     const all = this.#entries;
     const made = this.instances.length > shortRowsMax ? inTurns(this.#clock, steps) : finish(steps);
     all.set(kind, made);
@@ -151,7 +151,7 @@ function atOwnPort({ taggedAddresses }: ServiceFields): ServiceFields["taggedAdd
   return Object.fromEntries(Object.entries(taggedAddresses).map(([tag, { address }]) => [tag, { address, port: 0 }]));
 }
 
-interface View {
+interface RecordContext {
   readonly datacenter: string;
   readonly ttl: number;
   readonly settings: Settings;
@@ -173,8 +173,12 @@ function entryKind(type: number): EntryKind {
   }
 }
 
-export function* makeEntries(instances: readonly CheckedInstance[], type: number, view: View): Steps<Entries> {
-  const list: Entry[] = [];
+export function* buildAnswerEntries(
+  instances: readonly CheckServiceNode[],
+  type: number,
+  view: RecordContext,
+): Steps<AnswerEntries> {
+  const list: AnswerEntry[] = [];
   const encode = encoderFor(type, view);
   yield* visitAll(instances, (instance) => {
     const entry = encode(instance);
@@ -183,22 +187,22 @@ export function* makeEntries(instances: readonly CheckedInstance[], type: number
   return yield* entriesOf(list);
 }
 
-type Encoder = (instance: CheckedInstance) => Entry | undefined;
+type Encoder = (instance: CheckServiceNode) => AnswerEntry | undefined;
 /** By all else on which an entry depends: the settings, and its type, TTL and datacenter. */
 const encoders = new WeakMap<Settings, BoundedMap<string, Encoder>>();
 const variantsMax = 64;
 
-function encoderFor(type: number, view: View): Encoder {
+function encoderFor(type: number, view: RecordContext): Encoder {
   const variants = encoders.get(view.settings) ?? new BoundedMap(variantsMax);
   const key = `${type} ${view.ttl} ${view.datacenter}`;
-  const encode = variants.get(key) ?? memoizeByRow((instance: CheckedInstance) => entryOf(instance, type, view));
+  const encode = variants.get(key) ?? memoizeByRow((instance: CheckServiceNode) => entryOf(instance, type, view));
   variants.set(key, encode);
   encoders.set(view.settings, variants);
   return encode;
 }
 
-function entryOf(instance: CheckedInstance, type: number, view: View): Entry | undefined {
-  const make = (one: CheckedInstance): Entry | undefined =>
+function entryOf(instance: CheckServiceNode, type: number, view: RecordContext): AnswerEntry | undefined {
+  const make = (one: CheckServiceNode): AnswerEntry | undefined =>
     type === recordTypes.SRV ? srvEntry(one, view) : addressEntry(one, type, view);
   const entry = make(instance);
   if (entry === undefined || entry.host === "") return entry;
@@ -206,8 +210,8 @@ function entryOf(instance: CheckedInstance, type: number, view: View): Entry | u
   return ofNode === undefined || ofNode.host !== "" ? entry : { ...entry, ofNode };
 }
 
-export function* entriesOf(list: readonly Entry[]): Steps<Entries> {
-  const addresses: Entry[] = [];
+export function* entriesOf(list: readonly AnswerEntry[]): Steps<AnswerEntries> {
+  const addresses: AnswerEntry[] = [];
   const hosts = new Set<string>();
   for (const entry of list) {
     if (entry.host === "") addresses.push(entry);
@@ -218,7 +222,7 @@ export function* entriesOf(list: readonly Entry[]): Steps<Entries> {
   return { all, addresses: hosts.size === 0 ? all : yield* poolOf(addresses), hosts };
 }
 
-function* poolOf(list: readonly Entry[]): Steps<Pool> {
+function* poolOf(list: readonly AnswerEntry[]): Steps<AnswerPool> {
   const keys = new Set<string>();
   for (const [at, { key }] of list.entries()) {
     if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
@@ -228,11 +232,11 @@ function* poolOf(list: readonly Entry[]): Steps<Pool> {
 }
 
 /** The same instance without an address of its own, so that its node's address is used. */
-function byNode({ node, service, checks }: CheckedInstance): CheckedInstance {
+function byNode({ node, service, checks }: CheckServiceNode): CheckServiceNode {
   return { node, checks, service: { ...service, address: "", taggedAddresses: undefined } };
 }
 
-function addressEntry(instance: CheckedInstance, type: number, view: View): Entry | undefined {
+function addressEntry(instance: CheckServiceNode, type: number, view: RecordContext): AnswerEntry | undefined {
   const remote = isRemote(view);
   const address = serviceAddress(instance, type, remote) || nodeAddress(instance.node, type, remote);
   if (address === "") return undefined;
@@ -242,18 +246,18 @@ function addressEntry(instance: CheckedInstance, type: number, view: View): Entr
   return { key: toHex(ip), answer: addressRecord(undefined, view.ttl, ip), additionals: [], host: "" };
 }
 
-function hostEntry(address: string, ttl: number): Entry | undefined {
-  const host = bareName(address);
+function hostEntry(address: string, ttl: number): AnswerEntry | undefined {
+  const host = trimTrailingDot(address);
   if (!nameFits(host)) return undefined;
-  return { key: host, answer: alias(undefined, ttl, host), additionals: [], host };
+  return { key: host, answer: cnameRecord(undefined, ttl, host), additionals: [], host };
 }
 
 /** A CNAME record. */
-export function alias(owner: Owner, ttl: number, target: string): DnsRecord {
+export function cnameRecord(owner: OwnerName, ttl: number, target: string): DnsRecord {
   return { kind: "name", type: recordTypes.CNAME, owner, ttl, target };
 }
 
-function srvEntry(instance: CheckedInstance, view: View): Entry | undefined {
+function srvEntry(instance: CheckServiceNode, view: RecordContext): AnswerEntry | undefined {
   const { node, service } = instance;
   const remote = isRemote(view);
   const ofService = serviceAddress(instance, recordTypes.SRV, remote);
@@ -263,7 +267,7 @@ function srvEntry(instance: CheckedInstance, view: View): Entry | undefined {
   const ip = parseUnmappedIp(address);
   const nodeName = `${node.node}.node.${view.datacenter}.${view.settings.domain}`;
   const nodeNameFits = nameFits(nodeName);
-  const host = ip === undefined ? bareName(address) : "";
+  const host = ip === undefined ? trimTrailingDot(address) : "";
   let target = host;
   if (ip !== undefined) {
     // The target is the node's name if the address is the node's own. If the address was
@@ -275,7 +279,7 @@ function srvEntry(instance: CheckedInstance, view: View): Entry | undefined {
   if (!nameFits(target)) return undefined;
   const additionals: DnsRecord[] = ip === undefined ? [] : [addressRecord(target, view.ttl, ip)];
   if (view.settings.config.dns.nodeMetaTxt && nodeNameFits)
-    additionals.push(...metaRecords(nodeName, view.ttl, encodedMeta(node)));
+    additionals.push(...metaRecords(nodeName, view.ttl, encodeNodeMetaTxt(node)));
   return {
     key: `${node.node}\n${ofService}\n${port}`,
     answer: { kind: "srv", owner: undefined, ttl: view.ttl, priority: 1, weight: weightOf(instance), port, target },
@@ -285,17 +289,17 @@ function srvEntry(instance: CheckedInstance, view: View): Entry | undefined {
 }
 
 /** One TXT record for each key of a node's metadata. */
-export function metaRecords(owner: Owner, ttl: number, texts: readonly Bytes[]): DnsRecord[] {
+export function metaRecords(owner: OwnerName, ttl: number, texts: readonly Bytes[]): DnsRecord[] {
   return texts.map((data) => ({ kind: "data", owner, ttl, type: recordTypes.TXT, data }));
 }
 
 /** The contents of the TXT records for a node's metadata. */
-export function encodedMeta(node: NodeRecord): Bytes[] {
+export function encodeNodeMetaTxt(node: NodeRecord): Bytes[] {
   return metaTexts(node.meta ?? {}).map((text) => encodeTxt([text]));
 }
 
 /** The weight for the worst status among the checks of the service and of its node. */
-function weightOf({ service, checks }: CheckedInstance): number {
+function weightOf({ service, checks }: CheckServiceNode): number {
   let worst = "passing";
   for (const check of checks) {
     if (check.serviceName !== service.service && check.serviceName !== "") continue;
@@ -306,11 +310,11 @@ function weightOf({ service, checks }: CheckedInstance): number {
   return Math.min(Math.max(weight, 0), 65535);
 }
 
-function isRemote(view: View): boolean {
+function isRemote(view: RecordContext): boolean {
   return view.settings.config.translateWanAddrs && view.datacenter !== view.settings.datacenter;
 }
 
-function serviceAddress({ service }: CheckedInstance, type: number, remote: boolean): string {
+function serviceAddress({ service }: CheckServiceNode, type: number, remote: boolean): string {
   const tagged = service.taggedAddresses;
   if (tagged === undefined) return service.address;
   return translated(service.address, (tag) => tagged[tag]?.address, type, remote);
@@ -340,6 +344,6 @@ function translated(address: string, tagged: (tag: string) => string | undefined
 }
 
 /** Removes the dot at the end. */
-export function bareName(name: string): string {
+export function trimTrailingDot(name: string): string {
   return name.endsWith(".") ? name.slice(0, -1) : name;
 }

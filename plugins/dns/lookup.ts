@@ -3,35 +3,35 @@
  *
  *   labels ─► Target (names.ts) ─► one catalog read ─► records ─► Outcome
  *                                       │                  └── host names: look them up in the same way, or ask the recursors
- *                                       └── the instances of a service are kept as a ServiceView until the catalog changes
+ *                                       └── the instances of a service are kept as a ServiceRecords until the catalog changes
  */
 import type { QueryExecutor } from "../../core/api/prepared-queries.ts";
 import type { NodeRecord } from "../../core/catalog/model/records.ts";
 import type { Clock, Random } from "../../core/ports/mod.ts";
-import { below } from "../../core/ports/random.ts";
+import { randomBelow } from "../../core/ports/random.ts";
 import { inTurns } from "../../core/time/turns.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, hasErrorCode, unreachable } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
-import { CatalogReads, type CatalogReadsOptions, type DottedNames, isOwn } from "./catalog-reads.ts";
+import { CatalogReads, type CatalogReadsOptions, type DottedNames, isLocalDatacenter } from "./catalog-reads.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import {
-  alias,
-  bareName,
-  type Entries,
+  cnameRecord,
+  trimTrailingDot,
+  type AnswerEntries,
   entriesOf,
-  type Entry,
+  type AnswerEntry,
   metaRecords,
   nodeAddress,
-  type Pool,
-  type ServiceView,
+  type AnswerPool,
+  type ServiceRecords,
   type Nameserver,
 } from "./instances.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { nameFits } from "./message.ts";
-import { insideZones, type ServiceTarget, splitName, type Target, targetOf } from "./names.ts";
-import { preparedEntries, sourceIpOf } from "./prepared.ts";
-import { addressRecord, type DnsRecord, type Owner, rcodes, recordType, recordTypes, wantsAddress } from "./records.ts";
+import { insideZones, type ServiceTarget, splitName, type LookupTarget, targetOf } from "./names.ts";
+import { preparedQueryEntries, sourceIpOf } from "./prepared.ts";
+import { addressRecord, type DnsRecord, type OwnerName, rcodes, recordType, recordTypes, wantsAddress } from "./records.ts";
 import type { Settings } from "./settings.ts";
 import { type Freshness, LocalHealth } from "./stale.ts";
 
@@ -41,7 +41,7 @@ export interface Question {
   /** The type that the client asked for. `type` may differ while host names are followed. */
   readonly clientType: number;
   /** The name to which the answers belong. Undefined for the name in the client's question. */
-  readonly owner: Owner;
+  readonly owner: OwnerName;
   /** The client never gets more answers than this, so looking for more is useless. */
   readonly answersMax: number;
   readonly edns: boolean;
@@ -53,7 +53,7 @@ export interface Question {
   readonly freshness: Freshness;
 }
 
-export interface Outcome {
+export interface LookupResult {
   readonly rcode: number;
   readonly answers: readonly DnsRecord[];
   readonly authorities: readonly DnsRecord[];
@@ -80,7 +80,7 @@ export interface DnsLookupOptions extends CatalogReadsOptions {
  * A host name may lead to another host name. Inside our zones, at most this many are followed in a
  * row.
  */
-export const depthMax = 2;
+export const cnameDepthMax = 2;
 const nameserversMax = 3;
 /** How many records of a host name are added to an answer for a client without EDNS. */
 const hostRecordsMax = 5;
@@ -108,7 +108,11 @@ export class Lookup {
    * Finds the records of a name inside our zones, or of an address. Returns undefined if an address
    * belongs to no node or service. Rejects if the catalog cannot be read.
    */
-  find(target: Exclude<Target, { kind: "outside" }>, question: Question, settings: Settings): MaybePromise<Outcome | undefined> {
+  find(
+    target: Exclude<LookupTarget, { kind: "outside" }>,
+    question: Question,
+    settings: Settings,
+  ): MaybePromise<LookupResult | undefined> {
     if (target.kind === "reverse") return this.#reverse(target.address, question, settings);
     switch (question.type) {
       case recordTypes.SOA:
@@ -122,7 +126,7 @@ export class Lookup {
   }
 
   /** The answer for a name that does not exist, with the SOA record. */
-  missing(settings: Settings): Outcome {
+  missing(settings: Settings): LookupResult {
     return {
       rcode: rcodes.nameError,
       answers: none,
@@ -134,13 +138,13 @@ export class Lookup {
   }
 
   #dispatch(
-    target: Exclude<Target, { kind: "outside" | "reverse" }>,
+    target: Exclude<LookupTarget, { kind: "outside" | "reverse" }>,
     question: Question,
     settings: Settings,
-  ): MaybePromise<Outcome> {
+  ): MaybePromise<LookupResult> {
     switch (target.kind) {
       case "service":
-        return then(this.#catalog.serviceView(target, settings, question.freshness), (view) =>
+        return then(this.#catalog.serviceRecords(target, settings, question.freshness), (view) =>
           this.#service(view, target, question, settings),
         );
       case "query":
@@ -152,7 +156,7 @@ export class Lookup {
       case "parent":
         return this.#withoutRecords(this.#catalog.hasDatacenter(target.datacenter, settings), settings);
       case "srvOnly":
-        return then(this.#catalog.serviceView(target.target, settings, question.freshness), ({ instances }) =>
+        return then(this.#catalog.serviceRecords(target.target, settings, question.freshness), ({ instances }) =>
           this.#withoutRecords(instances.length > 0 || this.#hasServicesBelow(target.target, question, settings), settings),
         );
       case "empty":
@@ -167,7 +171,7 @@ export class Lookup {
   // Parents
 
   /** The answer for a name without records. It is missing only if it is known to be. */
-  #withoutRecords(exists: MaybePromise<boolean>, settings: Settings): MaybePromise<Outcome> {
+  #withoutRecords(exists: MaybePromise<boolean>, settings: Settings): MaybePromise<LookupResult> {
     // After a wrong NXDOMAIN, a resolver would deny every name below this one.
     const mayExist = (error: unknown): boolean =>
       !hasErrorCode(error, "permission-denied") && !hasErrorCode(error, "no-datacenter");
@@ -182,7 +186,7 @@ export class Lookup {
     if (tag === "") return through === undefined && service.startsWith("_") && labels[0] === service;
     if (labels[0] === `_${service}`) return false;
     const end = `.${tag}`;
-    return then(this.#catalog.serviceView({ ...target, tag: "" }, settings, freshness), ({ instances }) =>
+    return then(this.#catalog.serviceRecords({ ...target, tag: "" }, settings, freshness), ({ instances }) =>
       instances.some(
         ({ service: { tags, ports = [] } }) =>
           (tag === "port" && ports.length > 0) || tags.some((own) => own.length > tag.length && own.toLowerCase().endsWith(end)),
@@ -192,45 +196,48 @@ export class Lookup {
 
   // Services
 
-  #service(view: ServiceView, target: ServiceTarget, question: Question, settings: Settings): MaybePromise<Outcome> {
+  #service(view: ServiceRecords, target: ServiceTarget, question: Question, settings: Settings): MaybePromise<LookupResult> {
     if (view.instances.length === 0) return this.#withoutRecords(this.#hasServicesBelow(target, question, settings), settings);
     const datacenter = target.datacenter || settings.datacenter;
     const made =
-      question.freshness.isStale && isOwn(datacenter, settings)
+      question.freshness.isStale && isLocalDatacenter(datacenter, settings)
         ? this.#withoutFailed(view, (from) => from.entries(question.type, target.service, datacenter, settings))
         : view.entries(question.type, target.service, datacenter, settings);
     return then(made, (all) => this.#instances(withoutLoops(all, question.labels), question, settings));
   }
 
   /** If all instances seem to have failed, this agent is more likely cut off from them. */
-  #withoutFailed(view: ServiceView, entriesIn: (view: ServiceView) => MaybePromise<Entries>): MaybePromise<Entries> {
+  #withoutFailed(
+    view: ServiceRecords,
+    entriesIn: (view: ServiceRecords) => MaybePromise<AnswerEntries>,
+  ): MaybePromise<AnswerEntries> {
     return then(entriesIn(view.where(this.#localHealth.filter())), (left) => (left.all.list.length > 0 ? left : entriesIn(view)));
   }
 
   async #prepared(
-    { idOrName, datacenter }: Extract<Target, { kind: "query" }>,
+    { idOrName, datacenter }: Extract<LookupTarget, { kind: "query" }>,
     question: Question,
     settings: Settings,
-  ): Promise<Outcome> {
+  ): Promise<LookupResult> {
     const { executor } = this.#options;
     // The query may exist. After NXDOMAIN, a resolver would cache that and ask no other agent.
     if (executor === undefined) return { ...nothing, rcode: rcodes.notImplemented };
     const execution = { idOrName, sourceIp: sourceIpOf(question.host, question.subnet) };
-    const answer = await this.#catalog.execute(executor, execution, datacenter, settings, question.freshness);
-    if (answer === undefined || answer.instances.length === 0) {
+    const result = await this.#catalog.execute(executor, execution, datacenter, settings, question.freshness);
+    if (result === undefined || result.instances.length === 0) {
       // Each query also has names of the form "_NAME._tcp".
       const name = idOrName.replace(/(?:^|\.)_[^.]*$/, "");
       const exists = name === "" || endsAnother(name, this.#catalog.dottedQueries(datacenter, settings, question.freshness));
       return this.#withoutRecords(exists, settings);
     }
-    const isStaleHere = question.freshness.isStale && isOwn(answer.datacenter, settings);
-    const up = isStaleHere ? answer.instances.filter(this.#localHealth.filter()) : [];
-    const instances = up.length > 0 ? up : answer.instances;
-    const entries = await inTurns(this.#options.clock, preparedEntries({ ...answer, instances }, question.type, settings));
+    const isStaleHere = question.freshness.isStale && isLocalDatacenter(result.datacenter, settings);
+    const up = isStaleHere ? result.instances.filter(this.#localHealth.filter()) : [];
+    const instances = up.length > 0 ? up : result.instances;
+    const entries = await inTurns(this.#options.clock, preparedQueryEntries({ ...result, instances }, question.type, settings));
     return this.#instances(withoutLoops(entries, question.labels), question, settings);
   }
 
-  #instances(entries: Entries, question: Question, settings: Settings): MaybePromise<Outcome> {
+  #instances(entries: AnswerEntries, question: Question, settings: Settings): MaybePromise<LookupResult> {
     if (question.type === recordTypes.SRV) {
       const drawn = this.#draw(entries.all, question.answersMax, entries.keepsOrder);
       return then(this.#srvAdditionals(drawn.entries, question, settings), (additionals) =>
@@ -247,10 +254,10 @@ export class Lookup {
     return then(this.#addresses(entries, question, settings), (outcome) => this.#withSoaWhenEmpty(outcome, settings));
   }
 
-  #addresses(entries: Entries, question: Question, settings: Settings): MaybePromise<Outcome> {
+  #addresses(entries: AnswerEntries, question: Question, settings: Settings): MaybePromise<LookupResult> {
     const { all, addresses, keepsOrder } = entries;
     if (addresses.list.length === 0) {
-      const host = all.list[keepsOrder ? 0 : below(this.#options.random, all.list.length)];
+      const host = all.list[keepsOrder ? 0 : randomBelow(this.#options.random, all.list.length)];
       return host === undefined ? nothing : this.#alias(host, question, settings);
     }
     const limit = settings.config.dns.aRecordLimit;
@@ -260,14 +267,14 @@ export class Lookup {
     return someInstances(answers, none, drawn.more && !limited);
   }
 
-  #alias(entry: Entry, question: Question, settings: Settings): MaybePromise<Outcome> {
+  #alias(entry: AnswerEntry, question: Question, settings: Settings): MaybePromise<LookupResult> {
     return then(this.#hostRecords(entry.host, question, settings), (records) => {
       const following = accompanying(records, entry.answer.ttl, question.edns);
       return someInstances([owned(entry.answer, question.owner), ...following], none, false);
     });
   }
 
-  #srvAdditionals(entries: readonly Entry[], question: Question, settings: Settings): MaybePromise<DnsRecord[]> {
+  #srvAdditionals(entries: readonly AnswerEntry[], question: Question, settings: Settings): MaybePromise<DnsRecord[]> {
     const additionals: DnsRecord[] = [];
     if (entries.every((entry) => entry.host === "")) {
       for (const entry of entries) additionals.push(...entry.additionals);
@@ -290,20 +297,20 @@ export class Lookup {
    * depends on the number of entries that are picked, not on how many there are.
    */
   #draw(
-    { list, distinct }: Pool,
+    { list, distinct }: AnswerPool,
     count: number,
     keepsOrder = false,
-  ): { readonly entries: readonly Entry[]; readonly more: boolean } {
+  ): { readonly entries: readonly AnswerEntry[]; readonly more: boolean } {
     const wanted = Math.min(count, distinct);
-    const drawn: Entry[] = [];
+    const drawn: AnswerEntry[] = [];
     const seen = distinct < list.length ? new Set<string>() : undefined;
     // A Fisher–Yates shuffle from the front, which stops when there are enough entries. Instead of
     // copying the list, it remembers the entries that changed their places.
-    const moved = new Map<number, Entry>();
+    const moved = new Map<number, AnswerEntry>();
     for (let at = 0; drawn.length < wanted; at++) {
-      const other = keepsOrder ? at : at + below(this.#options.random, list.length - at);
-      const entry = moved.get(other) ?? (list[other] as Entry);
-      moved.set(other, moved.get(at) ?? (list[at] as Entry));
+      const other = keepsOrder ? at : at + randomBelow(this.#options.random, list.length - at);
+      const entry = moved.get(other) ?? (list[other] as AnswerEntry);
+      moved.set(other, moved.get(at) ?? (list[at] as AnswerEntry));
       if (seen?.has(entry.key) === true) continue;
       seen?.add(entry.key);
       drawn.push(entry);
@@ -313,18 +320,18 @@ export class Lookup {
 
   // Nodes, addresses, zones
 
-  #node(name: string, datacenter: string, question: Question, settings: Settings): MaybePromise<Outcome> {
+  #node(name: string, datacenter: string, question: Question, settings: Settings): MaybePromise<LookupResult> {
     const { type } = question;
     if (type !== recordTypes.A && type !== recordTypes.AAAA && type !== recordTypes.ANY && type !== recordTypes.TXT)
       return nothing;
-    return then(this.#catalog.nodeView(name, datacenter, settings, question.freshness), ({ node, texts }) => {
+    return then(this.#catalog.nodeRecords(name, datacenter, settings, question.freshness), ({ node, texts }) => {
       if (node === undefined)
         return this.#withoutRecords(
           endsAnother(name, this.#catalog.dottedNodes(datacenter, settings, question.freshness)),
           settings,
         );
       const addresses = type === recordTypes.TXT ? [] : this.#nodeRecords(node, datacenter, question, settings);
-      return then(addresses, (records): Outcome => {
+      return then(addresses, (records): LookupResult => {
         const inAnswer = type === recordTypes.TXT || type === recordTypes.ANY;
         // A question that follows a host name to this node needs only the addresses.
         const wanted = question.owner === undefined && (inAnswer || settings.config.dns.nodeMetaTxt);
@@ -335,19 +342,19 @@ export class Lookup {
   }
 
   #nodeRecords(node: NodeRecord, datacenter: string, question: Question, settings: Settings): MaybePromise<readonly DnsRecord[]> {
-    const remote = settings.config.translateWanAddrs && !isOwn(datacenter, settings);
+    const remote = settings.config.translateWanAddrs && !isLocalDatacenter(datacenter, settings);
     const address = nodeAddress(node, question.type, remote);
     const ip = parseUnmappedIp(address);
     if (ip !== undefined) return wantsAddress(question.type, ip) ? [addressRecord(question.owner, settings.nodeTtl, ip)] : [];
-    const host = bareName(address);
+    const host = trimTrailingDot(address);
     if (host === "" || !nameFits(host)) return [];
     const records = this.#hostRecords(host, question, settings);
-    return then(records, (following) => [alias(question.owner, settings.nodeTtl, host), ...following]);
+    return then(records, (following) => [cnameRecord(question.owner, settings.nodeTtl, host), ...following]);
   }
 
-  #reverse(address: string | undefined, question: Question, settings: Settings): MaybePromise<Outcome | undefined> {
+  #reverse(address: string | undefined, question: Question, settings: Settings): MaybePromise<LookupResult | undefined> {
     if (address === undefined) return undefined;
-    return then(this.#catalog.addressView(address, settings, question.freshness), ({ prefix }): Outcome | undefined => {
+    return then(this.#catalog.addressRecords(address, settings, question.freshness), ({ prefix }): LookupResult | undefined => {
       const target = `${prefix}.${settings.datacenter}.${settings.domain}`;
       if (prefix === undefined || !nameFits(target)) return undefined;
       const authorities = question.type === recordTypes.SOA ? [this.#soa(settings)] : [];
@@ -359,13 +366,13 @@ export class Lookup {
    * Answers SOA and NS questions for any name in our zones, with the SOA record and the name
    * servers.
    */
-  #zone(question: Question, settings: Settings): MaybePromise<Outcome> {
-    return then(this.#catalog.serviceView(consulService, settings, question.freshness), (view) => {
+  #zone(question: Question, settings: Settings): MaybePromise<LookupResult> {
+    return then(this.#catalog.serviceRecords(consulService, settings, question.freshness), (view) => {
       const servers: DnsRecord[] = [];
       const glue: DnsRecord[] = [];
       const candidates = view.nameservers(settings).slice();
       while (candidates.length > 0 && servers.length < nameserversMax) {
-        const [{ server, address }] = candidates.splice(below(this.#options.random, candidates.length), 1) as [Nameserver];
+        const [{ server, address }] = candidates.splice(randomBelow(this.#options.random, candidates.length), 1) as [Nameserver];
         servers.push(server);
         glue.push(address);
       }
@@ -386,7 +393,7 @@ export class Lookup {
     };
   }
 
-  #withSoaWhenEmpty(outcome: Outcome, settings: Settings): Outcome {
+  #withSoaWhenEmpty(outcome: LookupResult, settings: Settings): LookupResult {
     return outcome.answers.length > 0 ? outcome : { ...outcome, authorities: [this.#soa(settings)] };
   }
 
@@ -420,7 +427,10 @@ export class Lookup {
 const none: readonly DnsRecord[] = [];
 const nothing = success(none);
 
-function success(answers: readonly DnsRecord[], { authorities = none, additionals = none }: Partial<Outcome> = {}): Outcome {
+function success(
+  answers: readonly DnsRecord[],
+  { authorities = none, additionals = none }: Partial<LookupResult> = {},
+): LookupResult {
   return { rcode: rcodes.success, answers, authorities, additionals, more: false, anyFew: false };
 }
 
@@ -429,7 +439,7 @@ function endsAnother(name: string, others: MaybePromise<DottedNames>): MaybeProm
   return then(others, ({ names, isOpen }) => isOpen || names.some((other) => other.endsWith(end)));
 }
 
-function someInstances(answers: readonly DnsRecord[], additionals: readonly DnsRecord[], more: boolean): Outcome {
+function someInstances(answers: readonly DnsRecord[], additionals: readonly DnsRecord[], more: boolean): LookupResult {
   return { rcode: rcodes.success, answers, authorities: none, additionals, more, anyFew: true };
 }
 
@@ -450,15 +460,15 @@ export function rcodeOf(error: unknown): number {
  * If the address of a service is the very name that was asked for, the answer would lead back to
  * the question. In that case the address of the node is used.
  */
-function withoutLoops(entries: Entries, asked: readonly string[]): Entries {
+function withoutLoops(entries: AnswerEntries, queriedLabels: readonly string[]): AnswerEntries {
   if (entries.hosts.size === 0) return entries;
-  const name = asked.join(".");
+  const name = queriedLabels.join(".");
   if (!entries.hosts.has(name)) return entries;
   const list = entries.all.list.map((entry) => (entry.host.toLowerCase() === name ? (entry.ofNode ?? entry) : entry));
   return { ...entries, ...finish(entriesOf(list)) };
 }
 
-function owned(record: DnsRecord, owner: Owner): DnsRecord {
+function owned(record: DnsRecord, owner: OwnerName): DnsRecord {
   return owner === undefined ? record : { ...record, owner };
 }
 

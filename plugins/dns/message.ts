@@ -7,7 +7,7 @@
  * the same cases as in Consul 1.8, which uses miekg/dns.
  */
 import dnsPacket from "dns-packet";
-import { copyOf, headerBytes, word } from "../../core/dns/packets.ts";
+import { copyOf, headerBytes, readUint16 } from "../../core/dns/packets.ts";
 import { type Bytes, byteString, utf8 } from "../../core/types/bytes.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { addressRecord, type DnsRecord, rcodes, recordTypes } from "./records.ts";
@@ -21,15 +21,15 @@ const textBytesMax = 255;
 const flagResponse = 0x8000;
 const flagRecursionDesired = 0x0100;
 /** TC, RD, RA, AD and CD. A refusal repeats these bits of the query, as in Consul 1.8. */
-const flagsKeptInRefusal = 0x03b0;
+const flagsKeptOnError = 0x03b0;
 const flagCheckingDisabled = 0x0010;
 export const flagTruncated = 0x0200;
 const opcodeNotify = 4;
 const subnetOption = 8;
 
 /**
- * A decoded query. It refers to the received packet, whose memory is reused: use `retain` to keep a
- * query longer than the call that received it.
+ * A decoded query. It refers to the received packet, whose memory is reused: use `cloneQuery` to
+ * keep a query longer than the call that received it.
  */
 export interface DnsQuery {
   readonly packet: Bytes;
@@ -53,20 +53,20 @@ export interface Edns {
   readonly extendedError?: number;
 }
 
-export type Decoded =
+export type QueryDecodeResult =
   | { readonly kind: "query"; readonly query: DnsQuery }
   /** Send these bytes as the answer. */
   | { readonly kind: "refuse"; readonly reply: Bytes }
   /** Do not answer: the packet is too short, or is itself an answer. */
   | { readonly kind: "ignore" };
 
-export function decodeQuery(packet: Bytes): Decoded {
+export function decodeQuery(packet: Bytes): QueryDecodeResult {
   if (packet.length < headerBytes || ((packet[2] as number) & 0x80) !== 0) return { kind: "ignore" };
   const opcode = ((packet[2] as number) >> 3) & 15;
   if (opcode !== 0 && opcode !== opcodeNotify) return refuse(packet, rcodes.notImplemented, headerBytes, opcode);
   // A valid query has one question. It has at most one answer (in NOTIFY), one authority record (in
   // IXFR), and two additional records (OPT and TSIG).
-  if (word(packet, 4) !== 1 || word(packet, 6) > 1 || word(packet, 8) > 1 || word(packet, 10) > 2)
+  if (readUint16(packet, 4) !== 1 || readUint16(packet, 6) > 1 || readUint16(packet, 8) > 1 || readUint16(packet, 10) > 2)
     return refuse(packet, rcodes.formatError, headerBytes);
   if (packet.length === headerBytes) return refuse(packet, rcodes.refused, headerBytes);
 
@@ -76,17 +76,17 @@ export function decodeQuery(packet: Bytes): Decoded {
   if (nameEnd < 0 || questionEnd > packet.length) return refuse(packet, rcodes.formatError, headerBytes);
   const edns = readEdns(packet, questionEnd);
   if (edns === "malformed") return refuse(packet, rcodes.formatError, questionEnd);
-  return { kind: "query", query: { packet, questionEnd, labels, type: word(packet, nameEnd), edns } };
+  return { kind: "query", query: { packet, questionEnd, labels, type: readUint16(packet, nameEnd), edns } };
 }
 
 /** Copies a query, so that it can be kept. */
-export function retain(query: DnsQuery): DnsQuery {
+export function cloneQuery(query: DnsQuery): DnsQuery {
   return { ...query, packet: copyOf(query.packet) };
 }
 
 /** The flags of an answer that are taken from the query. */
 export function replyFlags(query: DnsQuery): number {
-  const flags = word(query.packet, 2);
+  const flags = readUint16(query.packet, 2);
   const opcode = flags & 0x7800;
   return flagResponse | opcode | (opcode === 0 ? flags & (flagRecursionDesired | flagCheckingDisabled) : 0);
 }
@@ -96,9 +96,9 @@ export function questionText(query: DnsQuery): string {
   return `${query.labels.join(".")}. type ${query.type}`;
 }
 
-function refuse(packet: Bytes, rcode: number, length: number, opcode = 0): Decoded {
+function refuse(packet: Bytes, rcode: number, length: number, opcode = 0): QueryDecodeResult {
   const reply = copyOf(packet.subarray(0, length));
-  const flags = flagResponse | (opcode << 11) | (word(packet, 2) & flagsKeptInRefusal) | rcode;
+  const flags = flagResponse | (opcode << 11) | (readUint16(packet, 2) & flagsKeptOnError) | rcode;
   reply.fill(0, 4, headerBytes);
   reply[2] = flags >> 8;
   reply[3] = flags & 255;
@@ -136,19 +136,19 @@ function readLabels(packet: Bytes, labels: string[]): number {
 /** Reads the last OPT record after the question. */
 function readEdns(packet: Bytes, from: number): Edns | undefined | "malformed" {
   if (from === packet.length) return undefined;
-  const counts = word(packet, 6) + word(packet, 8) + word(packet, 10);
+  const counts = readUint16(packet, 6) + readUint16(packet, 8) + readUint16(packet, 10);
   if (counts === 0) return undefined;
   // The common case is handled without `dns-packet`: one OPT record and nothing else.
   if (
     counts === 1 &&
-    word(packet, 10) === 1 &&
+    readUint16(packet, 10) === 1 &&
     from + 11 <= packet.length &&
     packet[from] === 0 &&
-    word(packet, from + 1) === recordTypes.OPT
+    readUint16(packet, from + 1) === recordTypes.OPT
   ) {
     const options = from + 11;
-    const end = options + word(packet, from + 9);
-    return end > packet.length ? "malformed" : readOptions(packet, word(packet, from + 3), options, end);
+    const end = options + readUint16(packet, from + 9);
+    return end > packet.length ? "malformed" : readOptions(packet, readUint16(packet, from + 3), options, end);
   }
   const buffer = asBuffer(packet);
   let edns: Edns | undefined;
@@ -179,9 +179,9 @@ function readOptions(packet: Bytes, size: number, from: number, end: number): Ed
   let at = from;
   while (at < end) {
     if (at + 4 > end) return "malformed";
-    const length = word(packet, at + 2);
+    const length = readUint16(packet, at + 2);
     if (at + 4 + length > end) return "malformed";
-    if (word(packet, at) === subnetOption) {
+    if (readUint16(packet, at) === subnetOption) {
       subnet = copyOf(packet.subarray(at + 4, at + 4 + length));
       if (!plausibleSubnet(subnet)) return "malformed";
       subnet[3] = 0;
@@ -197,7 +197,7 @@ function readOptions(packet: Bytes, size: number, from: number, end: number): Ed
  */
 function plausibleSubnet(option: Bytes): boolean {
   if (option.length < 4) return false;
-  const family = word(option, 0);
+  const family = readUint16(option, 0);
   const source = option[2] as number;
   if (family === 0) return source === 0;
   const addressBytes = family === 1 ? 4 : family === 2 ? 16 : 0;
@@ -218,14 +218,20 @@ export interface UpstreamReply {
  * Decodes the answer of a recursor. Returns undefined if the packet is malformed or not an answer.
  */
 export function decodeUpstream(packet: Bytes): UpstreamReply | undefined {
-  if (packet.length < headerBytes || ((packet[2] as number) & 0x80) === 0 || word(packet, 4) !== 1) return undefined;
+  if (packet.length < headerBytes || ((packet[2] as number) & 0x80) === 0 || readUint16(packet, 4) !== 1) return undefined;
   try {
     const message = codec.decode(asBuffer(packet));
     const answers = message.answers.map(upstreamRecord).filter((record) => record !== undefined);
     const nameEnd = readLabels(packet, []);
     if (nameEnd < 0) return undefined;
     const questionName = message.questions[0]?.name.toLowerCase() ?? "";
-    return { id: word(packet, 0), rcode: (packet[3] as number) & 15, questionName, questionType: word(packet, nameEnd), answers };
+    return {
+      id: readUint16(packet, 0),
+      rcode: (packet[3] as number) & 15,
+      questionName,
+      questionType: readUint16(packet, nameEnd),
+      answers,
+    };
   } catch {
     return undefined;
   }

@@ -16,7 +16,7 @@ import { type Bytes, fromHex } from "../../core/types/bytes.ts";
 import { formatIpv6 } from "../../core/go/ip.ts";
 import { recordTypes } from "./records.ts";
 
-export type Target =
+export type LookupTarget =
   | ServiceTarget
   | { readonly kind: "query"; readonly idOrName: string; readonly datacenter: string }
   | { readonly kind: "node"; readonly node: string; readonly datacenter: string }
@@ -58,7 +58,7 @@ export interface Zones {
   readonly altDomain: readonly string[] | undefined;
 }
 
-const missing: Target = { kind: "missing" };
+const missing: LookupTarget = { kind: "missing" };
 const qualifiers: ReadonlySet<string> = new Set(["dc", "ns", "ap"]);
 const keywords: ReadonlySet<string> = new Set(["service", "connect", "ingress", "node", "query", "addr"]);
 
@@ -69,7 +69,7 @@ export function splitName(name: string): string[] {
 }
 
 /** `labels` must be in lower case, from left to right. */
-export function targetOf(labels: readonly string[], type: number, zones: Zones): Target {
+export function targetOf(labels: readonly string[], type: number, zones: Zones): LookupTarget {
   const above = zoneLength(labels, zones);
   if (above === undefined) {
     if (labels[labels.length - 1] !== "arpa") return { kind: "outside" };
@@ -89,7 +89,7 @@ export function targetOf(labels: readonly string[], type: number, zones: Zones):
 }
 
 /** `labels` may be the end of those between a keyword and the zone, such as "ap" and "dc1.dc". */
-function parentOf(labels: readonly string[]): Target {
+function parentOf(labels: readonly string[]): LookupTarget {
   const isHalf = labels.length % 2 === 1 && qualifiers.has(labels[0] as string);
   const datacenter = datacenterOf(isHalf ? labels.slice(1) : labels);
   return datacenter === undefined ? missing : { kind: "parent", datacenter };
@@ -118,7 +118,7 @@ function endsWith(labels: readonly string[], suffix: readonly string[]): boolean
  * `labels[0, end)` come before the keyword, `labels[after, above)` between the keyword and the
  * zone. The latter name the datacenter.
  */
-function keywordTarget(labels: readonly string[], end: number, after: number, above: number, keyword: string): Target {
+function keywordTarget(labels: readonly string[], end: number, after: number, above: number, keyword: string): LookupTarget {
   const datacenter = after === above ? "" : datacenterOf(labels.slice(after, above));
   if (datacenter === undefined) return missing;
   const last = labels[end - 1] as string;
@@ -183,7 +183,7 @@ function datacenterOf(labels: readonly string[]): string | undefined {
  * Decodes a name that contains its address, such as "7f000001.addr.dc1.consul". The datacenter is
  * ignored.
  */
-function addressTarget(labels: readonly string[], at: number, above: number, zones: Zones): Target {
+function addressTarget(labels: readonly string[], at: number, above: number, zones: Zones): LookupTarget {
   if (at === 0) return { kind: "parent", datacenter: "" };
   if (at !== 1) return missing;
   const hex = labels[0] as string;

@@ -16,7 +16,7 @@
  *   - A UDP answer is never longer than the client accepts.
  *   - Names that do not exist leave nothing in the store.
  */
-import { coverIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
+import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import type { ListenAddress } from "../../core/config/config.ts";
 import { type Lifecycle, type Plugin, type PluginContext, queryExecutors } from "../../core/plugin/plugin.ts";
 import type { Address, ByteStream, Datagrams, DatagramSocket, Packet, StreamListener } from "../../core/ports/mod.ts";
@@ -56,7 +56,7 @@ export const dnsPlugin: Plugin = {
           logger,
           metrics,
           descriptorsMax: runtime.host?.fileDescriptorsMax(),
-          answer: (packet, host) => server.answer(packet, "tcp", host),
+          respond: (packet, host) => server.respond(packet, "tcp", host),
         });
         const listen = async (at: Address): Promise<Address> => {
           const [udp, tcp] = await openBoth(at, {
@@ -69,7 +69,7 @@ export const dnsPlugin: Plugin = {
         const bound: Address[] = [];
         for (const at of agent.config.dnsAddrs) bound.push(await listen(withPort(at)));
         for (const at of bound) context.announce("dns", at, ["udp", "tcp"]);
-        await coverIpv6Loopback(bound, logger, listen);
+        await listenOnIpv6Loopback(bound, logger, listen);
         for (const at of agent.config.dnsTlsAddrs) {
           if (tls === undefined)
             throw new AgentError("config-invalid", { message: `The runtime "${name}" has no TLS: set ports.dns_tls to -1` });
@@ -89,12 +89,12 @@ export const dnsPlugin: Plugin = {
 async function bind(datagrams: Datagrams, at: Address, server: DnsServer): Promise<DatagramSocket> {
   let socket: DatagramSocket | undefined;
   const receive = ({ from, payload }: Packet): void => {
-    const reply = server.answer(payload, "udp", from.host);
-    // `answer` never rejects. A socket that is already closed drops the reply.
+    const reply = server.respond(payload, "udp", from.host);
+    // `respond` never rejects. A socket that is already closed drops the reply.
     if (reply instanceof Promise) void reply.then((later) => later !== undefined && socket?.send(from, later));
     else if (reply !== undefined) socket?.send(from, reply);
   };
-  socket = await datagrams.bind(at, receive, { answers: true, inBatches: true });
+  socket = await datagrams.bind(at, receive, { repliesFromDestination: true, inBatches: true });
   return socket;
 }
 

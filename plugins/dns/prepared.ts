@@ -1,29 +1,29 @@
 /** The parts of an answer that are special to prepared queries: order, TTL and the source. */
-import type { Executed } from "../../core/api/prepared-queries.ts";
-import { word } from "../../core/dns/packets.ts";
+import type { ExecuteResponse } from "../../core/api/prepared-queries.ts";
+import { readUint16 } from "../../core/dns/packets.ts";
 import { parseDuration } from "../../core/go/duration.ts";
 import { formatIp, parseSocketIp } from "../../core/go/ip.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Steps } from "../../core/types/steps.ts";
-import { type Entries, makeEntries } from "./instances.ts";
+import { type AnswerEntries, buildAnswerEntries } from "./instances.ts";
 import type { DnsQuery } from "./message.ts";
-import { type Settings, seconds } from "./settings.ts";
+import { type Settings, toTtlSeconds } from "./settings.ts";
 
-export function* preparedEntries(answer: Executed["answer"], type: number, settings: Settings): Steps<Entries> {
-  const own = parseDuration(answer.dnsTtl);
-  const ttl = own.kind === "duration" ? seconds(own.millis) : settings.serviceTtl(answer.service.toLowerCase());
-  const entries = yield* makeEntries(answer.instances, type, { datacenter: answer.datacenter, ttl, settings });
-  return { ...entries, keepsOrder: !answer.isShuffled };
+export function* preparedQueryEntries(result: ExecuteResponse["result"], type: number, settings: Settings): Steps<AnswerEntries> {
+  const own = parseDuration(result.dnsTtl);
+  const ttl = own.kind === "duration" ? toTtlSeconds(own.millis) : settings.serviceTtl(result.service.toLowerCase());
+  const entries = yield* buildAnswerEntries(result.instances, type, { datacenter: result.datacenter, ttl, settings });
+  return { ...entries, keepsOrder: !result.isShuffled };
 }
 
 /** The address in the client-subnet option (RFC 7871), or else that of the sender. */
 export function sourceIpOf(host: string, subnet: Bytes | undefined): string {
-  const ip = subnet === undefined || word(subnet, 0) === 0 ? parseSocketIp(host) : addressIn(subnet);
+  const ip = subnet === undefined || readUint16(subnet, 0) === 0 ? parseSocketIp(host) : addressIn(subnet);
   return (ip && formatIp(ip)) ?? "";
 }
 
 /** Limits the answer to the subnet that asked, so that resolvers keep it apart. */
-export function scopedToSubnet(query: DnsQuery): DnsQuery {
+export function withSubnetScope(query: DnsQuery): DnsQuery {
   if (query.edns?.subnet === undefined) return query;
   const subnet = Uint8Array.from(query.edns.subnet);
   subnet[3] = subnet[2] as number;
@@ -31,7 +31,7 @@ export function scopedToSubnet(query: DnsQuery): DnsQuery {
 }
 
 function addressIn(subnet: Bytes): Bytes {
-  const address = new Uint8Array(word(subnet, 0) === 1 ? 4 : 16);
+  const address = new Uint8Array(readUint16(subnet, 0) === 1 ? 4 : 16);
   address.set(subnet.subarray(4));
   return address;
 }

@@ -26,10 +26,10 @@ export const rcodes = { success: 0, formatError: 1, serverFailure: 2, nameError:
 /**
  * A name without the last dot; "" is the root. Undefined means the name in the client's question.
  */
-export type Owner = string | undefined;
+export type OwnerName = string | undefined;
 
 interface RecordHead {
-  readonly owner: Owner;
+  readonly owner: OwnerName;
   /** In seconds. */
   readonly ttl: number;
 }
@@ -69,7 +69,7 @@ export function recordType(record: DnsRecord): number {
 }
 
 /** An A or AAAA record. */
-export function addressRecord(owner: Owner, ttl: number, address: Bytes): DnsRecord {
+export function addressRecord(owner: OwnerName, ttl: number, address: Bytes): DnsRecord {
   return { kind: "data", owner, ttl, type: address.length === 4 ? recordTypes.A : recordTypes.AAAA, data: address };
 }
 

@@ -2,7 +2,7 @@
  * Asks other DNS servers (recursors) about names outside our zones, one after the other and over
  * the client's own transport. Answers are forwarded unchanged.
  */
-import { askServer, type DnsPorts, type DnsRequest } from "../../core/dns/exchange.ts";
+import { queryServer, type DnsPorts, type DnsRequest } from "../../core/dns/exchange.ts";
 import { copyOf, encodeDnsQuery } from "../../core/dns/packets.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { type Clock, type Logger, type Metrics, type Random, shuffle, type Streams } from "../../core/ports/mod.ts";
@@ -60,9 +60,9 @@ export class Recursors {
         });
         continue;
       }
-      const answer = copyOf(reply);
-      answer.set(query.packet.subarray(0, 2));
-      return answer;
+      const response = copyOf(reply);
+      response.set(query.packet.subarray(0, 2));
+      return response;
     }
     this.#ports.logger.log("error", "all resolvers failed for question from client", {
       question: questionText(query),
@@ -114,7 +114,7 @@ export class Recursors {
     try {
       const timeout = settings.config.dns.recursorTimeout;
       const host = await this.#names.addressOf(to.host, timeout);
-      return await askServer(this.#ports, { ...request, to: { host, port: to.port }, timeout });
+      return await queryServer(this.#ports, { ...request, to: { host, port: to.port }, timeout });
     } catch (error) {
       this.#ports.logger.log("error", "recurse failed", { error: messageOf(error), recursor: formatAddress(to) });
       return undefined;
@@ -133,7 +133,7 @@ const lookupInterval: Millis = 60_000;
 
 interface Known {
   address: string;
-  askedAt: Millis;
+  queriedAt: Millis;
 }
 
 /**
@@ -158,8 +158,8 @@ class RecursorNames {
     if (parseUnmappedIp(host) !== undefined) return host;
     const known = this.#known.get(host);
     if (known === undefined) return withTimeout(this.#clock, timeout, this.#lookUp(host), `lookup ${host}: i/o timeout`);
-    if (this.#clock.monotonic() - known.askedAt >= lookupInterval) {
-      known.askedAt = this.#clock.monotonic();
+    if (this.#clock.monotonic() - known.queriedAt >= lookupInterval) {
+      known.queriedAt = this.#clock.monotonic();
       this.#lookUp(host).catch(() => {}); // the old address remains
     }
     return known.address;
@@ -168,7 +168,7 @@ class RecursorNames {
   async #lookUp(host: string): Promise<string> {
     const [address] = (await this.#resolve?.(host)) ?? [];
     if (address === undefined) throw new AgentError("connection-refused", { message: `lookup ${host}: no such host` });
-    this.#known.set(host, { address, askedAt: this.#clock.monotonic() });
+    this.#known.set(host, { address, queriedAt: this.#clock.monotonic() });
     return address;
   }
 }

@@ -5,15 +5,15 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
-import { depthMax, type Lookup, type Outcome, rcodeOf } from "./lookup.ts";
-import { decodeQuery, type DnsQuery, questionText, replyFlags, retain } from "./message.ts";
+import { cnameDepthMax, type Lookup, type LookupResult, rcodeOf } from "./lookup.ts";
+import { decodeQuery, type DnsQuery, questionText, replyFlags, cloneQuery } from "./message.ts";
 import { targetOf } from "./names.ts";
-import { scopedToSubnet } from "./prepared.ts";
+import { withSubnetScope } from "./prepared.ts";
 import { rcodes } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
 import { type Settings, settingsOf } from "./settings.ts";
-import { answersMax, type Client, fitForeign, fitReply, type Transport } from "./size.ts";
-import { markedStale, withStaleTtl } from "./stale.ts";
+import { answersMax, type Client, truncateRecursorReply, encodeReplyToFit, type Transport } from "./size.ts";
+import { withStaleExtendedError, withStaleTtl } from "./stale.ts";
 
 const flagAuthoritative = 0x0400;
 const flagRecursionAvailable = 0x0080;
@@ -52,7 +52,7 @@ export class DnsServer {
    * Answers a packet from `host`. Returns undefined if no answer should be sent. The caller may
    * reuse the memory of `packet` after the call. Never throws or rejects.
    */
-  answer(packet: Bytes, transport: Transport, host: string): MaybePromise<Bytes | undefined> {
+  respond(packet: Bytes, transport: Transport, host: string): MaybePromise<Bytes | undefined> {
     if (this.#options.agent.config !== this.#settings.config) this.#settings = this.#read();
     const settings = this.#settings;
     const began = this.#options.clock.monotonic();
@@ -62,7 +62,7 @@ export class DnsServer {
     try {
       const reply = this.#reply(decoded.query, client, settings, began);
       if (!(reply instanceof Promise)) return reply;
-      return this.#later(reply, retain(decoded.query), client, settings);
+      return this.#later(reply, cloneQuery(decoded.query), client, settings);
     } catch (error) {
       return this.#failed(error, decoded.query, transport, settings);
     }
@@ -101,7 +101,7 @@ export class DnsServer {
       edns: query.edns !== undefined,
       host: client.host,
       subnet: query.edns?.subnet,
-      depth: depthMax,
+      depth: cnameDepthMax,
       freshness: { isStale: false },
     };
     const outcome = this.#options.lookup.find(target, question, settings);
@@ -116,10 +116,16 @@ export class DnsServer {
       (target.kind === "reverse" ? this.#ptrQuery : this.#domainQuery).observe(now - began, now);
       if (target.kind === "reverse" && target.isParent) return this.#reverseParent(kept, client, settings);
       if (found === undefined) return this.#recurse(kept, client, settings);
-      const echoed = target.kind === "query" && found.rcode === rcodes.success ? scopedToSubnet(kept) : kept;
+      const echoed = target.kind === "query" && found.rcode === rcodes.success ? withSubnetScope(kept) : kept;
       if (!question.freshness.isStale) return this.#write(echoed, flagAuthoritative, found, transport, settings);
       this.#options.metrics.counter("dns.stale_answers").add(1);
-      return this.#write(markedStale(echoed, found.rcode), flagAuthoritative, withStaleTtl(found), transport, settings);
+      return this.#write(
+        withStaleExtendedError(echoed, found.rcode),
+        flagAuthoritative,
+        withStaleTtl(found),
+        transport,
+        settings,
+      );
     });
   }
 
@@ -128,7 +134,7 @@ export class DnsServer {
     const empty = (of: DnsQuery) =>
       this.#write(of, flagAuthoritative, { ...refused, rcode: rcodes.success }, client.transport, settings);
     if (settings.recursors.length === 0) return empty(query);
-    const kept = retain(query);
+    const kept = cloneQuery(query);
     return then(this.#recurse(kept, client, settings), (reply) =>
       reply !== undefined && ((reply[3] as number) & rcodeMask) === rcodes.nameError ? empty(kept) : reply,
     );
@@ -144,7 +150,7 @@ export class DnsServer {
     return reply.then((found) =>
       found === undefined
         ? this.#write(kept, flagRecursionAvailable, failed, transport, settings)
-        : fitForeign(kept, found, transport),
+        : truncateRecursorReply(kept, found, transport),
     );
   }
 
@@ -152,7 +158,7 @@ export class DnsServer {
    * Copies a query, so that it can wait. Returns undefined if too many queries are waiting already.
    */
   #wait(query: DnsQuery, client: Client): DnsQuery | undefined {
-    if (this.#waiting.hasRoom(client.host)) return retain(query);
+    if (this.#waiting.hasRoom(client.host)) return cloneQuery(query);
     this.#options.metrics.counter("dns.queries_dropped").add(1);
     return undefined;
   }
@@ -165,10 +171,10 @@ export class DnsServer {
     return this.#write(query, flagAuthoritative, { ...refused, rcode }, transport, settings);
   }
 
-  #write(query: DnsQuery, extraFlags: number, outcome: Outcome, transport: Transport, settings: Settings): Bytes {
+  #write(query: DnsQuery, extraFlags: number, outcome: LookupResult, transport: Transport, settings: Settings): Bytes {
     const recursion = settings.recursors.length > 0 ? flagRecursionAvailable : 0;
     const flags = replyFlags(query) | extraFlags | recursion | outcome.rcode;
-    return fitReply(query, flags, outcome, transport, settings.sizes);
+    return encodeReplyToFit(query, flags, outcome, transport, settings.sizes);
   }
 
   #read(): Settings {
@@ -182,4 +188,11 @@ export class DnsServer {
   }
 }
 
-const refused: Outcome = { rcode: rcodes.refused, answers: [], authorities: [], additionals: [], more: false, anyFew: false };
+const refused: LookupResult = {
+  rcode: rcodes.refused,
+  answers: [],
+  authorities: [],
+  additionals: [],
+  more: false,
+  anyFew: false,
+};

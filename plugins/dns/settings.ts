@@ -46,7 +46,7 @@ export function settingsOf(config: AgentConfig): Settings {
     primary: ["ns", ...domain].join("."),
     mailbox: ["hostmaster", ...domain].join("."),
     datacenter: config.datacenter.toLowerCase(),
-    nodeTtl: seconds(config.dns.nodeTtl),
+    nodeTtl: toTtlSeconds(config.dns.nodeTtl),
     recursors,
     badRecursors,
     sizes: { udpAnswerLimit, enableTruncate, compress: !disableCompression },
@@ -72,13 +72,13 @@ function serviceTtls(ttls: Readonly<Record<string, Millis>>): (service: string) 
   const exact = new Map(Object.entries(ttls));
   const prefixes = [...exact].filter(([name]) => name.endsWith("*")).map(([name, ttl]) => ({ prefix: name.slice(0, -1), ttl }));
   prefixes.sort((left, right) => right.prefix.length - left.prefix.length);
-  return (service) => seconds(exact.get(service) ?? prefixes.find(({ prefix }) => service.startsWith(prefix))?.ttl ?? 0);
+  return (service) => toTtlSeconds(exact.get(service) ?? prefixes.find(({ prefix }) => service.startsWith(prefix))?.ttl ?? 0);
 }
 
 /**
  * Rounds down to whole seconds and limits the result to 31 bits, as RFC 2181 section 8 requires of
  * a TTL.
  */
-export function seconds(duration: Millis): number {
+export function toTtlSeconds(duration: Millis): number {
   return Math.min(Math.max(Math.floor(duration / 1000), 0), 0x7fffffff);
 }

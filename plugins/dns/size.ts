@@ -15,10 +15,10 @@
  */
 import type { Bytes } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
-import { word } from "../../core/dns/packets.ts";
+import { readUint16 } from "../../core/dns/packets.ts";
 import { type DnsQuery, flagTruncated, messageBytesMax } from "./message.ts";
 import { type DnsRecord, recordTypes } from "./records.ts";
-import { optBytes, plainLength, type Sections, takeWritten, writeReply } from "./writer.ts";
+import { optBytes, uncompressedLength, type Sections, copyWrittenMessage, writeReply } from "./writer.ts";
 
 export type Transport = "udp" | "tcp";
 
@@ -69,7 +69,7 @@ export interface Reply extends Sections {
 }
 
 /** Returns the encoded reply, shortened if necessary. */
-export function fitReply(query: DnsQuery, flags: number, reply: Reply, transport: Transport, rules: SizeRules): Bytes {
+export function encodeReplyToFit(query: DnsQuery, flags: number, reply: Reply, transport: Transport, rules: SizeRules): Bytes {
   const countMax = reply.anyFew ? answersMax(query, transport, rules) : Number.POSITIVE_INFINITY;
   const cutByCount = reply.more || reply.answers.length > countMax;
   const whole: Sections = reply.answers.length > countMax ? cut(reply, countMax, reply.authorities) : reply;
@@ -82,10 +82,10 @@ export function fitReply(query: DnsQuery, flags: number, reply: Reply, transport
   const bytesMax = transport === "tcp" ? tcpMax : udpSize(query) - Math.max(spareBytes, optBytes(query));
   const bytes = (candidate: Sections): number =>
     plain
-      ? plainLength(query, candidate)
+      ? uncompressedLength(query, candidate)
       : (writeReply(query, wholeFlags, candidate, rules.compress) ?? messageBytesMax) - optBytes(query);
 
-  if (bytes(whole) <= bytesMax) return plain ? write(query, wholeFlags, whole, rules) : takeWritten();
+  if (bytes(whole) <= bytesMax) return plain ? write(query, wholeFlags, whole, rules) : copyWrittenMessage();
   const fewer = whole.answers.length > 1 ? mostAnswers(whole, (candidate) => bytes(candidate) <= bytesMax) : whole;
   const fewerFlags = fewer.answers.length < whole.answers.length ? truncated : wholeFlags;
   // If only one answer is left, it may use the bytes that are otherwise kept free.
@@ -100,11 +100,11 @@ export function fitReply(query: DnsQuery, flags: number, reply: Reply, transport
  * Returns the reply of a recursor unchanged. If it is too long for a client on UDP, returns only
  * its header and question, marked as truncated.
  */
-export function fitForeign(query: DnsQuery, reply: Bytes, transport: Transport): Bytes {
+export function truncateRecursorReply(query: DnsQuery, reply: Bytes, transport: Transport): Bytes {
   if (transport === "tcp" || reply.length <= udpSize(query)) return reply;
-  const length = writeReply(query, word(reply, 2) | flagTruncated, nothing, true);
+  const length = writeReply(query, readUint16(reply, 2) | flagTruncated, nothing, true);
   assert(length !== undefined, "a DNS header and question fit the buffer");
-  return takeWritten();
+  return copyWrittenMessage();
 }
 
 const nothing: Sections = { answers: [], authorities: [], additionals: [] };
@@ -116,7 +116,7 @@ function udpSize(query: DnsQuery): number {
 function write(query: DnsQuery, flags: number, sections: Sections, rules: SizeRules): Bytes {
   const length = writeReply(query, flags, sections, rules.compress);
   assert(length !== undefined, "a trimmed DNS response fits the buffer");
-  return takeWritten();
+  return copyWrittenMessage();
 }
 
 /**

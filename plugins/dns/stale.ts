@@ -1,6 +1,6 @@
 /** Answers from the last known state, while no server answers (RFC 8767). */
 import type { AgentApi } from "../../core/api/agent.ts";
-import type { CheckedInstance } from "../../core/catalog/model/records.ts";
+import type { CheckServiceNode } from "../../core/catalog/model/records.ts";
 import type { Clock } from "../../core/ports/mod.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { deepEqual } from "../../core/types/same.ts";
@@ -27,7 +27,7 @@ export interface Freshness {
 }
 
 /** The query with the Extended DNS Error that its answer carries, if it has an OPT record. */
-export function markedStale(query: DnsQuery, rcode: number): DnsQuery {
+export function withStaleExtendedError(query: DnsQuery, rcode: number): DnsQuery {
   const extendedError = rcode === rcodes.nameError ? staleNxdomainAnswer : staleAnswer;
   return query.edns === undefined ? query : { ...query, edns: { ...query.edns, extendedError } };
 }
@@ -49,7 +49,7 @@ export class LocalHealth {
   readonly #agent: AgentApi;
   readonly #clock: Clock;
   #known: { readonly failedNodes: readonly string[]; readonly healthyHere: readonly string[] } | undefined;
-  #isUp: (instance: CheckedInstance) => boolean = () => true;
+  #isUp: (instance: CheckServiceNode) => boolean = () => true;
   #refreshAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(agent: AgentApi, clock: Clock) {
@@ -58,7 +58,7 @@ export class LocalHealth {
   }
 
   /** Returns the same function for as long as its results stay the same. */
-  filter(): (instance: CheckedInstance) => boolean {
+  filter(): (instance: CheckServiceNode) => boolean {
     if (this.#clock.monotonic() < this.#refreshAt) return this.#isUp;
     this.#refreshAt = this.#clock.monotonic() + refreshInterval;
     const { cluster, local, config } = this.#agent;

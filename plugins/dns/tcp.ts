@@ -8,9 +8,15 @@ import type { ByteStream, Clock, Logger, Metrics } from "../../core/ports/mod.ts
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
-import { type FrameReader, framed, readFrame, takeFrame } from "../../core/dns/frames.ts";
+import { type FrameReader, encodeFrames, readFrame, takeFrame } from "../../core/dns/frames.ts";
 import { headerBytes } from "../../core/dns/packets.ts";
-import { handshakeCost, slotsWithin, publicShare, UnauthenticatedSlots, TimeBudget } from "../../core/time/unauthenticated.ts";
+import {
+  handshakeCost,
+  capSlotsByDescriptors,
+  publicShare,
+  UnauthenticatedSlots,
+  TimeBudget,
+} from "../../core/time/unauthenticated.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
 
 /** The maximum number of open connections. A further one takes the place of an old one. */
@@ -29,7 +35,7 @@ export interface TcpService {
   /** The file descriptors of the process, if known. */
   readonly descriptorsMax: number | undefined;
   /** Returns undefined if no answer should be sent. */
-  readonly answer: (packet: Bytes, client: string) => Bytes | undefined | Promise<Bytes | undefined>;
+  readonly respond: (packet: Bytes, client: string) => Bytes | undefined | Promise<Bytes | undefined>;
 }
 
 /** Runs the handshake of TLS, in bounded time. */
@@ -38,7 +44,7 @@ type Secure = (stream: ByteStream) => Promise<ByteStream>;
 export class TcpConnections {
   readonly #service: TcpService;
   readonly #turns: SharedTurns;
-  readonly #places = new FairSemaphore(Number.POSITIVE_INFINITY, connectionsPerClientMax);
+  readonly #semaphore = new FairSemaphore(Number.POSITIVE_INFINITY, connectionsPerClientMax);
   /** DNS has no credentials, so every connection is unauthenticated. */
   readonly #unauthenticated: UnauthenticatedSlots;
   readonly #handshakeTime: TimeBudget;
@@ -46,7 +52,7 @@ export class TcpConnections {
   constructor(service: TcpService) {
     this.#service = service;
     this.#turns = new SharedTurns(service.clock);
-    this.#unauthenticated = new UnauthenticatedSlots(slotsWithin(service.descriptorsMax, connectionsMax));
+    this.#unauthenticated = new UnauthenticatedSlots(capSlotsByDescriptors(service.descriptorsMax, connectionsMax));
     this.#handshakeTime = new TimeBudget(service.clock, publicShare);
   }
 
@@ -56,7 +62,7 @@ export class TcpConnections {
       this.#service.metrics.counter("dns.connections_refused").add(1);
       stream.abort(new AgentError("closed", { message: "Too many DNS connections" }));
     };
-    if (!this.#places.take(client)) {
+    if (!this.#semaphore.take(client)) {
       refuse();
       return;
     }
@@ -65,7 +71,7 @@ export class TcpConnections {
     // listener closes it.
     void this.#serve(stream, secure).finally(() => {
       leave();
-      this.#places.leave(client);
+      this.#semaphore.leave(client);
     });
   }
 
@@ -77,7 +83,7 @@ export class TcpConnections {
       const reader: FrameReader = { stream, held: new Uint8Array(0) };
       for (;;) {
         const packet = await this.#unlessIdle(stream, readFrame(reader));
-        if (packet === undefined || !(await this.#answerBatch(packet, reader))) break;
+        if (packet === undefined || !(await this.#respondToBatch(packet, reader))) break;
         if (reader.held.length > 0 && this.#turns.over) await this.#turns.next();
       }
       await stream.closeWrite();
@@ -88,13 +94,13 @@ export class TcpConnections {
   }
 
   /** Answers `first` and questions that arrived with it. False if the connection must end. */
-  async #answerBatch(first: Bytes, reader: FrameReader): Promise<boolean> {
+  async #respondToBatch(first: Bytes, reader: FrameReader): Promise<boolean> {
     const { stream } = reader;
     const replies: Bytes[] = [];
     let bytes = 0;
     let packet: Bytes | undefined = first;
     while (packet !== undefined && packet.length >= headerBytes) {
-      let reply = this.#service.answer(packet, stream.remote.host);
+      let reply = this.#service.respond(packet, stream.remote.host);
       if (reply instanceof Promise) {
         await this.#write(stream, replies.splice(0));
         reply = await reply;
@@ -109,7 +115,7 @@ export class TcpConnections {
   }
 
   async #write(stream: ByteStream, replies: readonly Bytes[]): Promise<void> {
-    if (replies.length > 0 && !stream.write(framed(replies))) await this.#unlessIdle(stream, stream.drained());
+    if (replies.length > 0 && !stream.write(encodeFrames(replies))) await this.#unlessIdle(stream, stream.drained());
   }
 
   /** Aborts the stream if `progress` takes too long. */

@@ -3,13 +3,13 @@
  * it was sent.
  *
  * All answers are written into the same buffer. This is safe because writing is synchronous and
- * `takeWritten` returns a copy.
+ * `copyWrittenMessage` returns a copy.
  */
 import { assert, unreachable } from "../../core/types/errors.ts";
 import { type Bytes, byteString } from "../../core/types/bytes.ts";
-import { headerBytes, labelBytesMax, roomToSend, word } from "../../core/dns/packets.ts";
+import { headerBytes, labelBytesMax, allocateSendBuffer, readUint16 } from "../../core/dns/packets.ts";
 import { type DnsQuery, type Edns, messageBytesMax } from "./message.ts";
-import { type DnsRecord, type Owner, recordType, recordTypes } from "./records.ts";
+import { type DnsRecord, type OwnerName, recordType, recordTypes } from "./records.ts";
 
 export interface Sections {
   readonly answers: readonly DnsRecord[];
@@ -37,7 +37,7 @@ let questionKnown = false;
 let used = 0;
 
 /**
- * Writes the message into the buffer and returns its length. `takeWritten` then returns the
+ * Writes the message into the buffer and returns its length. `copyWrittenMessage` then returns the
  * message. Returns undefined if the message would exceed 64 KiB.
  */
 export function writeReply(query: DnsQuery, flags: number, sections: Sections, compress: boolean): number | undefined {
@@ -57,8 +57,8 @@ export function writeReply(query: DnsQuery, flags: number, sections: Sections, c
 }
 
 /** Returns a copy of the message that `writeReply` has written. */
-export function takeWritten(): Bytes {
-  const message = roomToSend(used);
+export function copyWrittenMessage(): Bytes {
+  const message = allocateSendBuffer(used);
   message.set(scratch.subarray(0, used));
   return message;
 }
@@ -71,7 +71,7 @@ export function optBytes(query: DnsQuery): number {
 }
 
 /** The length of the message without compression and without the OPT record. */
-export function plainLength(query: DnsQuery, sections: Sections): number {
+export function uncompressedLength(query: DnsQuery, sections: Sections): number {
   const questionName = query.questionEnd - headerBytes - 4;
   let length = query.questionEnd;
   for (const records of [sections.answers, sections.authorities, sections.additionals]) {
@@ -148,7 +148,7 @@ function writeRecord(query: DnsQuery, record: DnsRecord): boolean {
   return used <= messageBytesMax;
 }
 
-function writeOwner(query: DnsQuery, owner: Owner): void {
+function writeOwner(query: DnsQuery, owner: OwnerName): void {
   if (owner !== undefined) {
     writeName(owner, compressing);
     return;
@@ -233,7 +233,7 @@ function findOrRemember(offset: number): number {
 /** The name at `known` may end in a pointer. The one at `plain` does not. */
 function isSameName(known: number, plain: number): boolean {
   for (let left = known, right = plain; ; ) {
-    if ((scratch[left] as number) > labelBytesMax) left = word(scratch, left) & pointerOffsetMax;
+    if ((scratch[left] as number) > labelBytesMax) left = readUint16(scratch, left) & pointerOffsetMax;
     if (scratch[right] === 0) return scratch[left] === 0;
     for (const end = nextLabel(right); right < end; ) if (scratch[left++] !== scratch[right++]) return false;
   }

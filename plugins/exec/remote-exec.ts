@@ -91,13 +91,13 @@ export class RemoteExec {
 
   async #carryOut(event: UserEvent): Promise<void> {
     const { logger, node } = this.#options;
-    const asked = objectIn(event.payload ?? emptyBytes);
-    if (asked === undefined) {
+    const request = objectIn(event.payload ?? emptyBytes);
+    if (request === undefined) {
       logger.log("error", "failed to decode remote exec event", { error: "not a JSON object" });
       return;
     }
-    const session = String(asked["Session"] ?? "");
-    const folder = joinKeyPath(String(asked["Prefix"] ?? ""), session);
+    const session = String(request["Session"] ?? "");
+    const folder = joinKeyPath(String(request["Prefix"] ?? ""), session);
     const job = await this.#read(`${folder}/job`);
     if (job === undefined) return;
     const results = new Results(this.#options, joinKeyPath(folder, node), session);
@@ -114,9 +114,9 @@ export class RemoteExec {
   async #read(key: string): Promise<Job | undefined> {
     const { store, logger, tokens } = this.#options;
     for (const consistency of ["stale", "default"] as const) {
-      const { answer } = await store.read<"kvGet">({ kind: "kvGet", key }, { consistency, token: tokens.get("agent") });
-      if (answer === undefined) continue;
-      const job = jobIn(answer.value);
+      const { result } = await store.read<"kvGet">({ kind: "kvGet", key }, { consistency, token: tokens.get("agent") });
+      if (result === undefined) continue;
+      const job = jobIn(result.value);
       if (job === undefined) logger.log("error", "failed to decode remote exec spec", { error: "invalid job" });
       return job;
     }

@@ -1,6 +1,6 @@
 /** Reads /v1/changes of the followed cluster, as blocking queries. */
 import { AgentError, type Cancel, type HttpClient, type Millis, oneLine, text } from "../../core/plugin/mod.ts";
-import type { Stream, WireChange } from "./rows.ts";
+import type { ReplicationStream, WireChange } from "./rows.ts";
 import type { FollowSettings } from "./settings.ts";
 
 /** The place in a stream. It holds only as long as the token has the same permissions. */
@@ -9,7 +9,7 @@ export interface Cursor {
   readonly permissions: string;
 }
 
-export interface Batch {
+export interface ChangeBatch {
   /** Throws if the answer is too large or malformed. Its headers are of use even then. */
   changes(): readonly WireChange[];
   /** Above 0 if the origin is a replica itself. */
@@ -21,15 +21,15 @@ export interface Batch {
 
 /** A quiet origin answers this often, so the age of a healthy replica stays near it or below. */
 const wait: Millis = 10_000;
-const answerTimeout: Millis = 20_000;
+const responseTimeout: Millis = 20_000;
 const stateTimeout: Millis = 120_000;
-const answerBytesMax = 32 * 1024 * 1024;
+const responseBytesMax = 32 * 1024 * 1024;
 /** The origin ends a page at 4 MiB by its own measure. A smaller answer than this is not full. */
 const lastPageBytesMax = 256 * 1024;
 /** Browsers and Workers open six connections at a time, and the catalog needs one of them. */
 const keyStreamsMax = 4;
 
-export function streamsOf({ kvPrefixes, services }: FollowSettings): readonly Stream[] {
+export function streamsOf({ kvPrefixes, services }: FollowSettings): readonly ReplicationStream[] {
   const prefixes = kvPrefixes.length <= keyStreamsMax ? kvPrefixes : [commonPrefix(kvPrefixes)];
   return [...prefixes.map((prefix) => ({ prefix })), ...(services.length > 0 ? [{}] : [])];
 }
@@ -40,7 +40,7 @@ function commonPrefix([first = "", ...others]: readonly string[]): string {
   return characters.join("");
 }
 
-export class Origin {
+export class OriginClient {
   readonly #settings: FollowSettings;
   readonly #http: HttpClient;
   readonly #datacenter: string;
@@ -55,7 +55,7 @@ export class Origin {
    * Reads the changes after `cursor`, or without one the whole state. Rejects with
    * `permission-denied` if the origin refuses the token.
    */
-  async read(stream: Stream, cursor: Cursor | undefined, blocks: boolean, cancel: Cancel): Promise<Batch> {
+  async read(stream: ReplicationStream, cursor: Cursor | undefined, blocks: boolean, cancel: Cancel): Promise<ChangeBatch> {
     const { address, token } = this.#settings;
     const query = new URLSearchParams({
       dc: this.#datacenter,
@@ -69,8 +69,8 @@ export class Origin {
       url: `${address}/v1/changes?${query}`,
       headers: token === "" ? {} : { "X-Consul-Token": token },
       redirectsMax: 0,
-      timeout: cursor === undefined ? stateTimeout : answerTimeout,
-      responseBytesMax: answerBytesMax,
+      timeout: cursor === undefined ? stateTimeout : responseTimeout,
+      responseBytesMax,
       cancel,
     });
     if (status !== 200) {
@@ -84,7 +84,7 @@ export class Origin {
     if (!Number.isSafeInteger(index) || index < 1 || permissions === undefined)
       throw failure("its response lacks X-Consul-Index or X-Consul-Permissions. Upgrade it, or let its proxy pass these headers");
     const changes = () => {
-      if (truncated) throw failure(`its response has more than ${answerBytesMax} bytes. Select less, or limit the token`);
+      if (truncated) throw failure(`its response has more than ${responseBytesMax} bytes. Select less, or limit the token`);
       // Flags have 64 bits, which a number would round.
       const json = stream.prefix === undefined ? text(body) : text(body).replace(/"Flags": ?(\d+)/g, '"Flags":"$1"');
       try {

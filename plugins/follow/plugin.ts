@@ -9,12 +9,12 @@
 import { queryPrerequisites, restoreBlockers } from "../../core/agent/extension.ts";
 import { AgentError, type Millis, type Plugin, parseDuration } from "../../core/plugin/mod.ts";
 import { type HttpMiddleware, httpMiddleware } from "../http/extension.ts";
-import { Origin } from "./origin.ts";
+import { OriginClient } from "./origin.ts";
 import { Replica } from "./replica.ts";
-import { type FollowSettings, invalid, parseSettings } from "./settings.ts";
+import { type FollowSettings, followConfigError, parseSettings } from "./settings.ts";
 
 const dnsMaxStaleDefault: Millis = 87_600 * 3_600_000;
-const restoreRefusal = "Permission denied: this agent follows a cluster. Restore the snapshot there";
+const restoreDeniedMessage = "Permission denied: this agent follows a cluster. Restore the snapshot there";
 
 /** Makes the agent a replica if its configuration has the block `follow`. */
 export const followPlugin: Plugin<FollowSettings | undefined> = {
@@ -23,22 +23,26 @@ export const followPlugin: Plugin<FollowSettings | undefined> = {
   configDefaults: async ({ settings }) => new Map(settings.has("follow") ? [["snapshot_copy", true]] : []),
   setup({ config: settings, agent, server, runtime, logger, extend }) {
     if (settings === undefined) return undefined;
-    if (server === undefined || !agent.config.snapshotCopy) throw invalid("a replica is read-only. Remove snapshot_copy = false");
-    if (agent.config.acl.isEnabled) throw invalid("a replica has no tokens, so it cannot enforce ACLs. Remove acl.enabled");
-    if (runtime.httpClient === undefined) throw invalid("this runtime has no HTTP client");
-    if (agent.config.restore !== "") throw invalid("a replica gets its rows from the origin. Remove restore");
+    if (server === undefined || !agent.config.snapshotCopy)
+      throw followConfigError("a replica is read-only. Remove snapshot_copy = false");
+    if (agent.config.acl.isEnabled)
+      throw followConfigError("a replica has no tokens, so it cannot enforce ACLs. Remove acl.enabled");
+    if (runtime.httpClient === undefined) throw followConfigError("this runtime has no HTTP client");
+    if (agent.config.restore !== "") throw followConfigError("a replica gets its rows from the origin. Remove restore");
     if (agent.config.dns.maxStale < dnsMaxStaleDefault || agent.config.discoveryMaxStale > 0)
-      throw invalid("a replica has no leader to ask for newer rows. Remove dns_config.max_stale and discovery_max_stale");
-    const origin = new Origin(settings, runtime.httpClient, agent.config.datacenter);
+      throw followConfigError(
+        "a replica has no leader to ask for newer rows. Remove dns_config.max_stale and discovery_max_stale",
+      );
+    const origin = new OriginClient(settings, runtime.httpClient, agent.config.datacenter);
     const replica = new Replica({ settings, origin, server, runtime, logger });
     extend(httpMiddleware, { path: "/v1/*", handler: guard(replica) });
-    extend(restoreBlockers, restoreRefusal);
+    extend(restoreBlockers, restoreDeniedMessage);
     // DNS and readers in this process do not pass through the middleware.
     extend(queryPrerequisites, {
       blocks: () => !replica.isReadable,
       async prepare() {
-        const refusal = await replica.refusal();
-        if (refusal !== undefined) throw new AgentError("no-leader", { message: refusal });
+        const rejectReason = await replica.rejectReason();
+        if (rejectReason !== undefined) throw new AgentError("no-leader", { message: rejectReason });
       },
     });
     return { start: () => replica.start(), stop: () => replica.stop() };
@@ -53,10 +57,10 @@ function guard(replica: Replica): HttpMiddleware["handler"] {
   return async (context, next) => {
     const { method, path } = context.req;
     // The store refuses too, but only after the whole file has arrived.
-    if (path === "/v1/snapshot" && method === "PUT") return new Response(restoreRefusal, { status: 403 });
+    if (path === "/v1/snapshot" && method === "PUT") return new Response(restoreDeniedMessage, { status: 403 });
     if (aboutAgent.test(path)) return next();
-    const refusal = await replica.refusal();
-    if (refusal !== undefined) return unavailable(refusal);
+    const rejectReason = await replica.rejectReason();
+    if (rejectReason !== undefined) return unavailable(rejectReason);
     const { loads } = replica;
     await next();
     const { age } = replica;

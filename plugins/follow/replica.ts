@@ -24,9 +24,9 @@ import {
   toHex,
   utf8,
 } from "../../core/plugin/mod.ts";
-import { type Batch, type Cursor, type Origin, streamsOf } from "./origin.ts";
-import { affectsOtherRows, difference, inOrder, operationsOf, type Stream } from "./rows.ts";
-import { type FollowSettings, invalid } from "./settings.ts";
+import { type ChangeBatch, type Cursor, type OriginClient, streamsOf } from "./origin.ts";
+import { affectsOtherRows, diffOperations, orderOperations, operationsOf, type ReplicationStream } from "./rows.ts";
+import { type FollowSettings, followConfigError } from "./settings.ts";
 
 const fileName = "follow";
 const retryFirst: Millis = 100;
@@ -57,7 +57,7 @@ interface Saved {
 
 interface ReplicaOptions {
   readonly settings: FollowSettings;
-  readonly origin: Origin;
+  readonly origin: OriginClient;
   readonly server: ServerContext;
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -65,7 +65,7 @@ interface ReplicaOptions {
 
 export class Replica {
   readonly #options: ReplicaOptions;
-  readonly #streams: readonly Stream[];
+  readonly #streams: readonly ReplicationStream[];
   readonly #cancel = new CancelSource();
   #digest = "";
   #progress: (Progress | null)[];
@@ -105,7 +105,7 @@ export class Replica {
     if (saved?.settings === this.#digest) this.#progress = [...saved.streams];
     else {
       if (saved === undefined && (await this.#removals([{ prefix: "" }, {}])).length > 0)
-        throw invalid("this server has data of its own, which the replica would erase. Use an empty data directory");
+        throw followConfigError("this server has data of its own, which the replica would erase. Use an empty data directory");
       // The file says first that no row is valid, in case the agent is killed during the removal.
       await server.files.put(fileName, utf8(JSON.stringify({ settings: "", streams: [] })));
     }
@@ -138,7 +138,7 @@ export class Replica {
   }
 
   /** Waits a while for the rows. Resolves with the reason if they still cannot be read. */
-  async refusal(): Promise<string | undefined> {
+  async rejectReason(): Promise<string | undefined> {
     const { clock } = this.#options.runtime;
     const end = clock.monotonic() + loadWaitMax;
     while (!this.isReadable) {
@@ -160,7 +160,7 @@ export class Replica {
     await Promise.all(this.#streams.map((stream, at) => this.#follow(stream, at)));
   }
 
-  #follow(stream: Stream, at: number): Promise<void> {
+  #follow(stream: ReplicationStream, at: number): Promise<void> {
     let needsState = false;
     let blocks = false;
     return this.#retrying(at, async () => {
@@ -169,7 +169,7 @@ export class Replica {
       needsState ||= known === undefined || this.#now() - known.compared > comparisonInterval;
       const waits = blocks;
       blocks = false;
-      const asked = this.#now();
+      const requestedAt = this.#now();
       const batch = await origin
         .read(stream, needsState ? undefined : known, waits, this.#cancel)
         .catch(async (error: unknown) => {
@@ -186,7 +186,7 @@ export class Replica {
         if (!needsState) return "again";
       }
       // A state is as old as its request, however long the transfer takes.
-      const contact = (waits && !needsState ? this.#now() : asked) - batch.age;
+      const contact = (waits && !needsState ? this.#now() : requestedAt) - batch.age;
       if (needsState || known === undefined) await this.#load(stream, at, batch, contact);
       else {
         // If this throws, the rows may be half written, and only the state can repair them.
@@ -197,7 +197,7 @@ export class Replica {
       blocks = batch.isLast;
       if (batch.isLast) this.#starting.delete(at);
       // A proxy with a cache may answer at once, however often it is asked.
-      if (waits && this.#now() - asked < retryFirst && batch.cursor.index === known?.index)
+      if (waits && this.#now() - requestedAt < retryFirst && batch.cursor.index === known?.index)
         await pause(runtime.clock, retryFirst, this.#cancel);
       return "again";
     });
@@ -225,19 +225,19 @@ export class Replica {
   }
 
   /** Makes the rows equal to the state in `batch`. Rows that are equal already keep their index. */
-  async #load(stream: Stream, at: number, { changes, cursor }: Batch, contact: EpochMillis): Promise<void> {
+  async #load(stream: ReplicationStream, at: number, { changes, cursor }: ChangeBatch, contact: EpochMillis): Promise<void> {
     const { server, settings, runtime } = this.#options;
     const wanted = await inTurns(runtime.clock, operationsOf(changes(), settings));
-    const ops = inOrder(await inTurns(runtime.clock, difference(server.catalogReader, stream, wanted)));
+    const ops = orderOperations(await inTurns(runtime.clock, diffOperations(server.catalogReader, stream, wanted)));
     await this.#apply(at, ops, { ...cursor, contact, compared: this.#now() });
   }
 
   /** Returns false if the changes do not tell what became of the rows. */
-  async #advance(at: number, known: Progress, batch: Batch, contact: EpochMillis): Promise<boolean> {
+  async #advance(at: number, known: Progress, batch: ChangeBatch, contact: EpochMillis): Promise<boolean> {
     const { server, settings, runtime } = this.#options;
     const changes = batch.changes();
     if (changes.some(affectsOtherRows)) return false;
-    const ops = inOrder(await inTurns(runtime.clock, operationsOf(changes, settings, server.catalogReader)));
+    const ops = orderOperations(await inTurns(runtime.clock, operationsOf(changes, settings, server.catalogReader)));
     await this.#apply(at, ops, { ...known, ...batch.cursor, contact: batch.isLast ? contact : known.contact });
     return true;
   }
@@ -256,7 +256,7 @@ export class Replica {
     await this.#invalidate(at);
   }
 
-  async #remove(stream: Stream, at: number): Promise<void> {
+  async #remove(stream: ReplicationStream, at: number): Promise<void> {
     if (this.#progress[at] !== null) await this.#invalidate(at);
     await this.#write(await this.#removals([stream]));
     // The rows must go even on a full disk, so the file may still have their cursor.
@@ -268,11 +268,11 @@ export class Replica {
     return this.#save(at, null);
   }
 
-  async #removals(streams: readonly Stream[]): Promise<readonly TxnOp[]> {
+  async #removals(streams: readonly ReplicationStream[]): Promise<readonly TxnOp[]> {
     const { server, runtime } = this.#options;
     const all: (readonly TxnOp[])[] = [];
     for (const stream of streams)
-      all.push(inOrder(await inTurns(runtime.clock, difference(server.catalogReader, stream, new Map()))));
+      all.push(orderOperations(await inTurns(runtime.clock, diffOperations(server.catalogReader, stream, new Map()))));
     return all.flat();
   }
 
@@ -282,8 +282,10 @@ export class Replica {
       if (this.#cancel.aborted) throw new AgentError("closed", { message: "The agent is stopping" });
       const part = ops.slice(from, from + countOfFirst(ops, from));
       const result = await server.raft.write({ kind: "txn", ops: part, now: server.store.now() });
-      const refusal = result.kind === "rejected" ? result.message : result.kind === "txn" ? result.errors[0]?.what : undefined;
-      if (refusal !== undefined) throw new AgentError("rejected", { message: `failed to apply a replicated record: ${refusal}` });
+      const rejectReason =
+        result.kind === "rejected" ? result.message : result.kind === "txn" ? result.errors[0]?.what : undefined;
+      if (rejectReason !== undefined)
+        throw new AgentError("rejected", { message: `failed to apply a replicated record: ${rejectReason}` });
       from += part.length;
     }
   }

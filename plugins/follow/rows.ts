@@ -12,7 +12,7 @@ import {
 import type { FollowSettings } from "./settings.ts";
 
 /** Rows with a cursor of their own: the keys below `prefix`, or else the catalog. */
-export interface Stream {
+export interface ReplicationStream {
   readonly prefix?: string;
 }
 
@@ -41,8 +41,8 @@ export function affectsOtherRows({ Kind: kind, Before: before, After: after }: W
 
 /** A check keeps the former name of a renamed service, so its name alone cannot select it. */
 function hasServiceOf(catalog: CatalogReader, { Node: node, ServiceID: serviceId }: Wire): boolean {
-  const { answer } = catalog.evaluate<"nodeServices">({ kind: "nodeServices", node });
-  return answer?.services.some(({ id }) => caseInsensitiveKey(id) === caseInsensitiveKey(serviceId)) === true;
+  const { result } = catalog.evaluate<"nodeServices">({ kind: "nodeServices", node });
+  return result?.services.some(({ id }) => caseInsensitiveKey(id) === caseInsensitiveKey(serviceId)) === true;
 }
 
 /** The last state of each changed row. Applying it twice does no harm. A state has no `held`. */
@@ -61,7 +61,7 @@ export function* operationsOf(changes: readonly WireChange[], settings: FollowSe
 }
 
 /** The operations that turn the stream's rows in `catalog` into `wanted`. */
-export function* difference(catalog: CatalogReader, stream: Stream, wanted: Operations): Steps<Operations> {
+export function* diffOperations(catalog: CatalogReader, stream: ReplicationStream, wanted: Operations): Steps<Operations> {
   const operations: Operations = new Map();
   for (const [id, op] of wanted) {
     yield;
@@ -73,7 +73,7 @@ export function* difference(catalog: CatalogReader, stream: Stream, wanted: Oper
   const query = { kind: "changes", resets: true, kinds, prefix: stream.prefix } as const;
   const long = catalog.evaluateLong(query);
   try {
-    for (const item of long?.items() ?? (catalog.evaluate<"changes">(query).answer as Iterable<unknown>)) {
+    for (const item of long?.items() ?? (catalog.evaluate<"changes">(query).result as Iterable<unknown>)) {
       yield;
       const held = item === undefined ? undefined : heldOf(item as Change);
       if (held === undefined) continue;
@@ -93,7 +93,7 @@ export function* difference(catalog: CatalogReader, stream: Stream, wanted: Oper
 }
 
 /** Deletions come first, and a row is set after those that it names. */
-export function inOrder(operations: Operations): readonly TxnOp[] {
+export function orderOperations(operations: Operations): readonly TxnOp[] {
   const all = [...operations.values()];
   const of = (verb: string, tables: readonly string[]) =>
     tables.flatMap((on) => all.filter((op) => op.verb === verb && op.on === on));

@@ -18,18 +18,18 @@ const keys = ["address", "token", "kv_prefixes", "services"];
 export function parseSettings(section: unknown): FollowSettings | undefined {
   if (section === undefined) return undefined;
   const block = (Array.isArray(section) && section.length === 1 ? section[0] : section) as Json;
-  if (!isObject(block)) throw invalid(`expected one block with ${keys.join(", ")}`);
+  if (!isObject(block)) throw followConfigError(`expected one block with ${keys.join(", ")}`);
   const unknown = Object.keys(block).find((key) => !keys.includes(key));
-  if (unknown !== undefined) throw invalid(`unknown key ${JSON.stringify(unknown)}. The keys are ${keys.join(", ")}`);
+  if (unknown !== undefined) throw followConfigError(`unknown key ${JSON.stringify(unknown)}. The keys are ${keys.join(", ")}`);
   const { address, token = "", kv_prefixes = [], services = [] } = block;
-  if (typeof token !== "string" || !/^[!-~]*$/.test(token)) throw invalid("token must be ASCII text without spaces");
+  if (typeof token !== "string" || !/^[!-~]*$/.test(token)) throw followConfigError("token must be ASCII text without spaces");
   const prefixes = textsOf(kv_prefixes, "kv_prefixes");
-  if (prefixes.some((prefix) => prefix.startsWith("/"))) throw invalid("kv_prefixes must not begin with a slash");
+  if (prefixes.some((prefix) => prefix.startsWith("/"))) throw followConfigError("kv_prefixes must not begin with a slash");
   const names = textsOf(services, "services").map(foldCase);
   if (names.some((name) => name === "" || (name !== "*" && name.includes("*"))))
-    throw invalid('services takes whole names, or "*" for all');
+    throw followConfigError('services takes whole names, or "*" for all');
   if (prefixes.length + names.length === 0)
-    throw invalid('nothing is selected. Set kv_prefixes or services: [""] selects all keys, and ["*"] all services');
+    throw followConfigError('nothing is selected. Set kv_prefixes or services: [""] selects all keys, and ["*"] all services');
   const kvPrefixes = prefixes.filter((prefix) => !prefixes.some((other) => other !== prefix && prefix.startsWith(other)));
   return { address: addressOf(address), token, kvPrefixes, services: names };
 }
@@ -37,17 +37,17 @@ export function parseSettings(section: unknown): FollowSettings | undefined {
 function addressOf(address: unknown): string {
   const url = typeof address === "string" && URL.canParse(address) ? new URL(address) : undefined;
   if (url === undefined || !["http:", "https:"].includes(url.protocol) || url.username + url.password + url.search + url.hash)
-    throw invalid('address must be a URL such as "https://consul.example.com:8501", without a user or a query');
+    throw followConfigError('address must be a URL such as "https://consul.example.com:8501", without a user or a query');
   if (!isSecureUrl(url))
-    throw invalid("address must begin with https:// unless it is a loopback address, because the token is sent there");
+    throw followConfigError("address must begin with https:// unless it is a loopback address, because the token is sent there");
   return url.origin + url.pathname.replace(/\/+$/, "");
 }
 
 function textsOf(list: Json, key: string): readonly string[] {
   if (Array.isArray(list) && list.every((item) => typeof item === "string")) return [...new Set<string>(list)].sort();
-  throw invalid(`${key} must be a list of strings`);
+  throw followConfigError(`${key} must be a list of strings`);
 }
 
-export function invalid(problem: string): AgentError {
-  return new AgentError("config-invalid", { message: `Cannot use the block follow: ${problem}` });
+export function followConfigError(reason: string): AgentError {
+  return new AgentError("config-invalid", { message: `Cannot use the block follow: ${reason}` });
 }

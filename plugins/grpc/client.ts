@@ -11,7 +11,7 @@ import {
   type Millis,
   withTimeout,
 } from "../../core/plugin/mod.ts";
-import { code, contentType, framed, headerIn, messagesOf, tokenHeader } from "./grpc.ts";
+import { statusCodes, contentType, frameMessage, headerValue, messagesOf, tokenHeader } from "./grpc.ts";
 
 export interface Dialer {
   readonly http2: Http2;
@@ -19,7 +19,7 @@ export interface Dialer {
   readonly connect: () => Promise<ByteStream>;
 }
 
-const answerBytesMax = 4096;
+const responseBytesMax = 4096;
 const callTimeout: Millis = 30_000;
 
 /** Consul's servers tell errors apart only by their text. */
@@ -30,7 +30,7 @@ const errorCodes: readonly (readonly [text: string, code: ErrorCode])[] = [
 ];
 
 /** Calls a method with one answer, on a connection of its own. Rejects with the server's text. */
-export async function callOnce(dialer: Dialer, path: string, request: Bytes, options: WriteOptions): Promise<Bytes> {
+export async function callUnary(dialer: Dialer, path: string, request: Bytes, options: WriteOptions): Promise<Bytes> {
   const { token = "", cancel } = options;
   const connection = await dialer.connect();
   const abort = abortWith(cancel, {
@@ -40,30 +40,30 @@ export async function callOnce(dialer: Dialer, path: string, request: Bytes, opt
     connection.write(Uint8Array.of(firstByte.grpc));
     const session = dialer.http2.connect(connection);
     const headers = [":method", "POST", ":path", path, "content-type", contentType, "te", "trailers", tokenHeader, token];
-    const answer = answerOf(session.request(headers, framed(request)));
-    return await withTimeout(dialer.clock, callTimeout, answer, "The server did not answer in time");
+    const response = readResponse(session.request(headers, frameMessage(request)));
+    return await withTimeout(dialer.clock, callTimeout, response, "The server did not answer in time");
   } finally {
     abort();
   }
 }
 
-async function answerOf(stream: Http2Stream): Promise<Bytes> {
-  let answer: Bytes | undefined;
+async function readResponse(stream: Http2Stream): Promise<Bytes> {
+  let response: Bytes | undefined;
   try {
-    for await (const message of messagesOf(stream, answerBytesMax)) answer = message;
+    for await (const message of messagesOf(stream, responseBytesMax)) response = message;
   } catch (error) {
     // The status may have arrived before the end, and says more.
     if (!hasErrorCode(error, "connection-closed")) throw error;
   }
-  const status = headerIn(stream.headers, "grpc-status");
-  if (status === String(code.ok) && answer !== undefined) return answer;
+  const status = headerValue(stream.headers, "grpc-status");
+  if (status === String(statusCodes.ok) && response !== undefined) return response;
   if (status === "")
     throw new AgentError("connection-closed", {
       message: "The server closed the connection without an answer. Older servers have no gRPC: send the request to a server",
     });
-  const message = percentDecoded(headerIn(stream.headers, "grpc-message")) || `The server answered with the status ${status}`;
+  const message = percentDecoded(headerValue(stream.headers, "grpc-message")) || `The server answered with the status ${status}`;
   const known =
-    status === String(code.unimplemented) ? "unknown-method" : errorCodes.find(([text]) => message.includes(text))?.[1];
+    status === String(statusCodes.unimplemented) ? "unknown-method" : errorCodes.find(([text]) => message.includes(text))?.[1];
   throw new AgentError(known ?? "rejected", { message });
 }
 

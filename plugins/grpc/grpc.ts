@@ -2,7 +2,7 @@
 import type { Http2Headers, Http2Stream } from "../../core/agent/internal.ts";
 import { AgentError, type Bytes, type Cancel, concat } from "../../core/plugin/mod.ts";
 
-export const code = {
+export const statusCodes = {
   ok: 0,
   unknown: 2,
   invalidArgument: 3,
@@ -18,7 +18,7 @@ export interface Status {
   readonly message: string;
 }
 
-export const ok: Status = { code: code.ok, message: "" };
+export const ok: Status = { code: statusCodes.ok, message: "" };
 
 /** A call with one request. An error that it throws becomes the status, with its text. */
 export type Method = (call: Call) => Promise<Status>;
@@ -29,7 +29,7 @@ export interface Call {
   header(name: string): string;
   /** Aborted when the client cancels the call, or is gone. */
   readonly cancel: Cancel;
-  /** Sends {@link framed} messages, and waits while the client does not read. */
+  /** Sends {@link frameMessage} messages, and waits while the client does not read. */
   send(frames: Bytes, headers?: Http2Headers): Promise<void>;
 }
 
@@ -38,7 +38,7 @@ export const tokenHeader = "x-consul-token";
 /** A flag for compression, and the length. */
 const prefixBytes = 5;
 
-export function framed(message: Bytes): Bytes {
+export function frameMessage(message: Bytes): Bytes {
   const frame = new Uint8Array(prefixBytes + message.length);
   new DataView(frame.buffer).setUint32(1, message.length);
   frame.set(message, prefixBytes);
@@ -75,7 +75,7 @@ function lengthOf(frame: Bytes, bytesMax: number): number {
   return length;
 }
 
-export function headerIn(headers: Http2Headers, name: string): string {
+export function headerValue(headers: Http2Headers, name: string): string {
   for (let at = 0; at < headers.length; at += 2) if (headers[at] === name) return headers[at + 1] as string;
   return "";
 }

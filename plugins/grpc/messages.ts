@@ -1,15 +1,15 @@
 /** Consul's gRPC messages, as far as they are used here. Fields for peering are left out. */
-import type { Message, Type } from "./protobuf.ts";
+import type { MessageDescriptor, ProtoFieldType } from "./protobuf.ts";
 
-const strings: Type = { list: "string" };
-const stringMap: Type = { map: "string" };
+const strings: ProtoFieldType = { list: "string" };
+const stringMap: ProtoFieldType = { map: "string" };
 const raftIndex = ["RaftIndex", { embedded: { 1: ["CreateIndex", "uint64"], 2: ["ModifyIndex", "uint64"] } }] as const;
 /** It is empty outside Consul Enterprise. An agent that gets a service without it crashes. */
 const enterpriseMeta = ["EnterpriseMeta", { required: {} }] as const;
 const locality = ["Locality", { optional: { 1: ["Region", "string"], 2: ["Zone", "string"] } }] as const;
 const meshGateway = ["MeshGateway", { required: { 1: ["Mode", "string"] } }] as const;
 
-const node: Message = {
+const node: MessageDescriptor = {
   1: ["ID", "string"],
   2: ["Node", "string"],
   3: ["Address", "string"],
@@ -20,7 +20,7 @@ const node: Message = {
   10: locality,
 };
 
-const upstream: Message = {
+const upstream: MessageDescriptor = {
   1: ["DestinationType", "string"],
   2: ["DestinationNamespace", "string"],
   3: ["DestinationName", "string"],
@@ -36,7 +36,7 @@ const upstream: Message = {
   13: ["DestinationPeer", "string"],
 };
 
-const exposedPath: Message = {
+const exposedPath: MessageDescriptor = {
   1: ["ListenerPort", "int32"],
   2: ["Path", "string"],
   3: ["LocalPathPort", "int32"],
@@ -44,7 +44,7 @@ const exposedPath: Message = {
   5: ["ParsedFromCheck", "bool"],
 };
 
-const envoyExtension: Message = {
+const envoyExtension: MessageDescriptor = {
   1: ["Name", "string"],
   2: ["Required", "bool"],
   3: ["Arguments", "object"],
@@ -52,7 +52,7 @@ const envoyExtension: Message = {
   5: ["EnvoyVersion", "string"],
 };
 
-const accessLogs: Message = {
+const accessLogs: MessageDescriptor = {
   1: ["Enabled", "bool"],
   2: ["DisableListenerLogs", "bool"],
   3: ["Type", "string"],
@@ -61,7 +61,7 @@ const accessLogs: Message = {
   6: ["TextFormat", "string"],
 };
 
-const proxy: Message = {
+const proxy: MessageDescriptor = {
   1: ["DestinationServiceName", "string"],
   2: ["DestinationServiceID", "string"],
   3: ["LocalServiceAddress", "string"],
@@ -77,7 +77,7 @@ const proxy: Message = {
   13: ["AccessLogs", { required: accessLogs }],
 };
 
-const service: Message = {
+const service: MessageDescriptor = {
   1: ["Kind", "string"],
   2: ["ID", "string"],
   3: ["Service", "string"],
@@ -98,7 +98,7 @@ const service: Message = {
   20: ["Ports", { list: { required: { 1: ["Port", "int32"], 2: ["Name", "string"], 3: ["Default", "bool"] } } }],
 };
 
-const checkDefinition: Message = {
+const checkDefinition: MessageDescriptor = {
   1: ["HTTP", "string"],
   2: ["TLSSkipVerify", "bool"],
   3: ["Header", { map: { wrapped: strings } }],
@@ -127,7 +127,7 @@ const checkDefinition: Message = {
   26: ["SessionName", "string"],
 };
 
-const check: Message = {
+const check: MessageDescriptor = {
   1: ["Node", "string"],
   2: ["CheckID", "string"],
   3: ["Name", "string"],
@@ -146,18 +146,18 @@ const check: Message = {
   16: ["Timeout", "string"],
 };
 
-const checkServiceNode: Message = {
+const checkServiceNode: MessageDescriptor = {
   1: ["Node", { required: node }],
   2: ["Service", { required: service }],
   3: ["Checks", { list: { required: check } }],
 };
 
 /** The payload of an event. */
-export const serviceHealth: Message = { 1: ["Op", "int32"], 2: ["CheckServiceNode", { required: checkServiceNode }] };
+export const serviceHealth: MessageDescriptor = { 1: ["Op", "int32"], 2: ["CheckServiceNode", { required: checkServiceNode }] };
 export const healthOp = { register: 0, deregister: 1 } as const;
 
 /** Its parts are encoded apart, so that many events can share them. */
-export const event: Message = {
+export const event: MessageDescriptor = {
   1: ["Index", "uint64"],
   2: ["EndOfSnapshot", "bool"],
   3: ["NewSnapshotToFollow", "bool"],
@@ -165,7 +165,7 @@ export const event: Message = {
   10: ["ServiceHealth", "encoded"],
 };
 
-export const subscribeRequest: Message = {
+export const subscribeRequest: MessageDescriptor = {
   1: ["Topic", "int32"],
   2: ["Key", "string"],
   3: ["Token", "string"],
@@ -183,10 +183,10 @@ export const subscribeRequest: Message = {
 };
 export const topic = { health: 1, mesh: 2 } as const;
 
-export const transferLeaderRequest: Message = { 1: ["ID", "string"] };
-export const transferLeaderResponse: Message = { 1: ["Success", "bool"] };
+export const transferLeaderRequest: MessageDescriptor = { 1: ["ID", "string"] };
+export const transferLeaderResponse: MessageDescriptor = { 1: ["Success", "bool"] };
 
 /** The name is that of a service or of a peering. */
-export const peeringRequest: Message = { 1: ["Name", "string"] };
+export const peeringRequest: MessageDescriptor = { 1: ["Name", "string"] };
 /** Agents before 1.16 read the index from the answers about trust bundles, not from a header. */
-export const trustBundleResponse: Message = { 1: ["Index", "uint64"] };
+export const trustBundleResponse: MessageDescriptor = { 1: ["Index", "uint64"] };

@@ -7,8 +7,8 @@ import {
   type Caller,
   type Random,
   type ServerContext,
-  waitOf,
-  whilePermissionsLast,
+  effectiveWait,
+  untilPermissionsChange,
   withJitter,
 } from "../../core/agent/internal.ts";
 import {
@@ -21,7 +21,7 @@ import {
   parseDuration,
   type Permission,
 } from "../../core/plugin/mod.ts";
-import { type Call, framed, type Method, ok, tokenHeader } from "./grpc.ts";
+import { type Call, frameMessage, type Method, ok, tokenHeader } from "./grpc.ts";
 import { peeringRequest, trustBundleResponse } from "./messages.ts";
 import { decodeMessage, encodeMessage } from "./protobuf.ts";
 
@@ -57,7 +57,7 @@ export function peeringMethods(options: PeeringOptions): readonly (readonly [pat
   ];
 }
 
-function unchanging(options: PeeringOptions, needs: Needs, answer: Bytes): Method {
+function unchanging(options: PeeringOptions, needs: Needs, response: Bytes): Method {
   const { clock, acl, store } = options;
   return async (call) => {
     const name = decodeMessage(peeringRequest, call.request).text("Name");
@@ -70,7 +70,7 @@ function unchanging(options: PeeringOptions, needs: Needs, answer: Bytes): Metho
     const wait = waitFor(call, options);
     const caller = await admit();
     if (wait > 0) {
-      await whilePermissionsLast(acl, call, caller, (cancel) => {
+      await untilPermissionsChange(acl, call, caller, (cancel) => {
         return new Promise((resolve) => {
           const timer = clock.after(wait, resolve);
           cancel.addEventListener("abort", () => resolve(timer.cancel()));
@@ -80,7 +80,7 @@ function unchanging(options: PeeringOptions, needs: Needs, answer: Bytes): Metho
       await admit();
     }
     const meta = { index, knownleader: store.hasLeader(), lastcontact: "0s", backend: "blocking-query" };
-    await call.send(framed(answer), Object.entries(meta).flat().map(String));
+    await call.send(frameMessage(response), Object.entries(meta).flat().map(String));
     return ok;
   };
 }
@@ -88,9 +88,9 @@ function unchanging(options: PeeringOptions, needs: Needs, answer: Bytes): Metho
 /** As for every blocking query, up to a sixteenth is added, so that callers drift apart. */
 function waitFor(call: Call, { agent, random }: PeeringOptions): Millis {
   const minIndex = call.header("min-query-index") || "0";
-  const asked = parseDuration(call.header("max-query-time") || "0");
-  if (!/^\d+$/.test(minIndex) || asked.kind !== "duration")
+  const requestedWait = parseDuration(call.header("max-query-time") || "0");
+  if (!/^\d+$/.test(minIndex) || requestedWait.kind !== "duration")
     throw new AgentError("bad-request", { message: "min-query-index must be a number, and max-query-time a duration" });
   if (Number(minIndex) < index) return 0;
-  return withJitter(random, waitOf(agent.config, Math.max(asked.millis, 0)));
+  return withJitter(random, effectiveWait(agent.config, Math.max(requestedWait.millis, 0)));
 }

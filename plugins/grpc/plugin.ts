@@ -21,7 +21,7 @@ export const grpcPlugin: Plugin = {
     if (http2 === undefined) return;
     if (client !== undefined)
       extend(leadershipTransfers, async (id, where) =>
-        (await import("./transfer-leader.ts")).askForTransfer({ http2, clock, connect: client.connect }, id, where),
+        (await import("./transfer-leader.ts")).requestLeaderTransfer({ http2, clock, connect: client.connect }, id, where),
       );
     if (server === undefined) return;
     let loading: Promise<(connection: ByteStream) => Promise<void>> | undefined;

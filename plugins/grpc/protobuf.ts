@@ -7,9 +7,9 @@ import { depthMax, type Encodable, Fields, Float, Malformed, type Struct, type V
 import { type Bytes, emptyBytes, messageOf, text } from "../../core/plugin/mod.ts";
 
 /** The fields of a message, by their numbers. */
-export type Message = Readonly<Record<number, readonly [name: string, type: Type]>>;
+export type MessageDescriptor = Readonly<Record<number, readonly [name: string, type: ProtoFieldType]>>;
 
-export type Type =
+export type ProtoFieldType =
   | "string"
   | "bool"
   | "int32"
@@ -18,16 +18,16 @@ export type Type =
   | "object" //    google.protobuf.Struct; free-form data
   | "encoded" //   a message that is given and returned as bytes
   /** Written even if the struct lacks it, because Consul's agents do not look for nil. */
-  | { readonly required: Message }
-  | { readonly optional: Message }
+  | { readonly required: MessageDescriptor }
+  | { readonly optional: MessageDescriptor }
   /** The struct has these fields among its own. */
-  | { readonly embedded: Message }
+  | { readonly embedded: MessageDescriptor }
   /** A message whose only field, number 1, is the value. */
-  | { readonly wrapped: Type }
+  | { readonly wrapped: ProtoFieldType }
   /** Not of numbers, which would be packed. */
-  | { readonly list: Type }
+  | { readonly list: ProtoFieldType }
   /** The keys are strings. */
-  | { readonly map: Type };
+  | { readonly map: ProtoFieldType };
 
 const nanosPerSecond = 1_000_000_000n;
 /** The fields of google.protobuf.Value. */
@@ -35,7 +35,7 @@ const free = { null: 1, number: 2, string: 3, bool: 4, object: 5, list: 6 } as c
 
 const writer = new BinaryWriter();
 
-export function encodeMessage(message: Message, struct: Struct): Bytes {
+export function encodeMessage(message: MessageDescriptor, struct: Struct): Bytes {
   try {
     writeFields(message, struct);
   } catch (error) {
@@ -46,7 +46,7 @@ export function encodeMessage(message: Message, struct: Struct): Bytes {
 }
 
 /** Skips unknown fields. Throws `Malformed`. The work is linear in the number of bytes. */
-export function decodeMessage(message: Message, bytes: Bytes): Fields {
+export function decodeMessage(message: MessageDescriptor, bytes: Bytes): Fields {
   try {
     return new Fields(readFields(message, bytes, new Map()));
   } catch (error) {
@@ -54,16 +54,16 @@ export function decodeMessage(message: Message, bytes: Bytes): Fields {
   }
 }
 
-function writeFields(message: Message, struct: Struct): void {
+function writeFields(message: MessageDescriptor, struct: Struct): void {
   for (const number in message) {
-    const [name, type] = message[number] as Message[number];
+    const [name, type] = message[number] as MessageDescriptor[number];
     const value = typeof type === "object" && "embedded" in type ? struct : struct[name];
     if (value) write(Number(number), type, value);
     else if (typeof type === "object" && "required" in type) write(Number(number), type, {});
   }
 }
 
-function write(number: number, type: Type, value: Encodable): void {
+function write(number: number, type: ProtoFieldType, value: Encodable): void {
   if (type === "string") writer.tag(number, WireType.LengthDelimited).string(value as string);
   else if (type === "encoded") writer.tag(number, WireType.LengthDelimited).bytes(value as Bytes);
   else if (type === "bool") writer.tag(number, WireType.Varint).bool(value === true);
@@ -110,7 +110,12 @@ function writeFree(value: Encodable): void {
     });
 }
 
-function messageIn(type: Extract<Type, { required: Message } | { optional: Message } | { embedded: Message }>): Message {
+function messageIn(
+  type: Extract<
+    ProtoFieldType,
+    { required: MessageDescriptor } | { optional: MessageDescriptor } | { embedded: MessageDescriptor }
+  >,
+): MessageDescriptor {
   return "required" in type ? type.required : "optional" in type ? type.optional : type.embedded;
 }
 
@@ -128,7 +133,7 @@ function* rawFields(bytes: Raw): Generator<readonly [number: number, raw: Raw]> 
   }
 }
 
-function readFields(message: Message, bytes: Raw, struct: Map<string, Value>): Map<string, Value> {
+function readFields(message: MessageDescriptor, bytes: Raw, struct: Map<string, Value>): Map<string, Value> {
   for (const [number, raw] of rawFields(bytes)) {
     const field = message[number];
     if (field === undefined) continue;
@@ -140,7 +145,7 @@ function readFields(message: Message, bytes: Raw, struct: Map<string, Value>): M
 }
 
 /** `earlier` is the list or the map to which a repeated field adds. */
-function read(type: Type, raw: Raw, earlier?: Value): Value {
+function read(type: ProtoFieldType, raw: Raw, earlier?: Value): Value {
   if (type === "string" || type === "encoded") return bytesOf(raw);
   if (type === "bool") return varintOf(raw) !== 0n;
   if (type === "int32") return Number(BigInt.asIntN(32, varintOf(raw)));

@@ -3,34 +3,34 @@
  * and they share the connection and the failover of all other calls to that datacenter.
  */
 import {
-  type CheckedInstance,
+  type CheckServiceNode,
   type Feed,
   keyOf,
   queryOf,
   readKey,
   type ReadOptions,
-  replaced,
+  stateReplacedReason,
   type SharedTurns,
-  type Subject,
+  type SubscriptionKey,
 } from "../../core/agent/internal.ts";
 import type { StoreApi } from "../../core/plugin/mod.ts";
 
 /** Runs until the feed ends. The other datacenter checks the token. Rejects with its errors. */
 export async function fillFromRemote(
   feed: Feed,
-  subject: Subject,
+  subject: SubscriptionKey,
   { store, options, turns }: { readonly store: StoreApi; readonly options: ReadOptions; readonly turns: SharedTurns },
 ): Promise<void> {
   const query = queryOf(subject);
   const key = readKey(query, options, ["subscription"]);
-  const read = { key, query, options, render: (instances: readonly CheckedInstance[]) => ({ instances }) };
+  const read = { key, query, options, render: (instances: readonly CheckServiceNode[]) => ({ instances }) };
   for (let minIndex = 0; !feed.ended.aborted; ) {
     const { meta, rendered } = await store.readShared<"checkedInstances", ReturnType<typeof read.render>>(read, {
       minIndex,
       wait: 0,
       cancel: feed.ended,
     });
-    if (meta.index < minIndex) return feed.ended.abort(replaced);
+    if (meta.index < minIndex) return feed.ended.abort(stateReplacedReason);
     minIndex = Math.max(meta.index, 1);
     const gone = new Set(feed.instances.keys());
     for (const instance of rendered.instances) {

@@ -11,7 +11,7 @@ import {
   utf8,
   withTimeout,
 } from "../../core/plugin/mod.ts";
-import { code, contentType, headerIn, type Method, messagesOf, type Status } from "./grpc.ts";
+import { statusCodes, contentType, headerValue, type Method, messagesOf, type Status } from "./grpc.ts";
 import { peeringMethods } from "./peering.ts";
 import { subscribeMethod, subscribePath } from "./subscribe.ts";
 import { transferLeaderMethod, transferLeaderPath } from "./transfer-leader.ts";
@@ -28,12 +28,12 @@ const statusTextLengthMax = 1024;
 
 /** Consul gives all other errors the code "unknown", and its agents look at the text. */
 const codes: Partial<Record<ErrorCode, number>> = {
-  "bad-request": code.invalidArgument,
-  "too-large": code.resourceExhausted,
-  "rate-limited": code.resourceExhausted,
-  "not-supported": code.unimplemented,
-  timeout: code.deadlineExceeded,
-  closed: code.unavailable,
+  "bad-request": statusCodes.invalidArgument,
+  "too-large": statusCodes.resourceExhausted,
+  "rate-limited": statusCodes.resourceExhausted,
+  "not-supported": statusCodes.unimplemented,
+  timeout: statusCodes.deadlineExceeded,
+  closed: statusCodes.unavailable,
 };
 const responseHeaders = [":status", "200", "content-type", contentType];
 
@@ -48,24 +48,25 @@ export function grpcServer(context: Context): (connection: ByteStream) => Promis
     [transferLeaderPath, transferLeaderMethod(rpc.acl, agent.cluster)],
     ...peeringMethods({ clock, random, agent, acl: rpc.acl, store: server.store }),
   ]);
-  const places = new FairSemaphore(callsMax, callsPerClientMax);
+  const semaphore = new FairSemaphore(callsMax, callsPerClientMax);
 
   async function call(stream: Http2ServerStream, client: string, send: Parameters<Method>[0]["send"]): Promise<Status> {
-    const header = (name: string): string => headerIn(stream.headers, name);
+    const header = (name: string): string => headerValue(stream.headers, name);
     if (header(":method") !== "POST" || !header("content-type").startsWith(contentType))
-      return { code: code.invalidArgument, message: `A call needs the method POST and the content type ${contentType}` };
+      return { code: statusCodes.invalidArgument, message: `A call needs the method POST and the content type ${contentType}` };
     const method = methods.get(header(":path"));
-    if (method === undefined) return { code: code.unimplemented, message: `This server has no method ${header(":path")}` };
-    if (!places.take(client)) return { code: code.resourceExhausted, message: "Too many calls are under way. Try again later" };
+    if (method === undefined) return { code: statusCodes.unimplemented, message: `This server has no method ${header(":path")}` };
+    if (!semaphore.take(client))
+      return { code: statusCodes.resourceExhausted, message: "Too many calls are under way. Try again later" };
     try {
       const request = await withTimeout(clock, exchangeTimeout, requestOf(stream), "The request did not arrive in time");
       return await method({ request, header, cancel: stream.cancel, send });
     } finally {
-      places.leave(client);
+      semaphore.leave(client);
     }
   }
 
-  async function answer(stream: Http2ServerStream, client: string): Promise<void> {
+  async function handleStream(stream: Http2ServerStream, client: string): Promise<void> {
     let sending: Promise<void> | undefined;
     const status = await call(stream, client, (frames, headers = []) => {
       if (sending === undefined) stream.respond([...responseHeaders, ...headers], "trailers");
@@ -83,13 +84,13 @@ export function grpcServer(context: Context): (connection: ByteStream) => Promis
   }
 
   return async (connection) => {
-    const fault = await http2.serve(connection, {
+    const error = await http2.serve(connection, {
       streamsMax: callsPerClientMax,
       headerBytesMax,
       headTimeout: exchangeTimeout,
-      answer: (stream) => answer(stream, connection.remote.host),
+      handleRequest: (stream) => handleStream(stream, connection.remote.host),
     }).closed;
-    if (fault !== undefined) throw new Error(`closed a gRPC connection: ${fault.message}`);
+    if (error !== undefined) throw new Error(`closed a gRPC connection: ${error.message}`);
   };
 }
 
@@ -102,8 +103,9 @@ async function requestOf(stream: Http2ServerStream): Promise<Bytes> {
 }
 
 function statusOf(error: unknown): Status {
-  const known = error instanceof Malformed ? code.invalidArgument : error instanceof AgentError ? codes[error.code] : undefined;
-  return { code: known ?? code.unknown, message: messageOf(error) };
+  const known =
+    error instanceof Malformed ? statusCodes.invalidArgument : error instanceof AgentError ? codes[error.code] : undefined;
+  return { code: known ?? statusCodes.unknown, message: messageOf(error) };
 }
 
 function percentEncoded(text: string): string {

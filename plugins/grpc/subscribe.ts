@@ -10,20 +10,20 @@ import {
   type AclApi,
   batchesOf,
   type ChangeEncoding,
-  encodeCheckedInstance,
-  type Ending,
+  encodeCheckServiceNode,
+  type CloseReason,
   enterpriseField,
   type EventWriter,
   type Fields,
   type InstanceChange,
   type LogIndex,
   type ServerContext,
-  type Subject,
+  type SubscriptionKey,
   Subscriptions,
   tokenForRemote,
 } from "../../core/agent/internal.ts";
 import { AgentError, type Bytes, type Clock, concat } from "../../core/plugin/mod.ts";
-import { type Call, code, framed, type Method, type Status } from "./grpc.ts";
+import { type Call, statusCodes, frameMessage, type Method, type Status } from "./grpc.ts";
 import { event, healthOp, serviceHealth, subscribeRequest, topic } from "./messages.ts";
 import { decodeMessage, encodeMessage } from "./protobuf.ts";
 import { fillFromRemote } from "./remote-feed.ts";
@@ -40,22 +40,22 @@ interface SubscribeOptions {
 /** Consul's agents refuse a message of more than 8 MiB, and the default of gRPC is 4 MiB. */
 const batchBytesMax = 2 * 1024 * 1024;
 
-const statuses: Readonly<Record<Ending, Status>> = {
-  cancelled: { code: code.unknown, message: "context canceled" },
-  replaced: { code: code.aborted, message: "The subscription was closed, because the state was replaced" },
+const statuses: Readonly<Record<CloseReason, Status>> = {
+  cancelled: { code: statusCodes.unknown, message: "context canceled" },
+  replaced: { code: statusCodes.aborted, message: "The subscription was closed, because the state was replaced" },
   "permissions-changed": {
-    code: code.aborted,
+    code: statusCodes.aborted,
     message: "The subscription was closed, because the permissions of its token have changed",
   },
   // With this code, unlike "aborted", a client keeps its instances while it asks again.
-  "too-slow": { code: code.resourceExhausted, message: "The subscription was closed, because it was read too slowly" },
-  "no-leader": { code: code.unavailable, message: "No cluster leader" },
-  hidden: { code: code.unknown, message: "Permission denied" },
+  "too-slow": { code: statusCodes.resourceExhausted, message: "The subscription was closed, because it was read too slowly" },
+  "no-leader": { code: statusCodes.unavailable, message: "No cluster leader" },
+  hidden: { code: statusCodes.unknown, message: "Permission denied" },
 };
 
 const encoding: ChangeEncoding = {
   registration: (instance) =>
-    encodeMessage(serviceHealth, { Op: healthOp.register, CheckServiceNode: encodeCheckedInstance(instance) }),
+    encodeMessage(serviceHealth, { Op: healthOp.register, CheckServiceNode: encodeCheckServiceNode(instance) }),
   removal: ({ node, id, service }) =>
     encodeMessage(serviceHealth, {
       Op: healthOp.deregister,
@@ -76,35 +76,35 @@ export function subscribeMethod({ clock, acl, datacenter: own, server }: Subscri
     if (datacenter !== "" && datacenter !== own) {
       const options = { consistency: "default", datacenter, token: await tokenForRemote(acl, token) } as const;
       const store = server.datacenters.store(datacenter);
-      const ending = await subscriptions.serveFrom(
+      const closeReason = await subscriptions.serveFrom(
         subject,
         { origin: [datacenter, options.token], fill: (feed, turns) => fillFromRemote(feed, subject, { store, options, turns }) },
         writer,
       );
-      return statuses[ending];
+      return statuses[closeReason];
     }
     // A server that has just started must not say that a service is empty. And one that lags must
     // not take a client back behind what another server has told it.
     await server.store.fresh(index > server.catalog.lastIndex ? "default" : "stale", call.cancel);
-    const ending = await subscriptions.serve(subject, await acl.resolve(token, call.cancel), writer);
+    const closeReason = await subscriptions.serve(subject, await acl.resolve(token, call.cancel), writer);
     // A token that is gone gets its own error.
-    if (ending === "permissions-changed") await acl.resolve(token, call.cancel);
-    return statuses[ending];
+    if (closeReason === "permissions-changed") await acl.resolve(token, call.cancel);
+    return statuses[closeReason];
   };
 }
 
 /** `hasState` is true if the client has instances from before, which it must forget. */
 function writerOf(call: Call, hasState: boolean): EventWriter {
-  const first = hasState ? [framed(encodeMessage(event, { NewSnapshotToFollow: true }))] : [];
+  const first = hasState ? [frameMessage(encodeMessage(event, { NewSnapshotToFollow: true }))] : [];
   const send = async (instances: readonly InstanceChange[], index: LogIndex, last: readonly Bytes[]): Promise<void> => {
-    const frames = [...first.splice(0), ...instances.map((instance) => framed(eventOf(index, instance))), ...last];
+    const frames = [...first.splice(0), ...instances.map((instance) => frameMessage(eventOf(index, instance))), ...last];
     if (frames.length > 0) await call.send(concat(frames));
   };
   return {
     cancel: call.cancel,
     instances: (instances, index) => send(instances, index, []),
     endOfSnapshot: (instances, index) =>
-      send(instances, index, [framed(encodeMessage(event, { Index: index, EndOfSnapshot: true }))]),
+      send(instances, index, [frameMessage(encodeMessage(event, { Index: index, EndOfSnapshot: true }))]),
     *update(changes, { before, index }) {
       const frames = framesOfUpdate.get(changes) ?? [...framesOf(changes, before, index)];
       framesOfUpdate.set(changes, frames);
@@ -125,20 +125,20 @@ function* framesOf(changes: readonly InstanceChange[], before: LogIndex, index: 
   for (const { batch, isLast } of batchesOf(changes, batchBytesMax)) {
     const Index = isLast ? index : before;
     const events = batch.map((change) => eventOf(Index, change));
-    yield framed(events.length === 1 ? (events[0] as Bytes) : encodeMessage(event, { Index, EventBatch: events }));
+    yield frameMessage(events.length === 1 ? (events[0] as Bytes) : encodeMessage(event, { Index, EventBatch: events }));
   }
 }
 
-function subjectOf(request: Fields): Subject {
-  const [asked, service] = [request.signed("Topic"), request.text("Key")];
+function subjectOf(request: Fields): SubscriptionKey {
+  const [requestedTopic, service] = [request.signed("Topic"), request.text("Key")];
   const refuse = (message: string): AgentError => new AgentError("not-supported", { message });
-  if (asked !== topic.health && asked !== topic.mesh)
-    throw refuse(`Cannot subscribe to the topic ${asked}: this server has only 1 (health) and 2 (health in the mesh)`);
+  if (requestedTopic !== topic.health && requestedTopic !== topic.mesh)
+    throw refuse(`Cannot subscribe to the topic ${requestedTopic}: this server has only 1 (health) and 2 (health in the mesh)`);
   if (request.text("PeerName") !== "")
     throw refuse("Cannot subscribe to the service of a peer: cluster peering is not supported");
   if (enterpriseField(request) !== undefined)
     throw refuse("Cannot subscribe in a namespace or a partition: they are features of Consul Enterprise");
   if (service === "" || request.flag("WildcardSubject"))
     throw new AgentError("bad-request", { message: "A subscription needs the name of one service as its Key" });
-  return { service, isMesh: asked === topic.mesh };
+  return { service, isMesh: requestedTopic === topic.mesh };
 }

@@ -3,10 +3,10 @@
  * `http_config.block_endpoints` and `http_config.allow_write_http_from`.
  */
 import type { Permission } from "../../core/acl/authorizer.ts";
-import { anonymous, type Caller } from "../../core/acl/acl.ts";
+import { anonymousToken, type Caller } from "../../core/acl/acl.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import { checkPermission } from "../../core/api/local-access.ts";
-import type { HttpRequest, Needs, Route } from "./route.ts";
+import type { HttpRequest, RoutePermissions, Route } from "./route.ts";
 import { readToken } from "./query.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import { inNetworks, parseUnmappedIp } from "../../core/go/ip.ts";
@@ -15,7 +15,7 @@ export const agentRead: Permission = { resource: "agent", action: "read" };
 export const agentWrite: Permission = { resource: "agent", action: "write" };
 
 /** Gives `needs` to those of the routes that state none themselves. */
-export function needing(needs: Needs, routes: readonly Route[]): readonly Route[] {
+export function withDefaultPermissions(needs: RoutePermissions, routes: readonly Route[]): readonly Route[] {
   return routes.map((route) => ({ needs, ...route }));
 }
 
@@ -25,12 +25,12 @@ export function callerOf(agent: AgentApi, request: HttpRequest): Promise<Caller>
 }
 
 /** The header that tells a caller with a token that rows were left out. */
-export function filteredHeaders(caller: Caller, isFiltered: boolean): readonly string[] {
-  return isFiltered && caller.accessor !== anonymous.accessor ? ["X-Consul-Results-Filtered-By-Acls", "true"] : [];
+export function aclFilteredHeaders(caller: Caller, isFiltered: boolean): readonly string[] {
+  return isFiltered && caller.accessor !== anonymousToken.accessor ? ["X-Consul-Results-Filtered-By-Acls", "true"] : [];
 }
 
 /** `id` must name one of the agent's own checks. */
-export function seesCheck(agent: AgentApi, { authorizer }: Caller, id: string): boolean {
+export function canReadCheck(agent: AgentApi, { authorizer }: Caller, id: string): boolean {
   return authorizer.decide(checkPermission(agent, "read", id)).isAllowed;
 }
 
@@ -87,7 +87,7 @@ export function authorizedStream(
 }
 
 /** Returns true if one of the configured prefixes blocks the path. */
-export function isBlocked(config: AgentConfig, path: string): boolean {
+export function isEndpointBlocked(config: AgentConfig, path: string): boolean {
   for (const prefix of config.http.blockEndpoints) if (path.startsWith(prefix)) return true;
   return false;
 }
@@ -96,7 +96,7 @@ export function isBlocked(config: AgentConfig, path: string): boolean {
  * Returns true for every read, and for writes from the configured networks. `address` is the IP
  * address of the client, or "" on a Unix socket.
  */
-export function mayWrite(config: AgentConfig, method: string, address: string): boolean {
+export function isWriteAllowedFrom(config: AgentConfig, method: string, address: string): boolean {
   const allowed = config.http.allowWriteHttpFrom;
   if (allowed.length === 0 || isReadMethod(method)) return true;
   const ip = parseUnmappedIp(address);

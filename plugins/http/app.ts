@@ -18,19 +18,19 @@ import type { Address } from "../../core/ports/net.ts";
 import { byteString, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { escapePath } from "../../core/go/url.ts";
-import { authorizedStream, callerOf, isBlocked, mayWrite, permissionFor } from "./access.ts";
+import { authorizedStream, callerOf, isEndpointBlocked, isWriteAllowedFrom, permissionFor } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./route.ts";
 import { FetchRequest, fromResponse, toResponse } from "./fetch-request.ts";
-import { compressed } from "./gzip.ts";
-import { HotReads, splitBlocking } from "./hot-reads.ts";
+import { gzipIfAccepted } from "./gzip.ts";
+import { HotReadCache, splitBlockingParameters } from "./hot-reads.ts";
 import { logError, logFinished, redact } from "./log.ts";
 import { headerToken, parseWait } from "./query.ts";
 import { ParsedRequest } from "./request.ts";
 import { RouteMetrics } from "./request-metrics.ts";
 import { parseQueryString, type QueryValues } from "./query-string.ts";
-import { blockedReply, emptyReply, errorReply, otherMethodReply, textReply, type SharedReply } from "./reply.ts";
-import { type ReplyRead, sharedReply } from "./shared.ts";
+import { blockedReply, emptyReply, errorReply, checkAllowedMethod, textReply, type SharedReply } from "./reply.ts";
+import { type SharedReplyRead, sharedReply } from "./shared.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
 
 interface Routed {
@@ -57,7 +57,7 @@ const noQuery = parseQueryString("") as QueryValues;
 export class HttpApp {
   /** The paths of all routes. */
   readonly paths: readonly string[];
-  readonly hot: HotReads = new HotReads();
+  readonly hot: HotReadCache = new HotReadCache();
   readonly #context: ApiContext;
   readonly #router = new RegExpRouter<Route>();
   /** Routes of other kinds than "api" have no metrics. */
@@ -120,7 +120,7 @@ export class HttpApp {
 
   #blockRemembered(request: DirectRequest): Promise<HttpReply> | undefined {
     if (!request.target.includes("index=")) return undefined;
-    const split = splitBlocking(request.target);
+    const split = splitBlockingParameters(request.target);
     const read = split === undefined ? undefined : this.hot.get(split.target);
     if (split === undefined || read === undefined || !/^\d{1,15}$/.test(split.index)) return undefined;
     try {
@@ -131,7 +131,7 @@ export class HttpApp {
   }
 
   /** Does not block if `index` is 0. */
-  async #wait(request: DirectRequest, read: ReplyRead, index: number, wait: Millis): Promise<HttpReply> {
+  async #wait(request: DirectRequest, read: SharedReplyRead, index: number, wait: Millis): Promise<HttpReply> {
     const begun = this.#context.clock.monotonic();
     try {
       const found = await read.read({ minIndex: index, wait, cancel: request.cancel }, headerToken(request));
@@ -146,13 +146,13 @@ export class HttpApp {
   }
 
   /** Measures and logs a remembered read as `serve` would. */
-  #record(request: DirectRequest, read: ReplyRead, status: number, begun: Millis): void {
+  #record(request: DirectRequest, read: SharedReplyRead, status: number, begun: Millis): void {
     if (read.metrics === undefined) {
       const found = this.#find(request);
       if (found.kind === "route") read.metrics = this.#metrics.get(found.route);
     }
     const now = this.#context.clock.monotonic();
-    read.metrics?.onAnswered("GET", status, begun, now);
+    read.metrics?.onResponse("GET", status, begun, now);
     logFinished(this.#context, request, now - begun);
   }
 
@@ -221,18 +221,18 @@ export class HttpApp {
     const { route, rawQuery } = routed;
     const begun = clock.monotonic();
     const query = parseQueryString(rawQuery);
-    const reply = this.#refusal(request, routed, query) ?? (await this.#run(request, routed, query ?? noQuery, begun));
-    this.#metrics.get(route)?.onAnswered(request.method, reply.status, begun, clock.monotonic());
+    const reply = this.#checkRequest(request, routed, query) ?? (await this.#run(request, routed, query ?? noQuery, begun));
+    this.#metrics.get(route)?.onResponse(request.method, reply.status, begun, clock.monotonic());
     return this.#finish(route.kind ?? "api", reply, request);
   }
 
-  #refusal({ method, from }: DirectRequest, { route, path }: Routed, query: QueryValues | undefined): HttpReply | undefined {
+  #checkRequest({ method, from }: DirectRequest, { route, path }: Routed, query: QueryValues | undefined): HttpReply | undefined {
     const { config } = this.#context.agent;
     if (route.kind === "page") return undefined;
     if (query === undefined) return emptyReply(500);
-    if (isBlocked(config, path)) return blockedReply;
-    const refusal = route.methods.length > 0 ? otherMethodReply(method, route.methods) : undefined;
-    return refusal ?? (mayWrite(config, method, from.host) ? undefined : textReply(403, "Access is restricted"));
+    if (isEndpointBlocked(config, path)) return blockedReply;
+    const rejection = route.methods.length > 0 ? checkAllowedMethod(method, route.methods) : undefined;
+    return rejection ?? (isWriteAllowedFrom(config, method, from.host) ? undefined : textReply(403, "Access is restricted"));
   }
 
   async #run(arrived: DirectRequest, { route, path, rawQuery }: Routed, query: QueryValues, begun: Millis): Promise<HttpReply> {
@@ -269,7 +269,7 @@ export class HttpApp {
     const own = rendered === undefined ? [...reply.headers, "Vary", "Accept-Encoding"] : reply.headers;
     const headers = extra.length === 0 ? own : own.concat(extra);
     if (reply.stream !== undefined) return { ...reply, headers };
-    return compressed(reply, headers, request, this.#context.compression);
+    return gzipIfAccepted(reply, headers, request, this.#context.compression);
   }
 }
 

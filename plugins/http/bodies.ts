@@ -1,10 +1,16 @@
 /** Request bodies: Go's structs as {@link GoType}s, and the errors of decoding them. */
 import { defaultPort } from "../../core/catalog/model/ports.ts";
 import { formatDuration, millisOfNanoseconds, parseDuration } from "../../core/go/duration.ts";
-import { setOwn } from "../../core/go/text.ts";
+import { setOwnProperty } from "../../core/go/text.ts";
 import type { Locality, ServiceFields } from "../../core/catalog/model/records.ts";
 import type { StringMap } from "../../core/types/json.ts";
-import { laterCheck, laterNode, laterRegistration, laterService, tenancy } from "../../core/config/definitions/later-fields.ts";
+import {
+  unsupportedCheckFields,
+  unsupportedNodeFields,
+  unsupportedRegistrationFields,
+  unsupportedServiceFields,
+  tenancyFields,
+} from "../../core/config/definitions/unsupported-fields.ts";
 import type { HttpRequest } from "./route.ts";
 import {
   any,
@@ -60,11 +66,11 @@ export async function optionalBody(request: HttpRequest, bytesMax = jsonBodyByte
 
 /** Throws {@link HttpError}. */
 export function decodeBody(body: Bytes, type: GoType, rules: BodyRules): DecodedFields {
-  return decodeOrRefuse(() => (decodeAs(type, readJson(body), rules) ?? {}) as DecodedFields);
+  return decodeOrBadRequest(() => (decodeAs(type, readJson(body), rules) ?? {}) as DecodedFields);
 }
 
 /** Runs a decoder, and turns its errors into Consul's 400. */
-export function decodeOrRefuse<Value>(act: () => Value): Value {
+export function decodeOrBadRequest<Value>(act: () => Value): Value {
   try {
     return act();
   } catch (error) {
@@ -74,10 +80,10 @@ export function decodeOrRefuse<Value>(act: () => Value): Value {
 }
 
 /** Adds Consul's hint if the unknown field is one of the Enterprise version. */
-function enterpriseHint(problem: string): string {
-  return /unknown field "(?:Namespace|NodeNamespace|SourceNamespace)"$/i.test(problem)
-    ? `${problem} - Namespaces are a Consul Enterprise feature`
-    : problem;
+function enterpriseHint(message: string): string {
+  return /unknown field "(?:Namespace|NodeNamespace|SourceNamespace)"$/i.test(message)
+    ? `${message} - Namespaces are a Consul Enterprise feature`
+    : message;
 }
 
 const connect = lenient(struct("structs.ServiceConnect", { Native: bool, SidecarService: any }));
@@ -85,7 +91,7 @@ const connect = lenient(struct("structs.ServiceConnect", { Native: bool, Sidecar
 export const nodeService = struct(
   "structs.NodeService",
   { ...goFields(serviceTable), Proxy: proxyType, Connect: connect },
-  laterService,
+  unsupportedServiceFields,
 );
 
 /**
@@ -96,7 +102,7 @@ function millisOf(value: Decoded): number {
   if (typeof value === "number") return millisOfNanoseconds(value);
   if (typeof value !== "string") return 0;
   const parsed = parseDuration(value);
-  if (parsed.kind === "invalid") throw new JsonError(parsed.problem);
+  if (parsed.kind === "invalid") throw new JsonError(parsed.error);
   return parsed.millis;
 }
 
@@ -115,10 +121,14 @@ const definition = lenient(
   }),
 );
 
-export const healthCheck = struct("structs.HealthCheck", { ...goFields(checkTable), Definition: definition }, laterCheck);
+export const healthCheck = struct(
+  "structs.HealthCheck",
+  { ...goFields(checkTable), Definition: definition },
+  unsupportedCheckFields,
+);
 
 /** A node in a transaction. */
-export const txnNode = struct("api.Node", goFields(nodeTable), laterNode);
+export const txnNode = struct("api.Node", goFields(nodeTable), unsupportedNodeFields);
 
 export const registerRequest = struct(
   "structs.RegisterRequest",
@@ -135,11 +145,15 @@ export const registerRequest = struct(
     Checks: slice(healthCheck),
     SkipNodeUpdate: bool,
   },
-  laterRegistration,
+  unsupportedRegistrationFields,
 );
 
 export const deregisterRequest = custom(
-  struct("", { Datacenter: string, Node: string, ServiceID: string, CheckID: string, Address: string }, laterRegistration),
+  struct(
+    "",
+    { Datacenter: string, Node: string, ServiceID: string, CheckID: string, Address: string },
+    unsupportedRegistrationFields,
+  ),
 );
 
 export const coordinateUpdate = struct(
@@ -150,42 +164,42 @@ export const coordinateUpdate = struct(
     Segment: string,
     Coord: struct("coordinate.Coordinate", { Vec: slice(float64), Error: float64, Adjustment: float64, Height: float64 }),
   },
-  tenancy,
+  tenancyFields,
 );
 
-export const textOf = (value: Decoded): string => (typeof value === "string" ? value : "");
-export const flag = (value: Decoded): boolean => value === true;
-export const number = (value: Decoded): number => (typeof value === "number" || typeof value === "bigint" ? Number(value) : 0);
-export const textsOf = (value: Decoded): readonly string[] =>
-  Array.isArray(value) ? (value as readonly Decoded[]).map(textOf) : [];
-export const fields = (value: Decoded): DecodedFields | undefined =>
+export const asString = (value: Decoded): string => (typeof value === "string" ? value : "");
+export const asBoolean = (value: Decoded): boolean => value === true;
+export const asNumber = (value: Decoded): number => (typeof value === "number" || typeof value === "bigint" ? Number(value) : 0);
+export const asStrings = (value: Decoded): readonly string[] =>
+  Array.isArray(value) ? (value as readonly Decoded[]).map(asString) : [];
+export const asStruct = (value: Decoded): DecodedFields | undefined =>
   typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array)
     ? (value as DecodedFields)
     : undefined;
-export const list = (value: Decoded): readonly DecodedFields[] =>
-  Array.isArray(value) ? (value as readonly Decoded[]).map((item) => fields(item) ?? {}) : [];
+export const asStructList = (value: Decoded): readonly DecodedFields[] =>
+  Array.isArray(value) ? (value as readonly Decoded[]).map((item) => asStruct(item) ?? {}) : [];
 /**
  * Returns undefined for an absent map, because replies show `null` for that, and `{}` for an empty
  * map.
  */
-export function stringMap(value: Decoded): StringMap | undefined {
-  const given = fields(value);
+export function asStringMap(value: Decoded): StringMap | undefined {
+  const given = asStruct(value);
   if (given === undefined) return undefined;
   const out: Record<string, string> = {};
-  for (const [key, item] of Object.entries(given)) setOwn(out, key, textOf(item));
+  for (const [key, item] of Object.entries(given)) setOwnProperty(out, key, asString(item));
   return out;
 }
 
 const [readService, readLocality] = [jsonReader(serviceFieldsTable), jsonReader(localityTable)];
 
 /** Reads a service from the body of /v1/catalog/register or of a transaction. */
-export function serviceFields(given: DecodedFields): ServiceFields {
+export function readServiceFields(given: DecodedFields): ServiceFields {
   const service = readService(given);
   return { ...service, id: service.id || service.service, port: service.port || defaultPort(service.ports) };
 }
 
 /** Reads a check from the body of /v1/catalog/register or of a transaction. */
-export const checkFields = jsonReader(checkFieldsTable);
+export const readCheckFields = jsonReader(checkFieldsTable);
 
 /** Returns the field of a registration, or nothing. */
 export function localityField(given: Decoded): { readonly locality: Locality } | undefined {

@@ -28,7 +28,7 @@ export function changeJson({ id, index, time, kind, isState, before, after }: Ch
 }
 
 /** A version has all fields of a key, so that existing clients can decode it. */
-export function versionJson(record: KvRecord): string {
+export function kvVersionJson(record: KvRecord): string {
   const author = record.author === undefined ? "" : `"Author":${jsonString(record.author)},`;
   return `{"Version":${record.modifyIndex},"Time":${timeJson(record.time)},${author}"Deleted":${isDeletion(record)},${kvJson(record).slice(1)}`;
 }

@@ -1,15 +1,15 @@
 /** The parts that every route needs, and the way in which routes answer shared reads. */
 import type { Cancel } from "../../core/types/cancel.ts";
-import type { Answers, ItemOf, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
+import type { QueryResults, ItemOf, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import { stalenessOf } from "../../core/api/cache.ts";
 import { readKey } from "../../core/api/read-key.ts";
-import type { Blocking, Consistency, ReadMeta, ReadOptions } from "../../core/api/store.ts";
+import type { BlockingOptions, Consistency, ReadMeta, ReadOptions } from "../../core/api/store.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Compression } from "../../core/ports/compression.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
-import type { LogFollow, Logger, Metrics } from "../../core/ports/telemetry.ts";
+import type { LogMonitor, Logger, Metrics } from "../../core/ports/telemetry.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { HttpReply, HttpRequest } from "./route.ts";
 import type { PluginContext } from "../../core/plugin/plugin.ts";
@@ -21,12 +21,12 @@ import {
   effectiveConsistency,
   rendered,
   type RenderedBody,
-  renderedList,
-  renderedObject,
-  type ReplyRead,
-  replyRead,
+  renderListReply,
+  renderObjectReply,
+  type SharedReplyRead,
+  createSharedReplyRead,
   sharedReply,
-  unknownMeta,
+  errorMetaHeaders,
 } from "./shared.ts";
 
 export interface ApiContext {
@@ -39,7 +39,7 @@ export interface ApiContext {
   /** Absent if the runtime cannot measure the machine. */
   readonly host?: Pick<Host, "report" | "profiler" | "memory">;
   /** Absent if the runtime does not give access to its log. */
-  readonly logFollow?: LogFollow;
+  readonly logFollow?: LogMonitor;
   /**
    * Aborted when the agent stops. It ends streams, and requests from inside the process, which
    * have no connection that could close.
@@ -56,7 +56,7 @@ export function apiContext({ agent, runtime }: Pick<PluginContext<unknown>, "age
 }
 
 /** A read needs `render`, or `list`, or both. */
-export type SharedOptions<Kind extends QueryKind> = SharedFields<Kind> &
+export type ServeSharedOptions<Kind extends QueryKind> = SharedFields<Kind> &
   (Required<Pick<SharedFields<Kind>, "render">> | Required<Pick<SharedFields<Kind>, "list">>);
 
 interface SharedFields<Kind extends QueryKind> {
@@ -68,11 +68,16 @@ interface SharedFields<Kind extends QueryKind> {
   readonly layout?: string;
   readonly parameters: ReadParameters;
   /** `consistency` is undefined unless `showConsistency` is set. */
-  readonly render?: (answer: Answers[Kind], meta: ReadMeta, pretty: boolean, consistency: string | undefined) => RenderedBody;
+  readonly render?: (
+    result: QueryResults[Kind],
+    meta: ReadMeta,
+    pretty: boolean,
+    consistency: string | undefined,
+  ) => RenderedBody;
   /** Renders a list item by item. With `render`, only a long one, and with the same result. */
   readonly list?: JsonList<ItemOf<Kind>>;
   /** Replaces `list` if the answer is one object with long lists. */
-  readonly parts?: (answer: ItemOf<Kind>) => JsonParts;
+  readonly parts?: (result: ItemOf<Kind>) => JsonParts;
   /** Replaces `list` if all items are needed before the first can be rendered. */
   readonly renderLong?: (
     items: Iterable<ItemOf<Kind> | undefined>,
@@ -102,8 +107,8 @@ interface SharedFields<Kind extends QueryKind> {
 /** Answers a read. All equal requests get the same rendered body. */
 export async function serveShared<Kind extends QueryKind>(
   context: ApiContext,
-  request: HttpRequest & { remember?(read: ReplyRead): void },
-  options: SharedOptions<Kind>,
+  request: HttpRequest & { remember?(read: SharedReplyRead): void },
+  options: ServeSharedOptions<Kind>,
 ): Promise<HttpReply> {
   const { parameters } = options;
   const { token } = parameters.options;
@@ -111,16 +116,16 @@ export async function serveShared<Kind extends QueryKind>(
   // A cached answer may be old, so any server may give it, even without a leader.
   const consistency = isCached ? "stale" : parameters.consistency;
   const read = sharedRead(context, request, options, { consistency, said: parameters.consistency, isCached });
-  const blocking = parameters.blocking ?? notBlocking(request);
+  const blocking = parameters.blocking ?? nonBlockingOptions(request);
   const mayFallBack = options.staleWithoutLeader === true && consistency !== "stale";
   // This comes before the wait, so that the next thousand watchers of the target skip the route.
   if (options.dependsOnlyOnTarget && !options.staleWithoutLeader && parameters.maxStale === 0 && !request.query.has("token"))
     request.remember?.(read);
   try {
-    let shared = await read.read(blocking, token);
-    if (parameters.maxStale > 0 && stalenessOf(shared) > parameters.maxStale)
-      shared = await sharedRead(context, request, options, fromLeader).read(blocking, token);
-    return sharedReply(shared);
+    let cached = await read.read(blocking, token);
+    if (parameters.maxStale > 0 && stalenessOf(cached) > parameters.maxStale)
+      cached = await sharedRead(context, request, options, fromLeader).read(blocking, token);
+    return sharedReply(cached);
   } catch (error) {
     if (mayFallBack && error instanceof AgentError && error.code === "no-leader")
       return serveShared(context, request, {
@@ -129,12 +134,12 @@ export async function serveShared<Kind extends QueryKind>(
       });
     if (!options.errorsCarryIndex) throw error;
     logError(context, request, error);
-    return errorReply(error, unknownMeta);
+    return errorReply(error, errorMetaHeaders);
   }
 }
 
 /** Does not wait for a change, but `cancel` can end the read while it waits for a leader. */
-export function notBlocking({ cancel }: { readonly cancel: Cancel }): Blocking {
+export function nonBlockingOptions({ cancel }: { readonly cancel: Cancel }): BlockingOptions {
   return { minIndex: 0, wait: 0, cancel };
 }
 
@@ -150,31 +155,31 @@ const fromLeader: Source = { consistency: "default", said: "default", isCached: 
 function sharedRead<Kind extends QueryKind>(
   context: ApiContext,
   request: HttpRequest,
-  options: SharedOptions<Kind>,
+  options: ServeSharedOptions<Kind>,
   { consistency, said, isCached }: Source,
-): ReplyRead {
+): SharedReplyRead {
   const pretty = isPretty(request, context.agent);
   const shown = options.showConsistency ? effectiveConsistency(said) : undefined;
   // `cancel` and `token` are left out, because this read is kept for later requests.
   const { cancel: _, token: _token, ...where } = options.parameters.options;
   const { maxStale } = options.parameters;
-  const asked: ReadOptions = { ...where, consistency, ...(maxStale > 0 && !isCached && { maxStale }) };
+  const readOptions: ReadOptions = { ...where, consistency, ...(maxStale > 0 && !isCached && { maxStale }) };
   const { query, layout = "", render, list, parts, renderLong } = options;
   const route = request.path.slice(0, request.path.length - request.rest.length);
-  const onError = (error: unknown): HttpReply => errorReply(error, options.errorsCarryIndex ? unknownMeta : []);
-  return replyRead<Kind>(
+  const onError = (error: unknown): HttpReply => errorReply(error, options.errorsCarryIndex ? errorMetaHeaders : []);
+  return createSharedReplyRead<Kind>(
     context.agent,
     { onError, isCached },
     {
-      key: readKey(query, asked, ["http", route, layout, shown ?? "", pretty]),
+      key: readKey(query, readOptions, ["http", route, layout, shown ?? "", pretty]),
       query,
-      options: asked,
-      render: (answer, meta) =>
-        render?.(answer, meta, pretty, shown) ??
-        rendered(200, jsonBody(listJson(answer as readonly ItemOf<Kind>[], list as JsonList<ItemOf<Kind>>), pretty), meta, shown),
+      options: readOptions,
+      render: (result, meta) =>
+        render?.(result, meta, pretty, shown) ??
+        rendered(200, jsonBody(listJson(result as readonly ItemOf<Kind>[], list as JsonList<ItemOf<Kind>>), pretty), meta, shown),
       ...(renderLong && { renderLong: (items, meta) => renderLong(items, meta, pretty, shown) }),
-      ...(parts && { renderLong: (items, meta) => renderedObject(items, meta, parts, { pretty, consistency: shown }) }),
-      ...(list && { renderLong: (items, meta) => renderedList(items, meta, list, { pretty, consistency: shown }) }),
+      ...(parts && { renderLong: (items, meta) => renderObjectReply(items, meta, parts, { pretty, consistency: shown }) }),
+      ...(list && { renderLong: (items, meta) => renderListReply(items, meta, list, { pretty, consistency: shown }) }),
     },
   );
 }

@@ -5,7 +5,7 @@ import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { HttpReply } from "./route.ts";
-import { either, tooLarge } from "./request.ts";
+import { anyCancel, bodyTooLargeError } from "./request.ts";
 
 export class FetchRequest implements DirectRequest {
   readonly target: string;
@@ -36,7 +36,7 @@ export class FetchRequest implements DirectRequest {
   /** Creates the signal only when it is needed, because most requests never need it. */
   get cancel(): Cancel {
     const { signal } = this.#request;
-    return this.#closing === undefined ? signal : either(signal, this.#closing);
+    return this.#closing === undefined ? signal : anyCancel(signal, this.#closing);
   }
 
   async body(bytesMax: number): Promise<Bytes> {
@@ -45,7 +45,7 @@ export class FetchRequest implements DirectRequest {
     // The requests of some browsers, such as Firefox, have no stream.
     if (this.#request.headers.has("content-length") || stream === undefined) {
       const whole = new Uint8Array(await this.#request.arrayBuffer().catch(gone));
-      if (whole.length > bytesMax) throw tooLarge(whole.length, bytesMax);
+      if (whole.length > bytesMax) throw bodyTooLargeError(whole.length, bytesMax);
       return whole;
     }
     return readBounded(stream, bytesMax);
@@ -64,7 +64,7 @@ async function readBounded(stream: ReadableStream<Uint8Array>, bytesMax: number)
     if (length > bytesMax) {
       // The rest of the body is not needed, so errors do not matter.
       void reader.cancel().catch(() => {});
-      throw tooLarge(length, bytesMax);
+      throw bodyTooLargeError(length, bytesMax);
     }
     chunks.push(value);
   }

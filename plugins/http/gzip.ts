@@ -2,7 +2,7 @@
  * Compresses replies. Consul's Go client accepts gzip in every request, so this is the usual case,
  * also for a reply of a few bytes.
  */
-import { type ByteTransform, through } from "../../core/codec/byte-transform.ts";
+import { type ByteTransform, pipeThrough } from "../../core/codec/byte-transform.ts";
 import type { Compression } from "../../core/ports/compression.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
 import type { HttpReply } from "./route.ts";
@@ -34,7 +34,7 @@ export function acceptsGzip(header: string | undefined): boolean {
 }
 
 /** Returns the reply with these headers, and compressed if the client accepts that. */
-export function compressed(
+export function gzipIfAccepted(
   { status, body, rendered }: HttpReply & { readonly rendered?: SharedBody | undefined },
   headers: readonly string[],
   request: { header(name: string): string | undefined },
@@ -56,7 +56,8 @@ function gzip(body: Bytes, compression: Compression | undefined): Bytes | Promis
 async function gzipAsStream(body: Bytes): Promise<Bytes> {
   const pieces: Bytes[] = [];
   // `Response` could collect the pieces, but Node would block for 20 ms to load it.
-  for await (const piece of through(new CompressionStream("gzip") as unknown as ByteTransform, whole(body))) pieces.push(piece);
+  for await (const piece of pipeThrough(new CompressionStream("gzip") as unknown as ByteTransform, whole(body)))
+    pieces.push(piece);
   return concat(pieces);
 }
 

@@ -7,10 +7,10 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { ApiContext } from "./context.ts";
 import { fromResponse, toResponse } from "./fetch-request.ts";
-import { compressed } from "./gzip.ts";
+import { gzipIfAccepted } from "./gzip.ts";
 import { logError } from "./log.ts";
 import { errorReply, HttpError } from "./reply.ts";
-import { tooLarge } from "./request.ts";
+import { bodyTooLargeError } from "./request.ts";
 import type { HttpReply, Route } from "./route.ts";
 import { cleanPath } from "./target.ts";
 
@@ -120,7 +120,7 @@ export function withMiddleware(context: ApiContext, api: Api, middleware: readon
     const reply = await fromResponse(response, true);
     if (inner === undefined || inner.reply.stream !== undefined || response.body !== inner.body) return reply;
     const headers = reply.headers.map((text, at) => (at % 2 === 0 ? spelledAsIn(inner.reply.headers, text) : text));
-    return compressed({ ...inner.reply, status: reply.status }, headers, request, context.compression);
+    return gzipIfAccepted({ ...inner.reply, status: reply.status }, headers, request, context.compression);
   };
   const matches = matcherOf(middleware);
   return (request) => {
@@ -148,7 +148,7 @@ function afterMiddleware(exchange: Exchange, headers: Headers): DirectRequest {
     headers: () => headers,
     async body(bytesMax) {
       const body = await (exchange.body ?? request.body(bytesMax));
-      if (body.length > bytesMax) throw tooLarge(body.length, bytesMax);
+      if (body.length > bytesMax) throw bodyTooLargeError(body.length, bytesMax);
       return body;
     },
   };

@@ -3,22 +3,22 @@
  * once, the next such request needs one lookup instead of parsing and routing.
  */
 import { BoundedMap } from "../../core/types/bounded-map.ts";
-import type { ReplyRead } from "./shared.ts";
+import type { SharedReplyRead } from "./shared.ts";
 
 /** The maximum number of remembered targets. Beyond that, the oldest one is forgotten. */
 const hotTargetsMax = 8192;
 /** Longer targets are not remembered, which also limits the memory. */
 const hotTargetBytesMax = 512;
 
-export class HotReads {
-  readonly #reads = new BoundedMap<string, ReplyRead>(hotTargetsMax);
+export class HotReadCache {
+  readonly #reads = new BoundedMap<string, SharedReplyRead>(hotTargetsMax);
 
-  get(target: string): ReplyRead | undefined {
+  get(target: string): SharedReplyRead | undefined {
     return this.#reads.get(target);
   }
 
   /** `target` must not contain `index` and `wait`. */
-  remember(target: string, read: ReplyRead): void {
+  remember(target: string, read: SharedReplyRead): void {
     if (target.length <= hotTargetBytesMax) this.#reads.set(target, read);
   }
 
@@ -38,10 +38,10 @@ export interface BlockingTarget {
  * Separates `index` and `wait` from a target. Returns undefined if one of them is repeated, or if
  * the query has unusual characters.
  */
-export function splitBlocking(target: string): BlockingTarget | undefined {
-  const question = target.indexOf("?");
-  if (question < 0) return { target, index: "", wait: "" };
-  const query = target.slice(question + 1);
+export function splitBlockingParameters(target: string): BlockingTarget | undefined {
+  const queryStart = target.indexOf("?");
+  if (queryStart < 0) return { target, index: "", wait: "" };
+  const query = target.slice(queryStart + 1);
   if (/[;%+#]/.test(query)) return undefined;
   let index: string | undefined;
   let wait: string | undefined;
@@ -56,6 +56,6 @@ export function splitBlocking(target: string): BlockingTarget | undefined {
     } else if (field === "index" || field === "wait") return undefined;
     else if (field !== "") kept.push(field);
   }
-  const path = target.slice(0, question);
+  const path = target.slice(0, queryStart);
   return { target: kept.length === 0 ? path : `${path}?${kept.join("&")}`, index: index ?? "", wait: wait ?? "" };
 }

@@ -7,7 +7,7 @@
 export * from "./route.ts";
 
 // The caller of a request, and what the configuration allows it.
-export { callerOf, isBlocked, mayWrite } from "./access.ts";
+export { callerOf, isEndpointBlocked, isWriteAllowedFrom } from "./access.ts";
 export { readToken } from "./token.ts";
 
 // The parameters and headers of a request, as Consul reads them.
@@ -21,18 +21,37 @@ export {
   refuseNamespace,
   parseWriteOptions,
 } from "./query.ts";
-export { requiredName } from "./routes/selection.ts";
+export { requirePathName } from "./routes/selection.ts";
 
 // Request bodies: Go's types, and the values of decoded fields.
 export * from "../../core/go/json-decode.ts";
-export { decodeOrRefuse, fields, flag, jsonBodyBytesMax, list, number, readBody, stringMap, textOf, textsOf } from "./bodies.ts";
+export {
+  decodeOrBadRequest,
+  asStruct,
+  asBoolean,
+  jsonBodyBytesMax,
+  asStructList,
+  asNumber,
+  readBody,
+  asStringMap,
+  asString,
+  asStrings,
+} from "./bodies.ts";
 
 // Reads. `serveShared` answers blocking queries, and renders once for all who ask the same.
 export { cacheControlOf, cacheHeaders } from "./cache.ts";
-export { apiContext, type ApiContext, notBlocking, serveShared } from "./context.ts";
-export { effectiveConsistency, joined, metaHeaders, rendered, renderedObject, renderers, unknownMeta } from "./shared.ts";
-export { emptyList } from "./routes/empty-lists.ts";
-export { translation } from "./routes/translate.ts";
+export { apiContext, type ApiContext, nonBlockingOptions, serveShared } from "./context.ts";
+export {
+  effectiveConsistency,
+  concatInTurns,
+  metaHeaders,
+  rendered,
+  renderObjectReply,
+  renderersOf,
+  errorMetaHeaders,
+} from "./shared.ts";
+export { serveEmptyList } from "./routes/empty-lists.ts";
+export { addressTranslationFor } from "./routes/translate.ts";
 
 // Replies and errors.
 export * from "./reply.ts";
@@ -49,6 +68,6 @@ export {
   jsonValue,
   listParts,
 } from "../../core/go/json-write.ts";
-export { runsJson } from "./routes/since.ts";
+export { checkRunsJson } from "./routes/since.ts";
 export { checkJson, nodeJson, nodeServiceJson } from "./shapes.ts";
 export { timeJson, zeroTime } from "./times.ts";

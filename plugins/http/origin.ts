@@ -17,20 +17,20 @@ import type { HttpReply } from "./route.ts";
 import { textReply } from "./reply.ts";
 import { isReadMethod } from "./access.ts";
 
-type Asked = Pick<DirectRequest, "method" | "header">;
+type RequestHead = Pick<DirectRequest, "method" | "header">;
 
 const shownLengthMax = 300;
 
 /** Returns the refusal for a request of a foreign page. `scheme` is that of the listener. */
-export function refuseForeignPage(config: AgentConfig, request: Asked, scheme: "http" | "https"): HttpReply | undefined {
+export function checkRequestOrigin(config: AgentConfig, request: RequestHead, scheme: "http" | "https"): HttpReply | undefined {
   if (!mayBeBrowser(request)) return undefined;
   const name = hostName(request.header("host") ?? "");
   // A rebound name does not get through a handshake, because the certificate lacks it.
   if (scheme === "http" && !cameThroughTls(request) && !isOwnName(config, name))
-    return refusal("Browsers may not use this agent under the name", name, "allowed_hosts");
+    return forbiddenReply("Browsers may not use this agent under the name", name, "allowed_hosts");
   const origin = request.header("origin")?.toLowerCase();
   if (isReadMethod(request.method) || isSameOrigin(request, origin) || isAllowedOrigin(config, origin)) return undefined;
-  return refusal("This agent rejects cross-origin writes from the origin", origin ?? "null", "allowed_origins");
+  return forbiddenReply("This agent rejects cross-origin writes from the origin", origin ?? "null", "allowed_origins");
 }
 
 /**
@@ -39,7 +39,7 @@ export function refuseForeignPage(config: AgentConfig, request: Asked, scheme: "
  * sends Sec-Fetch-Mode without Sec-Fetch-Site, and Deno's offers other encodings. A Firefox whose
  * user has chosen no language still sends Priority, which a page cannot remove either.
  */
-function mayBeBrowser(request: Asked): boolean {
+function mayBeBrowser(request: RequestHead): boolean {
   if (request.header("origin") !== undefined || request.header("sec-fetch-site") !== undefined) return true;
   if (request.header("user-agent")?.includes("Gecko") || request.header("priority") !== undefined) return true;
   if (request.header("accept-language") === undefined || request.header("sec-fetch-mode") !== undefined) return false;
@@ -47,7 +47,7 @@ function mayBeBrowser(request: Asked): boolean {
 }
 
 /** Browsers send Sec-Fetch-Site only to HTTPS and loopback, so a proxy has terminated TLS. */
-function cameThroughTls(request: Asked): boolean {
+function cameThroughTls(request: RequestHead): boolean {
   return request.header("sec-fetch-site") !== undefined && !request.header("origin")?.startsWith("http:");
 }
 
@@ -78,7 +78,7 @@ function isOwnName({ http, nodeName, datacenter, domain, altDomain }: AgentConfi
  * A proxy may have replaced Host. The two X- headers then tell, because a foreign page can send
  * them only if the agent's CORS headers allow it.
  */
-function isSameOrigin(request: Asked, origin: string | undefined): boolean {
+function isSameOrigin(request: RequestHead, origin: string | undefined): boolean {
   const site = request.header("sec-fetch-site");
   if (site !== undefined) return site === "same-origin" || site === "none";
   if (origin === undefined || request.header("x-requested-with") === "console") return true;
@@ -93,7 +93,7 @@ function isAllowedOrigin({ http }: AgentConfig, origin = "null"): boolean {
   return [...http.allowedOrigins, byCors].some((allowed) => allowed === "*" || allowed === origin);
 }
 
-function refusal(claim: string, value: string, key: string): HttpReply {
+function forbiddenReply(claim: string, value: string, key: string): HttpReply {
   const remedy = `If it is yours, add it to http_config.${key} and reload. ["*"] switches this check off.`;
   return textReply(403, `${claim} "${oneLine(value, shownLengthMax)}". ${remedy}`, ["X-Content-Type-Options", "nosniff"]);
 }

@@ -14,7 +14,7 @@
  * (`headerBytesMax`), connections per client (`http_max_conns_per_client`) and remembered targets
  * (`hotTargetsMax`). The core limits waiting requests and renderings.
  */
-import { coverIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
+import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { connectionsMax, type ListenAddress } from "../../core/config/config.ts";
 import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
@@ -26,7 +26,7 @@ import { HttpApp } from "./app.ts";
 import { type ApiContext, apiContext } from "./context.ts";
 import { httpRoutes, innerApi, type Route, routeTable } from "./route.ts";
 import { redact } from "./log.ts";
-import { refuseForeignPage } from "./origin.ts";
+import { checkRequestOrigin } from "./origin.ts";
 import { apiRoutes } from "./routes/all.ts";
 import { missingPluginRoutes } from "./routes/unsupported.ts";
 import { httpMiddleware, withMiddleware } from "./hono.ts";
@@ -51,7 +51,7 @@ class HttpService implements Lifecycle {
 
   constructor(context: PluginContext<undefined>) {
     this.#context = context;
-    context.extend(innerApi, { ask: (request) => this.#ask(request) });
+    context.extend(innerApi, { send: (request) => this.#send(request) });
     context.extend(routeTable, () => [...apiRoutes(apiContext(context)), ...context.extensions(httpRoutes)]);
   }
 
@@ -65,7 +65,7 @@ class HttpService implements Lifecycle {
       middleware.length === 0 ? (request) => app.handle(request) : withMiddleware(api, app, middleware);
     for (const at of agent.config.httpAddrs) announce("http", await this.#listen("http", at, app, handle));
     const bound = this.#listeners.map(({ local }) => local);
-    await coverIpv6Loopback(bound, logger, (at) => this.#listen("http", at, app, handle));
+    await listenOnIpv6Loopback(bound, logger, (at) => this.#listen("http", at, app, handle));
     for (const at of agent.config.httpsAddrs) announce("https", await this.#listen("https", at, app, handle));
   }
 
@@ -74,11 +74,11 @@ class HttpService implements Lifecycle {
     await Promise.all(this.#listeners.splice(0).map((listener) => listener.close(deadline)));
   }
 
-  async #ask(request: DirectRequest): Promise<DirectResponse> {
+  async #send(request: DirectRequest): Promise<DirectResponse> {
     if (this.#app === undefined) throw new AgentError("closed", { message: "The agent's HTTP API is not running" });
-    const answer = await this.#app.handle(request);
-    if (answer.stream === undefined) return request.method === "HEAD" ? { ...answer, body: emptyBytes } : answer;
-    await answer.stream.cancel();
+    const response = await this.#app.handle(request);
+    if (response.stream === undefined) return request.method === "HEAD" ? { ...response, body: emptyBytes } : response;
+    await response.stream.cancel();
     throw new AgentError("not-supported", {
       message: `${redact(request.target)} has a streaming response, which this call does not support`,
     });
@@ -94,7 +94,7 @@ class HttpService implements Lifecycle {
       socketAccess: agent.config.unixSockets,
       fetch: (request, from) => app.fetch(request as Request, from, handle),
       // `direct` sees every request from a socket first, and none from inside the process.
-      direct: (request) => refuseForeignPage(agent.config, request, scheme) ?? handle(request),
+      direct: (request) => checkRequestOrigin(agent.config, request, scheme) ?? handle(request),
       limits: { headerBytesMax, connectionsPerClientMax: () => connectionsMax(agent.config.limits.httpMaxConnsPerClient) },
     });
     this.#listeners.push(listener);

@@ -1,5 +1,5 @@
 /** Parses a query string as Go's `url.ParseQuery` does. */
-import { wellFormed } from "../../core/go/text.ts";
+import { toWellFormed } from "../../core/go/text.ts";
 
 const fieldsMax = 1000;
 
@@ -95,7 +95,7 @@ function queryUnescape(escaped: string): string | undefined {
 }
 
 function queryEscape(plain: string): string {
-  return encodeURIComponent(wellFormed(plain))
+  return encodeURIComponent(toWellFormed(plain))
     .replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`)
     .replaceAll("%20", "+");
 }

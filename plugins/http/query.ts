@@ -5,7 +5,7 @@
 import { parseDuration } from "../../core/go/duration.ts";
 import { goQuote } from "../../core/go/text.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
-import type { Blocking, Consistency, ReadOptions, WriteOptions } from "../../core/api/store.ts";
+import type { BlockingOptions, Consistency, ReadOptions, WriteOptions } from "../../core/api/store.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { cacheControlOf } from "./cache.ts";
@@ -20,7 +20,7 @@ export { readToken, headerToken } from "./token.ts";
 export interface ReadParameters {
   readonly options: ReadOptions;
   readonly consistency: Consistency;
-  readonly blocking: Blocking | undefined;
+  readonly blocking: BlockingOptions | undefined;
   /** Whether a cached answer will do, and `http_config.use_cache` allows one. */
   readonly cached: boolean;
   readonly filter: string;
@@ -67,7 +67,7 @@ function readConsistency(request: HttpRequest, agent: AgentApi, scope: "discover
   const consistent = query.has("consistent");
   const cached = query.has("cached");
   let maxStale = 0;
-  let asked = stale || consistent || cached || query.has("leader");
+  let hasExplicitConsistency = stale || consistent || cached || query.has("leader");
   const bound = query.get("max_stale");
   if (bound !== "") {
     const duration = parseDuration(bound);
@@ -75,10 +75,10 @@ function readConsistency(request: HttpRequest, agent: AgentApi, scope: "discover
     if (duration.millis > 0) {
       maxStale = duration.millis;
       stale = true;
-      asked = true;
+      hasExplicitConsistency = true;
     }
   }
-  if (!asked && scope === "discovery" && agent.config.discoveryMaxStale > 0) {
+  if (!hasExplicitConsistency && scope === "discovery" && agent.config.discoveryMaxStale > 0) {
     maxStale = agent.config.discoveryMaxStale;
     stale = true;
   }
@@ -88,7 +88,7 @@ function readConsistency(request: HttpRequest, agent: AgentApi, scope: "discover
   return { consistency, cached, maxStale };
 }
 
-function readBlocking(request: HttpRequest): Blocking | undefined {
+function readBlocking(request: HttpRequest): BlockingOptions | undefined {
   const { query } = request;
   const wait = parseWait(query.get("wait"));
   const index = query.get("index");

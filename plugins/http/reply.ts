@@ -25,7 +25,7 @@ export function textReply(status: number, body: string, headers: readonly string
 export const blockedReply: HttpReply = textReply(403, "Endpoint is blocked by agent configuration");
 
 /** Answers OPTIONS, and refuses other methods than the allowed ones. Undefined for those. */
-export function otherMethodReply(method: string, allowed: readonly string[]): HttpReply | undefined {
+export function checkAllowedMethod(method: string, allowed: readonly string[]): HttpReply | undefined {
   if (allowed.includes(method)) return undefined;
   const allow = ["Allow", `OPTIONS,${allowed.join(",")}`];
   return method === "OPTIONS" ? emptyReply(200, allow) : textReply(405, `method ${method} not allowed`, allow);

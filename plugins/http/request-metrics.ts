@@ -48,7 +48,7 @@ export class RouteMetrics {
   }
 
   /** `begun` and `now` are times of the monotonic clock. */
-  onAnswered(method: string, status: number, begun: Millis, now: Millis): void {
+  onResponse(method: string, status: number, begun: Millis, now: Millis): void {
     let sample = this.#samples.get(method);
     if (sample === undefined) {
       if (!(methods as readonly string[]).includes(method)) return;

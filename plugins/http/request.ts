@@ -5,8 +5,8 @@ import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { HttpRequest } from "./route.ts";
 import type { QueryValues } from "./query-string.ts";
-import { type HotReads, splitBlocking } from "./hot-reads.ts";
-import type { ReplyRead } from "./shared.ts";
+import { type HotReadCache, splitBlockingParameters } from "./hot-reads.ts";
+import type { SharedReplyRead } from "./shared.ts";
 
 /** The request that a route gets: the one that arrived, with its target parsed. */
 export class ParsedRequest implements HttpRequest {
@@ -17,14 +17,14 @@ export class ParsedRequest implements HttpRequest {
   readonly rest: string;
   readonly query: QueryValues;
   readonly #request: DirectRequest;
-  readonly #hot: HotReads;
+  readonly #hot: HotReadCache;
   readonly #closing: Cancel | undefined;
 
   /** `closing` ends the request even if the client stays. */
   constructor(
     request: DirectRequest,
     target: Pick<HttpRequest, "path" | "rest" | "query">,
-    hot: HotReads,
+    hot: HotReadCache,
     closing: Cancel | undefined,
   ) {
     this.method = request.method;
@@ -40,12 +40,12 @@ export class ParsedRequest implements HttpRequest {
 
   get cancel(): Cancel {
     const { cancel } = this.#request;
-    return this.#closing === undefined ? cancel : either(cancel, this.#closing);
+    return this.#closing === undefined ? cancel : anyCancel(cancel, this.#closing);
   }
 
   /** Lets the next GET of this target go straight to `read`. */
-  remember(read: ReplyRead): void {
-    const split = splitBlocking(this.target);
+  remember(read: SharedReplyRead): void {
+    const split = splitBlockingParameters(this.target);
     // The target alone does not say what a request with a body has asked.
     if (split !== undefined && this.method === "GET") this.#hot.remember(split.target, read);
   }
@@ -60,11 +60,11 @@ export class ParsedRequest implements HttpRequest {
 
   body(bytesMax: number): Promise<Bytes> {
     const declared = Number(this.#request.header("content-length") ?? 0);
-    return declared > bytesMax ? Promise.reject(tooLarge(declared, bytesMax)) : this.#request.body(bytesMax);
+    return declared > bytesMax ? Promise.reject(bodyTooLargeError(declared, bytesMax)) : this.#request.body(bytesMax);
   }
 }
 
-export function tooLarge(length: number, bytesMax: number): AgentError {
+export function bodyTooLargeError(length: number, bytesMax: number): AgentError {
   return new AgentError("too-large", { message: `Request body(${length} bytes) too large, max size: ${bytesMax} bytes.` });
 }
 
@@ -72,7 +72,7 @@ export function tooLarge(length: number, bytesMax: number): AgentError {
  * Combines two signals: the result is aborted when either is. It stores no listeners of its own, so
  * the signal that lives longer does not keep the other in memory.
  */
-export function either(left: Cancel, right: Cancel): Cancel {
+export function anyCancel(left: Cancel, right: Cancel): Cancel {
   return {
     get aborted() {
       return left.aborted || right.aborted;

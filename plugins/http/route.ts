@@ -55,7 +55,7 @@ export interface HttpReply {
  * runs, and for as long as it streams. For "agent" and "node", its name defaults to that of this
  * agent.
  */
-export type Needs =
+export type RoutePermissions =
   | "open" //     nothing: the token is not looked at
   | "store" //    the route passes `readToken(request)` to the store, which decides
   | "inside" //   the route checks the token with `agent.acl`, or passes it to an API that does
@@ -74,7 +74,7 @@ export interface Route {
    */
   readonly methods: readonly Method[];
   /** By default a page is open, a GET needs agent:read, and other methods need agent:write. */
-  readonly needs?: Needs;
+  readonly needs?: RoutePermissions;
   /** @unstable The type as which `handle` decodes a JSON body, for /v1/openapi.json. */
   readonly body?: GoType | undefined;
   /**
@@ -123,7 +123,7 @@ export interface InnerApi {
    * Rejects with `closed` before the HTTP plugin has started, and with `not-supported` if the route
    * streams its reply.
    */
-  ask(request: DirectRequest): Promise<DirectResponse>;
+  send(request: DirectRequest): Promise<DirectResponse>;
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Blocking queries for the routes of plugins, without the options that only our routes need. */
-import type { Answers, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
+import type { QueryResults, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
 import type { PluginContext } from "../../core/plugin/plugin.ts";
 import { apiContext, serveShared } from "./context.ts";
 import { readParameters } from "./query.ts";
@@ -20,7 +20,7 @@ export async function serveQuery<Kind extends QueryKind>(
   options: {
     readonly query: { readonly kind: Kind } & QueryOf<Kind>;
     /** Returns the value for `JSON.stringify`. */
-    readonly toJson: (result: Answers[Kind]) => unknown;
+    readonly toJson: (result: QueryResults[Kind]) => unknown;
     /** Must contain everything else that `toJson` depends on, such as a request's parameter. */
     readonly cacheKey?: string;
   },

@@ -6,7 +6,7 @@
 import type { TxnResult } from "../../core/catalog/model/commands.ts";
 import type { CoordinateEntry } from "../../core/catalog/model/queries.ts";
 import type {
-  CheckedInstance,
+  CheckServiceNode,
   CheckRecord,
   Indexed,
   KvRecord,
@@ -26,7 +26,7 @@ import { agentService, catalogService, nodeInfoHead, serviceNode } from "../../c
 /**
  * How an empty list is written: most replies have `[]`, and transactions and the UI have `null`.
  */
-export type EmptyLists = "empty" | "null";
+export type EmptyListEncoding = "empty" | "null";
 
 const indexes = (record: Indexed): string => `"CreateIndex":${record.createIndex},"ModifyIndex":${record.modifyIndex}}`;
 
@@ -46,17 +46,17 @@ const writeAgentService = jsonWriter(agentService);
 const serviceWriters = { empty: jsonWriter(catalogService), null: jsonWriter(catalogService, "null") };
 const checkWriters = { empty: jsonWriter(checkTable), null: jsonWriter(checkTable, "null") };
 
-export function nodeServiceJson(record: ServiceRecord, empty: EmptyLists = "empty"): string {
+export function nodeServiceJson(record: ServiceRecord, empty: EmptyListEncoding = "empty"): string {
   return (empty === "null" ? serviceWriters.null : serviceWriters.empty)(record);
 }
 
-export function checkJson(record: CheckRecord, empty: EmptyLists = "empty"): string {
+export function checkJson(record: CheckRecord, empty: EmptyListEncoding = "empty"): string {
   return (empty === "null" ? checkWriters.null : checkWriters.empty)(record);
 }
 
 /** Writes an instance with its node and its checks, for /v1/health/service. */
 /** The result may be kept, so it is joined: a concatenation would hold on to all its parts. */
-export function checkedInstanceJson({ node, service, checks }: CheckedInstance): string {
+export function checkServiceNodeJson({ node, service, checks }: CheckServiceNode): string {
   return [
     '{"Node":',
     nodeJson(node),

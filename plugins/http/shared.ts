@@ -5,8 +5,8 @@
  */
 import type { QueryKind } from "../../core/catalog/model/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
-import type { Cached } from "../../core/api/cache.ts";
-import type { Blocking, Consistency, ReadMeta, Shared, SharedRead } from "../../core/api/store.ts";
+import type { AgentCacheResult } from "../../core/api/cache.ts";
+import type { BlockingOptions, Consistency, ReadMeta, CachedResult, SharedRead } from "../../core/api/store.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { finish, type Steps } from "../../core/types/steps.ts";
 import { cacheHeaders } from "./cache.ts";
@@ -32,31 +32,31 @@ export interface RenderedBody extends SharedBody {
 }
 
 /** A reply from the store or from the cache. */
-type FoundBody = Shared<RenderedBody> | Cached<RenderedBody>;
+type FoundBody = CachedResult<RenderedBody> | AgentCacheResult<RenderedBody>;
 
 /** A shared read whose result is a reply. It hides the kind of the query, and who answers it. */
-export interface ReplyRead {
+export interface SharedReplyRead {
   /** Returns the reply if it is ready. */
   now(token: string | undefined): FoundBody | undefined;
-  read(blocking: Blocking, token: string | undefined): Promise<FoundBody>;
+  read(blocking: BlockingOptions, token: string | undefined): Promise<FoundBody>;
   onError(error: unknown): HttpReply;
   /** The metrics of its route, once app.ts has looked them up. */
   metrics: RouteMetrics | undefined;
 }
 
-export function replyRead<Kind extends QueryKind>(
+export function createSharedReplyRead<Kind extends QueryKind>(
   { store, cache }: AgentApi,
-  { onError, isCached }: { readonly onError: ReplyRead["onError"]; readonly isCached: boolean },
-  shared: SharedRead<Kind, RenderedBody>,
-): ReplyRead {
-  const { key, options } = shared;
+  { onError, isCached }: { readonly onError: SharedReplyRead["onError"]; readonly isCached: boolean },
+  sharedRead: SharedRead<Kind, RenderedBody>,
+): SharedReplyRead {
+  const { key, options } = sharedRead;
   return {
     onError,
     metrics: undefined,
     now: (token) =>
       isCached ? cache.sharedNow<RenderedBody>(key, token) : store.sharedNow<RenderedBody>(key, options.consistency, token),
     read(blocking, token) {
-      const request = token === undefined ? shared : { ...shared, options: { ...options, token } };
+      const request = token === undefined ? sharedRead : { ...sharedRead, options: { ...options, token } };
       return isCached ? cache.readShared(request, blocking) : store.readShared(request, blocking);
     },
   };
@@ -88,7 +88,7 @@ export function rendered(
 }
 
 /** Removes the index headers. Consul does not send them if a node is not found. */
-export function withoutIndex(found: RenderedBody): RenderedBody {
+export function withoutIndexHeaders(found: RenderedBody): RenderedBody {
   return { ...found, headers: found.ownHeaders, fixedHeaders: true };
 }
 
@@ -99,7 +99,7 @@ export function withoutIndex(found: RenderedBody): RenderedBody {
 const copiedBetweenPauses = 256 * 1024;
 
 /** Renders a reply with a long list in turns (see {@link SharedRead.renderLong}). */
-export function* renderedList<Item>(
+export function* renderListReply<Item>(
   items: Iterable<Item | undefined>,
   meta: () => ReadMeta,
   list: JsonList<Item>,
@@ -109,7 +109,7 @@ export function* renderedList<Item>(
 }
 
 /** Renders a reply with one object that has long lists. It is the only item. */
-export function* renderedObject<Item>(
+export function* renderObjectReply<Item>(
   items: Iterable<Item | undefined>,
   meta: () => ReadMeta,
   parts: (item: Item) => JsonParts,
@@ -120,10 +120,10 @@ export function* renderedObject<Item>(
     if (item !== undefined) pieces = yield* jsonObjectPieces(parts(item), pretty);
     yield;
   }
-  return rendered(200, yield* joined(pieces), meta(), consistency);
+  return rendered(200, yield* concatInTurns(pieces), meta(), consistency);
 }
 
-export type RenderLong<Item> = (
+export type IncrementalRenderer<Item> = (
   items: Iterable<Item | undefined>,
   meta: () => ReadMeta,
   pretty: boolean,
@@ -131,8 +131,8 @@ export type RenderLong<Item> = (
 ) => Steps<RenderedBody>;
 
 /** Renders short answers with the same steps as long ones. */
-export function renderers<Item>(renderLong: RenderLong<Item>): {
-  readonly renderLong: RenderLong<Item>;
+export function renderersOf<Item>(renderLong: IncrementalRenderer<Item>): {
+  readonly renderLong: IncrementalRenderer<Item>;
   readonly render: (items: readonly Item[], meta: ReadMeta, pretty: boolean, consistency?: string) => RenderedBody;
 } {
   return {
@@ -143,11 +143,11 @@ export function renderers<Item>(renderLong: RenderLong<Item>): {
 
 /** The JSON of a list of any length. */
 export function* listBody<Item>(items: Iterable<Item | undefined>, list: JsonList<Item>, pretty: boolean): Steps<Bytes> {
-  return yield* joined(yield* jsonPieces(items, list, pretty));
+  return yield* concatInTurns(yield* jsonPieces(items, list, pretty));
 }
 
 /** Puts a long body together in turns. */
-export function* joined(pieces: readonly Bytes[]): Generator<undefined, Bytes, undefined> {
+export function* concatInTurns(pieces: readonly Bytes[]): Generator<undefined, Bytes, undefined> {
   const body = new Uint8Array(pieces.reduce((length, piece) => length + piece.length, 0));
   let at = 0;
   let yieldAt = copiedBetweenPauses;
@@ -177,7 +177,7 @@ export function leaderHeaders(meta: ReadMeta): string[] {
 }
 
 /** The index headers of errors. */
-export const unknownMeta: readonly string[] = [
+export const errorMetaHeaders: readonly string[] = [
   "X-Consul-Index",
   "1",
   "X-Consul-Knownleader",
@@ -193,7 +193,7 @@ export function sharedReply(found: FoundBody): SharedReply {
   return { status: rendered.status, headers, body: rendered.body, rendered };
 }
 
-function withCurrentMeta({ meta, rendered }: Shared<RenderedBody>): readonly string[] {
+function withCurrentMeta({ meta, rendered }: CachedResult<RenderedBody>): readonly string[] {
   if (rendered.fixedHeaders === true || isSameMeta(rendered.meta, meta)) return rendered.headers;
   return [...rendered.ownHeaders, ...metaHeaders(meta)];
 }

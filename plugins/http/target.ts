@@ -26,9 +26,9 @@ const printable = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]*$/u;
  * never throws.
  */
 export function parseTarget(target: string): Target {
-  const question = target.indexOf("?");
-  const rawPath = question < 0 ? target : target.slice(0, question);
-  const rawQuery = question < 0 ? "" : target.slice(question + 1);
+  const queryStart = target.indexOf("?");
+  const rawPath = queryStart < 0 ? target : target.slice(0, queryStart);
+  const rawQuery = queryStart < 0 ? "" : target.slice(queryStart + 1);
   if (plainPath.test(rawPath)) return { kind: "path", path: rawPath, rawQuery };
   if (!rawPath.startsWith("/")) return { kind: "malformed" };
   const clean = cleanPath(rawPath);
@@ -40,7 +40,7 @@ export function parseTarget(target: string): Target {
   }
   if (clean === rawPath) return { kind: "path", path, rawQuery };
   // The client's own escapes stay as they are, because they may belong to a name.
-  const location = escapePath(clean).replaceAll("%25", "%") + (question < 0 ? "" : `?${rawQuery}`);
+  const location = escapePath(clean).replaceAll("%25", "%") + (queryStart < 0 ? "" : `?${rawQuery}`);
   return { kind: "unclean", path, location, rawQuery };
 }
 

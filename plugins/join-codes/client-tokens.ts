@@ -35,7 +35,7 @@ export class ClientTokens {
     const { catalog, config, members } = this.#options;
     const name = foldCase(use.node);
     const isTaken =
-      catalog.evaluate<"nodeInfo">({ kind: "nodeInfo", node: name }).answer !== undefined ||
+      catalog.evaluate<"nodeInfo">({ kind: "nodeInfo", node: name }).result !== undefined ||
       members.members("lan").some((member) => foldCase(member.name) === name) ||
       this.#find("server", name) !== undefined;
     if (isTaken) return false;
@@ -61,7 +61,7 @@ export class ClientTokens {
   #find(role: AgentIdentity["role"], node: string): TokenRecord | undefined {
     const { catalog, config, crypto } = this.#options;
     const id = agentTokenAccessor(crypto, { role, datacenter: config.datacenter, node });
-    return catalog.evaluate<"aclToken">({ kind: "aclToken", id }).answer;
+    return catalog.evaluate<"aclToken">({ kind: "aclToken", id }).result;
   }
 
   async #write(command: AclCommand): Promise<void> {

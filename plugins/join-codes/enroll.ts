@@ -12,20 +12,20 @@ import {
   type ConfigDefaultsContext,
   createKeyPair,
   type FileStore,
-  type Grant,
+  type JoinGrant,
   type JoinCode,
   type KeyPair,
   keysOf,
   parseCode,
-  refuse,
-  refuseCodesAmong,
+  configError,
+  rejectJoinCodes,
   type Setting,
   type Settings,
 } from "../../core/agent/internal.ts";
 import { type Host, text, utf8 } from "../../core/plugin/mod.ts";
-import { isOwnAddress, placement } from "./placement.ts";
+import { isOwnAddress, chooseNodeSettings } from "./placement.ts";
 import { type EnrollRuntime, redeem } from "./redeem.ts";
-import { type Needs, needsOf, securitySettings } from "./security.ts";
+import { type SecurityRequirements, securityRequirementsOf, securitySettings } from "./security.ts";
 
 interface EnrollOptions extends Pick<ConfigDefaultsContext, "settings" | "print"> {
   readonly runtime: EnrollRuntime;
@@ -41,19 +41,19 @@ const addressKeys = ["start_join", "start_join_wan", "retry_join", "retry_join_w
 
 /** Rejects with `config-invalid` if the code is of no use, and with `storage-failed`. */
 export async function enroll({ runtime, sources, settings, print }: ConfigDefaultsContext): Promise<Settings> {
-  for (const key of addressKeys) refuseCodesAmong((settings.get(key) ?? []) as readonly string[]);
+  for (const key of addressKeys) rejectJoinCodes((settings.get(key) ?? []) as readonly string[]);
   // The shell goes on after a failure within -join-code=$(consul invite).
   if (sources.scalars.get("join_code") === "")
-    throw refuse("-join-code is empty. `consul invite` prints a code, and needs a running server");
+    throw configError("-join-code is empty. `consul invite` prints a code, and needs a running server");
   if (!settings.get("join_code")) return new Map();
   const code = parseCode(String(settings.get("join_code")));
   // The first server at a rendezvous does begin the cluster.
   const begins = sources.devMode || settings.get("bootstrap") === true || settings.get("bootstrap_expect") === 1;
   if (begins && code.issuer.kind === "server")
-    throw refuse("The join code is for an existing cluster, but -dev and -bootstrap begin a new one. Leave them out");
+    throw configError("The join code is for an existing cluster, but -dev and -bootstrap begin a new one. Leave them out");
   const { clock, crypto, host, streams, httpClient, openStorage, tls } = runtime;
   if (!host || !streams || !httpClient || !openStorage)
-    throw refuse(`Cannot use a join code: the runtime "${runtime.name}" has no sockets or no files. Leave join_code out`);
+    throw configError(`Cannot use a join code: the runtime "${runtime.name}" has no sockets or no files. Leave join_code out`);
   const ports = { clock, crypto, host, streams, httpClient, openStorage, ...(tls && { tls }) };
   return defaultsFromCode(code, { runtime: ports, settings, inMemory: sources.inMemory ?? false, print });
 }
@@ -63,7 +63,7 @@ async function defaultsFromCode(code: JoinCode, options: EnrollOptions): Promise
   const { id } = await keysOf(runtime.crypto.web(), code.secret);
   const dataDir = (settings.get("data_dir") as string | undefined) || (inMemory ? undefined : defaultDataDir(runtime.host, id));
   const storage = await runtime.openStorage(dataDir);
-  const needs = needsOf(settings, runtime.host, dataDir !== undefined);
+  const needs = securityRequirementsOf(settings, runtime.host, dataDir !== undefined);
   const stem = `join-codes/${id}`;
   const kept = await keptOrRedeemed(code, { files: storage.files, stem, needs }, options).finally(() => storage.close());
   const defaults: Settings = new Map(Object.entries(kept));
@@ -71,7 +71,9 @@ async function defaultsFromCode(code: JoinCode, options: EnrollOptions): Promise
   if (kept["verify_outgoing"] === true && needs.wantsAuthorities) defaults.set("ca_file", `${dataDir}/${stem}-ca.pem`);
   const datacenter = String(settings.get("datacenter") ?? kept["datacenter"]).toLowerCase();
   if (datacenter !== kept["datacenter"])
-    throw refuse(`The join code is for the datacenter "${kept["datacenter"]}", not "${datacenter}". Leave \`datacenter\` out`);
+    throw configError(
+      `The join code is for the datacenter "${kept["datacenter"]}", not "${datacenter}". Leave \`datacenter\` out`,
+    );
   // The machine may have got another address since.
   if (!isOwnAddress(String(kept["bind_addr"]), runtime.host)) defaults.delete("bind_addr");
   if (dataDir !== undefined && !settings.has("data_dir")) {
@@ -83,28 +85,28 @@ async function defaultsFromCode(code: JoinCode, options: EnrollOptions): Promise
 
 async function keptOrRedeemed(
   code: JoinCode,
-  { files, stem, needs }: { readonly files: FileStore; readonly stem: string; readonly needs: Needs },
+  { files, stem, needs }: { readonly files: FileStore; readonly stem: string; readonly needs: SecurityRequirements },
   { runtime, settings, print }: EnrollOptions,
 ): Promise<Chosen> {
   const name = `${stem}.json`;
   const keep = (record: JoinRecord): Promise<void> => files.put(name, utf8(JSON.stringify(record, null, 2)));
   const record = (await readRecord(files, name)) ?? { pair: await createKeyPair(runtime.crypto.web()) };
   if ("settings" in record) return record.settings;
-  const place = {
-    ...(await placement(code.issuer, settings, runtime)),
+  const nodeSettings = {
+    ...(await chooseNodeSettings(code.issuer, settings, runtime)),
     ...(record.node !== undefined && { node_name: record.node }),
   };
-  await keep({ pair: record.pair, node: place.node_name });
-  const node = String(settings.get("node_name") ?? place.node_name ?? "").trim() || runtime.host.hostname();
+  await keep({ pair: record.pair, node: nodeSettings.node_name });
+  const node = String(settings.get("node_name") ?? nodeSettings.node_name ?? "").trim() || runtime.host.hostname();
   const grant = await redeem({ ...code, ...needs, pair: record.pair, node }, runtime, print);
   if (grant.tls !== undefined) await files.put(`${stem}-ca.pem`, utf8(grant.tls.authorities));
-  const chosen = { ...place, ...settingsOf(grant, code), ...securitySettings(grant, needs, node) };
+  const chosen = { ...nodeSettings, ...settingsOf(grant, code), ...securitySettings(grant, needs, node) };
   await keep({ settings: chosen });
   print(`The join code admits this agent to the datacenter "${grant.datacenter}"`);
   return chosen;
 }
 
-function settingsOf(grant: Grant, { issuer }: JoinCode): Chosen {
+function settingsOf(grant: JoinGrant, { issuer }: JoinCode): Chosen {
   const { datacenter, gossipKey, servers, hostNames = [], infrastructure, token } = grant;
   // An agent that remembers the members comes back even if all of `servers` have been replaced.
   const common = { datacenter, encrypt: gossipKey, rejoin_after_leave: true };
@@ -121,13 +123,13 @@ async function readRecord(files: FileStore, name: string): Promise<JoinRecord | 
   } catch {
     // Reported below, like a record of the wrong shape.
   }
-  throw refuse(`The file ${name} in the data directory is corrupt. Restore it, or start with a new join code`);
+  throw configError(`The file ${name} in the data directory is corrupt. Restore it, or start with a new join code`);
 }
 
 /** Each code has its own directory, so that the data of two clusters never mix. */
 function defaultDataDir({ env }: Host, id: string): string {
   const home = env["HOME"] || env["USERPROFILE"];
   const base = env["XDG_STATE_HOME"] || (home && `${home}/.local/state`);
-  if (!base) throw refuse("Cannot choose a data directory, because HOME is not set. Add -data-dir");
+  if (!base) throw configError("Cannot choose a data directory, because HOME is not set. Add -data-dir");
   return `${base}/consul/${id}`;
 }

@@ -2,26 +2,26 @@
 import {
   type AclApi,
   createCode,
-  demandAll,
-  type Denial,
-  derive,
+  requirePermissions,
+  type JoinCodeRejection,
+  deriveKey,
   type EnrollmentRejection,
-  type Grant,
+  type JoinGrant,
   grantedServersMax,
   isHostName,
   type JoinCodeCommand,
   type JoinCodeRecord,
-  type JoinCodeTerms,
+  type JoinCodeLimits,
   type JoinCodeUse,
-  listed,
+  toListedJoinCode,
   type ListedJoinCode,
   openRequest,
-  type ProvenRequest,
-  type RedeemAnswer,
+  type AuthenticatedRequest,
+  type RedeemResponse,
   type RedeemRequest,
   type ServerContext,
   serverOf,
-  termsFault,
+  validateJoinCodeLimits,
   withUse,
 } from "../../core/agent/internal.ts";
 import {
@@ -58,26 +58,27 @@ export class ServerIssuer {
   }
 
   /** Rejects with `bad-request` for terms that are out of range. */
-  async create(terms: JoinCodeTerms, token: string): Promise<CreatedJoinCode> {
+  async create(options: JoinCodeLimits, token: string): Promise<CreatedJoinCode> {
     const { agent, crypto, logger, acl } = this.#options;
     const { store, members } = this.#options.server;
     const { issuesAgentTokens } = agent.config.acl;
-    if (issuesAgentTokens) await demandAll(acl, token, permissionsToIssueTokens);
-    const fault = agent.addresses("server").length > 0 ? termsFault(terms) : "An agent without sockets cannot be joined";
-    if (fault !== undefined) throw new AgentError("bad-request", { message: fault });
+    if (issuesAgentTokens) await requirePermissions(acl, token, permissionsToIssueTokens);
+    const error =
+      agent.addresses("server").length > 0 ? validateJoinCodeLimits(options) : "An agent without sockets cannot be joined";
+    if (error !== undefined) throw new AgentError("bad-request", { message: error });
     const { code, keys } = await createCode(crypto.web(), { kind: "server", address: members.serverAddress() });
     await this.#write({
       kind: "inviteCreate",
       keys: issuesAgentTokens ? { ...keys, grantsToken: true } : keys,
-      terms,
+      options,
       now: store.now(),
     });
-    logger.log("info", "Join code created", { id: keys.id, uses: terms.usesMax });
+    logger.log("info", "Join code created", { id: keys.id, uses: options.usesMax });
     return { ID: keys.id, Code: code, Encrypted: members.gossipKey() !== "" };
   }
 
   async list(): Promise<readonly ListedJoinCode[]> {
-    return (await this.#current()).map((record) => listed(record, this.#options.server.store.now()));
+    return (await this.#current()).map((record) => toListedJoinCode(record, this.#options.server.store.now()));
   }
 
   async revoke(id: string): Promise<void> {
@@ -86,7 +87,7 @@ export class ServerIssuer {
     this.#options.logger.log("info", "Join code revoked", { id });
   }
 
-  async redeem({ ID: id, Sealed }: RedeemRequest, caller: Address): Promise<RedeemAnswer> {
+  async redeem({ ID: id, Sealed }: RedeemRequest, caller: Address): Promise<RedeemResponse> {
     const { crypto, logger } = this.#options;
     // Only a proven request causes a write, or a line in the log.
     const request = await openRequest(crypto.web(), await this.#find(id), Sealed);
@@ -98,10 +99,10 @@ export class ServerIssuer {
       return { Denied: outcome };
     }
     logger.log("info", "Join code redeemed", who);
-    return request.answer(outcome);
+    return request.respond(outcome);
   }
 
-  async #admit(id: string, request: ProvenRequest): Promise<Partial<Grant> | Denial | EnrollmentRejection> {
+  async #admit(id: string, request: AuthenticatedRequest): Promise<Partial<JoinGrant> | JoinCodeRejection | EnrollmentRejection> {
     const { agent, clock, crypto, server } = this.#options;
     const { catalog, store, members } = server;
     const agentTokens = new ClientTokens({ clock, crypto, catalog, store, members, config: agent.config });
@@ -111,7 +112,7 @@ export class ServerIssuer {
     const issues = request.wantsToken && acl.issuesAgentTokens && record?.grantsToken === true;
     // With the name in it, one use cannot fetch tokens for several names.
     const granted = id + grant.gossipKey + (issues ? `/${request.use.node}` : "");
-    const use = { ...request.use, fingerprint: await derive(crypto.web(), granted, "fingerprint") };
+    const use = { ...request.use, fingerprint: await deriveKey(crypto.web(), granted, "fingerprint") };
     // A spent code or a recorded request must not let its holder write to the log, or try names.
     const expected = withUse(record, use, store.now());
     if (typeof expected === "string") return expected;
@@ -129,7 +130,7 @@ export class ServerIssuer {
     return agentToken === undefined ? "used-up" : { ...grant, ...this.#security(agentToken) };
   }
 
-  async #count(id: string, use: JoinCodeUse): Promise<Denial | undefined> {
+  async #count(id: string, use: JoinCodeUse): Promise<JoinCodeRejection | undefined> {
     const { store } = this.#options.server;
     if (await this.#write({ kind: "inviteUse", id, use, now: store.now() })) return undefined;
     const outcome = withUse(await this.#find(id), use, store.now());
@@ -137,7 +138,7 @@ export class ServerIssuer {
     return typeof outcome === "string" ? outcome : "expired";
   }
 
-  #security(agentToken: string): Pick<Grant, "acl" | "tls"> {
+  #security(agentToken: string): Pick<JoinGrant, "acl" | "tls"> {
     const { acl, tls, autoEncrypt, domain } = this.#options.agent.config;
     const { primaryDatacenter, defaultPolicy, issuesAgentTokens } = acl;
     const authorities = this.#options.server.tls.authorities.join("");
@@ -149,7 +150,7 @@ export class ServerIssuer {
     };
   }
 
-  #grant(): Pick<Grant, "datacenter" | "gossipKey" | "servers" | "hostNames"> {
+  #grant(): Pick<JoinGrant, "datacenter" | "gossipKey" | "servers" | "hostNames"> {
     const { members } = this.#options.server;
     const { config } = this.#options.agent;
     const servers = members

@@ -8,11 +8,11 @@
  */
 import {
   authorizeRequest,
-  defaultTerms,
-  type JoinCodeTerms,
+  defaultJoinCodeLimits,
+  type JoinCodeLimits,
   permissionsTo,
   rpcMethods,
-  termsFault,
+  validateJoinCodeLimits,
 } from "../../core/agent/internal.ts";
 import { AgentError, parseDuration, type Permission, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";
 import {
@@ -50,12 +50,12 @@ function joinCodeRoutes({ agent, rpc }: PluginContext<undefined>): readonly Rout
   const admitted = (request: HttpRequest, permissions: readonly Permission[]) =>
     authorizeRequest(agent, { token: parseWriteOptions(request, agent).token ?? "" }, permissions);
   const create = async (request: HttpRequest) => {
-    const terms = readTerms(request);
+    const limits = readLimits(request);
     const options = await admitted(request, permissionsToCreate);
     // The server checks too, but its error would reach a client agent without a code.
-    const fault = termsFault(terms);
-    if (fault !== undefined) throw new AgentError("bad-request", { message: fault });
-    return rpc.call(createCall(terms), options);
+    const error = validateJoinCodeLimits(limits);
+    if (error !== undefined) throw new AgentError("bad-request", { message: error });
+    return rpc.call(createCall(limits), options);
   };
   const list = async (request: HttpRequest) => rpc.call(listCall, await admitted(request, permissionsTo.inspect));
   return [
@@ -65,8 +65,8 @@ function joinCodeRoutes({ agent, rpc }: PluginContext<undefined>): readonly Rout
       needs: "inside",
       async handle(request) {
         refuseOtherDatacenter(request);
-        const answer = await (request.method === "PUT" ? create : list)(request);
-        return jsonReply(JSON.stringify(answer), isPretty(request, agent));
+        const response = await (request.method === "PUT" ? create : list)(request);
+        return jsonReply(JSON.stringify(response), isPretty(request, agent));
       },
     },
     {
@@ -82,8 +82,8 @@ function joinCodeRoutes({ agent, rpc }: PluginContext<undefined>): readonly Rout
   ];
 }
 
-function readTerms({ query }: HttpRequest): JoinCodeTerms {
-  const ttl = parseDuration(query.get("ttl") || `${defaultTerms.ttl}ms`);
-  if (ttl.kind === "invalid") throw new HttpError(400, `Invalid ttl: ${ttl.problem}`);
-  return { ttl: ttl.millis, usesMax: Number(query.get("uses") || defaultTerms.usesMax) };
+function readLimits({ query }: HttpRequest): JoinCodeLimits {
+  const ttl = parseDuration(query.get("ttl") || `${defaultJoinCodeLimits.ttl}ms`);
+  if (ttl.kind === "invalid") throw new HttpError(400, `Invalid ttl: ${ttl.error}`);
+  return { ttl: ttl.millis, usesMax: Number(query.get("uses") || defaultJoinCodeLimits.usesMax) };
 }

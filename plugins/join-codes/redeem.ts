@@ -1,17 +1,17 @@
 /** Carries a new agent's request to the issuer: by RPC to a server, by HTTP to a rendezvous. */
 import {
   callOnce,
-  type Denial,
+  type JoinCodeRejection,
   describeIssuer,
   type Enrollment,
   type EnrollmentRejection,
   firstByte,
-  type Grant,
+  type JoinGrant,
   isOnLoopback,
-  openAnswer,
+  openResponse,
   redeemPath,
   type RedeemRequest,
-  refuse,
+  configError,
   RpcClient,
   sealRequest,
 } from "../../core/agent/internal.ts";
@@ -36,10 +36,10 @@ export type EnrollRuntime = Required<Pick<Runtime, "clock" | "crypto" | "host" |
 /** The delay after each attempt that got no answer. Together they outlast an election. */
 const pauses: readonly Millis[] = [100, 1000, 2000, 4000, 8000];
 const timeout: Millis = 10_000;
-const answerBytesMax = 16 * 1024;
+const responseBytesMax = 16 * 1024;
 const failureLengthMax = 1000;
 
-const denials: Readonly<Record<Denial, string>> = {
+const denials: Readonly<Record<JoinCodeRejection, string>> = {
   unknown: "is not known: it was revoked, has expired, or is for another cluster",
   expired: "has expired",
   "used-up": "is used up",
@@ -49,17 +49,17 @@ interface TlsEnrollment extends Enrollment {
   /** Unless a grant brings TLS, a server with `verify_incoming` would not serve this agent. */
   readonly lacksTls?: boolean;
   /** The reason why no grant can bring this agent TLS, with the remedy. */
-  readonly tlsFault?: string | undefined;
+  readonly tlsError?: string | undefined;
 }
 
-function explain(reason: Denial | EnrollmentRejection, { issuer, node, tlsFault }: TlsEnrollment): string {
+function explain(reason: JoinCodeRejection | EnrollmentRejection, { issuer, node, tlsError }: TlsEnrollment): string {
   const again = "Then start it again with the same code";
   switch (reason) {
     case "needs-tls": {
       const remedy =
         "its servers give this agent no certificate. Give it ca_file and verify_server_hostname, with cert_file and key_file, " +
         "as in the folder client/ of `consul tls init`";
-      return `The cluster demands TLS, and ${tlsFault ?? remedy}. ${again}`;
+      return `The cluster demands TLS, and ${tlsError ?? remedy}. ${again}`;
     }
     case "name-taken":
       return (
@@ -79,50 +79,53 @@ export async function redeem(
   enrollment: TlsEnrollment,
   runtime: EnrollRuntime,
   print: (sentence: string) => void,
-): Promise<Grant> {
+): Promise<JoinGrant> {
   const { issuer } = enrollment;
   for (let attempt = 0; ; attempt++) {
-    const outcome = await ask(enrollment, runtime).catch((error: unknown) => ({ problem: messageOf(error) }));
-    if (typeof outcome === "string") throw refuse(explain(outcome, enrollment));
-    if (!("problem" in outcome)) return outcome;
-    const failure = oneLine(`Cannot redeem the join code with ${describeIssuer(issuer)}: ${outcome.problem}`, failureLengthMax);
+    const outcome = await tryRedeem(enrollment, runtime).catch((error: unknown) => ({ error: messageOf(error) }));
+    if (typeof outcome === "string") throw configError(explain(outcome, enrollment));
+    if (!("error" in outcome)) return outcome;
+    const failure = oneLine(`Cannot redeem the join code with ${describeIssuer(issuer)}: ${outcome.error}`, failureLengthMax);
     const pause = pauses[attempt];
     if (pause === undefined) {
       const remedy = isOnLoopback(issuer)
         ? `That is a loopback address, so the code works only on the ${issuer.kind}'s own machine`
         : "Check that it runs and that this machine can reach it, then start the agent again";
-      throw refuse(`${failure}. ${remedy}`);
+      throw configError(`${failure}. ${remedy}`);
     }
     print(`${failure}. Trying again`);
     await new Promise<void>((resolve) => runtime.clock.after(pause, resolve));
   }
 }
 
-async function ask(enrollment: TlsEnrollment, runtime: EnrollRuntime): Promise<Grant | Denial | EnrollmentRejection> {
+async function tryRedeem(
+  enrollment: TlsEnrollment,
+  runtime: EnrollRuntime,
+): Promise<JoinGrant | JoinCodeRejection | EnrollmentRejection> {
   const { issuer } = enrollment;
   const web = runtime.crypto.web();
   const request = await sealRequest(web, enrollment);
-  const { answer, demandsTls } =
+  const { response, demandsTls } =
     issuer.kind === "server"
-      ? await askServer(issuer.address, request, runtime, enrollment)
-      : { answer: await askRendezvous(issuer.url, request, runtime), demandsTls: false };
-  const outcome = await openAnswer(web, enrollment, answer);
-  if (outcome === undefined) throw refuse("the response does not come from the code's issuer");
+      ? await sendToServer(issuer.address, request, runtime, enrollment)
+      : { response: await sendToRendezvous(issuer.url, request, runtime), demandsTls: false };
+  const outcome = await openResponse(web, enrollment, response);
+  if (outcome === undefined) throw configError("the response does not come from the code's issuer");
   // A grant without TLS is useless at such a server. The key pair may ask again at no cost.
   return typeof outcome !== "string" && demandsTls && enrollment.lacksTls && outcome.tls === undefined ? "needs-tls" : outcome;
 }
 
-async function askServer(
+async function sendToServer(
   address: Address,
   request: RedeemRequest,
   runtime: EnrollRuntime,
-  { tlsFault }: TlsEnrollment,
-): Promise<{ readonly answer: JsonObject; readonly demandsTls: boolean }> {
+  { tlsError }: TlsEnrollment,
+): Promise<{ readonly response: JsonObject; readonly demandsTls: boolean }> {
   const client = new RpcClient(runtime);
   const { method, args, result } = redeemCall(request);
   try {
     return {
-      answer: result(await client.call(address, method, args, { timeout }).finally(() => client.close())),
+      response: result(await client.call(address, method, args, { timeout }).finally(() => client.close())),
       demandsTls: false,
     };
   } catch (error) {
@@ -133,24 +136,24 @@ async function askServer(
     const stream = await streams.connect(address, { timeout });
     stream.write(Uint8Array.of(firstByte.tlsInsecure));
     const secure = await tls.wrap(stream, "client", { verifyPeer: false }).catch(() => Promise.reject(error));
-    if (tlsFault === undefined)
-      return { answer: result(await callOnce(secure, { clock, timeout }, method, args)), demandsTls: true };
+    if (tlsError === undefined)
+      return { response: result(await callOnce(secure, { clock, timeout }, method, args)), demandsTls: true };
     secure.abort(error);
-    return { answer: { Denied: "needs-tls" }, demandsTls: true };
+    return { response: { Denied: "needs-tls" }, demandsTls: true };
   }
 }
 
-async function askRendezvous(url: string, request: RedeemRequest, { httpClient }: EnrollRuntime): Promise<JsonObject> {
+async function sendToRendezvous(url: string, request: RedeemRequest, { httpClient }: EnrollRuntime): Promise<JsonObject> {
   const { status, body } = await httpClient.request({
     method: "POST",
     url: url + redeemPath,
     headers: { "Content-Type": "application/json" },
     body: utf8(JSON.stringify(request)),
     timeout,
-    responseBytesMax: answerBytesMax,
+    responseBytesMax,
     closeAfter: true,
   });
-  if (status !== 200) throw refuse(`the response has the status ${status}`);
-  const answer = JSON.parse(text(body)) as Json;
-  return isObject(answer) ? answer : {};
+  if (status !== 200) throw configError(`the response has the status ${status}`);
+  const response = JSON.parse(text(body)) as Json;
+  return isObject(response) ? response : {};
 }

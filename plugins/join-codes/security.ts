@@ -3,42 +3,42 @@
  * with which `auto_encrypt` fetches its certificate. A server gets only settings: its certificate
  * lets it bypass all ACLs, so that must come from the holder of the CA's key.
  */
-import { type Grant, type Setting, type Settings, tlsOf, Values } from "../../core/agent/internal.ts";
+import { type JoinGrant, type Setting, type Settings, tlsOf, Values } from "../../core/agent/internal.ts";
 import type { Host } from "../../core/plugin/mod.ts";
 
-export interface Needs {
+export interface SecurityRequirements {
   readonly isServer: boolean;
   readonly wantsToken: boolean;
   readonly wantsCertificate: boolean;
   readonly wantsAuthorities: boolean;
   readonly lacksTls: boolean;
-  readonly tlsFault: string | undefined;
+  readonly tlsError: string | undefined;
 }
 
-const serverFault =
+const serverTlsError =
   "a join code brings no certificate for a server. Make one with `consul tls cert create -server`, " +
   "and give it to this agent as cert_file and key_file";
-const memoryFault = "this agent has no data directory for the cluster's CA. Give it one, or ca_file";
+const noDataDirError = "this agent has no data directory for the cluster's CA. Give it one, or ca_file";
 
-export function needsOf(settings: Settings, host: Host, hasDataDir: boolean): Needs {
+export function securityRequirementsOf(settings: Settings, host: Host, hasDataDir: boolean): SecurityRequirements {
   const values = new Values(settings, host);
   const { tls, autoEncrypt } = tlsOf(values, []);
   const isServer = values.flag("server");
   const wantsCertificate = !autoEncrypt.tls && tls.rpc.certFile === "";
   const wantsAuthorities = tls.rpc.caFile === "" && tls.rpc.caPath === "";
-  const storageFault = wantsAuthorities && !hasDataDir ? memoryFault : undefined;
+  const storageError = wantsAuthorities && !hasDataDir ? noDataDirError : undefined;
   return {
     isServer,
     wantsToken: !isServer && values.text("acl.tokens.agent") === "" && values.text("acl_agent_token") === "",
     wantsCertificate,
     wantsAuthorities,
     lacksTls: wantsCertificate || wantsAuthorities || !tls.verifyOutgoing,
-    tlsFault: isServer && wantsCertificate ? serverFault : storageFault,
+    tlsError: isServer && wantsCertificate ? serverTlsError : storageError,
   };
 }
 
 /** Returns values by their keys in the configuration. `node` is the name that was asked for. */
-export function securitySettings({ acl, tls }: Grant, needs: Needs, node: string): Record<string, Setting> {
+export function securitySettings({ acl, tls }: JoinGrant, needs: SecurityRequirements, node: string): Record<string, Setting> {
   const { isServer } = needs;
   return {
     // A server without these would answer everybody.

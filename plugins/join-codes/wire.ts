@@ -2,7 +2,7 @@
 import {
   type Call,
   Fields,
-  type JoinCodeTerms,
+  type JoinCodeLimits,
   type ListedJoinCode,
   permissionsTo,
   readCall,
@@ -44,7 +44,7 @@ export function joinCodeMethods(issuer: ServerIssuer): readonly RpcMethod[] {
   ];
 }
 
-export function createCall({ ttl, usesMax }: JoinCodeTerms): Call<CreatedJoinCode> {
+export function createCall({ ttl, usesMax }: JoinCodeLimits): Call<CreatedJoinCode> {
   return writeCall(methods.create, { TTLMillis: ttl, Uses: usesMax }, (reply) => {
     const fields = new Fields(reply);
     return { ID: fields.text("ID"), Code: fields.text("Code"), Encrypted: fields.flag("Encrypted") };

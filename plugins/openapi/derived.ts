@@ -23,7 +23,7 @@ const scalars = {
 
 /** The decoders take these fields as any value, and then parse them. */
 const durationNames = /(?:Interval|Timeout|TTL|After|Delay|Duration|Threshold|Time)$/;
-const textOrNanoseconds = json.either(json.duration, json.int64);
+const textOrNanoseconds = json.anyOf(json.duration, json.int64);
 
 /** A struct with more fields than this gets a name. */
 const inlineFieldsMax = 4;
@@ -79,21 +79,21 @@ export class BodySchemas {
 }
 
 /** Requires no field, so that the schema also fits a request. `more` adds or replaces fields. */
-export function shapeSchema(shape: Shape, more: json.Fields = {}): Schema {
+export function schemaOfShape(shape: Shape, more: json.Fields = {}): Schema {
   switch (shape.kind) {
     case "list":
     case "map": {
-      const schema = (shape.kind === "list" ? list : map)(shapeSchema(shape.of));
+      const schema = (shape.kind === "list" ? list : map)(schemaOfShape(shape.of));
       return shape.isAlwaysShown ? orNull(schema) : schema;
     }
     case "struct": {
       const fields = Object.entries(shape.fields).filter(([name]) => !(name in more));
-      const derived = Object.fromEntries(fields.map(([name, field]) => [`${name}?`, shapeSchema(field)]));
+      const derived = Object.fromEntries(fields.map(([name, field]) => [`${name}?`, schemaOfShape(field)]));
       return json.object({ ...more, ...derived });
     }
     case "time":
       return json.time;
     default:
-      return shape.shownAs === "nanoseconds" ? json.either(json.int64, scalars.duration) : scalars[shape.kind];
+      return shape.shownAs === "nanoseconds" ? json.anyOf(json.int64, scalars.duration) : scalars[shape.kind];
   }
 }

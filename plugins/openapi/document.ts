@@ -3,7 +3,17 @@ import type { JsonObject } from "../../core/plugin/mod.ts";
 import type { Method, Route } from "../http/internal.ts";
 import { proconsulVersion } from "../../core/version.ts";
 import { BodySchemas } from "./derived.ts";
-import { type Answer, all, type Content, jsonType, noAcl, type Operation, pretty, type Topic, text } from "./operation.ts";
+import {
+  type ResponseSpec,
+  mergeTraits,
+  type Content,
+  jsonType,
+  noAcl,
+  type Operation,
+  pretty,
+  type Topic,
+  textResponse,
+} from "./operation.ts";
 import { anything, component, components, pointerTo, string } from "./schema.ts";
 import { aclTopic, legacyAclTopic } from "./topics/acl.ts";
 import { agentTopic, diagnosticsTopic } from "./topics/agent.ts";
@@ -39,7 +49,7 @@ const introduction = [
 const failure = component(
   pointerTo("responses", "Error"),
   responseOf(
-    text(
+    textResponse(
       "An error, as plain text. 400: the request is invalid. 401: the feature is off. 403: the token lacks a permission, or the configuration blocks the request. 413: the body is too large. 429: a limit on requests is reached. 500: any other failure, which includes some invalid requests, as in Consul. 501: this agent does not support the request.",
     ),
   ),
@@ -106,12 +116,13 @@ function methodsOf({ methods, kind }: Route): readonly Method[] {
 }
 
 function operationOf({ topic, method, path, operation }: Described, route: Route, bodies: BodySchemas): JsonObject {
-  const { summary, description, acl, uses = [], body, answers, deprecated } = operation;
-  const success = answers[200];
+  const { summary, description, acl, uses = [], body, responses: responseSpecs, deprecated } = operation;
+  const success = responseSpecs[200];
   const isJson = typeof success === "object" && jsonType in success.content;
-  const { parameters, headers } = all(...uses, isJson ? pretty : {});
-  const responses = Object.entries(answers).map(([status, answer]) => {
-    const full = typeof answer !== "string" ? answer : status < "400" ? { description: answer, content: {} } : text(answer);
+  const { parameters, headers } = mergeTraits(...uses, isJson ? pretty : {});
+  const responses = Object.entries(responseSpecs).map(([status, response]) => {
+    const full =
+      typeof response !== "string" ? response : status < "400" ? { description: response, content: {} } : textResponse(response);
     return [status, { ...responseOf(full), ...(Object.keys(headers).length > 0 && { headers }) }];
   });
   const content =
@@ -162,7 +173,7 @@ function pathParameters(path: string, names: Topic["names"]): readonly JsonObjec
   });
 }
 
-function responseOf({ description, content }: Answer): JsonObject {
+function responseOf({ description, content }: ResponseSpec): JsonObject {
   return { description, ...(Object.keys(content).length > 0 && { content: mediaTypes(content) }) };
 }
 

@@ -2,17 +2,17 @@
 import {
   base64,
   boolean,
-  each,
+  fieldsOfType,
   type Fields,
-  indexes,
+  raftIndexFields,
   int64,
   integer,
   list,
   map,
-  named,
+  namedSchema,
   number,
   object,
-  oneOf,
+  stringEnum,
   orNull,
   type Schema,
   string,
@@ -33,7 +33,7 @@ import { catalogService } from "../../core/catalog/model/record-variants.ts";
 import { millis, type Shape, type StructShape } from "../../core/schema/schema.ts";
 import { variant } from "../../core/schema/table.ts";
 import { agentProxyShape, proxyShape } from "../../core/connect/proxy-shape.ts";
-import { shapeSchema } from "./derived.ts";
+import { schemaOfShape } from "./derived.ts";
 
 /** Descriptions, by the names of fields. */
 type Notes = Readonly<Record<string, string>>;
@@ -42,7 +42,7 @@ type Notes = Readonly<Record<string, string>>;
 const references = new Map<StructShape["fields"], Schema>();
 
 export function namedRecord(name: string, description: string, shape: StructShape, notes: Notes = {}): Schema {
-  const reference = named(name, description, object(recordFields(shape, notes)));
+  const reference = namedSchema(name, description, object(recordFields(shape, notes)));
   references.set(shape.fields, reference);
   return reference;
 }
@@ -69,7 +69,7 @@ function valueSchema(shape: Shape): Schema {
   if (shape.kind === "struct") return references.get(shape.fields) ?? object(recordFields(shape));
   if (shape.kind === "list" || shape.kind === "map") return (shape.kind === "list" ? list : map)(valueSchema(shape.of));
   if (shape.kind === "millis") return { ...int64, description: "Nanoseconds." };
-  return shape.kind === "uint" ? int64 : shape.choices ? oneOf(...shape.choices) : shapeSchema(shape);
+  return shape.kind === "uint" ? int64 : shape.choices ? stringEnum(...shape.choices) : schemaOfShape(shape);
 }
 
 namedRecord("Locality", "Where a node or an instance runs.", localityTable);
@@ -98,20 +98,20 @@ export const serviceNotes: Notes = {
   PeerName: "Always empty.",
 };
 export const serviceFields = recordFields(variant(catalogService, { PeerName: { isAlwaysShown: false } }), serviceNotes);
-export const service = named("Service", "An instance of a service in the catalog.", object(serviceFields));
+export const service = namedSchema("Service", "An instance of a service in the catalog.", object(serviceFields));
 
-export const status = [string, "`passing`, `warning` or `critical`."] as const;
+export const checkStatus = [string, "`passing`, `warning` or `critical`."] as const;
 
 references.set(healthDefinitionShape.fields, valueSchema(variant(healthDefinitionShape, { TTL: millis })));
 
 export const check = namedRecord("Check", "A health check with its latest result.", checkTable, {
-  Status: status[1],
+  Status: checkStatus[1],
   ServiceID: "Empty for a check of the node.",
   Type: "Such as `http`, `tcp` or `ttl`.",
 });
 
-export const instance = named(
-  "CheckedInstance",
+export const instance = namedSchema(
+  "CheckServiceNode",
   "An instance with its node, and with the checks of both.",
   object({ Node: node, Service: service, Checks: orNull(list(check)) }),
 );
@@ -122,19 +122,19 @@ export const keyFields: Fields = {
   Flags: [uint64, "A number that the writer chose."],
   "Session?": [string, "The session that holds the lock."],
   LockIndex: [int64, "Counts how often the lock was acquired."],
-  ...indexes,
+  ...raftIndexFields,
 };
-export const key = named("KeyValue", "A key with its value.", object(keyFields));
+export const kvPair = namedSchema("KeyValue", "A key with its value.", object(keyFields));
 
 export const session = namedRecord("Session", "A session, which can hold locks.", sessionTable);
 
-export const coordinate = named(
+export const coordinate = namedSchema(
   "Coordinate",
   "A network coordinate. Distances are in seconds.",
-  object({ Vec: list(number), ...each("Error Adjustment Height", number) }),
+  object({ Vec: list(number), ...fieldsOfType("Error Adjustment Height", number) }),
 );
 
-export const created = named("Identifier", "The ID of a record that was written.", object({ ID: string }));
+export const createdId = namedSchema("Identifier", "The ID of a record that was written.", object({ ID: string }));
 
 /** Some answers repeat their headers in the body. */
 export const readMeta: Fields = {
@@ -142,7 +142,7 @@ export const readMeta: Fields = {
   LastContact: int64,
   KnownLeader: boolean,
   ConsistencyLevel: string,
-  ...each("NotModified? ResultsFilteredByACLs?", boolean),
+  ...fieldsOfType("NotModified? ResultsFilteredByACLs?", boolean),
   "Backend?": integer,
 };
 

@@ -17,7 +17,7 @@ export function component(pointer: string, value: JsonObject): JsonObject {
   return { $ref: pointer };
 }
 
-export function named(name: string, description: string, schema: Schema): Schema {
+export function namedSchema(name: string, description: string, schema: Schema): Schema {
   return component(pointerTo("schemas", name), { description, ...schema });
 }
 
@@ -33,8 +33,8 @@ export const time: Schema = { type: "string", format: "date-time" };
 export const duration: Schema = { type: "string", format: "go-duration" };
 export const base64: Schema = { type: "string", contentEncoding: "base64" };
 
-export const oneOf = (...values: readonly string[]): Schema => ({ type: "string", enum: values });
-export const either = (...schemas: readonly Schema[]): Schema => ({ anyOf: schemas });
+export const stringEnum = (...values: readonly string[]): Schema => ({ type: "string", enum: values });
+export const anyOf = (...schemas: readonly Schema[]): Schema => ({ anyOf: schemas });
 export const list = (items: Schema): Schema => ({ type: "array", items });
 export const map = (values: Schema): Schema => ({ type: "object", additionalProperties: values });
 
@@ -45,7 +45,7 @@ export const freeForm = map(anything);
 /** Go writes an empty list or map as null in many places. */
 export function orNull(schema: Schema): Schema {
   const { type } = schema;
-  return typeof type === "string" ? { ...schema, type: [type, "null"] } : either(schema, { type: "null" });
+  return typeof type === "string" ? { ...schema, type: [type, "null"] } : anyOf(schema, { type: "null" });
 }
 
 export type Field = Schema | readonly [schema: Schema, description: string];
@@ -68,8 +68,8 @@ export function schemaOf(field: Field): Schema {
 }
 
 /** Gives one schema to all the names, which are separated by spaces. */
-export function each(names: string, schema: Schema): Fields {
+export function fieldsOfType(names: string, schema: Schema): Fields {
   return Object.fromEntries(names.split(" ").map((name) => [name, schema]));
 }
 
-export const indexes = each("CreateIndex ModifyIndex", int64);
+export const raftIndexFields = fieldsOfType("CreateIndex ModifyIndex", int64);

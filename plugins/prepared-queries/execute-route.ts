@@ -2,13 +2,13 @@
 import {
   atoi,
   type CacheMeta,
-  type CheckedInstance,
+  type CheckServiceNode,
   type Consistency,
-  type Executed,
-  type Execution,
+  type ExecuteResponse,
+  type ExecuteRequest,
   executionKey,
   formatIp,
-  foundQuery,
+  requirePreparedQuery,
   parseUnmappedIp,
   type QueryExecutor,
   queryFields,
@@ -26,7 +26,7 @@ import {
   type HttpReply,
   type HttpRequest,
   isPretty,
-  joined,
+  concatInTurns,
   jsonArray,
   jsonHeaders,
   jsonInOrder,
@@ -40,7 +40,7 @@ import {
   nodeServiceJson,
   readParameters,
   type ReadParameters,
-  translation,
+  addressTranslationFor,
 } from "../http/internal.ts";
 
 /** Every agent can decode a limit up to this one. */
@@ -56,11 +56,11 @@ interface Provenance {
   readonly cached?: CacheMeta;
 }
 
-export async function execute(context: QueryContext, request: HttpRequest, execution: Execution): Promise<HttpReply> {
+export async function execute(context: QueryContext, request: HttpRequest, execution: ExecuteRequest): Promise<HttpReply> {
   const { agent, clock } = context;
   const found = await executed(context, request, execution);
-  const { service, instances, dnsTtl, datacenter, failovers } = found.answer;
-  const seen = translation(agent, { options: { datacenter } });
+  const { service, instances, dnsTtl, datacenter, failovers } = found.result;
+  const seen = addressTranslationFor(agent, { options: { datacenter } });
   function* parts(): JsonParts {
     const head = `{"Service":${jsonString(service)},"Nodes":[`;
     const tail = jsonInOrder({
@@ -73,33 +73,33 @@ export async function execute(context: QueryContext, request: HttpRequest, execu
     yield `${yield* listParts(head, instances, (instance) => instanceJson(seen.instance(instance)))}],${tail.slice(1)}`;
   }
   const pieces = await inTurns(clock, jsonObjectPieces(parts(), isPretty(request, agent)));
-  return { status: 200, headers: [...jsonHeaders, ...headersOf(found)], body: await inTurns(clock, joined(pieces)) };
+  return { status: 200, headers: [...jsonHeaders, ...headersOf(found)], body: await inTurns(clock, concatInTurns(pieces)) };
 }
 
 async function executed(
   { agent, executor }: QueryContext,
   request: HttpRequest,
-  execution: Execution,
-): Promise<Executed & Provenance> {
+  execution: ExecuteRequest,
+): Promise<ExecuteResponse & Provenance> {
   const parameters = readParameters(request, agent);
   if (!parameters.cached) return freshEnough(parameters, (options) => executor.execute(execution, options));
   const { cancel: _, ...options } = parameters.options;
-  const terms = { ...cacheControlOf(request), token: options.token };
+  const cacheOptions = { ...cacheControlOf(request), token: options.token };
   const load = () => executor.execute(execution, { ...options, consistency: "stale" });
-  const { value, ...cached } = await agent.cache.fetch(executionKey(execution, options), terms, load);
+  const { value, ...cached } = await agent.cache.fetch(executionKey(execution, options), cacheOptions, load);
   return { ...value, consistency: options.consistency, cached };
 }
 
-export async function explain({ agent }: ApiContext, request: HttpRequest, { idOrName }: Execution): Promise<HttpReply> {
+export async function explain({ agent }: ApiContext, request: HttpRequest, { idOrName }: ExecuteRequest): Promise<HttpReply> {
   const found = await freshEnough(readParameters(request, agent), (options) =>
     agent.store.read<"preparedLookup">({ kind: "preparedLookup", idOrName }, options),
   );
-  const json = jsonInOrder({ Query: queryFields(foundQuery(found.answer)), ...metaFields(found) });
+  const json = jsonInOrder({ Query: queryFields(requirePreparedQuery(found.result)), ...metaFields(found) });
   return jsonReply(json, isPretty(request, agent), 200, headersOf(found));
 }
 
 /** Throws `rejected`. */
-export function readExecution(request: HttpRequest): Execution {
+export function readExecution(request: HttpRequest): ExecuteRequest {
   const { query, rest, from } = request;
   const [limit, connect] = [atoi(query.get("limit") || "0"), parseBool(query.get("connect") || "false")];
   if ("error" in limit) throw rejected(`Bad limit: ${limit.error}`);
@@ -126,7 +126,7 @@ async function freshEnough<Found extends Pick<Provenance, "meta">>(
 }
 
 /** Empty lists are null here, unlike in /v1/health. */
-function instanceJson({ node, service, checks }: CheckedInstance): string {
+function instanceJson({ node, service, checks }: CheckServiceNode): string {
   const listed = checks.length === 0 ? "null" : jsonArray(checks, (check) => checkJson(check, "null"));
   return `{"Node":${nodeJson(node)},"Service":${nodeServiceJson(service, "null")},"Checks":${listed}}`;
 }

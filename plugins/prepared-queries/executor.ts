@@ -5,10 +5,10 @@
  *   (needs no ACL)       (with the query's token, or else the caller's)
  */
 import {
-  type Executed,
-  type Execution,
-  foundQuery,
-  listedDatacenters,
+  type ExecuteResponse,
+  type ExecuteRequest,
+  requirePreparedQuery,
+  failoverDatacenters,
   type Metrics,
   type PreparedQuery,
   type Random,
@@ -17,14 +17,14 @@ import {
   type ServerContext,
   type ServiceQuery,
   shuffle,
-  sorted,
+  sortInSteps,
   tokenForRemote,
 } from "../../core/agent/internal.ts";
 import { type Clock, inTurns, type Logger, messageOf } from "../../core/plugin/mod.ts";
-import { type Asker, type Extent, executeCall, executeRemoteCall, type ExecutionHandler } from "./wire.ts";
+import { type QuerySource, type RemoteExecuteOptions, executeCall, executeRemoteCall, type ExecutionHandler } from "./wire.ts";
 
 export interface ServerExecutorOptions {
-  readonly config: Asker;
+  readonly config: QuerySource;
   /** Its store checks tokens, and that of `server` does not. */
   readonly rpc: Pick<Rpc, "acl" | "store">;
   readonly server: Pick<ServerContext, "store" | "datacenters">;
@@ -41,55 +41,64 @@ export class ServerExecutor implements ExecutionHandler {
     this.#options = options;
   }
 
-  async execute(execution: Execution, options: ReadOptions, asker: Asker = this.#options.config): Promise<Executed> {
+  async execute(
+    execution: ExecuteRequest,
+    options: ReadOptions,
+    source: QuerySource = this.#options.config,
+  ): Promise<ExecuteResponse> {
     const { config } = this.#options;
     const { store, datacenters } = this.#options.server;
     const { datacenter } = options;
     if (datacenter && datacenter !== config.datacenter)
-      return datacenters.store(datacenter).callForList(executeCall(execution, asker, datacenter), options);
+      return datacenters.store(datacenter).callForList(executeCall(execution, source, datacenter), options);
     return this.#timed("prepared-query.execute", async () => {
-      const { answer } = await store.read<"preparedLookup">({ kind: "preparedLookup", idOrName: execution.idOrName }, options);
-      const query = foundQuery(answer);
+      const { result } = await store.read<"preparedLookup">({ kind: "preparedLookup", idOrName: execution.idOrName }, options);
+      const query = requirePreparedQuery(result);
       const wanted = execution.near || query.service.Near;
-      const near = wanted !== "_agent" ? wanted : asker.datacenter === config.datacenter ? asker.nodeName : "";
+      const near = wanted !== "_agent" ? wanted : source.datacenter === config.datacenter ? source.nodeName : "";
       // The lookup has made the catalog as fresh as the caller asks.
       const here = await this.#select(query, { ...execution, near }, { ...options, consistency: "stale" });
-      return here.answer.instances.length > 0 ? here : this.#failOver(query, execution, options, here);
+      return here.result.instances.length > 0 ? here : this.#failOver(query, execution, options, here);
     });
   }
 
-  executeRemote(query: PreparedQuery, extent: Extent, options: ReadOptions): Promise<Executed> {
+  executeRemote(query: PreparedQuery, extent: RemoteExecuteOptions, options: ReadOptions): Promise<ExecuteResponse> {
     return this.#timed("prepared-query.execute_remote", () => this.#select(query, extent, options));
   }
 
   async #select(
     { service: criteria, token, dnsTtl }: PreparedQuery,
-    { limit = 0, connect = false, near = "", sourceIp = "" }: Omit<Execution, "idOrName">,
+    { limit = 0, connect = false, near = "", sourceIp = "" }: Omit<ExecuteRequest, "idOrName">,
     options: ReadOptions,
-  ): Promise<Executed> {
+  ): Promise<ExecuteResponse> {
     const { config, rpc, clock, random } = this.#options;
     const service = criteria.Service;
     const through = connect || criteria.Connect ? ({ through: "connect" } as const) : {};
-    const { meta, answer } = await rpc.store.read<"preparedInstances">(
+    const { meta, result } = await rpc.store.read<"preparedInstances">(
       { kind: "preparedInstances", service, ...through, criteria, near, sourceIp: near === "_ip" ? sourceIp : "" },
       token === "" ? options : { ...options, token },
     );
-    const drawn = shuffle(random, [...answer]);
+    const drawn = shuffle(random, [...result]);
     const isShuffled = near === "";
     const ordered = isShuffled
       ? drawn
       : await inTurns(
           clock,
-          sorted(drawn, (left, right) => left.rank - right.rank),
+          sortInSteps(drawn, (left, right) => left.rank - right.rank),
         );
     const instances = (limit > 0 ? ordered.slice(0, limit) : ordered).map(({ instance }) => instance);
     return {
       meta: { ...meta, index: 0 },
-      answer: { service, instances, isShuffled, dnsTtl, datacenter: config.datacenter, failovers: 0 },
+      result: { service, instances, isShuffled, dnsTtl, datacenter: config.datacenter, failovers: 0 },
     };
   }
 
-  async #failOver(query: PreparedQuery, extent: Extent, options: ReadOptions, here: Executed): Promise<Executed> {
+  async #failOver(
+    query: PreparedQuery,
+    extent: RemoteExecuteOptions,
+    options: ReadOptions,
+    here: ExecuteResponse,
+  ): Promise<ExecuteResponse> {
     const { rpc, server, logger } = this.#options;
     const token = await tokenForRemote(rpc.acl, query.token || options.token);
     const call = executeRemoteCall(query, extent);
@@ -99,25 +108,25 @@ export class ServerExecutor implements ExecutionHandler {
       failovers++;
       try {
         last = await server.datacenters.store(datacenter).callForList(call, { ...options, datacenter, token });
-        if (last.answer.instances.length > 0) break;
+        if (last.result.instances.length > 0) break;
       } catch (error) {
         if (options.cancel?.aborted) throw error;
-        const { service } = here.answer;
+        const { service } = here.result;
         logger.log("warn", "Failed querying for service in datacenter", { service, datacenter, error: messageOf(error) });
       }
     }
-    return { ...last, answer: { ...last.answer, failovers } };
+    return { ...last, result: { ...last.result, failovers } };
   }
 
   /** The nearest datacenters, and then the listed ones that are known. */
   #candidates(failover: ServiceQuery["Failover"]): ReadonlySet<string> {
     const { config, server } = this.#options;
     const others = server.datacenters.byDistance().filter((name) => name !== config.datacenter);
-    const listed = (listedDatacenters(failover) ?? []).filter((name) => others.includes(name));
+    const listed = (failoverDatacenters(failover) ?? []).filter((name) => others.includes(name));
     return new Set([...others.slice(0, failover.NearestN), ...listed]);
   }
 
-  #timed(metric: string, act: () => Promise<Executed>): Promise<Executed> {
+  #timed(metric: string, act: () => Promise<ExecuteResponse>): Promise<ExecuteResponse> {
     const { clock, metrics } = this.#options;
     const begun = clock.monotonic();
     return act().finally(() => metrics.sample(metric).observe(clock.monotonic() - begun));

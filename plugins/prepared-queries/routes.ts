@@ -1,8 +1,8 @@
 /** /v1/query: prepared queries. execute-route.ts executes and explains them. */
 import {
-  changeQuery,
-  foundQuery,
-  laterQueryTarget,
+  applyPreparedQuery,
+  requirePreparedQuery,
+  unsupportedQueryTargetFields,
   type PreparedQuery,
   queryById,
   queryFields,
@@ -23,7 +23,7 @@ import {
   jsonReply,
   logError,
   map,
-  otherMethodReply,
+  checkAllowedMethod,
   parseWriteOptions,
   readBody,
   readParameters,
@@ -35,14 +35,14 @@ import {
   string,
   struct,
   uint64,
-  unknownMeta,
+  errorMetaHeaders,
 } from "../http/internal.ts";
 import { execute, explain, type QueryContext, readExecution } from "./execute-route.ts";
 
 const failover = struct("structs.QueryDatacenterOptions", {
   NearestN: safeInt,
   Datacenters: slice(string),
-  Targets: slice(struct("structs.QueryFailoverTarget", { Datacenter: string }, laterQueryTarget)),
+  Targets: slice(struct("structs.QueryFailoverTarget", { Datacenter: string }, unsupportedQueryTargetFields)),
 });
 
 const serviceQuery = struct(
@@ -58,7 +58,7 @@ const serviceQuery = struct(
     ServiceMeta: map(string),
     Connect: bool,
   },
-  laterQueryTarget,
+  unsupportedQueryTargetFields,
 );
 
 const queryBody = struct("structs.PreparedQuery", {
@@ -90,8 +90,8 @@ export function queryRoutes(context: QueryContext): readonly Route[] {
 async function aboutOne(context: QueryContext, request: HttpRequest): Promise<HttpReply> {
   const { method, rest } = request;
   const act = rest.endsWith("/execute") ? execute : rest.endsWith("/explain") ? explain : undefined;
-  const refusal = otherMethodReply(method, act === undefined ? ["GET", "PUT", "DELETE"] : ["GET"]);
-  if (refusal !== undefined) return refusal;
+  const rejection = checkAllowedMethod(method, act === undefined ? ["GET", "PUT", "DELETE"] : ["GET"]);
+  if (rejection !== undefined) return rejection;
   if (method !== "GET") {
     const fields = method === "PUT" ? await readQuery(request) : {};
     await change(context, request, method === "PUT" ? "update" : "delete", { ...fields, ID: rest });
@@ -102,7 +102,7 @@ async function aboutOne(context: QueryContext, request: HttpRequest): Promise<Ht
     if (!(error instanceof AgentError)) throw error;
     if (error.code === "not-found") return errorReply(error);
     logError(context, request, error);
-    return errorReply(error, unknownMeta);
+    return errorReply(error, errorMetaHeaders);
   });
 }
 
@@ -122,8 +122,8 @@ async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply
     query: queryById(request.rest),
     showConsistency: true,
     errorsCarryIndex: false,
-    render: (answer, meta, pretty, consistency) =>
-      rendered(200, jsonBody(`[${queryJson(foundQuery(answer))}]`, pretty), meta, consistency),
+    render: (result, meta, pretty, consistency) =>
+      rendered(200, jsonBody(`[${queryJson(requirePreparedQuery(result))}]`, pretty), meta, consistency),
   });
 }
 
@@ -133,7 +133,7 @@ async function create(context: ApiContext, request: HttpRequest): Promise<HttpRe
 }
 
 function change({ agent, crypto }: ApiContext, request: HttpRequest, operation: string, fields: DecodedFields): Promise<string> {
-  return changeQuery({ store: agent.store, crypto }, operation, queryFrom(fields), parseWriteOptions(request, agent));
+  return applyPreparedQuery({ store: agent.store, crypto }, operation, queryFrom(fields), parseWriteOptions(request, agent));
 }
 
 function readQuery(request: HttpRequest): Promise<DecodedFields> {

@@ -1,16 +1,16 @@
 /** PreparedQuery.Execute, and ExecuteRemote, with which a server fails over. */
 import {
-  type CheckedInstance,
-  decodeCheckedInstance,
+  type CheckServiceNode,
+  decodeCheckServiceNode,
   decodeQuery,
   decodeQueryMeta,
   decodeQueryOptions,
-  encodeCheckedInstance,
+  encodeCheckServiceNode,
   encodeList,
   encodeQuery,
   encodeQueryMeta,
-  type Executed,
-  type Execution,
+  type ExecuteResponse,
+  type ExecuteRequest,
   Fields,
   type ListCall,
   type PreparedQuery,
@@ -23,35 +23,35 @@ import {
 import { type AgentConfig, type Clock, inTurns } from "../../core/plugin/mod.ts";
 
 /** The agent that was asked first. "_agent" stands for its node. */
-export type Asker = Pick<AgentConfig, "nodeName" | "datacenter">;
+export type QuerySource = Pick<AgentConfig, "nodeName" | "datacenter">;
 
 /** The part of an execution that applies in every datacenter. */
-export type Extent = Pick<Execution, "limit" | "connect">;
+export type RemoteExecuteOptions = Pick<ExecuteRequest, "limit" | "connect">;
 
 export interface ExecutionHandler {
-  execute(execution: Execution, options: ReadOptions, asker: Asker): Promise<Executed>;
+  execute(execution: ExecuteRequest, options: ReadOptions, source: QuerySource): Promise<ExecuteResponse>;
   /** Neither sorts nor fails over. A template must be filled in. */
-  executeRemote(query: PreparedQuery, extent: Extent, options: ReadOptions): Promise<Executed>;
+  executeRemote(query: PreparedQuery, extent: RemoteExecuteOptions, options: ReadOptions): Promise<ExecuteResponse>;
 }
 
-type ExecutionCall = ListCall<CheckedInstance, Executed>;
+type ExecutionCall = ListCall<CheckServiceNode, ExecuteResponse>;
 
 export function executionMethods(queries: ExecutionHandler, clock: Clock): readonly RpcMethod[] {
   const handler =
-    (act: (args: Fields, extent: Extent, options: ReadOptions) => Promise<Executed>): RpcHandler =>
+    (act: (args: Fields, extent: RemoteExecuteOptions, options: ReadOptions) => Promise<ExecuteResponse>): RpcHandler =>
     async (args, { cancel }) => {
       const { consistency, token } = decodeQueryOptions(args);
       const extent = { limit: args.signed("Limit"), connect: args.flag("Connect") };
-      const { meta, answer } = await act(args, extent, { consistency, token, datacenter: requestDatacenter(args), cancel });
-      const { list } = await inTurns(clock, encodeList(answer.instances, { encodeItem: encodeCheckedInstance }));
+      const { meta, result } = await act(args, extent, { consistency, token, datacenter: requestDatacenter(args), cancel });
+      const { list } = await inTurns(clock, encodeList(result.instances, { encodeItem: encodeCheckServiceNode }));
       return {
         ...encodeQueryMeta(meta),
-        Service: answer.service,
+        Service: result.service,
         Nodes: list,
-        Shuffled: answer.isShuffled,
-        DNS: { TTL: answer.dnsTtl },
-        Datacenter: answer.datacenter,
-        Failovers: answer.failovers,
+        Shuffled: result.isShuffled,
+        DNS: { TTL: result.dnsTtl },
+        Datacenter: result.datacenter,
+        Failovers: result.failovers,
       };
     };
   const execute = handler((args, extent, options) => {
@@ -67,29 +67,29 @@ export function executionMethods(queries: ExecutionHandler, clock: Clock): reado
 }
 
 /** `datacenter` is the one that is asked; "" for the asker's. */
-export function executeCall(execution: Execution, asker: Asker, datacenter = ""): ExecutionCall {
+export function executeCall(execution: ExecuteRequest, source: QuerySource, datacenter = ""): ExecutionCall {
   const { idOrName, near = "", sourceIp = "" } = execution;
   return executionCall("PreparedQuery.Execute", execution, {
     QueryIDOrName: idOrName,
     Source: { Datacenter: datacenter, Node: near, Ip: sourceIp },
-    Agent: { Datacenter: asker.datacenter, Node: asker.nodeName },
+    Agent: { Datacenter: source.datacenter, Node: source.nodeName },
   });
 }
 
 /** Leaves out the query's secrets. The caller chooses the token of the call. */
-export function executeRemoteCall(query: PreparedQuery, extent: Extent): ExecutionCall {
+export function executeRemoteCall(query: PreparedQuery, extent: RemoteExecuteOptions): ExecutionCall {
   return executionCall("PreparedQuery.ExecuteRemote", extent, { Query: encodeQuery({ ...query, id: "", token: "" }) });
 }
 
-function executionCall(method: string, { limit = 0, connect = false }: Extent, args: Struct): ExecutionCall {
+function executionCall(method: string, { limit = 0, connect = false }: RemoteExecuteOptions, args: Struct): ExecutionCall {
   return {
     method,
     args: { ...args, Limit: limit, Connect: connect },
     field: "Nodes",
-    decodeItem: (item) => decodeCheckedInstance(new Fields(item)),
+    decodeItem: (item) => decodeCheckServiceNode(new Fields(item)),
     result: (instances, fields) => ({
       meta: decodeQueryMeta(fields),
-      answer: {
+      result: {
         service: fields.text("Service"),
         instances,
         isShuffled: fields.flag("Shuffled"),

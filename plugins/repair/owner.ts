@@ -3,13 +3,13 @@ import {
   actionOf,
   caseInsensitiveKey,
   checkPermission,
-  confirmingRemoval,
+  confirmDeregistration,
   goQuote,
-  keepFront,
+  truncateOutput,
   nodePermission,
-  ownRequest,
+  httpRequestOf,
   type Repair,
-  type Repaired,
+  type RepairResult,
   type Rpc,
   servicePermission,
   tokenOf,
@@ -24,9 +24,9 @@ import {
   type Permission,
   unreachable,
 } from "../../core/plugin/mod.ts";
-import { isBlocked, mayWrite } from "../http/internal.ts";
+import { isEndpointBlocked, isWriteAllowedFrom } from "../http/internal.ts";
 
-export interface Owner {
+export interface RepairContext {
   readonly agent: AgentApi;
   /** `rpc.acl` knows no default token, so other agents cannot act with that of this one. */
   readonly rpc: Rpc;
@@ -40,7 +40,7 @@ type IsAllowed = (service: string | undefined) => Promise<boolean>;
 const outputBytesMax = 16 * 1024;
 
 /** Carries out a repair whose caller has asked this agent itself, as its HTTP API would. */
-export async function repairHere(owner: Owner, repair: Repair, token: string): Promise<Repaired> {
+export async function runLocalRepair(owner: RepairContext, repair: Repair, token: string): Promise<RepairResult> {
   const { acl } = owner.rpc;
   const caller = await acl.resolve(token);
   return confirmed(owner, repair, () => carryOut(owner, repair, token, () => acl.demand(caller, permissionFor(owner, repair))));
@@ -50,18 +50,22 @@ export async function repairHere(owner: Owner, repair: Repair, token: string): P
  * Carries out a repair that another agent has passed on, unless the configuration forbids it.
  * `isAllowed` is undefined if the request has no proof.
  */
-export function repairForOthers(owner: Owner, repair: Repair, isAllowed: IsAllowed | undefined): Promise<Repaired> {
+export function runForwardedRepair(
+  owner: RepairContext,
+  repair: Repair,
+  isAllowed: IsAllowed | undefined,
+): Promise<RepairResult> {
   return confirmed(owner, repair, () => carryOutIfAllowed(owner, repair, isAllowed));
 }
 
-function confirmed({ agent }: Owner, { kind, id }: Repair, act: () => Promise<Repaired>): Promise<Repaired> {
-  return kind === "service/deregister" ? confirmingRemoval(agent, { kind: "service", id }, act) : act();
+function confirmed({ agent }: RepairContext, { kind, id }: Repair, act: () => Promise<RepairResult>): Promise<RepairResult> {
+  return kind === "service/deregister" ? confirmDeregistration(agent, { kind: "service", id }, act) : act();
 }
 
-async function carryOutIfAllowed(owner: Owner, repair: Repair, isAllowed: IsAllowed | undefined): Promise<Repaired> {
-  const { method, path } = ownRequest(repair);
-  const refusal = refusalOf(owner.agent.config, repair);
-  if (refusal !== undefined) throw refused(owner, refusal);
+async function carryOutIfAllowed(owner: RepairContext, repair: Repair, isAllowed: IsAllowed | undefined): Promise<RepairResult> {
+  const { method, path } = httpRequestOf(repair);
+  const rejectReason = rejectReasonOf(owner.agent.config, repair);
+  if (rejectReason !== undefined) throw refused(owner, rejectReason);
   if (isAllowed === undefined && owner.agent.config.acl.isEnabled)
     throw refused(owner, "no server has authorised the request. Send it to an agent of the same release that has ACLs enabled");
   const needed = isAllowed === undefined ? permissionFor(owner, repair) : await confirmedPermission(owner, repair, isAllowed);
@@ -73,26 +77,28 @@ async function carryOutIfAllowed(owner: Owner, repair: Repair, isAllowed: IsAllo
   if (method !== "GET")
     owner.logger.log("info", "Carried out a request of another agent", { url: path, via: repair.via?.join(",") });
   if (runs === undefined) return { at };
-  return { at, runs: runs.output === undefined ? runs : { ...runs, output: keepFront(runs.output, outputBytesMax) } };
+  return { at, runs: runs.output === undefined ? runs : { ...runs, output: truncateOutput(runs.output, outputBytesMax) } };
 }
 
-function refusalOf(config: AgentConfig, repair: Repair): string | undefined {
-  const { method, path } = ownRequest(repair);
+function rejectReasonOf(config: AgentConfig, repair: Repair): string | undefined {
+  const { method, path } = httpRequestOf(repair);
   const { node, via = [] } = repair;
   // This agent may have taken over the address of a member that the caller still holds to be alive.
   if (caseInsensitiveKey(node) !== caseInsensitiveKey(config.nodeName)) return `the request is meant for ${goQuote(node)}`;
   if (config.disableRemoteRepair) return "disable_remote_repair is set, so only its own HTTP API can do this";
-  if (isBlocked(config, path)) return `its block_endpoints cover ${path}`;
-  const forbidden = (via.length > 0 ? via : ["an unknown address"]).find((address) => !mayWrite(config, method, address));
+  if (isEndpointBlocked(config, path)) return `its block_endpoints cover ${path}`;
+  const forbidden = (via.length > 0 ? via : ["an unknown address"]).find(
+    (address) => !isWriteAllowedFrom(config, method, address),
+  );
   return forbidden === undefined ? undefined : `its allow_write_http_from does not include ${forbidden}`;
 }
 
-function refused({ agent }: Owner, reason: string): AgentError {
+function refused({ agent }: RepairContext, reason: string): AgentError {
   return new AgentError("permission-denied", { message: `The agent ${goQuote(agent.config.nodeName)} refuses: ${reason}.` });
 }
 
 /** The permission that the same request needs at the HTTP API of this agent. Throws `not-found`. */
-function permissionFor({ agent }: Owner, repair: Repair): Permission {
+function permissionFor({ agent }: RepairContext, repair: Repair): Permission {
   const { kind, id } = repair;
   if (kind === "maintenance") return nodePermission(agent, "write");
   if (kind.startsWith("check/")) return checkPermission(agent, actionOf(repair), id);
@@ -101,7 +107,7 @@ function permissionFor({ agent }: Owner, repair: Repair): Permission {
 }
 
 /** Like `permissionFor`. Without a valid proof, the sender does not learn whether the ID exists. */
-async function confirmedPermission(owner: Owner, repair: Repair, isAllowed: IsAllowed): Promise<Permission> {
+async function confirmedPermission(owner: RepairContext, repair: Repair, isAllowed: IsAllowed): Promise<Permission> {
   const unconfirmed = refused(owner, "the servers did not confirm that the request is authorized");
   let needed: Permission;
   try {
@@ -114,7 +120,7 @@ async function confirmedPermission(owner: Owner, repair: Repair, isAllowed: IsAl
 }
 
 /** Maintenance that this agent cannot tell the catalog would succeed, and turn no traffic away. */
-async function requireOwnToken(owner: Owner, { kind, id }: Repair, needed: Permission): Promise<void> {
+async function requireOwnToken(owner: RepairContext, { kind, id }: Repair, needed: Permission): Promise<void> {
   const { local, tokens } = owner.agent;
   const service = kind === "maintenance" ? undefined : local.services.get(id);
   try {
@@ -130,7 +136,12 @@ async function requireOwnToken(owner: Owner, { kind, id }: Repair, needed: Permi
 }
 
 /** `permit` throws to forbid the repair. `token` is stored with a maintenance. */
-async function carryOut({ agent: { local } }: Owner, repair: Repair, token: string, permit: () => void): Promise<Repaired> {
+async function carryOut(
+  { agent: { local } }: RepairContext,
+  repair: Repair,
+  token: string,
+  permit: () => void,
+): Promise<RepairResult> {
   const { kind, id, enable = false, reason = "" } = repair;
   permit();
   switch (kind) {

@@ -1,7 +1,7 @@
 /** /v1/agent/on/NODE/: some requests of /v1/agent/, carried out by the agent NODE. */
 import {
   memberCallHandlers,
-  ownRequest,
+  httpRequestOf,
   parseUnmappedIp,
   type Repair,
   repairApi,
@@ -15,16 +15,16 @@ import {
   type HttpReply,
   type HttpRequest,
   httpRoutes,
-  isBlocked,
+  isEndpointBlocked,
   isPretty,
   jsonReply,
   parseWriteOptions,
   readEnable,
   refuseNamespace,
-  runsJson,
+  checkRunsJson,
 } from "../http/internal.ts";
 import { Repairs } from "./repair.ts";
-import { redemptionMethod, repairMethod } from "./wire.ts";
+import { redeemProofMethod, repairMethod } from "./wire.ts";
 
 const withId = repairKinds.filter((kind) => kind !== "maintenance");
 /** Names and IDs may contain slashes, so the node name ends where the first repair is named. */
@@ -39,7 +39,7 @@ export const repairPlugin: Plugin = {
     extend(memberCallHandlers, (request, callerAddress) => repairs.onCall(request, callerAddress));
     for (const method of [
       repairMethod((repair, token) => repairs.onForwarded(repair, token)),
-      redemptionMethod((redemption) => repairs.redeem(redemption)),
+      redeemProofMethod((redemption) => repairs.redeem(redemption)),
     ])
       extend(rpcMethods, method);
     const handle = (request: HttpRequest) => serve(agent, repairs, request);
@@ -49,8 +49,8 @@ export const repairPlugin: Plugin = {
 
 async function serve(agent: AgentApi, repairs: Repairs, request: HttpRequest): Promise<HttpReply> {
   const wanted = readPath(request.rest);
-  const { method, path } = ownRequest(wanted);
-  if (isBlocked(agent.config, path)) return blockedReply;
+  const { method, path } = httpRequestOf(wanted);
+  if (isEndpointBlocked(agent.config, path)) return blockedReply;
   // A change that came as a GET would get past `allow_write_http_from`.
   if (request.method !== method) throw new HttpError(405, `method ${request.method} not allowed`, ["Allow", `OPTIONS,${method}`]);
   refuseNamespace(request);
@@ -59,11 +59,11 @@ async function serve(agent: AgentApi, repairs: Repairs, request: HttpRequest): P
       ...wanted,
       ...(wanted.kind.endsWith("maintenance") && { enable: readEnable(request), reason: request.query.get("reason") }),
       via: isOnThisMachine(request.from.host) ? [] : [request.from.host],
-      sparesCatalog: isBlocked(agent.config, "/v1/catalog/deregister"),
+      sparesCatalog: isEndpointBlocked(agent.config, "/v1/catalog/deregister"),
     },
     parseWriteOptions(request, agent),
   );
-  return jsonReply(runs === undefined ? `{"At":"${at}"}` : runsJson(runs), isPretty(request, agent));
+  return jsonReply(runs === undefined ? `{"At":"${at}"}` : checkRunsJson(runs), isPretty(request, agent));
 }
 
 function readPath(rest: string): Pick<Repair, "kind" | "node" | "id"> {

@@ -10,22 +10,22 @@ import {
   actionOf,
   type Authorizer,
   type Caller,
-  denial,
+  permissionDeniedError,
   type NodeId,
   type Repair,
 } from "../../core/agent/internal.ts";
 import { type AgentError, type Crypto, deepEqual, hasErrorCode, type Permission, uuid } from "../../core/plugin/mod.ts";
 
 /** Stands in for the caller's token on the way from a server to the owner. */
-export interface Proof {
+export interface AuthorizationProof {
   /** The server that has checked the token. */
   readonly issuer: NodeId;
   readonly secret: string;
 }
 
 /** The owner's question to the issuer of a proof: may its caller have this repair carried out? */
-export interface Redemption {
-  readonly proof: Proof;
+export interface RedeemProofRequest {
+  readonly proof: AuthorizationProof;
   readonly repair: Repair;
   /**
    * The name of the service that the repair concerns, or "" for the node. Undefined if the owner
@@ -61,7 +61,7 @@ export class Proofs {
    * Runs `send` with a proof for `repair`. Its errors reach the caller only if they show no node,
    * service or check that the token may not read.
    */
-  async authorize<Result>(repair: Repair, token: string, send: (proof: Proof) => Promise<Result>): Promise<Result> {
+  async authorize<Result>(repair: Repair, token: string, send: (proof: AuthorizationProof) => Promise<Result>): Promise<Result> {
     const { nodeId, crypto, acl } = this.#options;
     const caller = await acl.resolve(token);
     // Unauthorized callers must not use up the calls, or tell by the time of the answer that a node
@@ -80,7 +80,7 @@ export class Proofs {
   }
 
   /** True if the proof was issued for this repair, is unused, and its token has the permission. */
-  redeem({ proof, repair, service }: Redemption): boolean {
+  redeem({ proof, repair, service }: RedeemProofRequest): boolean {
     const pending = this.#pending.get(proof.secret);
     if (pending === undefined || !deepEqual(effectOf(repair), effectOf(pending.repair))) return false;
     this.#pending.delete(proof.secret);
@@ -125,5 +125,5 @@ function deniedOrMissing({ accessor }: Caller, repair: Repair): AgentError {
   const rest = repair.kind.startsWith("check/")
     ? ` or 'node:${action}', or there is no such node or check`
     : `, or there is no such ${repair.kind === "maintenance" ? "node" : "node or service"}`;
-  return denial(accessor, { resource: repair.kind === "maintenance" ? "node" : "service", action }, rest);
+  return permissionDeniedError(accessor, { resource: repair.kind === "maintenance" ? "node" : "service", action }, rest);
 }

@@ -25,32 +25,32 @@ import {
   type Member,
   type Repair,
   type RepairApi,
-  type Repaired,
+  type RepairResult,
   type ServerContext,
   type WriteOptions,
 } from "../../core/agent/internal.ts";
 import { AgentError, type Bytes, type Crypto, type ErrorCode, hasErrorCode, type Millis } from "../../core/plugin/mod.ts";
-import { type Owner, repairForOthers, repairHere } from "./owner.ts";
-import { type Proof, Proofs, type Redemption } from "./proofs.ts";
+import { type RepairContext, runForwardedRepair, runLocalRepair } from "./owner.ts";
+import { type AuthorizationProof, Proofs, type RedeemProofRequest } from "./proofs.ts";
 import {
   decodeProof,
   decodeRepair,
   decodeReply,
-  encodeForOwner,
+  encodeForwardedRepair,
   errorReply,
-  redemptionCall,
+  redeemProofCall,
   repairCall,
-  replyTo,
+  runAndEncodeReply,
 } from "./wire.ts";
 
-export interface RepairsOptions extends Owner {
+export interface RepairsOptions extends RepairContext {
   readonly server: ServerContext | undefined;
   readonly crypto: Crypto;
 }
 
 /** Each text goes on after "The agent NAME". An answer is a failure only if it is empty. */
 const failures: Readonly<Record<CallOutcome["kind"], readonly [ErrorCode, string]>> = {
-  answered: ["not-supported", 'runs without the plugin "repair". Use its own HTTP API.'],
+  completed: ["not-supported", 'runs without the plugin "repair". Use its own HTTP API.'],
   foreign: ["not-supported", "is an original Consul, which does not accept requests from other agents. Use its own HTTP API."],
   busy: ["rejected", "was not contacted, because too many remote requests are in progress. Try again in a moment."],
   unreached: ["timeout", "does not answer, and nothing was changed. Check that UDP reaches its gossip port."],
@@ -58,7 +58,7 @@ const failures: Readonly<Record<CallOutcome["kind"], readonly [ErrorCode, string
 };
 
 const redemptionTimeout: Millis = 5000;
-const noProof: Proof = { issuer: "", secret: "" };
+const noProof: AuthorizationProof = { issuer: "", secret: "" };
 
 export class Repairs implements RepairApi {
   readonly #options: RepairsOptions;
@@ -69,13 +69,13 @@ export class Repairs implements RepairApi {
     this.#proofs = new Proofs({ nodeId: options.agent.nodeId, crypto: options.crypto, acl: options.rpc.acl });
   }
 
-  async carryOut(repair: Repair, where: WriteOptions = {}): Promise<Repaired> {
+  async carryOut(repair: Repair, where: WriteOptions = {}): Promise<RepairResult> {
     const { config, tokens } = this.#options.agent;
     const options = { ...where, token: tokens.toSend(where.token) };
     const datacenter = options.datacenter || config.datacenter;
     if (datacenter === config.datacenter) {
       if (caseInsensitiveKey(repair.node) === caseInsensitiveKey(config.nodeName))
-        return this.#orInCatalog(repair, options, repairHere(this.#options, repair, options.token));
+        return this.#orInCatalog(repair, options, runLocalRepair(this.#options, repair, options.token));
       if (config.server || !config.acl.isEnabled) return this.#toOwner(repair, options);
     }
     try {
@@ -88,38 +88,38 @@ export class Repairs implements RepairApi {
   }
 
   /** Takes a repair that has arrived at this server's RPC port. */
-  onForwarded(repair: Repair, token: string): Promise<Repaired> {
+  onForwarded(repair: Repair, token: string): Promise<RepairResult> {
     return this.#toOwner(repair, { token });
   }
 
   /** Answers another member of the LAN pool. Never rejects. */
   async onCall(request: Bytes, callerAddress: string): Promise<Bytes> {
     const carryOut = (args: Fields) => this.#forOthers(through(decodeRepair(args), callerAddress), decodeProof(args));
-    const answer = encode(await replyTo(() => carryOut(new Fields(decode(request)))));
-    return answer.length <= callBytesMax ? answer : encode(errorReply(tooLarge("answer")));
+    const response = encode(await runAndEncodeReply(() => carryOut(new Fields(decode(request)))));
+    return response.length <= callBytesMax ? response : encode(errorReply(tooLarge("response")));
   }
 
   /** Answers for a proof of this server, and passes the question about any other one on. */
-  async redeem(redemption: Redemption): Promise<boolean> {
+  async redeem(redemption: RedeemProofRequest): Promise<boolean> {
     const { agent, rpc, server } = this.#options;
     const { issuer } = redemption.proof;
     if (issuer === agent.nodeId || redemption.isForwarded === true) return this.#proofs.redeem(redemption);
-    if (server === undefined) return rpc.call(redemptionCall(redemption));
-    return server.callServer(issuer, redemptionCall({ ...redemption, isForwarded: true }), redemptionTimeout);
+    if (server === undefined) return rpc.call(redeemProofCall(redemption));
+    return server.callServer(issuer, redeemProofCall({ ...redemption, isForwarded: true }), redemptionTimeout);
   }
 
-  #forOthers(repair: Repair, proof: Proof): Promise<Repaired> {
+  #forOthers(repair: Repair, proof: AuthorizationProof): Promise<RepairResult> {
     const isAllowed = proof.secret === "" ? undefined : (service: string | undefined) => this.redeem({ proof, repair, service });
-    return repairForOthers(this.#options, repair, isAllowed);
+    return runForwardedRepair(this.#options, repair, isAllowed);
   }
 
-  async #toOwner(given: Repair, options: WriteOptions): Promise<Repaired> {
+  async #toOwner(given: Repair, options: WriteOptions): Promise<RepairResult> {
     const { cluster, config } = this.#options.agent;
     // The catalog ignores the case of names, and gossip does not.
     const named = cluster.members("lan").filter(({ name }) => caseInsensitiveKey(name) === caseInsensitiveKey(given.node));
     const member = named.find(({ status }) => status === "alive") ?? named[0];
     const repair = { ...given, node: member?.name ?? given.node };
-    const send = async (proof: Proof): Promise<Repaired> => {
+    const send = async (proof: AuthorizationProof): Promise<RepairResult> => {
       if (member?.status !== "alive") {
         if (mayUseCatalog(repair)) return this.#removeFromCatalog(repair, options);
         throw noAgent(repair.node, member);
@@ -130,17 +130,17 @@ export class Repairs implements RepairApi {
     return config.acl.isEnabled ? this.#proofs.authorize(repair, options.token ?? "", send) : send(noProof);
   }
 
-  async #call(repair: Repair, proof: Proof): Promise<Repaired> {
-    const request = encode(encodeForOwner(repair, proof));
+  async #call(repair: Repair, proof: AuthorizationProof): Promise<RepairResult> {
+    const request = encode(encodeForwardedRepair(repair, proof));
     if (request.length > callBytesMax) throw tooLarge("request");
     const outcome = await this.#options.rpc.callMember(repair.node, request);
-    if (outcome.kind === "answered" && outcome.answer.length > 0) return decodeReply(decode(outcome.answer));
+    if (outcome.kind === "completed" && outcome.response.length > 0) return decodeReply(decode(outcome.response));
     const [code, text] = failures[outcome.kind];
     throw new AgentError(code, { message: `The agent ${goQuote(repair.node)} ${text}` });
   }
 
   /** Turns to the catalog if the owner does not have the service. */
-  async #orInCatalog(repair: Repair, options: WriteOptions, atOwner: Promise<Repaired>): Promise<Repaired> {
+  async #orInCatalog(repair: Repair, options: WriteOptions, atOwner: Promise<RepairResult>): Promise<RepairResult> {
     try {
       return await atOwner;
     } catch (error) {
@@ -149,10 +149,10 @@ export class Repairs implements RepairApi {
     }
   }
 
-  async #removeFromCatalog({ node, id }: Repair, options: WriteOptions): Promise<Repaired> {
+  async #removeFromCatalog({ node, id }: Repair, options: WriteOptions): Promise<RepairResult> {
     const { store } = this.#options.rpc;
-    const { answer } = await store.read<"nodeInfo">({ kind: "nodeInfo", node }, { ...options, consistency: "default" });
-    if (answer?.services.some((service) => service.id === id) !== true)
+    const { result: response } = await store.read<"nodeInfo">({ kind: "nodeInfo", node }, { ...options, consistency: "default" });
+    if (response?.services.some((service) => service.id === id) !== true)
       throw new AgentError("not-found", { message: `The node ${goQuote(node)} has no service with the ID ${goQuote(id)}.` });
     const result = await store.write({ kind: "deregister", node, serviceId: id, checkId: undefined, now: store.now() }, options);
     if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
@@ -175,7 +175,7 @@ function noAgent(node: string, member: Member | undefined): AgentError {
   return new AgentError("rejected", { message });
 }
 
-function tooLarge(what: "request" | "answer"): AgentError {
+function tooLarge(what: "request" | "response"): AgentError {
   const message = `The ${what} exceeds the ${callBytesMax} bytes that agents can forward. Use the HTTP API of the node's own agent.`;
   return new AgentError("too-large", { message });
 }

@@ -10,7 +10,7 @@ import {
   Float,
   Malformed,
   type Repair,
-  type Repaired,
+  type RepairResult,
   repairKinds,
   type RpcMethod,
   type Struct,
@@ -18,7 +18,7 @@ import {
   writeCall,
 } from "../../core/agent/internal.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/plugin/mod.ts";
-import type { Proof, Redemption } from "./proofs.ts";
+import type { AuthorizationProof, RedeemProofRequest } from "./proofs.ts";
 
 const methods = { carryOut: "Repair.CarryOut", redeem: "Repair.Redeem" };
 /** Errors are part of the reply, because those of Consul's protocol lose their code on the way. */
@@ -32,21 +32,21 @@ const keptCodes: readonly ErrorCode[] = [
   "storage-failed",
 ];
 
-export function repairMethod(carryOut: (repair: Repair, token: string) => Promise<Repaired>): RpcMethod {
+export function repairMethod(carryOut: (repair: Repair, token: string) => Promise<RepairResult>): RpcMethod {
   return {
     name: methods.carryOut,
     needs: "inside",
-    handle: (args) => replyTo(() => carryOut(decodeRepair(args), args.text("Token"))),
+    handle: (args) => runAndEncodeReply(() => carryOut(decodeRepair(args), args.text("Token"))),
   };
 }
 
-export function repairCall(repair: Repair): Call<Repaired> {
+export function repairCall(repair: Repair): Call<RepairResult> {
   const { kind, node, id, enable = false, reason = "", via = [], sparesCatalog = false } = repair;
   const args = { Kind: kind, Node: node, ID: id, Enable: enable, Reason: reason, Via: via, SparesCatalog: sparesCatalog };
   return writeCall(methods.carryOut, args, decodeReply);
 }
 
-export function redemptionMethod(redeem: (redemption: Redemption) => Promise<boolean>): RpcMethod {
+export function redeemProofMethod(redeem: (redemption: RedeemProofRequest) => Promise<boolean>): RpcMethod {
   return {
     name: methods.redeem,
     needs: "open", // its argument is the proof
@@ -61,18 +61,23 @@ export function redemptionMethod(redeem: (redemption: Redemption) => Promise<boo
   };
 }
 
-export function redemptionCall({ proof, repair, service, isForwarded = false }: Redemption): Call<boolean> {
-  const args = { ...encodeForOwner(repair, proof), Found: service !== undefined, Service: service ?? "", Forwarded: isForwarded };
+export function redeemProofCall({ proof, repair, service, isForwarded = false }: RedeemProofRequest): Call<boolean> {
+  const args = {
+    ...encodeForwardedRepair(repair, proof),
+    Found: service !== undefined,
+    Service: service ?? "",
+    Forwarded: isForwarded,
+  };
   return writeCall(methods.redeem, args, (reply) => new Fields(reply).flag("Allowed"));
 }
 
 /** The request that the owner gets. It has no field for a token. */
-export function encodeForOwner(repair: Repair, { issuer, secret }: Proof): Struct {
+export function encodeForwardedRepair(repair: Repair, { issuer, secret }: AuthorizationProof): Struct {
   return { ...repairCall(repair).args, Issuer: issuer, Proof: secret };
 }
 
 /** The secret is "" if the request has no proof. Throws `Malformed`. */
-export function decodeProof(fields: Fields): Proof {
+export function decodeProof(fields: Fields): AuthorizationProof {
   return { issuer: fields.text("Issuer"), secret: fields.text("Proof") };
 }
 
@@ -92,7 +97,7 @@ export function decodeRepair(fields: Fields): Repair {
 }
 
 /** Never rejects. */
-export async function replyTo(act: () => Promise<Repaired>): Promise<Struct> {
+export async function runAndEncodeReply(act: () => Promise<RepairResult>): Promise<Struct> {
   try {
     const { at, runs } = await act();
     return { At: at, Runs: runs === undefined ? null : encodeRuns(runs) };
@@ -106,7 +111,7 @@ export function errorReply(error: unknown): Struct {
 }
 
 /** Throws the error that the reply holds, or `Malformed`. */
-export function decodeReply(reply: Value): Repaired {
+export function decodeReply(reply: Value): RepairResult {
   const fields = new Fields(reply);
   const code = fields.text("Code");
   if (code !== "") throw new AgentError(keptCodes.find((kept) => kept === code) ?? "rejected", { message: fields.text("Error") });

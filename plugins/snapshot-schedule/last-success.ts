@@ -20,7 +20,7 @@ import {
   utf8,
 } from "../../core/plugin/mod.ts";
 
-export interface Success {
+export interface SuccessfulSnapshot {
   /** Random, and part of the name of each file, so that clusters can share a target. */
   readonly cluster: string;
   /** "" before the first snapshot. */
@@ -29,7 +29,7 @@ export interface Success {
   readonly at: EpochMillis;
 }
 
-type Stored = Success & { readonly address: string };
+type Stored = SuccessfulSnapshot & { readonly address: string };
 
 const file = "snapshot-schedule.json";
 /** The ID becomes part of a path. */
@@ -38,7 +38,7 @@ const callTimeMax: Millis = 2000;
 /** A record from further in the future comes from a wrong clock, and must not stop the backups. */
 export const clockSkewMax: Millis = 60_000;
 
-const recordCall = readCall("SnapshotSchedule.LastSuccess", {}, (reply): Success | undefined => {
+const recordCall = readCall("SnapshotSchedule.LastSuccess", {}, (reply): SuccessfulSnapshot | undefined => {
   const fields = new Fields(reply);
   const cluster = fields.text("Cluster");
   return clusterForm.test(cluster) ? { cluster, name: fields.text("Name"), at: fields.unsigned("At") } : undefined;
@@ -55,7 +55,7 @@ interface Options {
 
 export class LastSuccess {
   readonly #options: Options;
-  #known: Success | undefined;
+  #known: SuccessfulSnapshot | undefined;
   #loading: Promise<void> | undefined;
   #refreshing: Promise<void> | undefined;
 
@@ -76,7 +76,7 @@ export class LastSuccess {
   }
 
   /** This server's record, if it has one of a snapshot. */
-  async get(): Promise<Success | undefined> {
+  async get(): Promise<SuccessfulSnapshot | undefined> {
     this.#loading ??= this.#load();
     await this.#loading;
     return this.#known?.name && this.#isCredible(this.#known) ? this.#known : undefined;
@@ -90,12 +90,12 @@ export class LastSuccess {
 
   /** Takes the newest record of the servers that answer. */
   async collect(): Promise<void> {
-    for (const answer of await this.#callAll(recordCall))
-      if (answer.status === "fulfilled" && answer.value !== undefined) await this.#keep(answer.value);
+    for (const response of await this.#callAll(recordCall))
+      if (response.status === "fulfilled" && response.value !== undefined) await this.#keep(response.value);
   }
 
   /** Resolves when the servers that answer have the record, too. */
-  async publish(success: Success): Promise<void> {
+  async publish(success: SuccessfulSnapshot): Promise<void> {
     await this.#keep(success);
     await this.#callAll(refreshCall);
   }
@@ -118,7 +118,7 @@ export class LastSuccess {
     return this.#refreshing;
   }
 
-  async #keep(success: Success): Promise<void> {
+  async #keep(success: SuccessfulSnapshot): Promise<void> {
     const { server, address, logger } = this.#options;
     await this.get();
     const known = this.#known;
@@ -149,7 +149,7 @@ export class LastSuccess {
     }
   }
 
-  #isCredible({ at }: Success): boolean {
+  #isCredible({ at }: SuccessfulSnapshot): boolean {
     return at <= this.#options.clock.wall() + clockSkewMax;
   }
 }

@@ -16,7 +16,7 @@ import {
   toHex,
 } from "../../core/plugin/mod.ts";
 import { describeError } from "./s3-errors.ts";
-import { refuse, type Settings } from "./settings.ts";
+import { throwInvalidSetting, type Settings } from "./settings.ts";
 
 type Context = Pick<PluginContext<unknown>, "runtime" | "extensions">;
 
@@ -41,7 +41,7 @@ export function s3Target(context: Context, { path, s3 }: Settings): SnapshotTarg
   const env = context.runtime.host?.env ?? {};
   const region = s3.region ?? (env["AWS_REGION"] || env["AWS_DEFAULT_REGION"] || (s3.endpoint === undefined ? "" : "us-east-1"));
   // The region becomes part of the name of the host that gets the snapshot.
-  if (!/^[a-z0-9-]{1,63}$/.test(region)) refuse(".s3.region", 'or AWS_REGION must be a region such as "us-east-1"');
+  if (!/^[a-z0-9-]{1,63}$/.test(region)) throwInvalidSetting(".s3.region", 'or AWS_REGION must be a region such as "us-east-1"');
   const [bucket = "", ...folders] = path.slice("s3://".length).split("/").filter(Boolean);
   const base = bucketUrl({ bucket, region, endpoint: s3.endpoint });
   const keyOf = (name: string): string => [...folders, name].join("/");
@@ -98,31 +98,31 @@ function encryptionHeaders({ server_side_encryption, enable_kms, kms_key }: Sett
 /** Follows no redirect, which would take the snapshot to another host. */
 async function send(context: Context, s3: Settings["s3"] & { region: string }, request: S3Request, cancel: Cancel) {
   const { httpClient, clock } = context.runtime;
-  if (httpClient === undefined) refuse(".path", "needs an HTTP client, which this runtime does not have");
+  if (httpClient === undefined) throwInvalidSetting(".path", "needs an HTTP client, which this runtime does not have");
   const { method, url } = request;
   const credentials = await credentialsOf(context, s3, cancel);
   const datetime = new Date(clock.wall()).toISOString().replace(/[-:]|\.\d+/g, "");
   const scope = { service: "s3", region: s3.region, datetime };
   const signed = await new AwsV4Signer({ method, url, headers: request.headers ?? {}, ...credentials, ...scope }).sign();
   const headers = Object.fromEntries(signed.headers);
-  const answer = await httpClient.request({
+  const response = await httpClient.request({
     timeout: requestTimeMax,
     responseBytesMax: pageBytesMax,
     ...request,
     headers,
     cancel,
   });
-  const asked = `${method} ${url.split("?")[0]}`;
-  if (answer.status >= 200 && answer.status <= 299) {
-    if (!answer.truncated) return answer.body;
-    throw new AgentError("storage-failed", { message: `${asked}: the response is too long` });
+  const requestLine = `${method} ${url.split("?")[0]}`;
+  if (response.status >= 200 && response.status <= 299) {
+    if (!response.truncated) return response.body;
+    throw new AgentError("storage-failed", { message: `${requestLine}: the response is too long` });
   }
   const { accessKeyId, secretAccessKey, sessionToken = "" } = credentials;
   const signature = headers["authorization"]?.split("Signature=")[1] ?? "";
-  const reason = describeError(answer.body, [accessKeyId, secretAccessKey, sessionToken, signature]);
-  const isRetained = method === "DELETE" && answer.status < 500 && retained.test(reason);
+  const reason = describeError(response.body, [accessKeyId, secretAccessKey, sessionToken, signature]);
+  const isRetained = method === "DELETE" && response.status < 500 && retained.test(reason);
   throw new AgentError(isRetained ? "rejected" : "storage-failed", {
-    message: `${asked}: status ${answer.status} ${reason}`.trim(),
+    message: `${requestLine}: status ${response.status} ${reason}`.trim(),
   });
 }
 
@@ -132,7 +132,10 @@ async function credentialsOf({ extensions }: Context, s3: Settings["s3"] & { reg
   if (accessKeyId !== undefined && secretAccessKey !== undefined)
     return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
   const [find] = extensions(awsCredentialSources);
-  return find?.(s3.region, cancel) ?? refuse(".s3", 'needs access_key_id and secret_access_key without the plugin "auto-join"');
+  return (
+    find?.(s3.region, cancel) ??
+    throwInvalidSetting(".s3", 'needs access_key_id and secret_access_key without the plugin "auto-join"')
+  );
 }
 
 function parsePage(xml: Bytes): { keys: readonly string[]; next: string | undefined } {

@@ -48,13 +48,13 @@ type Kind = Parameters<MetricListener>[0];
  * Appends the labels' values to the name, because statsd knows no labels. Characters that statsd
  * reads as separators become "_".
  */
-export function plainLine(kind: Kind, name: string, labels: MetricLabels, value: number): string {
+export function statsdLine(kind: Kind, name: string, labels: MetricLabels, value: number): string {
   const flat = [name, ...Object.values(labels)].join(".").replace(/[:\s|@]/g, "_");
   return `${flat}:${value.toFixed(6)}|${suffixes[kind]}\n`;
 }
 
 /** A line for DogStatsD. `tags` come before the labels. */
-export function taggedLine(kind: Kind, name: string, labels: MetricLabels, value: number, tags: readonly string[]): string {
+export function dogStatsdLine(kind: Kind, name: string, labels: MetricLabels, value: number, tags: readonly string[]): string {
   const own = Object.entries(labels).map(([label, text]) => `${label}:${text.replace(/[\s|,]/g, "_")}`);
   const all = [...tags, ...own].join(",");
   const amount = kind === "counter" ? String(Math.trunc(value)) : value.toFixed(6);

@@ -11,7 +11,7 @@ import {
   parseSocketIp,
   type Timer,
 } from "../../core/plugin/mod.ts";
-import { LineBatch, plainLine, taggedLine } from "./lines.ts";
+import { LineBatch, statsdLine, dogStatsdLine } from "./lines.ts";
 
 /** A name is looked up again after this time, because metrics servers move. */
 const lookupInterval: Millis = 60_000;
@@ -97,8 +97,8 @@ export class StatsdSink {
     const { tags, hostname } = this.#options;
     const line =
       tags === undefined
-        ? plainLine(kind, name, labels, value)
-        : taggedLine(kind, name.replace(`.${hostname}.`, "."), labels, value, tags);
+        ? statsdLine(kind, name, labels, value)
+        : dogStatsdLine(kind, name.replace(`.${hostname}.`, "."), labels, value, tags);
     this.#batch.add(line);
   };
 }

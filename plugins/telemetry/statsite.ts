@@ -13,7 +13,7 @@ import {
   pause,
   type Streams,
 } from "../../core/plugin/mod.ts";
-import { LineBatch, plainLine } from "./lines.ts";
+import { LineBatch, statsdLine } from "./lines.ts";
 
 const connectTimeout: Millis = 10_000;
 const reconnectInterval: Millis = 5000;
@@ -53,7 +53,7 @@ export class StatsiteSink {
   }
 
   readonly tap: MetricListener = (kind, name, labels, value) => {
-    if (this.#stream !== undefined && !this.#stopping.aborted) this.#batch.add(plainLine(kind, name, labels, value));
+    if (this.#stream !== undefined && !this.#stopping.aborted) this.#batch.add(statsdLine(kind, name, labels, value));
   };
 
   async #stayConnected(): Promise<void> {

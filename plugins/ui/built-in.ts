@@ -5,8 +5,8 @@
 import { type Bytes, fromBase64, utf8 } from "../../core/types/bytes.ts";
 import { acceptsGzip, type HttpReply } from "../http/internal.ts";
 import { type Bundle, bundle } from "./bundle.ts";
-import type { PageFacts } from "./facts.ts";
-import { fileReply, type PageRequest, refusal } from "./replies.ts";
+import type { PageConfig } from "./facts.ts";
+import { fileReply, type PageRequest, plainErrorReply } from "./replies.ts";
 
 const policy = [
   ...["default-src", "form-action", "frame-ancestors"].map((directive) => `${directive} 'none'`),
@@ -27,8 +27,8 @@ const files = new Map(
 );
 
 /** `path` is the path under which the page is served, such as "/ui/". */
-export async function serveBuiltIn(request: PageRequest, path: string, facts: PageFacts): Promise<HttpReply> {
-  if (bundle === undefined) return refusal(501, unbuilt);
+export async function serveBuiltIn(request: PageRequest, path: string, facts: PageConfig): Promise<HttpReply> {
+  if (bundle === undefined) return plainErrorReply(501, unbuilt);
   const { rest, target } = request;
   if (!rest.startsWith("~")) {
     // The browser resolves against the path as it was sent, in which "%2F" is no slash.
@@ -37,7 +37,7 @@ export async function serveBuiltIn(request: PageRequest, path: string, facts: Pa
     return fileReply("index.html", utf8(html), [...guards, "Cache-Control", "no-cache"]);
   }
   const zipped = files.get(rest);
-  if (zipped === undefined) return refusal(404, "This version of the web UI has no such file. Load the page again.");
+  if (zipped === undefined) return plainErrorReply(404, "This version of the web UI has no such file. Load the page again.");
   if (acceptsGzip(request.header("accept-encoding"))) return fileReply(rest, zipped, [...forEver, "Content-Encoding", "gzip"]);
   const plain = new Blob([zipped as Uint8Array<ArrayBuffer>]).stream().pipeThrough(new DecompressionStream("gzip"));
   return fileReply(rest, new Uint8Array(await new Response(plain).arrayBuffer()), forEver);
@@ -51,7 +51,7 @@ function documentOf(
   { version, sprite, preloads, files }: Bundle,
   base: string,
   page: string,
-  facts: PageFacts & { api: string },
+  facts: PageConfig & { api: string },
 ): string {
   const assets = `~${version}/`;
   const scripts = new Set(preloads.flatMap(({ entry, scripts }) => (entry === "main" || entry === page ? scripts : [])));

@@ -2,7 +2,7 @@
  * The web UI's page for any HTTP server that also answers under /v1/, and the rules by which it
  * rates a cluster. Neither needs an agent.
  */
-import type { PageFacts } from "./facts.ts";
+import type { PageConfig } from "./facts.ts";
 import { type PageRoute, pageRoute } from "./replies.ts";
 
 export { backupState, type SnapshotSchedule } from "./rules/backup.ts";
@@ -19,6 +19,6 @@ export { type CheckStatus, checkState, instanceState, serviceState } from "./rul
 export { activeRootOf, type CaRoots, certificatesOf, type Metrics, memoryUse } from "./rules/metrics.ts";
 
 /** `path` begins and ends with a slash. The first request loads the page's bytes. */
-export function consoleRoute(path: string, facts: () => PageFacts = () => ({})): PageRoute {
+export function consoleRoute(path: string, facts: () => PageConfig = () => ({})): PageRoute {
   return pageRoute(path, async (request) => (await import("./built-in.ts")).serveBuiltIn(request, path, facts()));
 }

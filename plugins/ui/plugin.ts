@@ -14,7 +14,7 @@ import type { Plugin } from "../../core/plugin/plugin.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { httpRoutes } from "../http/extension.ts";
 import type { Host } from "../../core/ports/host.ts";
-import { fileReply, type PageRoute, pageRoute, refusal } from "./replies.ts";
+import { fileReply, type PageRoute, pageRoute, plainErrorReply } from "./replies.ts";
 import { consoleRoute } from "./extension.ts";
 
 export const uiPlugin: Plugin = {
@@ -49,9 +49,10 @@ function directoryRoute({ path, directory, host }: { path: string; directory: st
       const file = `${directory}/${name}`;
       const found = await host.stat(file).catch(() => undefined);
       if (found?.kind !== "file") continue;
-      if (found.size > fileBytesMax) return refusal(500, `${name} is too large: ui_dir serves at most ${fileBytesMax} bytes`);
+      if (found.size > fileBytesMax)
+        return plainErrorReply(500, `${name} is too large: ui_dir serves at most ${fileBytesMax} bytes`);
       return fileReply(name, await host.readFile(file), ["Cache-Control", "no-cache"]);
     }
-    return refusal(404, "ui_dir holds neither this file nor an index.html");
+    return plainErrorReply(404, "ui_dir holds neither this file nor an index.html");
   });
 }

@@ -13,7 +13,7 @@ export function pageRoute(path: string, read: PageRoute["handle"]): PageRoute {
   const handle = async (request: PageRequest) =>
     request.method === "GET" || request.method === "HEAD"
       ? read(request)
-      : refusal(405, `method ${request.method} not allowed`, ["Allow", "GET,HEAD"]);
+      : plainErrorReply(405, `method ${request.method} not allowed`, ["Allow", "GET,HEAD"]);
   return { path, methods: [], kind: "page", handle };
 }
 
@@ -44,6 +44,6 @@ export function fileReply(name: string, body: Bytes, headers: readonly string[])
   return { status: 200, headers: ["Content-Type", type, "X-Content-Type-Options", "nosniff", ...headers], body };
 }
 
-export function refusal(status: number, reason: string, headers: readonly string[] = []): HttpReply {
+export function plainErrorReply(status: number, reason: string, headers: readonly string[] = []): HttpReply {
   return { ...fileReply(".txt", utf8(`${reason}\n`), headers), status };
 }

@@ -5,7 +5,7 @@
 import { parseDuration } from "../../core/go/duration.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { messageOf } from "../../core/types/errors.ts";
-import { type GivenParameters, goText, invalid, WatchParameters } from "./parameters.ts";
+import { type RawParameters, formatGoValue, invalidWatchError, WatchParameters } from "./parameters.ts";
 import { type WatchQuery, watchQuery } from "./query.ts";
 
 export interface WatchDefinition {
@@ -22,10 +22,10 @@ export type WatchHandler =
   | { readonly kind: "program"; readonly argv: readonly [string, ...string[]] }
   /** A command line that the shell runs. */
   | { readonly kind: "script"; readonly script: string }
-  | { readonly kind: "http"; readonly request: WatchRequest };
+  | { readonly kind: "http"; readonly request: HttpHandlerConfig };
 
 /** The element's `http_handler_config`. */
-export interface WatchRequest {
+export interface HttpHandlerConfig {
   /** A URL. */
   readonly path: string;
   readonly method: string;
@@ -38,19 +38,20 @@ export interface WatchRequest {
 const requestTimeoutDefault: Millis = 10_000;
 
 /** Throws `AgentError("config-invalid")`. Calls `warn` for deprecated fields. */
-export function watchDefinition(given: GivenParameters, warn: (warning: string) => void): WatchDefinition {
+export function parseWatchDefinition(given: RawParameters, warn: (warning: string) => void): WatchDefinition {
   const handlerType = given["handler_type"] ?? "script";
-  if (handlerType !== "http" && handlerType !== "script") throw invalid(`Handler type '${goText(handlerType)}' not recognized`);
+  if (handlerType !== "http" && handlerType !== "script")
+    throw invalidWatchError(`Handler type '${formatGoValue(handlerType)}' not recognized`);
   const type = given["type"];
   if (typeof type === "string" && type.startsWith("connect_")) {
-    throw invalid(`Watch type ${type} is not allowed in agent config`);
+    throw invalidWatchError(`Watch type ${type} is not allowed in agent config`);
   }
   const parameters = new WatchParameters({ ...given, handler_type: handlerType });
   let parsed: Parsed;
   try {
     parsed = parse(parameters);
   } catch (error) {
-    throw invalid(`Failed to parse watch (${parameters.shown()}): ${messageOf(error)}`);
+    throw invalidWatchError(`Failed to parse watch (${parameters.shown()}): ${messageOf(error)}`);
   }
   const { rest, request, handler, args } = parsed;
   if (handler !== undefined) warn(handlerDeprecated);
@@ -63,7 +64,7 @@ const handlerDeprecated =
 
 interface Parsed {
   readonly rest: Omit<WatchDefinition, "handler">;
-  readonly request: WatchRequest | undefined;
+  readonly request: HttpHandlerConfig | undefined;
   readonly handler: unknown;
   readonly args: unknown;
 }
@@ -73,10 +74,11 @@ function parse(parameters: WatchParameters): Parsed {
   const datacenter = parameters.text("datacenter");
   const token = parameters.text("token");
   const type = parameters.text("type");
-  if (type === "") throw invalid("Watch type must be specified");
-  let request: WatchRequest | undefined;
+  if (type === "") throw invalidWatchError("Watch type must be specified");
+  let request: HttpHandlerConfig | undefined;
   if (parameters.text("handler_type") === "http") {
-    if (!parameters.has("http_handler_config")) throw invalid("Handler type 'http' requires 'http_handler_config' to be set");
+    if (!parameters.has("http_handler_config"))
+      throw invalidWatchError("Handler type 'http' requires 'http_handler_config' to be set");
     request = parameters.takeIf("http_handler_config", watchRequest);
   }
   const watch = watchQuery(type, parameters);
@@ -86,14 +88,14 @@ function parse(parameters: WatchParameters): Parsed {
   return { rest: { type, datacenter, token, watch }, request, handler, args };
 }
 
-function chooseHandler(request: WatchRequest | undefined, handler: unknown, args: unknown): WatchHandler {
-  if (handler !== undefined && typeof handler !== "string") throw invalid("Watch handler must be a string");
+function chooseHandler(request: HttpHandlerConfig | undefined, handler: unknown, args: unknown): WatchHandler {
+  if (handler !== undefined && typeof handler !== "string") throw invalidWatchError("Watch handler must be a string");
   const argv = args === undefined ? undefined : argumentList(args);
   const given = [request, handler, argv].filter((each) => each !== undefined);
-  if (given.length > 1) throw invalid("Only one watch handler allowed");
+  if (given.length > 1) throw invalidWatchError("Only one watch handler allowed");
   if (request !== undefined) return { kind: "http", request };
   if (handler !== undefined) return { kind: "script", script: handler };
-  if (argv === undefined) throw invalid("Must define a watch handler");
+  if (argv === undefined) throw invalidWatchError("Must define a watch handler");
   const [program, ...rest] = argv;
   // An empty list counts as an empty script, as in Consul.
   return program === undefined ? { kind: "script", script: "" } : { kind: "program", argv: [program, ...rest] };
@@ -101,38 +103,37 @@ function chooseHandler(request: WatchRequest | undefined, handler: unknown, args
 
 function argumentList(args: unknown): readonly string[] {
   const list: readonly unknown[] = Array.isArray(args) ? args : [args];
-  if (list.some((word) => typeof word !== "string")) throw invalid("Watch args must be a list of strings");
+  if (list.some((word) => typeof word !== "string")) throw invalidWatchError("Watch args must be a list of strings");
   return list as readonly string[];
 }
 
-function watchRequest(config: unknown): WatchRequest {
-  const failed = (problem: string) => invalid(`Failed to parse 'http_handler_config': ${problem}`);
+function watchRequest(config: unknown): HttpHandlerConfig {
+  const failed = (error: string) => invalidWatchError(`Failed to parse 'http_handler_config': ${error}`);
   if (typeof config !== "object" || config === null || Array.isArray(config)) {
     throw failed(`'' expected a map, got '${kindOf(config)}'`);
   }
-  const problems: string[] = [];
-  const fields = foldNames(config as GivenParameters);
+  const errors: string[] = [];
+  const fields = foldNames(config as RawParameters);
   const read = <Value>(name: string, none: Value, goType: string, wanted: "string" | "boolean"): Value => {
     const value = fields.get(name) ?? none;
     if (typeof value === wanted) return value as Value;
-    problems.push(`'${name}' expected type '${goType}', got unconvertible type '${kindOf(value)}'`);
+    errors.push(`'${name}' expected type '${goType}', got unconvertible type '${kindOf(value)}'`);
     return none;
   };
-  const header = readHeader(fields.get("header"), problems);
+  const header = readHeader(fields.get("header"), errors);
   const method = read("method", "", "string", "string");
   const path = read("path", "", "string", "string");
   const timeoutText = read("timeout", "", "string", "string");
   const tlsSkipVerify = read("tls_skip_verify", false, "bool", "boolean");
-  if (problems.length > 0)
-    throw failed(`${problems.length} error(s) decoding:\n\n${problems.map((each) => `* ${each}`).join("\n")}`);
+  if (errors.length > 0) throw failed(`${errors.length} error(s) decoding:\n\n${errors.map((each) => `* ${each}`).join("\n")}`);
   if (path === "") throw failed("Requires 'path' to be set");
   const timeout = timeoutText === "" ? { kind: "duration" as const, millis: requestTimeoutDefault } : parseDuration(timeoutText);
-  if (timeout.kind === "invalid") throw failed(`Failed to parse timeout: ${timeout.problem}`);
+  if (timeout.kind === "invalid") throw failed(`Failed to parse timeout: ${timeout.error}`);
   return { path, method: method || "POST", header, timeout: timeout.millis, tlsSkipVerify };
 }
 
 /** Keys match in any letter case. Unknown keys are ignored. */
-function foldNames(config: GivenParameters): ReadonlyMap<string, unknown> {
+function foldNames(config: RawParameters): ReadonlyMap<string, unknown> {
   const fields = new Map<string, unknown>();
   for (const [name, value] of Object.entries(config)) fields.set(name.toLowerCase(), value);
   for (const [name, value] of Object.entries(config)) if (name === name.toLowerCase()) fields.set(name, value);
@@ -143,10 +144,10 @@ function foldNames(config: GivenParameters): ReadonlyMap<string, unknown> {
  * Accepts a single string in place of a list. Consul does not, and so refuses even a list with one
  * element: its configuration reader turns such a list into its element first.
  */
-function readHeader(given: unknown, problems: string[]): WatchRequest["header"] {
+function readHeader(given: unknown, errors: string[]): HttpHandlerConfig["header"] {
   if (given === undefined || given === null) return {};
   if (typeof given !== "object" || Array.isArray(given)) {
-    problems.push(`'header' expected a map, got '${kindOf(given)}'`);
+    errors.push(`'header' expected a map, got '${kindOf(given)}'`);
     return {};
   }
   const header: [string, readonly string[]][] = [];
@@ -155,7 +156,7 @@ function readHeader(given: unknown, problems: string[]): WatchRequest["header"] 
     for (const [at, each] of list.entries()) {
       if (typeof each === "string") continue;
       const where = Array.isArray(value) ? `'header[${name}][${at}]'` : `'header[${name}]'`;
-      problems.push(`${where} expected type 'string', got unconvertible type '${kindOf(each)}'`);
+      errors.push(`${where} expected type 'string', got unconvertible type '${kindOf(each)}'`);
     }
     header.push([name, list as readonly string[]]);
   }

@@ -1,4 +1,4 @@
 /** The parts of watches that the command line uses for `consul watch` and the Connect proxy. */
 export { WatchParameters } from "./parameters.ts";
 export { type WatchQuery, watchQuery } from "./query.ts";
-export { followState, type WatchUpdate, type WatchAnswer } from "./watch.ts";
+export { watchUpdates, type WatchUpdate, type WatchResponse } from "./watch.ts";

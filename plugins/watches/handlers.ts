@@ -9,7 +9,7 @@ import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { WatchHandler, WatchRequest } from "./definition.ts";
+import type { WatchHandler, HttpHandlerConfig } from "./definition.ts";
 import type { WatchUpdate } from "./watch.ts";
 
 export interface HandlerPorts {
@@ -64,13 +64,13 @@ async function runProgram(
   };
   const result = await processes.run(command, cancel);
   if (cancel.aborted) return;
-  const problem = problemOf(result);
-  if (problem !== undefined) logger.log("error", "Failed to run watch handler", { watch_handler: shown, error: problem });
+  const error = errorOf(result);
+  if (error !== undefined) logger.log("error", "Failed to run watch handler", { watch_handler: shown, error });
   const output = result.kind === "failed" ? "" : captured(result.output, result.outputBytesTotal);
   logger.log("debug", "watch handler output", { watch_handler: shown, output });
 }
 
-function problemOf(result: ProcessResult): string | undefined {
+function errorOf(result: ProcessResult): string | undefined {
   switch (result.kind) {
     case "exited":
       return result.code === 0 ? undefined : `exit status ${result.code}`;
@@ -86,7 +86,7 @@ function problemOf(result: ProcessResult): string | undefined {
 }
 
 async function sendNews(
-  request: WatchRequest,
+  request: HttpHandlerConfig,
   { index, shown }: WatchUpdate,
   { httpClient, logger }: HandlerPorts,
   cancel: Cancel,
@@ -129,7 +129,7 @@ async function sendNews(
  * Our own headers come first. If the configuration has a header with the same name, both values are
  * sent, as in Consul.
  */
-function headersOf({ header }: WatchRequest, index: bigint): Readonly<Record<string, readonly string[]>> {
+function headersOf({ header }: HttpHandlerConfig, index: bigint): Readonly<Record<string, readonly string[]>> {
   const headers = new Map<string, readonly [name: string, values: readonly string[]]>([
     ["content-type", ["Content-Type", ["application/json"]]],
     ["x-consul-index", ["X-Consul-Index", [String(index)]]],

@@ -5,7 +5,7 @@
 import { goQuote } from "../../core/go/text.ts";
 import { AgentError } from "../../core/types/errors.ts";
 
-export type GivenParameters = Readonly<Record<string, unknown>>;
+export type RawParameters = Readonly<Record<string, unknown>>;
 
 /** Replaces the token, which must never reach a log. */
 const hidden = "<hidden>";
@@ -13,7 +13,7 @@ const hidden = "<hidden>";
 export class WatchParameters {
   readonly #left: Map<string, unknown>;
 
-  constructor(given: GivenParameters) {
+  constructor(given: RawParameters) {
     this.#left = new Map(Object.entries(given));
   }
 
@@ -55,16 +55,17 @@ export class WatchParameters {
     const value = this.#left.get(name);
     if (value === undefined) return [];
     const list: readonly unknown[] = Array.isArray(value) ? value : [value];
-    if (!Array.isArray(value) && typeof value !== "string") throw invalid(`Expecting ${name} to be a string or []string`);
+    if (!Array.isArray(value) && typeof value !== "string")
+      throw invalidWatchError(`Expecting ${name} to be a string or []string`);
     const strange = list.findIndex((element) => typeof element !== "string");
-    if (strange >= 0) throw invalid(`Index ${strange} of ${name} expected to be string`);
+    if (strange >= 0) throw invalidWatchError(`Index ${strange} of ${name} expected to be string`);
     this.#left.delete(name);
     return list as readonly string[];
   }
 
   /** Throws if any parameters are left, because they are unknown. */
   refuseRest(): void {
-    if (this.#left.size > 0) throw invalid(`Invalid parameters: [${[...this.#left.keys()].sort().join(" ")}]`);
+    if (this.#left.size > 0) throw invalidWatchError(`Invalid parameters: [${[...this.#left.keys()].sort().join(" ")}]`);
   }
 
   /** The remaining parameters, in Go's notation for a map. */
@@ -76,14 +77,14 @@ export class WatchParameters {
   #typed<Value>(name: string, none: Value, expected: string, fits: (value: unknown) => value is Value): Value {
     const value = this.#left.get(name);
     if (value === undefined) return none;
-    if (!fits(value)) throw invalid(`Expecting ${name} to be ${expected}`);
+    if (!fits(value)) throw invalidWatchError(`Expecting ${name} to be ${expected}`);
     this.#left.delete(name);
     return value;
   }
 }
 
 /** The error for an invalid watch. Callers pass Consul's text. */
-export function invalid(message: string): AgentError {
+export function invalidWatchError(message: string): AgentError {
   return new AgentError("config-invalid", { message });
 }
 
@@ -91,7 +92,7 @@ export function invalid(message: string): AgentError {
  * Formats a value as Go's `%s` does. For a value that is not a string the result looks like
  * "%!s(int=3)".
  */
-export function goText(value: unknown): string {
+export function formatGoValue(value: unknown): string {
   if (typeof value === "string") return value;
   if (typeof value === "number") return `%!s(${Number.isInteger(value) ? "int" : "float64"}=${goNumber(value)})`;
   if (typeof value === "boolean") return `%!s(bool=${value})`;

@@ -17,7 +17,7 @@ import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { type WatchDefinition, watchDefinition } from "./definition.ts";
+import { type WatchDefinition, parseWatchDefinition } from "./definition.ts";
 import { type InnerApi, innerApi } from "../http/internal.ts";
 import { RunningWatch } from "./running-watch.ts";
 
@@ -115,5 +115,5 @@ function definitions(
   if (httpAddrs.length === 0 && httpsAddrs.length === 0) {
     throw new AgentError("config-invalid", { message: "watch plans require an HTTP or HTTPS endpoint" });
   }
-  return watches.map((given) => watchDefinition(given, warn));
+  return watches.map((given) => parseWatchDefinition(given, warn));
 }

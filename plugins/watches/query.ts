@@ -2,11 +2,11 @@
  * Turns the type and the parameters of a watch into a query of the HTTP API, as Consul 1.8's
  * package api/watch does.
  */
-import { parseStart, requireKinds } from "../../core/catalog/model/changes.ts";
+import { parseStartPosition, parseChangeKinds } from "../../core/catalog/model/changes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { type ExactJson, isObject } from "../../core/types/json.ts";
 import type { QueryParameters } from "../../core/go/url.ts";
-import { invalid, type WatchParameters } from "./parameters.ts";
+import { invalidWatchError, type WatchParameters } from "./parameters.ts";
 import { watchShapes } from "./shapes.ts";
 
 export interface WatchQuery {
@@ -14,9 +14,9 @@ export interface WatchQuery {
   readonly path: string;
   readonly query: QueryParameters;
   /**
-   * Turns an answer into the content that the watch hands on. `answer` is undefined for status 404.
+   * Turns an answer into the content that the watch hands on. `result` is undefined for status 404.
    */
-  readonly show: (answer: ExactJson | undefined) => ExactJson;
+  readonly show: (result: ExactJson | undefined) => ExactJson;
   /**
    * Returns the part of the content that is newer than the index `seen`. Only event watches set
    * this. Their index is a hash, not a counter: any other index means news, and a smaller one does
@@ -58,7 +58,7 @@ export function watchQuery(type: string, parameters: WatchParameters): WatchQuer
       const query = filtered(parameters);
       const service = parameters.text("service");
       const state = parameters.text("state");
-      if (service !== "" && state !== "") throw invalid("Cannot specify service and state");
+      if (service !== "" && state !== "") throw invalidWatchError("Cannot specify service and state");
       const path = service !== "" ? `/v1/health/checks/${service}` : `/v1/health/state/${state || "any"}`;
       return { path, query, show: watchShapes.checks };
     }
@@ -68,7 +68,7 @@ export function watchQuery(type: string, parameters: WatchParameters): WatchQuer
       return { path: "/v1/event/list", query, show: watchShapes.events, newsSince: eventsSince };
     }
     case "changes":
-      return { path: "/v1/changes", query: changesQuery(parameters), show: (answer) => answer ?? [], isStream: true };
+      return { path: "/v1/changes", query: changesQuery(parameters), show: (result) => result ?? [], isStream: true };
     case "agent_service":
       return {
         path: `/v1/agent/service/${needed(parameters, "service_id")}`,
@@ -77,7 +77,7 @@ export function watchQuery(type: string, parameters: WatchParameters): WatchQuer
         blocksByHash: true,
       };
     default:
-      throw invalid(`Unsupported watch type: ${type}`);
+      throw invalidWatchError(`Unsupported watch type: ${type}`);
   }
 }
 
@@ -86,10 +86,10 @@ function changesQuery(parameters: WatchParameters): QueryParameters {
   const given = ["prefix", "service", "node", "after"].filter((name) => parameters.has(name));
   const query = Object.fromEntries(given.map((name) => [name, parameters.text(name)]));
   try {
-    requireKinds(kind);
-    parseStart(query["after"] ?? "");
+    parseChangeKinds(kind);
+    parseStartPosition(query["after"] ?? "");
   } catch (error) {
-    throw invalid(messageOf(error));
+    throw invalidWatchError(messageOf(error));
   }
   return { ...staleness(parameters), ...query, kind };
 }
@@ -106,7 +106,7 @@ function filtered(parameters: WatchParameters): QueryParameters {
 
 function needed(parameters: WatchParameters, name: string): string {
   const value = parameters.text(name);
-  if (value === "") throw invalid(`Must specify a single ${name} to watch`);
+  if (value === "") throw invalidWatchError(`Must specify a single ${name} to watch`);
   return value;
 }
 

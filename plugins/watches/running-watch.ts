@@ -6,7 +6,7 @@ import type { Clock, Logger } from "../../core/ports/mod.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { WatchDefinition } from "./definition.ts";
-import { followState, type WatchAnswer } from "./watch.ts";
+import { watchUpdates, type WatchResponse } from "./watch.ts";
 import type { InnerApi } from "../http/internal.ts";
 import { type HandlerPorts, runHandler } from "./handlers.ts";
 
@@ -23,7 +23,7 @@ const here = { host: "127.0.0.1", port: 0 } as const;
 
 export class RunningWatch {
   readonly #options: RunningWatchOptions;
-  readonly #asking = new CancelSource();
+  readonly #cancelRequests = new CancelSource();
   readonly #calling = new CancelSource();
   readonly #ended: Promise<void>;
 
@@ -34,7 +34,7 @@ export class RunningWatch {
 
   /** Stops querying. A handler that is still running may finish. */
   stop(): void {
-    this.#asking.abort();
+    this.#cancelRequests.abort();
   }
 
   /** Resolves when the watch has stopped and its handler has finished. */
@@ -50,28 +50,28 @@ export class RunningWatch {
 
   async #run(): Promise<void> {
     const { definition, clock, handlers, logger } = this.#options;
-    const news = followState({
+    const news = watchUpdates({
       watch: definition.watch,
-      ask: (query) => this.#ask(query),
+      send: (query) => this.#send(query),
       clock,
-      cancel: this.#asking,
+      cancel: this.#cancelRequests,
       onFailure: (error, retry) =>
         logger.log("error", "Watch errored", { type: definition.type, error: messageOf(error), retry: formatDuration(retry) }),
     });
     for await (const each of news) await runHandler(definition.handler, each, handlers, this.#calling);
   }
 
-  async #ask(query: QueryParameters): Promise<WatchAnswer> {
+  async #send(query: QueryParameters): Promise<WatchResponse> {
     const { watch, datacenter, token } = this.#options.definition;
     const parameters = datacenter === "" ? query : { ...query, dc: datacenter };
-    const { status, headers, body } = await this.#options.api.ask({
+    const { status, headers, body } = await this.#options.api.send({
       method: "GET",
       target: escapeExactPath(watch.path) + encodeQuery(parameters),
       header: (name) => (name === "x-consul-token" && token !== "" ? token : undefined),
       headers: () => (token === "" ? [] : [["x-consul-token", token]]),
       from: here,
       body: async () => emptyBytes,
-      cancel: this.#asking,
+      cancel: this.#cancelRequests,
     });
     const at = headers.findIndex((name, position) => position % 2 === 0 && name.toLowerCase() === "x-consul-index");
     return { status, index: at < 0 ? undefined : headers[at + 1], body };

@@ -31,17 +31,17 @@ const retryMaxDefault: Millis = 180_000;
  */
 const unchangedPause: Millis = 1_000;
 
-export interface WatchAnswer {
+export interface WatchResponse {
   readonly status: number;
   /** The header X-Consul-Index. */
   readonly index: string | undefined;
   readonly body: Bytes;
 }
 
-export interface FollowOptions {
+export interface WatchUpdatesOptions {
   readonly watch: WatchQuery;
   /** Sends one query to the HTTP API. A rejection counts as a failure and is retried. */
-  readonly ask: (query: QueryParameters) => Promise<WatchAnswer>;
+  readonly send: (query: QueryParameters) => Promise<WatchResponse>;
   readonly clock: Pick<Clock, "after">;
   readonly cancel: Cancel;
   readonly onFailure: (error: unknown, retry: Millis) => void;
@@ -62,17 +62,17 @@ export interface WatchUpdate {
  * Yields the current content, then every new one, until it is cancelled. Reports each failure to
  * `onFailure` and tries again after an increasing backoff.
  */
-export async function* followState(options: FollowOptions): AsyncGenerator<WatchUpdate> {
-  const { watch, ask, clock, cancel, onFailure, retryMax = retryMaxDefault } = options;
+export async function* watchUpdates(options: WatchUpdatesOptions): AsyncGenerator<WatchUpdate> {
+  const { watch, send, clock, cancel, onFailure, retryMax = retryMaxDefault } = options;
   let index = 0n;
   let hash = "";
   let last: string | undefined;
   let failures = 0;
   while (!cancel.aborted) {
-    let answer: WatchUpdate;
+    let update: WatchUpdate;
     try {
-      answer = read(
-        await ask({ ...watch.query, ...(index > 0n && { index: String(index) }), ...(hash !== "" && { hash }) }),
+      update = read(
+        await send({ ...watch.query, ...(index > 0n && { index: String(index) }), ...(hash !== "" && { hash }) }),
         watch,
       );
     } catch (error) {
@@ -87,25 +87,25 @@ export async function* followState(options: FollowOptions): AsyncGenerator<Watch
     if (cancel.aborted) return;
     failures = 0;
     const seenHash = hash;
-    if (watch.blocksByHash === true && isObject(answer.shown)) hash = String(answer.shown["ContentHash"] ?? "");
-    if (answer.index === index && hash === seenHash) await pause(clock, unchangedPause, cancel);
+    if (watch.blocksByHash === true && isObject(update.shown)) hash = String(update.shown["ContentHash"] ?? "");
+    if (update.index === index && hash === seenHash) await pause(clock, unchangedPause, cancel);
     const seen = index;
     if (watch.isStream === true) {
-      index = answer.index;
-      if (seen === 0n || (Array.isArray(answer.shown) && answer.shown.length > 0)) yield answer;
+      index = update.index;
+      if (seen === 0n || (Array.isArray(update.shown) && update.shown.length > 0)) yield update;
       continue;
     }
-    index = watch.newsSince === undefined && answer.index < index ? 0n : answer.index;
-    const shown = watch.newsSince?.(answer.shown, seen) ?? answer.shown;
+    index = watch.newsSince === undefined && update.index < index ? 0n : update.index;
+    const shown = watch.newsSince?.(update.shown, seen) ?? update.shown;
     const content = jsonInOrder(shown);
     if (content === last) continue;
     last = content;
-    yield { index: answer.index, shown };
+    yield { index: update.index, shown };
   }
 }
 
 /** Throws errors with the text of Consul's client. */
-function read({ status, index, body }: WatchAnswer, watch: WatchQuery): WatchUpdate {
+function read({ status, index, body }: WatchResponse, watch: WatchQuery): WatchUpdate {
   const hasIndex = watch.blocksByHash !== true;
   if (status !== 200 && !(status === 404 && hasIndex)) throw failed(`Unexpected response code: ${status} (${text(body)})`);
   const reached = index !== undefined && /^\d{1,20}$/.test(index) ? BigInt(index) : 0n;

@@ -114,10 +114,10 @@ function definitionRows({ serviceKeys, checkKeys }) {
 
 const hasEffect = ({ status }) => status === "built" || status === "renamed";
 
-function whyIgnored({ key, status }, { gaps, warnEnterprise }) {
+function whyIgnored({ key, status }, { unsupportedKeyGroups, warnEnterprise }) {
   switch (status) {
     case "unsupported":
-      return `A value that asks for the feature gets the warning "${plain(gaps.find(({ keys }) => keys.includes(key)).missing)}".`;
+      return `A value that asks for the feature gets the warning "${plain(unsupportedKeyGroups.find(({ keys }) => keys.includes(key)).missing)}".`;
     case "idle":
       return "Ignored, because it tunes a feature that the agent does not have.";
     case "fixed":

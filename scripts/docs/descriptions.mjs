@@ -13,11 +13,11 @@ export function readDescriptions(name, { known, required = known }) {
     entries: Object.entries(texts).flatMap(([names, text]) => names.split(", ").map((each) => [each, text])),
   }));
   const described = sections.flatMap(({ entries }) => entries.filter(([, text]) => text).map(([each]) => each));
-  const problems = [
+  const errors = [
     ...required.filter((each) => !described.includes(each)).map((each) => `${each} has no description`),
     ...described.filter((each) => !known.includes(each)).map((each) => `${each} is not in the code`),
     ...described.filter((each, at) => described.indexOf(each) < at).map((each) => `${each} is described twice`),
   ];
-  if (problems.length > 0) throw new Error(problems.map((problem) => `${file}: ${problem}`).join("\n"));
+  if (errors.length > 0) throw new Error(errors.map((error) => `${file}: ${error}`).join("\n"));
   return sections;
 }

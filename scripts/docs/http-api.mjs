@@ -87,16 +87,18 @@ function operation({ summary, request, description, parameters, requestBody, res
   ];
 }
 
-function parameter({ name, in: place = "query", required, schema, description }) {
+function parameter({ name, in: location = "query", required, schema, description }) {
   const facts =
-    place === "path" ? ["in the path"] : [typeOf(schema.items ?? schema), schema.items && "repeatable", required && "required"];
-  return item(`${code(name)} (${[...facts, place === "header" && "a header"].filter(Boolean).join(", ")}): ${description}`);
+    location === "path"
+      ? ["in the path"]
+      : [typeOf(schema.items ?? schema), schema.items && "repeatable", required && "required"];
+  return item(`${code(name)} (${[...facts, location === "header" && "a header"].filter(Boolean).join(", ")}): ${description}`);
 }
 
-function response([status, answer]) {
-  const schema = answer.content?.["application/json"]?.schema;
-  const hasBody = schema !== undefined || (status === "200" && answer.content !== undefined);
-  const head = item(`${status}${hasBody ? ` (${bodyOf(answer)})` : ""}: ${answer.description}`);
+function response([status, definition]) {
+  const schema = definition.content?.["application/json"]?.schema;
+  const hasBody = schema !== undefined || (status === "200" && definition.content !== undefined);
+  const head = item(`${status}${hasBody ? ` (${bodyOf(definition)})` : ""}: ${definition.description}`);
   return [head, fields(schema ?? {}, "  ")].filter(Boolean).join("\n");
 }
 

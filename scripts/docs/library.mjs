@@ -16,9 +16,9 @@ export function libraryPages() {
   const entries = sections
     .flatMap((section) => section.entries)
     .map(([name, summary]) => ({ ...all.find((entry) => entry.name === name), summary }));
-  const places = placesOf(entries);
-  const pages = entries.map((entry) => [fileOf(entry), entryPage(entry, places)]);
-  const index = ["README.md", indexPage(sections, entries, places)];
+  const locations = locationsOf(entries);
+  const pages = entries.map((entry) => [fileOf(entry), entryPage(entry, locations)]);
+  const index = ["README.md", indexPage(sections, entries, locations)];
   return new Map([index, ...pages].map(([file, text]) => [`${libraryFolder}/${file}`, text]));
 }
 
@@ -26,33 +26,33 @@ export function libraryPages() {
  * Gives each declaration a heading on the page of the first entry that exports it. A type that no
  * entry exports goes to the first page that needs it.
  */
-function placesOf(entries) {
-  const places = new Map();
-  const place = (declaration, entry, isExported) => {
-    if (places.has(declaration)) return;
+function locationsOf(entries) {
+  const locations = new Map();
+  const assignLocation = (declaration, entry, isExported) => {
+    if (locations.has(declaration)) return;
     const { keyword, name, file } = declaration;
-    const taken = [...places.values()].some((other) => other.entry === entry && other.anchor === anchor(`${keyword} ${name}`));
+    const taken = [...locations.values()].some((other) => other.entry === entry && other.anchor === anchor(`${keyword} ${name}`));
     const heading = `${keyword} ${code(name)}${taken ? ` of ${file.split("/").at(-1)}` : ""}`;
-    places.set(declaration, { entry, heading, anchor: anchor(heading), isExported });
+    locations.set(declaration, { entry, heading, anchor: anchor(heading), isExported });
   };
-  for (const entry of entries) for (const declaration of exportsOf(entry)) place(declaration, entry, true);
+  for (const entry of entries) for (const declaration of exportsOf(entry)) assignLocation(declaration, entry, true);
   // A Map also visits the keys that are added meanwhile.
-  for (const [declaration, { entry }] of places) for (const used of declaration.uses()) place(used, entry, false);
-  return places;
+  for (const [declaration, { entry }] of locations) for (const used of declaration.uses()) assignLocation(used, entry, false);
+  return locations;
 }
 
-function linkTo(declaration, places, from) {
-  const place = places.get(declaration);
-  return link(code(declaration.name), place.heading, place.entry === from ? "" : fileOf(place.entry));
+function linkTo(declaration, locations, from) {
+  const location = locations.get(declaration);
+  return link(code(declaration.name), location.heading, location.entry === from ? "" : fileOf(location.entry));
 }
 
-function entryPage(entry, places) {
-  const isHere = (declaration) => places.get(declaration).entry === entry;
-  const links = (declarations) => declarations.map((each) => linkTo(each, places, entry)).join(", ");
+function entryPage(entry, locations) {
+  const isHere = (declaration) => locations.get(declaration).entry === entry;
+  const links = (declarations) => declarations.map((each) => linkTo(each, locations, entry)).join(", ");
   const section = (declaration) => {
     const uses = declaration.uses().filter((used) => used !== declaration);
     return [
-      `### ${places.get(declaration).heading}`,
+      `### ${locations.get(declaration).heading}`,
       fenced("ts", declaration.text()),
       prose(declaration.comment),
       uses.length > 0 && fill(`Uses ${links(uses)}.`),
@@ -63,7 +63,9 @@ function entryPage(entry, places) {
     const rest = comment.slice(title.length + 1).trim();
     return [`## ${title}`, prose(rest), fill(`${links(exports)}.`), exports.filter(isHere).map(section)];
   });
-  const unexported = [...places].filter(([, place]) => place.entry === entry && !place.isExported).map(([each]) => each);
+  const unexported = [...locations]
+    .filter(([, location]) => location.entry === entry && !location.isExported)
+    .map(([each]) => each);
   return page(source, [
     `# ${code(entry.name)}`,
     fill(entry.summary),
@@ -89,10 +91,10 @@ function prose(comment) {
   });
 }
 
-function indexPage(sections, entries, places) {
-  const declarations = [...places.keys()];
+function indexPage(sections, entries, locations) {
+  const declarations = [...locations.keys()];
   const named = (name) => declarations.find((declaration) => declaration.name === name);
-  const to = (name) => linkTo(named(name), places);
+  const to = (name) => linkTo(named(name), locations);
   const explained = (label, comment) => {
     if (comment === "") throw new Error(`${label} needs a comment for ${libraryFolder}/README.md`);
     return item(`${label}: ${prose(comment)[0]}`);
@@ -104,7 +106,7 @@ function indexPage(sections, entries, places) {
   ]);
   const points = declarations
     .filter(({ keyword, node }) => keyword === "const" && node.type?.getText().startsWith("ExtensionPoint<"))
-    .map((point) => explained(`${linkTo(point, places)} of ${code(places.get(point).entry.name)}`, point.comment));
+    .map((point) => explained(`${linkTo(point, locations)} of ${code(locations.get(point).entry.name)}`, point.comment));
   const listed = ([name, summary]) =>
     item(`[${code(name)}](${fileOf(entries.find((entry) => entry.name === name))}): ${summary}`);
   return page(source, [

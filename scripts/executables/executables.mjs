@@ -25,11 +25,11 @@ const builders = { bun: buildWithBun, node: buildWithNode, deno: buildWithDeno }
 
 /** Returns the pairs of runtime and target that the arguments ask for. */
 function wanted({ values, positionals }) {
-  const asked = positionals[0] === undefined || targets.includes(positionals[0]) ? undefined : positionals.shift();
-  if (asked !== undefined && asked !== "all" && !Object.hasOwn(builders, asked))
-    throw new Error(`"${asked}" is no runtime; choose ${Object.keys(builders).join(", ")} or all`);
+  const requested = positionals[0] === undefined || targets.includes(positionals[0]) ? undefined : positionals.shift();
+  if (requested !== undefined && requested !== "all" && !Object.hasOwn(builders, requested))
+    throw new Error(`"${requested}" is no runtime; choose ${Object.keys(builders).join(", ")} or all`);
   const named = [...values.target, ...positionals].flatMap((target) => (target === "all" ? targets : target));
-  const choice = asked ?? (named.every((target) => target === ownTarget) ? thisRuntime : "bun");
+  const choice = requested ?? (named.every((target) => target === ownTarget) ? thisRuntime : "bun");
   for (const target of named) {
     if (!targets.includes(target)) throw new Error(`"${target}" is no target; choose ${targets.join(", ")} or all`);
     if (target !== ownTarget && choice !== "bun" && choice !== "all")

@@ -45,6 +45,7 @@ const identifiers = [
   }).map(([name, instead]) => [`(?:class|interface|type) ${name}(?= [={]|<| extends| implements)`, instead]),
 ].map(([pattern, instead]) => [new RegExp(String.raw`\b(?:${pattern})\b`), instead]);
 
+export const wordList = "scripts/gates/words.mjs";
 export const plantedWord = "const onNewcomer = 1;";
 
 export function retiredWords({ file, text }) {

@@ -82,7 +82,7 @@ const recording =
       streamsMax: 1,
       headerBytesMax: 4096,
       headTimeout: ample,
-      async answer(stream) {
+      async handleRequest(stream) {
         requests.push(`${stream.headers[stream.headers.indexOf(":path") + 1]} ${toHex((await stream.read()) as Bytes)}`);
         stream.respond([":status", "200"], "trailers");
         await stream.write(fromHex("00000000020801") as Bytes);

@@ -7,7 +7,7 @@ import { createClock } from "../../adapters/node-api/clock.ts";
 import { webCrypto } from "../../adapters/web/crypto.ts";
 import { webHost } from "../../adapters/web/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 async function inSession(
   act: (session: Session, requests: readonly RequestInit[], cluster: Cluster) => Promise<void>,
@@ -33,7 +33,7 @@ async function outcome(session: Session, line: string): Promise<{ code: number; 
 }
 
 const eventually = (session: Session, line: string, expected: RegExp) =>
-  insist(
+  waitFor(
     () => outcome(session, line),
     ({ output }) => expected.test(output),
   );
@@ -81,9 +81,9 @@ describe("the playground's shell", () => {
   it("the playground fails new and pending requests to a killed agent, and restarts it with its services", () =>
     inSession(async (session, requests, cluster) => {
       await session.run("consul services register -name=db");
-      const asked = requests.length;
+      const requestCount = requests.length;
       const waiting = outcome(session, `curl '${kv}/none?index=999999'`);
-      await insist(async () => requests.length > asked, Boolean);
+      await waitFor(async () => requests.length > requestCount, Boolean);
       await cluster.kill(["client-1"]);
       assert.match((await waiting).output, /client-1 (was killed|is stopped)/);
       for (const line of ["consul members", "dig db.service.consul"])

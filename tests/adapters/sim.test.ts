@@ -7,17 +7,17 @@ import { rejection } from "../contract/subject.ts";
 function chat(seed: number, faults: { loss: number; duplication: number }): Promise<string[]> {
   const world = new World(seed);
   Object.assign(world.network.faults, faults);
-  const heard: string[] = [];
+  const received: string[] = [];
   const [a, b] = [world.host("a"), world.host("b", { clockRate: 1.1 })];
   const at = (host: { address: string }) => ({ host: host.address, port: 7 });
   const log = (who: string) => (packet: { payload: Uint8Array; receivedAt: number }) =>
-    heard.push(`${who} ${packet.receivedAt} ${text(packet.payload)}`);
+    received.push(`${who} ${packet.receivedAt} ${text(packet.payload)}`);
   void a.runtime.datagrams.bind(at(a), log("a")).then((socket) => {
     for (let number = 0; number < 100; number++)
       a.runtime.clock.after(number, () => socket.send(at(b), utf8(`${number} ${a.runtime.random.uint32()}`)));
   });
   void b.runtime.datagrams.bind(at(b), log("b"));
-  return world.run(new Promise<void>((resolve) => world.at(1000, resolve))).then(() => heard);
+  return world.run(new Promise<void>((resolve) => world.at(1000, resolve))).then(() => received);
 }
 
 describe("the simulated world", () => {
@@ -78,10 +78,10 @@ describe("the simulated world", () => {
   it("the simulated network delivers bytes written during a partition in order when it heals", async () => {
     const world = new World(6);
     const [a, b] = [world.host("a"), world.host("b")];
-    let heard = "";
+    let received = "";
     await b.runtime.streams.listen({ host: b.address, port: 7 }, (stream) => {
       const listen = async (): Promise<void> => {
-        for (let part = await stream.read(); part !== undefined; part = await stream.read()) heard += text(part);
+        for (let part = await stream.read(); part !== undefined; part = await stream.read()) received += text(part);
       };
       void listen();
     });
@@ -90,14 +90,14 @@ describe("the simulated world", () => {
     stream.write(utf8("one "));
     stream.write(utf8("two"));
     await world.run(new Promise<void>((resolve) => world.at(5000, resolve)));
-    assert.equal(heard, "");
+    assert.equal(received, "");
     assert.equal(
       (await rejection(world.run(a.runtime.streams.connect({ host: b.address, port: 7 }, { timeout: 1000 })))).code,
       "timeout",
     );
     world.network.faults.cut = () => false;
     await world.run(new Promise<void>((resolve) => world.at(1000, resolve)));
-    assert.equal(heard, "one two");
+    assert.equal(received, "one two");
   });
 });
 
@@ -107,7 +107,7 @@ describe("simulated network faults", () => {
     world.network.faults.corruption = 1000;
     const [a, b] = [world.host("a"), world.host("b")];
     const sent = new Uint8Array(100);
-    const heard = await world.run(
+    const received = await world.run(
       new Promise<Uint8Array>((resolve) => {
         void b.runtime.datagrams.bind({ host: b.address, port: 7 }, ({ payload }) => resolve(payload.slice()));
         void a.runtime.datagrams
@@ -115,8 +115,8 @@ describe("simulated network faults", () => {
           .then((socket) => socket.send({ host: b.address, port: 7 }, sent));
       }),
     );
-    const ones = heard.reduce((sum, byte) => sum + byte.toString(2).replaceAll("0", "").length, 0);
-    assert.deepEqual([heard.length, ones], [100, 1]);
+    const ones = received.reduce((sum, byte) => sum + byte.toString(2).replaceAll("0", "").length, 0);
+    assert.deepEqual([received.length, ones], [100, 1]);
   });
 
   it("the simulated network's streamCuts fault resets a connection in the middle of a write", async () => {

@@ -30,10 +30,10 @@ for (const [name, type, edns] of [
   ["missing.service.consul", "A", undefined],
 ] as const) {
   const packet = encodeQuery(name, type, { edns });
-  await on.answer(packet, "udp");
-  for (let round = 0; round < rounds / 10; round++) on.answer(packet, "udp");
+  await on.respond(packet, "udp");
+  for (let round = 0; round < rounds / 10; round++) on.respond(packet, "udp");
   const began = performance.now();
-  for (let round = 0; round < rounds; round++) on.answer(packet, "udp");
+  for (let round = 0; round < rounds; round++) on.respond(packet, "udp");
   const seconds = (performance.now() - began) / 1000;
   console.log(`${name} ${type}${edns === undefined ? "" : ` edns ${edns}`}: ${Math.round(rounds / seconds / 1000)} k/s`);
 }

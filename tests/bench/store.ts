@@ -22,7 +22,7 @@ import { StoreMetrics } from "../../core/agent/server/raft/store-metrics.ts";
 import { Catalog } from "../../core/catalog/catalog.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
 import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
-import { decodeInPlace, encode } from "../../core/codec/cbor.ts";
+import { decodeZeroCopy, encode } from "../../core/codec/cbor.ts";
 import { beginCapture } from "../../core/raft/snapshot-transfer.ts";
 import { concat } from "../../core/types/bytes.ts";
 import { silent } from "../support/raft-driver.ts";
@@ -36,7 +36,7 @@ const mebibyte = 1024 * 1024;
 const value = new Uint8Array(100).fill(120);
 /** A command in the form in which it is read from the log. */
 const set = (at: number): Command =>
-  decodeInPlace(encode({ kind: "kv", op: { op: "set", key: `mem/${at % 100}/${at}`, value, flags: 0 }, now: 0 })) as Command;
+  decodeZeroCopy(encode({ kind: "kv", op: { op: "set", key: `mem/${at % 100}/${at}`, value, flags: 0 }, now: 0 })) as Command;
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const resident = (): number => process.memoryUsage().rss / mebibyte;
 const collect = (): void => {

@@ -5,7 +5,7 @@
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { Group, readJson, type Server } from "../support/group.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 interface Health {
   readonly Healthy: boolean;
@@ -50,12 +50,12 @@ describe("autopilot with three servers", () => {
    * Asks all servers until `holds` accepts their answers together. The leader looks every two
    * seconds.
    */
-  async function until(servers: readonly Server[], holds: (answers: readonly Health[]) => boolean): Promise<readonly Health[]> {
-    const answers = await insist(
+  async function until(servers: readonly Server[], holds: (reports: readonly Health[]) => boolean): Promise<readonly Health[]> {
+    const reports = await waitFor(
       () => Promise.all(servers.map(healthAt)),
-      (asked) => asked.every((health) => health !== undefined) && holds(asked),
+      (current) => current.every((health) => health !== undefined) && holds(current),
     );
-    return answers as readonly Health[];
+    return reports as readonly Health[];
   }
 
   const names = (health: Health, wanted: (server: Shown) => boolean = () => true): string =>
@@ -66,25 +66,25 @@ describe("autopilot with three servers", () => {
       .join();
 
   it("GET /v1/operator/autopilot/health lists the same servers and FailureTolerance 1 on every server", async () => {
-    const answers = await until(group.servers, (asked) => {
-      const terms = new Set(asked.flatMap(({ Servers }) => (Servers ?? []).map(({ LastTerm }) => LastTerm)));
-      return asked.every(({ Healthy, FailureTolerance }) => Healthy && FailureTolerance === 1) && terms.size === 1;
+    const reports = await until(group.servers, (current) => {
+      const terms = new Set(current.flatMap(({ Servers }) => (Servers ?? []).map(({ LastTerm }) => LastTerm)));
+      return current.every(({ Healthy, FailureTolerance }) => Healthy && FailureTolerance === 1) && terms.size === 1;
     });
-    const ids = answers.map(({ Servers }) => Servers?.map(({ ID }) => ID).sort());
-    for (const answer of ids) assert.deepEqual(answer, ids[0]);
-    assert.equal(names(answers[0] as Health), group.servers.map(({ name }) => name).join());
+    const ids = reports.map(({ Servers }) => Servers?.map(({ ID }) => ID).sort());
+    for (const reported of ids) assert.deepEqual(reported, ids[0]);
+    assert.equal(names(reports[0] as Health), group.servers.map(({ name }) => name).join());
   });
 
   it("autopilot settings come from the config file until `set-config` on any server changes them", async () => {
     const [one, other] = group.servers as [Server, Server, Server];
     const shown = async (server: Server): Promise<string> =>
-      (await server.agent.insist(["operator", "autopilot", "get-config"])).stdout;
+      (await server.agent.retryConsul(["operator", "autopilot", "get-config"])).stdout;
     assert.match(await shown(one), /^CleanupDeadServers = false\nLastContactThreshold = 200ms\nMaxTrailingLogs = 250\n/);
-    const set = await other.agent.insist(["operator", "autopilot", "set-config", "-max-trailing-logs=500"]);
+    const set = await other.agent.retryConsul(["operator", "autopilot", "set-config", "-max-trailing-logs=500"]);
     assert.equal(set.stdout, "Configuration updated!\n");
     assert.match(await shown(one), /^CleanupDeadServers = false\nLastContactThreshold = 200ms\nMaxTrailingLogs = 500\n/);
     const { ModifyIndex } = await readJson<{ ModifyIndex: number }>(one.ports.http, `${path}configuration`);
-    const late = await insist(
+    const late = await waitFor(
       () => one.agent.request("PUT", `${path}configuration?cas=${ModifyIndex - 1}`, "{}"),
       ({ status }) => status === 200,
     );
@@ -92,7 +92,7 @@ describe("autopilot with three servers", () => {
   });
 
   it("GET /v1/operator/autopilot/state returns the IDs and statuses of the leader and the voters", async () => {
-    const state = await insist(
+    const state = await waitFor(
       async () => (await (group.servers[1] as Server).agent.json(`${path}state`)) as State,
       ({ Healthy, Voters }) => Healthy && Voters.length === 3,
     );
@@ -101,7 +101,7 @@ describe("autopilot with three servers", () => {
       Object.values(state.Servers).map(({ Status, ID }) => Status === (ID === state.Leader ? "leader" : "voter")),
       [true, true, true],
     );
-    const { stdout } = await (group.servers[2] as Server).agent.insist(["operator", "autopilot", "state"]);
+    const { stdout } = await (group.servers[2] as Server).agent.retryConsul(["operator", "autopilot", "state"]);
     assert.match(stdout, /^Healthy: +true\nFailure Tolerance: +1\n/);
   });
 
@@ -111,7 +111,7 @@ describe("autopilot with three servers", () => {
     const wanted = group.servers.find((server) => server !== before && server !== follower) as Server;
     const { Servers } = (await follower.agent.json(`${path}state`)) as State;
     const id = Object.values(Servers).find(({ Name }) => Name === wanted.name)?.ID as string;
-    const { stdout } = await follower.agent.insist(["operator", "raft", "transfer-leader", `-id=${id}`]);
+    const { stdout } = await follower.agent.retryConsul(["operator", "raft", "transfer-leader", `-id=${id}`]);
     assert.equal(stdout, "Success\n");
     assert.equal((await group.leader()).name, wanted.name);
     const refused = await follower.agent.request("POST", "/v1/operator/raft/transfer-leader?id=nobody");
@@ -126,11 +126,11 @@ describe("autopilot with three servers", () => {
     await group.kill(dead);
     const bad = (health: Health): boolean =>
       !health.Healthy && health.FailureTolerance === 0 && names(health, ({ Healthy }) => !Healthy) === dead.name;
-    await until(rest, (asked) => asked.every(bad));
+    await until(rest, (current) => current.every(bad));
     assert.equal(((await leader.agent.json("/v1/status/peers")) as string[]).length, 3);
-    await leader.agent.insist(["operator", "autopilot", "set-config", "-cleanup-dead-servers=true"]);
+    await leader.agent.retryConsul(["operator", "autopilot", "set-config", "-cleanup-dead-servers=true"]);
     const good = (health: Health): boolean => health.Healthy && names(health) === rest.map(({ name }) => name).join();
-    await until(rest, (asked) => asked.every(good));
+    await until(rest, (current) => current.every(good));
     await group.fresh();
     assert.equal(((await leader.agent.json("/v1/status/peers")) as string[]).length, 2);
   });

@@ -3,9 +3,9 @@
  * forget nothing that they have acknowledged.
  */
 import { after, before } from "node:test";
-import { answered, Group, portsFor, read, readJson, type Server, until, write } from "../support/group.ts";
+import { waitForResponse, Group, portsFor, read, readJson, type Server, until, write } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { type Ports, type Response, type RunningAgent, request } from "../support/program.ts";
 
 const nobody = "00000000-0000-0000-0000-000000000000";
@@ -38,7 +38,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     await group.leader();
     const peers = await Promise.all(servers.map(async ({ agent }) => (await agent.json("/v1/status/peers")) as string[]));
     for (const said of peers) assert.deepEqual(said.sort(), servers.map(({ ports }) => `127.0.0.1:${ports.server}`).sort());
-    const { stdout } = await (servers[1] as Server).agent.insist(["operator", "raft", "list-peers"]);
+    const { stdout } = await (servers[1] as Server).agent.retryConsul(["operator", "raft", "list-peers"]);
     assert.equal(stdout.match(/follower {2}true/g)?.length, 2);
     assert.equal(stdout.match(/leader {4}true/g)?.length, 1);
   });
@@ -48,8 +48,8 @@ describe("three servers with -bootstrap-expect=3", () => {
       await write(ports.http, "round", name);
       for (const other of servers)
         for (const mode of ["", "&consistent"]) {
-          const answer = await read(other.ports.http, `/v1/kv/round?raw${mode}`);
-          assert.deepEqual([answer.body, answer.headers["x-consul-knownleader"]], [name, "true"]);
+          const response = await read(other.ports.http, `/v1/kv/round?raw${mode}`);
+          assert.deepEqual([response.body, response.headers["x-consul-knownleader"]], [name, "true"]);
         }
     }
   });
@@ -76,7 +76,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     assert.equal((await waiting).body, "woken");
 
     const put = (path: string, body?: string): Promise<Response> =>
-      insist(
+      waitFor(
         () => follower.agent.request("PUT", path, body),
         ({ status }) => status !== 500,
       );
@@ -103,8 +103,8 @@ describe("three servers with -bootstrap-expect=3", () => {
     const writer = (async () => {
       for (let at = 0; !stop; at++) {
         const key = `kept/${at}`;
-        const answer = await request(survivor.ports.http, "PUT", `/v1/kv/${key}`, "x");
-        if (answer.status === 200 && answer.body.trim() === "true") acknowledged.push(key);
+        const response = await request(survivor.ports.http, "PUT", `/v1/kv/${key}`, "x");
+        if (response.status === 200 && response.body.trim() === "true") acknowledged.push(key);
       }
     })();
     while (acknowledged.length < 50) await write(other.ports.http, "beside", "x");
@@ -164,7 +164,11 @@ describe("three servers with -bootstrap-expect=3", () => {
     assert.deepEqual(await extra.ended(), { code: 0, signal: null });
     // The leaving server waits for its removal, but not forever.
     await configured(({ Servers }) => Servers.length === 3 && Servers.every(({ Node }) => Node !== "s3"));
-    await answered(second.ports.http, "/v1/catalog/node/s3", ({ status, body }) => status === 200 && body.trim() === "null");
+    await waitForResponse(
+      second.ports.http,
+      "/v1/catalog/node/s3",
+      ({ status, body }) => status === 200 && body.trim() === "null",
+    );
   });
 
   it("-join fails for an agent of another datacenter or with a member's node ID", async () => {
@@ -197,7 +201,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     const done = await other.agent.consul(["operator", "raft", "remove-peer", `-address=${address}`]);
     assert.deepEqual([done.code, done.stdout], [0, `Removed peer with address "${address}"\n`]);
     assert.equal((await request(other.ports.http, "PUT", "/v1/kv/goes/on", "x")).body.trim(), "true");
-    const { stdout } = await other.agent.insist(["operator", "raft", "list-peers"]);
+    const { stdout } = await other.agent.retryConsul(["operator", "raft", "list-peers"]);
     assert.doesNotMatch(stdout, new RegExp(`${address} .* true`));
   });
 });

@@ -3,7 +3,7 @@
  * client gets a wrong answer.
  */
 import { after, before } from "node:test";
-import { below } from "../../core/ports/random.ts";
+import { randomBelow } from "../../core/ports/random.ts";
 import { Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Load, seededRandom } from "../support/load.ts";
@@ -40,7 +40,7 @@ describe("repeated server crashes under load", () => {
     for (let round = 0; round < rounds; round++) {
       await load.acknowledged(between);
       const followers = group.others(await group.leader());
-      const killed = followers[below(random, followers.length)] as Server;
+      const killed = followers[randomBelow(random, followers.length)] as Server;
       await group.kill(killed);
       await load.acknowledged(between);
       await group.restart(killed);

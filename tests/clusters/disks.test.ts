@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { lookUp } from "../support/dns.ts";
 import { FullDisk } from "../support/full-disk.ts";
-import { answered, Group, type Server } from "../support/group.ts";
+import { waitForResponse, Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Load, seededRandom } from "../support/load.ts";
 import { consulPath, RunningAgent, request, run } from "../support/program.ts";
@@ -109,8 +109,8 @@ describe("a server whose disk is full", () => {
       assert.notEqual(await group.leader(), full);
       assert.equal((await request(full.ports.http, "PUT", `/v1/kv/through/${role}`, "new")).body.trim(), "true");
       assert.equal((await request(full.ports.http, "GET", `/v1/kv/through/${role}?raw`)).body, "new");
-      await answered(full.ports.http, "/v1/agent/metrics", ({ body }) => /raft\.cannot_write",\s*"Value":\s*1/.test(body));
-      await answered(
+      await waitForResponse(full.ports.http, "/v1/agent/metrics", ({ body }) => /raft\.cannot_write",\s*"Value":\s*1/.test(body));
+      await waitForResponse(
         other.ports.http,
         "/v1/operator/autopilot/health",
         ({ status, body }) => status === 429 && diskOf(full).failure.test(body),
@@ -164,7 +164,11 @@ describe("a server whose disk is full", () => {
     assert.deepEqual([stale.status, stale.headers["x-consul-knownleader"]], [200, "false"]);
     const refused = await request(first.ports.http, "PUT", "/v1/kv/refused", "x");
     assert.match(refused.body, /^No cluster leader, and this server cannot write to its disk: .*no space left on device/);
-    await answered(first.ports.http, "/v1/operator/autopilot/health", ({ body }) => body.split("WriteFailure").length === 4);
+    await waitForResponse(
+      first.ports.http,
+      "/v1/operator/autopilot/health",
+      ({ body }) => body.split("WriteFailure").length === 4,
+    );
     const doctor = await run(consulPath, ["doctor", `-http-addr=127.0.0.1:${first.ports.http}`]);
     assert.doesNotMatch(doctor.stdout, /peers\.json/);
     for (const { name, agent } of group.servers) {
@@ -178,12 +182,12 @@ describe("a server whose disk is full", () => {
 });
 
 describe("a single server", () => {
-  for (const [shortage, words] of [
+  for (const [exhaustion, words] of [
     ["space", /no space left on device/],
     ["inodes", /no space left on device/],
     ["read-only", /read-only file system/],
   ] as const)
-    it(`a single server starts on an unwritable disk, answers DNS, rejects writes, and recovers: ${shortage}`, async (test) => {
+    it(`a single server starts on an unwritable disk, answers DNS, rejects writes, and recovers: ${exhaustion}`, async (test) => {
       const disk = await FullDisk.make();
       test.after(() => disk.remove());
       if (!disk.isMounted) return test.skip("needs a tmpfs");
@@ -206,7 +210,7 @@ describe("a single server", () => {
       assert.equal((await request(before.ports.http, "PUT", "/v1/catalog/register", database)).status, 200);
       before.signal("SIGTERM");
       await before.ended();
-      await disk.fill(0, shortage);
+      await disk.fill(0, exhaustion);
       const agent = await start();
       assert.deepEqual(await lookUp(agent, "db.service.consul"), ["10.1.2.3"]);
       assert.match((await request(agent.ports.http, "PUT", "/v1/kv/a", "x")).body, words);
@@ -225,8 +229,8 @@ describe("a single server", () => {
 });
 
 describe("a client agent", () => {
-  for (const shortage of ["space", "inodes", "read-only"] as const)
-    it(`a client agent starts on an unwritable disk, syncs checks, rejects new services, and recovers: ${shortage}`, async (test) => {
+  for (const exhaustion of ["space", "inodes", "read-only"] as const)
+    it(`a client agent starts on an unwritable disk, syncs checks, rejects new services, and recovers: ${exhaustion}`, async (test) => {
       const disk = await FullDisk.make();
       test.after(() => disk.remove());
       if (!disk.isMounted) return test.skip("needs a tmpfs");
@@ -244,12 +248,12 @@ describe("a client agent", () => {
       assert.equal((await register(first, "db")).status, 200);
       first.signal("SIGTERM");
       await first.ended();
-      await disk.fill(0, shortage);
+      await disk.fill(0, exhaustion);
 
       const client = await start();
       assert.equal((await register(client, "web")).status, 500);
       assert.match((await client.request("PUT", "/v1/agent/check/pass/service:db")).body, /in effect/);
-      await answered(server.ports.http, "/v1/health/service/db?passing", ({ body }) => body.includes("10.1.2.3"));
+      await waitForResponse(server.ports.http, "/v1/health/service/db?passing", ({ body }) => body.includes("10.1.2.3"));
       assert.deepEqual(await lookUp(client, "db.service.consul"), ["10.1.2.3"]);
       await disk.clear(0);
       assert.equal((await register(client, "web")).status, 200);

@@ -10,7 +10,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, freePorts, RunningAgent, run, type StartOptions, temporaryFolder } from "../support/program.ts";
 import { secureCluster } from "../support/secure-cluster.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const peer = findPeer("consul");
 const withConsul = "missing" in peer ? { skip: peer.missing } : {};
@@ -31,16 +31,16 @@ async function start(test: TestContext, options: StartOptions = {}): Promise<Run
 
 /** Repeats the command until its output matches all patterns, and returns that run. */
 function finds(agent: RunningAgent, args: readonly string[], ...patterns: RegExp[]) {
-  return insist(
+  return waitFor(
     () => agent.consul(["doctor", ...args]),
     ({ stdout }) => patterns.every((pattern) => pattern.test(stdout)),
   );
 }
 
 async function put(agent: RunningAgent, path: string, body: unknown = "", token = managementSecret) {
-  const answer = await agent.request("PUT", `/v1/${path}`, JSON.stringify(body), { "X-Consul-Token": token });
-  assert.equal(answer.status, 200, answer.body);
-  return JSON.parse(answer.body || "null");
+  const response = await agent.request("PUT", `/v1/${path}`, JSON.stringify(body), { "X-Consul-Token": token });
+  assert.equal(response.status, 200, response.body);
+  return JSON.parse(response.body || "null");
 }
 
 /** Runs the command through a proxy that answers with the status and body that `change` returns. */
@@ -69,12 +69,14 @@ describe("consul doctor", () => {
   it("`consul doctor` exits nonzero on a 404, a malformed response, or an HTTP server that is not an agent", async (test) => {
     const agent = await start(test);
     await finds(agent, [insecure], /^No problems found/m);
-    for (const answer of [
+    for (const response of [
       [404, ""],
       [200, "null"],
       [200, "{}"],
     ] as [number, string][]) {
-      const { code, stdout } = await throughProxy(agent, [insecure], (path) => (path.includes("/members") ? answer : undefined));
+      const { code, stdout } = await throughProxy(agent, [insecure], (path) =>
+        path.includes("/members") ? response : undefined,
+      );
       assert.deepEqual([code, stdout.includes("WARNING (api)")], [2, true], stdout);
     }
     const { code, stderr } = await throughProxy(agent, [], () => [200, "<html>\u001b[2J"]);
@@ -89,7 +91,7 @@ describe("consul doctor", () => {
       const policy = acls("deny").replace("initial_management", "master");
       const server = await start(test, { ...options, args: [...options.args, "-node=seen", policy] });
       const join = `-retry-join=127.0.0.1:${server.ports.serfLan}`;
-      await insist(
+      await waitFor(
         () => server.consul(["acl", "token", "list", root]),
         ({ stdout }) => stdout.includes("Anonymous"),
       );

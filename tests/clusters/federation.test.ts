@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { needsDig, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 const folder = temporaryFolder();
@@ -20,18 +20,18 @@ const quick =
   '-hcl=performance { raft_multiplier = 1 leave_drain_time = "0s" } ' +
   'gossip_wan { gossip_interval = "100ms" probe_interval = "300ms" probe_timeout = "200ms" suspicion_mult = 3 }';
 
-interface Place {
+interface AgentSpec {
   readonly name: string;
   readonly datacenter: string;
   readonly address: string;
 }
 
-const a1: Place = { name: "a1", datacenter: "dc1", address: `${network}.1` };
-const a2: Place = { name: "a2", datacenter: "dc1", address: `${network}.2` };
-const a3: Place = { name: "a3", datacenter: "dc1", address: `${network}.3` };
-const b1: Place = { name: "b1", datacenter: "dc2", address: `${network}.4` };
+const a1: AgentSpec = { name: "a1", datacenter: "dc1", address: `${network}.1` };
+const a2: AgentSpec = { name: "a2", datacenter: "dc1", address: `${network}.2` };
+const a3: AgentSpec = { name: "a3", datacenter: "dc1", address: `${network}.3` };
+const b1: AgentSpec = { name: "b1", datacenter: "dc2", address: `${network}.4` };
 
-function start({ name, datacenter, address }: Place, ...flags: readonly string[]): Promise<RunningAgent> {
+function start({ name, datacenter, address }: AgentSpec, ...flags: readonly string[]): Promise<RunningAgent> {
   const own = [`-node=${name}`, `-datacenter=${datacenter}`, `-data-dir=${join(folder, name)}`];
   return RunningAgent.start({ address, args: [...own, quick, ...flags], ready: /Consul agent running!/ });
 }
@@ -41,7 +41,7 @@ function start({ name, datacenter, address }: Place, ...flags: readonly string[]
  * a second counts as failed, and then as alive again.
  */
 async function shows(agent: RunningAgent, args: readonly string[], wanted: RegExp): Promise<string> {
-  const { stdout } = await insist(
+  const { stdout } = await waitFor(
     () => agent.consul(args),
     (shown) => wanted.test(shown.stdout + shown.stderr),
     (shown) => `${args.join(" ")}: ${shown.stdout}${shown.stderr}\n${agent.output.slice(-4000)}`,
@@ -50,15 +50,15 @@ async function shows(agent: RunningAgent, args: readonly string[], wanted: RegEx
 }
 
 /** Repeats a request until the body is as wanted. */
-async function answers(agent: RunningAgent, path: string, wanted: string): Promise<void> {
-  await insist(
+async function waitForBody(agent: RunningAgent, path: string, wanted: string): Promise<void> {
+  await waitFor(
     async () => (await agent.request("GET", path)).body,
     (body) => body === wanted,
   );
 }
 
 async function digs(agent: RunningAgent, name: string, wanted: RegExp): Promise<void> {
-  await insist(
+  await waitFor(
     () => agent.dig(name),
     (shown) => wanted.test(shown),
   );
@@ -92,13 +92,13 @@ describe("two datacenters", () => {
   it("`consul kv -datacenter` reads and writes another datacenter's keys through servers and clients", async () => {
     for (const agent of [servers.a1, servers.a2, client]) {
       await shows(agent, ["kv", "put", "-datacenter=dc2", "k", agent.address], /^Success!/);
-      assert.equal((await servers.b1.insist(["kv", "get", "k"])).stdout, `${agent.address}\n`);
-      assert.equal((await agent.insist(["kv", "get", "-datacenter=dc2", "k"])).stdout, `${agent.address}\n`);
+      assert.equal((await servers.b1.retryConsul(["kv", "get", "k"])).stdout, `${agent.address}\n`);
+      assert.equal((await agent.retryConsul(["kv", "get", "-datacenter=dc2", "k"])).stdout, `${agent.address}\n`);
       await shows(agent, ["kv", "get", "k"], /No key exists at: k/);
     }
     const { stderr } = await client.consul(["kv", "get", "-datacenter=dc9", "k"]);
     assert.match(stderr, /Unexpected response code: 500/);
-    await answers(client, "/v1/kv/k?dc=dc9", "rpc error making call: No path to datacenter");
+    await waitForBody(client, "/v1/kv/k?dc=dc9", "rpc error making call: No path to datacenter");
   });
 
   it("DNS on servers and clients resolves the services and nodes of another datacenter", needsDig, async () => {
@@ -115,8 +115,8 @@ describe("two datacenters", () => {
   it("requests to a failed datacenter return an error while local writes still succeed", async () => {
     await servers.b1.stop();
     await shows(servers.a1, ["members", "-wan"], /^b1\.dc2 .*failed/m);
-    await answers(servers.a1, "/v1/kv/k?dc=dc2", "Remote DC has no server currently reachable");
-    assert.equal((await servers.a1.insist(["kv", "put", "local", "1"])).stdout, "Success! Data written to: local\n");
+    await waitForBody(servers.a1, "/v1/kv/k?dc=dc2", "Remote DC has no server currently reachable");
+    assert.equal((await servers.a1.retryConsul(["kv", "put", "local", "1"])).stdout, "Success! Data written to: local\n");
   });
 
   it("a restarted server rejoins the WAN pool without any join flag", async () => {
@@ -142,7 +142,7 @@ describe("two datacenters", () => {
   it("`consul leave` on a datacenter's last server removes that datacenter from the federation", async () => {
     assert.equal((await servers.b1.consul(["leave"])).stdout, "Graceful leave complete\n");
     await shows(servers.a1, ["members", "-wan"], /^b1\.dc2 .*left/m);
-    await answers(servers.a1, "/v1/kv/k?dc=dc2", "No path to datacenter");
+    await waitForBody(servers.a1, "/v1/kv/k?dc=dc2", "No path to datacenter");
     await shows(servers.a1, ["catalog", "datacenters"], /^dc1\n$/);
   });
 });

@@ -4,12 +4,12 @@ import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { createAgent } from "../support/embedded.ts";
 import { FullDisk } from "../support/full-disk.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const read = async (agent: AgentHandle, path: string) => (await agent.fetch(path)).text();
 const keysOf = async (agent: AgentHandle) => (await read(agent, "/v1/kv/?keys&stale")).replace(/\s/g, "");
 const hasKeys = (agent: AgentHandle, count: number) =>
-  insist(
+  waitFor(
     () => keysOf(agent),
     (keys) => keys.startsWith("[") && JSON.parse(keys).length === count,
   );
@@ -51,7 +51,7 @@ describe("a replica whose disk is full", () => {
       start = () => createAgent({ listen: "none", config: { follow }, dataDir: join(disk.folder, "data") });
       await using replica = await start();
       const says = (pattern: RegExp) =>
-        insist(
+        waitFor(
           () => read(replica, "/v1/kv/old?stale"),
           (body) => pattern.test(body),
         );

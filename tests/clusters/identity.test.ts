@@ -1,7 +1,7 @@
 /** Servers that come back at new addresses, and servers whose logs conflict. */
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Group, patiently, portsFor, read, type Server, until, write } from "../support/group.ts";
+import { Group, withWaitLimit, portsFor, read, type Server, until, write } from "../support/group.ts";
 import { assert, describe, itWithCleanup } from "../support/harness.ts";
 import type { Ports } from "../support/program.ts";
 
@@ -59,7 +59,7 @@ describe("the identity of servers", () => {
       writeFileSync(join(behind.folder, "raft/peers.json"), JSON.stringify([{ id, address: addressOf(behind) }]));
       await group.restart(behind);
       await group.begin(ahead);
-      const { code } = await patiently(ahead.agent.ended(), () => `the server still runs:\n${ahead.agent.output}`);
+      const { code } = await withWaitLimit(ahead.agent.ended(), () => `the server still runs:\n${ahead.agent.output}`);
       assert.equal(code, 1);
       const message = new RegExp(`The log of the leader ${id} contradicts this server's entry \\d+`);
       assert.match(ahead.agent.output, message);

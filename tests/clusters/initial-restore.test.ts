@@ -5,7 +5,7 @@ import { after } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { RunningAgent, root, temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const network = `${(await ownPortRange()).network}.31`;
 const folder = temporaryFolder();
@@ -25,12 +25,12 @@ async function start(at: number, ...args: string[]): Promise<RunningAgent> {
 }
 
 /** The first answer that is no error of the servers. */
-async function firstAnswer(agent: RunningAgent, method: string, path: string, body?: string): Promise<string> {
-  const answer = await insist(
+async function firstResponse(agent: RunningAgent, method: string, path: string, body?: string): Promise<string> {
+  const response = await waitFor(
     () => agent.request(method, path, body),
     ({ status }) => status < 500,
   );
-  return `${answer.status} ${answer.body.trim()}`;
+  return `${response.status} ${response.body.trim()}`;
 }
 
 describe("a server with -restore", () => {
@@ -45,12 +45,12 @@ describe("a server with -restore", () => {
   it("`consul agent -restore-partial` restores a snapshot with unsupported records, only on the first start", async () => {
     const flags = ["-bootstrap", `-restore=${recorded("1.21-mesh")}`, "-restore-partial"];
     const first = await start(9, ...flags);
-    assert.equal(await firstAnswer(first, "GET", "/v1/kv/a?raw&stale"), "200 hello");
-    assert.equal(await firstAnswer(first, "PUT", "/v1/kv/a", "later"), "200 true");
+    assert.equal(await firstResponse(first, "GET", "/v1/kv/a?raw&stale"), "200 hello");
+    assert.equal(await firstResponse(first, "PUT", "/v1/kv/a", "later"), "200 true");
     await first.stop();
     const second = await start(9, ...flags);
     await second.said(/the cluster has state already; not restoring/);
-    assert.equal(await firstAnswer(second, "GET", "/v1/kv/a?raw"), "200 later");
+    assert.equal(await firstResponse(second, "GET", "/v1/kv/a?raw"), "200 later");
   });
 
   it("-restore on one of three new servers blocks reads and writes on all until the snapshot is restored", async () => {
@@ -61,13 +61,13 @@ describe("a server with -restore", () => {
       start(2, ...cluster),
       start(3, ...cluster, `-restore=${recorded("1.21-plain")}`),
     ]);
-    const answers = servers.flatMap((server, at) => [
-      firstAnswer(server, "GET", "/v1/kv/a?raw&stale"),
-      firstAnswer(server, "PUT", "/v1/kv/a?cas=0", "created again"),
-      firstAnswer(server, "PUT", `/v1/kv/early/${at}`, "1"),
+    const responses = servers.flatMap((server, at) => [
+      firstResponse(server, "GET", "/v1/kv/a?raw&stale"),
+      firstResponse(server, "PUT", "/v1/kv/a?cas=0", "created again"),
+      firstResponse(server, "PUT", `/v1/kv/early/${at}`, "1"),
     ]);
     assert.deepEqual(
-      await Promise.all(answers),
+      await Promise.all(responses),
       servers.flatMap(() => ["200 hello", "200 false", "200 true"]),
     );
     assert.deepEqual(await servers[0].json("/v1/kv/early?keys"), ["early/0", "early/1", "early/2"]);

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { portsFor, read } from "../support/group.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { type Ports, request, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 const folder = temporaryFolder();
@@ -51,7 +51,7 @@ describe("a cluster whose limits were raised", () => {
    * machine, so much data at once may cost a leader its leadership.
    */
   async function put(agent: RunningAgent, path: string, content: string): Promise<string> {
-    const { body } = await insist(
+    const { body } = await waitFor(
       () => agent.request("PUT", path, content),
       ({ status }) => status === 200,
       ({ status, body }) => `${status} ${body.slice(0, 300)}`,

@@ -8,7 +8,7 @@ import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { read } from "../support/group.ts";
 import { Network } from "../support/network.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 
@@ -47,7 +47,7 @@ if (missing === undefined) {
     };
     const reads = (agent: RunningAgent, key: string): Promise<Response> => read(agent.ports.http, `/v1/kv/${key}`, agent.address);
     const writes = (agent: RunningAgent, key: string, value: string): Promise<Response> =>
-      insist(
+      waitFor(
         () => agent.request("PUT", `/v1/kv/${key}`, value),
         ({ status }) => status === 200,
       );
@@ -102,7 +102,7 @@ if (missing === undefined) {
       assert.equal((await reads(at(4), "during?raw")).body, "2");
 
       // The old leader may have accepted the first write before it knew that it was cut off.
-      const lost = await insist(
+      const lost = await waitFor(
         () => at(leader).request("PUT", "/v1/kv/lost", "3"),
         ({ status, body }) => status !== 500 || body === "No cluster leader",
       );
@@ -148,7 +148,7 @@ if (missing === undefined) {
           assert.equal((await reads(agent, `${key}?raw`)).body, value);
         assert.equal((await reads(agent, "lost")).status, 404);
       }
-      const leaders = await insist(
+      const leaders = await waitFor(
         () => Promise.all(agents.map(leaderOf)),
         (told) => new Set(told).size === 1,
       );

@@ -3,11 +3,11 @@
  * continue, their view of the group is outdated.
  */
 import { after, before } from "node:test";
-import { below } from "../../core/ports/random.ts";
+import { randomBelow } from "../../core/ports/random.ts";
 import { Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Load, seededRandom } from "../support/load.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const rounds = Number(process.env["CLUSTER_ROUNDS"] ?? 3);
 const between = 150;
@@ -30,7 +30,7 @@ describe("repeated server pauses under load", () => {
       const old = await group.leader();
       const key = load.freshKey();
       const put = (server: Server): Promise<unknown> =>
-        insist(
+        waitFor(
           () => load.put(self, server, key),
           (output) => output?.kind === "took",
         );
@@ -39,10 +39,10 @@ describe("repeated server pauses under load", () => {
       await put(await group.leader());
       // Ask while it is paused. When it continues, it reads these requests first, before it
       // hears of the new leader.
-      const answers = (["", "consistent", "", "consistent"] as const).map((mode, at) => load.read(self + at, old, key, mode));
+      const responses = (["", "consistent", "", "consistent"] as const).map((mode, at) => load.read(self + at, old, key, mode));
       await load.acknowledged(between);
       group.resume(old);
-      assert.equal((await Promise.all(answers)).length, 4);
+      assert.equal((await Promise.all(responses)).length, 4);
       await group.fresh();
     }
     await load.finish();
@@ -53,7 +53,7 @@ describe("repeated server pauses under load", () => {
     for (let round = 0; round < rounds; round++) {
       await load.acknowledged(between);
       const followers = group.others(await group.leader());
-      const paused = followers[below(random, followers.length)] as Server;
+      const paused = followers[randomBelow(random, followers.length)] as Server;
       group.pause(paused);
       await load.acknowledged(between);
       group.resume(paused);

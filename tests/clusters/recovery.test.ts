@@ -6,7 +6,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { answered, portsFor, read, until, write } from "../support/group.ts";
+import { waitForResponse, portsFor, read, until, write } from "../support/group.ts";
 import { type Ports, RunningAgent, run, consulPath, temporaryFolder } from "../support/program.ts";
 
 const folder = temporaryFolder();
@@ -98,6 +98,6 @@ describe("peers.json recovery after the loss of two of three servers", () => {
       "/v1/operator/raft/configuration",
       ({ Servers }) => Servers.filter(({ Voter }) => Voter).length === 2,
     );
-    await answered(own.http, "/v1/kv/kept/7?raw&stale", ({ body }) => body === "value 7");
+    await waitForResponse(own.http, "/v1/kv/kept/7?raw&stale", ({ body }) => body === "value 7");
   });
 });

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { needsDig, type RunningAgent, temporaryFolder } from "../support/program.ts";
 import { secureCluster } from "../support/secure-cluster.ts";
 
@@ -47,9 +47,9 @@ describe("a cluster from `consul tls init`", () => {
         (await web.request("PUT", "/v1/agent/service/register", '{"name":"web"}', headers)).status;
       assert.deepEqual([await register(), await register({ "X-Consul-Token": token })], [403, 200]);
       for (const agent of [second, web])
-        await insist(
+        await waitFor(
           () => agent.dig("+short", "web.service.consul"),
-          (answer) => answer === `${addressOf(3)}\n`,
+          (response) => response === `${addressOf(3)}\n`,
         );
       assert.equal((await manage<unknown[]>("GET", "/v1/catalog/nodes")).length, 4);
 

@@ -4,7 +4,7 @@
  */
 import { after, before } from "node:test";
 import { join } from "node:path";
-import { answered, Group, readJson, type Server, until, write } from "../support/group.ts";
+import { waitForResponse, Group, readJson, type Server, until, write } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 describe("consul snapshot with three servers", () => {
@@ -20,18 +20,18 @@ describe("consul snapshot with three servers", () => {
 
   /** Resolves when the server's own state contains this value. */
   const shows = (server: Server, key: string, value: string): Promise<unknown> =>
-    answered(server.ports.http, `/v1/kv/${key}?stale&raw`, ({ status, body }) => status === 200 && body === value);
+    waitForResponse(server.ports.http, `/v1/kv/${key}?stale&raw`, ({ status, body }) => status === 200 && body === value);
 
   it("`consul snapshot save` and `restore` through a follower roll back the state of every server", async () => {
     const { agent, ports } = await group.follower();
     for (let at = 0; at < 10; at++) await write(ports.http, `big/${at}`, String(at).repeat(200_000));
-    await agent.insist(["snapshot", "save", file]);
+    await agent.retryConsul(["snapshot", "save", file]);
     await write(ports.http, "big/0", "changed");
     await write(ports.http, "late", "x");
-    const restored = await agent.insist(["snapshot", "restore", file]);
+    const restored = await agent.retryConsul(["snapshot", "restore", file]);
     assert.deepEqual([restored.stdout, restored.stderr], ["Restored snapshot\n", ""]);
     for (const server of group.servers) {
-      await answered(server.ports.http, "/v1/kv/late?stale", ({ status }) => status === 404);
+      await waitForResponse(server.ports.http, "/v1/kv/late?stale", ({ status }) => status === 404);
       await shows(server, "big/9", "9".repeat(200_000));
       await shows(server, "big/0", "0".repeat(200_000));
     }
@@ -43,16 +43,16 @@ describe("consul snapshot with three servers", () => {
     const register = { method: "PUT", body: '{"Name": "web"}' };
     assert.equal((await fetch(`http://127.0.0.1:${ports.http}/v1/agent/service/register`, register)).status, 200);
     assert.equal((await readJson<unknown[]>(ports.http, path)).length, 1);
-    await agent.insist(["snapshot", "restore", file]);
+    await agent.retryConsul(["snapshot", "restore", file]);
     await until<unknown[]>(ports.http, path, ({ length }) => length === 1);
   });
 
   it("a server that was down during a snapshot restore catches up to the restored state and later writes", async () => {
     const away = await group.follower();
     await group.kill(away);
-    const asked = await group.leader();
-    await asked.agent.insist(["snapshot", "restore", file]);
-    await write(asked.ports.http, "after", "1");
+    const target = await group.leader();
+    await target.agent.retryConsul(["snapshot", "restore", file]);
+    await write(target.ports.http, "after", "1");
     await group.restart(away);
     await shows(away, "after", "1");
     await shows(away, "big/0", "0".repeat(200_000));

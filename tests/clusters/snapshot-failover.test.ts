@@ -7,7 +7,7 @@ import type { SnapshotSchedule } from "../../plugins/ui/rules/backup.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 /** No test crosses the end of this interval, which began in 1970. */
 const century = { interval: "876000h", retain: 1, path: "memory://" };
@@ -63,11 +63,11 @@ class Targets {
 }
 
 async function statusAt(agent: { fetch(path: string): Promise<Response> }, holds: (status: SnapshotSchedule) => boolean) {
-  const ask = async () => {
-    const answer = await agent.fetch("/v1/operator/snapshot-schedule");
-    return answer.ok ? ((await answer.json()) as SnapshotSchedule) : await answer.text();
+  const readStatus = async () => {
+    const response = await agent.fetch("/v1/operator/snapshot-schedule");
+    return response.ok ? ((await response.json()) as SnapshotSchedule) : await response.text();
   };
-  return (await insist(ask, (status) => typeof status !== "string" && holds(status))) as SnapshotSchedule;
+  return (await waitFor(readStatus, (status) => typeof status !== "string" && holds(status))) as SnapshotSchedule;
 }
 
 function deferred() {

@@ -17,7 +17,7 @@ import { findMinio } from "../support/peer.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const network = `${(await ownPortRange()).network}.32`;
 const path = "/v1/operator/snapshot-schedule";
@@ -46,13 +46,13 @@ async function nextSnapshot(agent: RunningAgent): Promise<string> {
 }
 
 const put = (agent: RunningAgent, value: string) =>
-  insist(
+  waitFor(
     () => agent.request("PUT", "/v1/kv/a", value),
     ({ status }) => status === 200,
   );
 
 async function restoredValue(agent: RunningAgent): Promise<string> {
-  const { body } = await insist(
+  const { body } = await waitFor(
     () => agent.request("GET", "/v1/kv/a?raw"),
     ({ status }) => status < 500,
   );
@@ -76,7 +76,7 @@ describe("scheduled snapshots in a folder", () => {
     await put(one, "precious");
     await nextSnapshot(one);
     await nextSnapshot(one);
-    await insist(
+    await waitFor(
       () => one.request("GET", "/v1/agent/metrics?format=prometheus"),
       ({ body }) => /^consul_snapshot_schedule_age_seconds \d+$/m.test(body),
     );
@@ -129,7 +129,7 @@ describe("scheduled snapshots in a folder", () => {
         args: ["-server", `-node=${node}`, `-data-dir=${data}/${node}`, ...joining, ...settings],
       });
       servers[at] = moved;
-      await insist(
+      await waitFor(
         () => promises.readFile(join(data, node, "snapshot-schedule.json"), "utf8").catch(() => ""),
         (record) => record.includes(`"${address}:`),
       );
@@ -230,9 +230,9 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
   it("scheduled snapshots in an S3 bucket with Object Lock are encrypted, and pruning keeps locked versions", async (test) => {
     const { address } = await startMinio(test);
     const bucket = `http://${address}/vault`;
-    await insist(
+    await waitFor(
       () => s3.fetch(bucket, { method: "PUT", headers: { "x-amz-bucket-object-lock-enabled": "true" } }).catch(() => undefined),
-      (answer) => answer?.status === 200,
+      (response) => response?.status === 200,
     );
     const rule = "<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule>";
     const body = `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>${rule}</ObjectLockConfiguration>`;
@@ -253,7 +253,7 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
     ] as const) {
       const agent = await startWith(settings);
       const name = await nextSnapshot(agent);
-      await insist(
+      await waitFor(
         () => s3.fetch(`${bucket}/${name}`, { method: "HEAD" }),
         ({ status }) => status === 404,
       );
@@ -287,7 +287,7 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
     assert.equal((await s3.fetch(bucket, { method: "PUT" })).status, 200);
     for (let count = 0; count < 3; count++) await nextSnapshot(agent);
     const names = async () => (await (await s3.fetch(`${bucket}?list-type=2`)).text()).match(/consul-dc1-[\w-]+\.snap/g) ?? [];
-    await insist(names, ({ length }) => length === 2);
+    await waitFor(names, ({ length }) => length === 2);
     for (const shown of [(await agent.request("GET", "/v1/agent/self")).body, agent.output])
       assert.ok(!shown.includes(keys.secretAccessKey));
     await agent.stop();

@@ -182,17 +182,17 @@ describe("manual bootstrap of three servers", () => {
       "/v1/operator/raft/configuration",
       ({ Servers }) => Servers.length === 3 && Servers.every(({ Voter }) => Voter),
     );
-    await at(2).insist(["kv", "put", "joined", "yes"]);
-    assert.equal((await at(1).insist(["kv", "get", "joined"])).stdout, "yes\n");
+    await at(2).retryConsul(["kv", "put", "joined", "yes"]);
+    assert.equal((await at(1).retryConsul(["kv", "get", "joined"])).stdout, "yes\n");
   });
 
   it("a cluster keeps working while its bootstrap server is stopped and restarted without -bootstrap", async () => {
     at(0).signal("SIGTERM");
     await at(0).ended();
     await until<string>(at(1), "/v1/status/leader", (leader) => leader !== "" && leader !== `${at(0).address}:8300`);
-    await at(1).insist(["kv", "put", "alone", "two"]);
+    await at(1).retryConsul(["kv", "put", "alone", "two"]);
     servers[0] = await start(1);
     await until<{ Value: string }[]>(at(0), "/v1/kv/alone?stale", (pairs) => pairs.length === 1);
-    assert.equal((await at(0).insist(["kv", "get", "joined"])).stdout, "yes\n");
+    assert.equal((await at(0).retryConsul(["kv", "get", "joined"])).stdout, "yes\n");
   });
 });

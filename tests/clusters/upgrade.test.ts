@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
 
 /** The baseline: the last release, or before the first one a commit with its data format. */
@@ -48,7 +48,7 @@ const ready = /Consul agent running!/;
 /** Status 500 does not count, because an agent answers so until it has found the leader. */
 function send(agent: RunningAgent, request: string, body?: unknown, token = master) {
   const [method, path] = request.split(" ") as [string, string];
-  return insist(
+  return waitFor(
     () => agent.request(method, path, body === undefined ? undefined : JSON.stringify(body), { "X-Consul-Token": token }),
     ({ status }) => status !== 500,
     ({ body }) => `${request}: ${body}\n${agent.output.slice(-4000)}`,
@@ -56,9 +56,9 @@ function send(agent: RunningAgent, request: string, body?: unknown, token = mast
 }
 
 async function call(agent: RunningAgent, request: string, body?: unknown) {
-  const answer = await send(agent, request, body);
-  assert.equal(answer.status, 200, `${request}: ${answer.body}`);
-  return answer.body === "" ? undefined : JSON.parse(answer.body);
+  const response = await send(agent, request, body);
+  assert.equal(response.status, 200, `${request}: ${response.body}`);
+  return response.body === "" ? undefined : JSON.parse(response.body);
 }
 
 interface Records {
@@ -127,7 +127,7 @@ describe("a server of the old release", { skip }, () => {
     const raftStats = async () => (await call(server, "GET /v1/agent/self")).Stats.raft;
     const written = Number((await raftStats()).applied_index);
     // A server takes the next snapshot only after further writes.
-    await insist(
+    await waitFor(
       () => call(server, "PUT /v1/kv/filler").then(raftStats),
       (stats) => Number(stats.last_snapshot_index) >= written,
     );
@@ -156,7 +156,7 @@ describe("servers and clients of both releases", { skip }, () => {
 
   async function makeLeader(wanted: Server): Promise<void> {
     const { NodeID } = (await call(wanted.agent, "GET /v1/agent/self")).Config;
-    await insist(
+    await waitFor(
       async () => {
         if ((await group.leader()) !== wanted) await send(wanted.agent, `POST /v1/operator/raft/transfer-leader?id=${NodeID}`);
         return (await group.leader()).name;

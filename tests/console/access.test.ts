@@ -3,7 +3,7 @@ import { after, before } from "node:test";
 import type { Page } from "playwright-core";
 import { type ConsoleCommand, startConsole } from "../support/console-command.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { RunningAgent } from "../support/program.ts";
 import { accessible, closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
@@ -24,9 +24,9 @@ async function signIn(page: Page, token: string): Promise<void> {
 describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } : needsChromium, () => {
   let agent: RunningAgent;
   let command: ConsoleCommand;
-  const ask = async (method: string, path: string, body?: string) =>
+  const send = async (method: string, path: string, body?: string) =>
     (
-      await insist(
+      await waitFor(
         () => agent.request(method, `/v1/${path}`, body, { "X-Consul-Token": "root" }),
         ({ status }) => status === 200,
       )
@@ -37,13 +37,13 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
     const hcl =
       'acl { enabled = true default_policy = "deny" tokens { master = "root" agent = "root" } } ports { grpc = -1 } disable_update_check = true';
     agent = await RunningAgent.start({ command: peer.path, args: ["-dev", "-node=real", "-datacenter=fra1", `-hcl=${hcl}`] });
-    await ask("PUT", "acl/policy", JSON.stringify({ Name: "night", Rules }));
-    await ask(
+    await send("PUT", "acl/policy", JSON.stringify({ Name: "night", Rules }));
+    await send(
       "PUT",
       "acl/token",
       JSON.stringify({ Description: "night-shift", SecretID: nightShift, Policies: [{ Name: "night" }] }),
     );
-    for (const key of ["config/a", "other/b"]) await ask("PUT", `kv/${key}`, "one\ntwo");
+    for (const key of ["config/a", "other/b"]) await send("PUT", `kv/${key}`, "one\ntwo");
     command = await startConsole(agent.ports.http);
   });
   after(() => Promise.all([closeBrowser(), command.stop(), agent.stop()]));
@@ -61,10 +61,10 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
       await signIn(page, nightShift);
 
       await edit(page, "ONE\ntwo");
-      await ask("PUT", "kv/config/a", "one\nTWO");
+      await send("PUT", "kv/config/a", "one\nTWO");
       for (const name of ["Save", "Merge and save"]) await button(page, name).click();
       await sees(page, "All saved");
-      assert.equal(await ask("GET", "kv/config/a?raw"), "ONE\nTWO");
+      assert.equal(await send("GET", "kv/config/a?raw"), "ONE\nTWO");
       assert.equal(await page.getByText("History").count(), 0);
 
       await page.goto(`${command.url}fra1/kv/other/b`);
@@ -113,17 +113,17 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
       await sees(page, "This agent reports no limit.");
       await sees(page.locator(".release"), "Consul 1.8.7");
       await sees(page, "Following the log.");
-      await ask("PUT", "agent/service/register", JSON.stringify({ Name: "logged" }));
+      await send("PUT", "agent/service/register", JSON.stringify({ Name: "logged" }));
       await sees(page.getByRole("log"), "service=logged");
-      await ask("PUT", "agent/service/deregister/logged");
+      await send("PUT", "agent/service/deregister/logged");
       await page.keyboard.type("gn");
       await button(page, "Add a node").click();
       await sees(page, `-retry-join=127.0.0.1:${agent.ports.serfLan}`);
     }));
 
   it("`consul console -token` releases a lock and edits a token without a sign-in", async () => {
-    const { ID } = JSON.parse(await ask("PUT", "session/create"));
-    await ask("PUT", `kv/leader?acquire=${ID}`, "me");
+    const { ID } = JSON.parse(await send("PUT", "session/create"));
+    await send("PUT", `kv/leader?acquire=${ID}`, "me");
     const lending = await startConsole(agent.ports.http, "-token=root");
     await visit(lending.url.href, {}, async (page) => {
       await page.waitForURL(/fra1\/overview$/);
@@ -135,6 +135,6 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
       await button(page, "Save").click();
       await sees(page, "Saved day-shift");
     }).finally(lending.stop);
-    assert.equal(await ask("GET", "kv/leader?raw"), "me");
+    assert.equal(await send("GET", "kv/leader?raw"), "me");
   });
 });

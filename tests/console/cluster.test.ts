@@ -16,12 +16,12 @@ const hcl = 'encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=" reconnect_
 const line = (page: Page, hasText: string | RegExp) => page.locator(".feed li").filter({ hasText });
 
 async function comparesKeys(page: Page): Promise<void> {
-  const asked = async () => (await page.requests()).filter((request) => request.url().includes("/keyring")).length;
+  const requestCount = async () => (await page.requests()).filter((request) => request.url().includes("/keyring")).length;
   await sees(page, "sends them to this browser");
-  assert.equal(await asked(), 0);
+  assert.equal(await requestCount(), 0);
   await button(page, "Compare keys").click();
   await sees(page, "All 3 members use the same key.");
-  assert.equal(await asked(), 1);
+  assert.equal(await requestCount(), 1);
 }
 
 /** Presses a button by keyboard alone. */
@@ -77,7 +77,7 @@ describe("the Cluster and Events pages", needsChromium, () => {
       await button(page, "Pause").click();
       await sees(page, /passes again, after \d+/);
       const arrived = page.waitForResponse(
-        async (answer) => answer.url().includes("/changes") && /slow disk/.test(await answer.text().catch(() => "")),
+        async (response) => response.url().includes("/changes") && /slow disk/.test(await response.text().catch(() => "")),
       );
       await Promise.all([arrived, report(site, "warning", "slow disk")]);
       const exported: { After: { Status?: string } }[] = JSON.parse(readFileSync(await saved(page, "Export"), "utf8"));

@@ -1,7 +1,7 @@
 /** Links that a user follows from elsewhere: into another datacenter, or out of a tutorial. */
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent } from "../support/program.ts";
 import { closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
 import { button } from "./support/hands.ts";
@@ -16,7 +16,7 @@ describe("a link into the web UI", needsChromium, () => {
     far = await RunningAgent.start({ args: ["-dev", "-datacenter=dc2", `-retry-join-wan=127.0.0.1:${near.ports.serfWan}`] });
     const service = { Name: "web", Check: { TCP: "127.0.0.1:1", Interval: "1h" } };
     assert.equal((await far.request("PUT", "/v1/agent/service/register", JSON.stringify(service))).status, 200);
-    await insist(
+    await waitFor(
       () => near.request("GET", "/v1/health/checks/web?dc=dc2"),
       ({ body }) => body.includes("service:web"),
     );

@@ -16,9 +16,9 @@ const planted = {
 };
 
 describe("the browser test helper visit()", needsChromium, () => {
-  const server = createServer(({ url = "" }, answer) => {
-    answer.writeHead(200, { "content-type": "text/html", "content-security-policy": "style-src 'self'" });
-    answer.end(
+  const server = createServer(({ url = "" }, response) => {
+    response.writeHead(200, { "content-type": "text/html", "content-security-policy": "style-src 'self'" });
+    response.end(
       `<!doctype html><html lang="en"><title>A</title><main><h1>A</h1>${Object.values(planted)[Number(url.slice(1))]}</main>`,
     );
   });

@@ -182,7 +182,7 @@ describe("the web UI during incidents", needsChromium, () => {
       assert.equal(await page.title(), "(No leader) Overview · Proconsul");
       await photograph(page, "no-leader");
       await page.getByRole("link", { name: "How to recover" }).click();
-      await sees(page.locator(".lede.verdict"), "Failed: consul-2.");
+      await sees(page.locator(".page-summary.verdict"), "Failed: consul-2.");
       await sees(page.locator(".absent"), "consul-2");
       await photograph(page, "no-leader-cluster");
       await accessible(page);

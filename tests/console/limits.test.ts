@@ -43,7 +43,7 @@ describe("limits of the web UI", needsChromium, () => {
           (sum, [file, content]) => sum + (wanted(file) ? Buffer.byteLength(content, "base64") : 0),
           0,
         );
-      const first = (ending: string) => bytes((file) => file.endsWith(ending) && loaded.some((url) => url.endsWith(`/${file}`)));
+      const first = (suffix: string) => bytes((file) => file.endsWith(suffix) && loaded.some((url) => url.endsWith(`/${file}`)));
       const html = gzipSync((await site.agent.request("GET", "/ui/")).body).length;
       const budget = {
         "first script": [first(".js"), 78],
@@ -66,14 +66,14 @@ describe("limits of the web UI", needsChromium, () => {
   it("the web UI works behind a reverse proxy under a path prefix", async () => {
     const prefix = "/tools/ui/consul";
     const strays: string[] = [];
-    const proxy = createServer(({ url = "", headers }, answer) => {
+    const proxy = createServer(({ url = "", headers }, response) => {
       if (!url.startsWith(`${prefix}/`)) strays.push(url);
       const onward = request(
         { host: "127.0.0.1", port: site.agent.ports.http, path: url.slice(prefix.length), headers },
-        (reply) => reply.pipe(answer.writeHead(reply.statusCode!, reply.headers)),
+        (reply) => reply.pipe(response.writeHead(reply.statusCode!, reply.headers)),
       );
-      onward.on("error", () => answer.destroy()).end();
-      answer.on("close", () => onward.destroy());
+      onward.on("error", () => response.destroy()).end();
+      response.on("close", () => onward.destroy());
     });
     await once(proxy.listen(0, "127.0.0.1"), "listening");
     const front = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}${prefix}`;

@@ -31,12 +31,12 @@ async function confirmDeletion(page: Page, warning: string): Promise<void> {
 
 /** Requests with the management token, which must succeed. */
 function apiOf(agent: () => RunningAgent) {
-  const ask = async (method: string, path: string, body?: unknown) => {
-    const answer = await agent().request(method, path, JSON.stringify(body), { "X-Consul-Token": managementSecret });
-    assert.equal(answer.status, 200, `${path}: ${answer.body}`);
-    return JSON.parse(answer.body || "null");
+  const send = async (method: string, path: string, body?: unknown) => {
+    const response = await agent().request(method, path, JSON.stringify(body), { "X-Consul-Token": managementSecret });
+    assert.equal(response.status, 200, `${path}: ${response.body}`);
+    return JSON.parse(response.body || "null");
   };
-  return { ask, get: (path: string) => ask("GET", path), put: (path: string, body: unknown) => ask("PUT", path, body) };
+  return { send, get: (path: string) => send("GET", path), put: (path: string, body: unknown) => send("PUT", path, body) };
 }
 
 type Api = ReturnType<typeof apiOf>;
@@ -175,17 +175,17 @@ describe("the service mesh in the web UI", needsChromium, () => {
     open("intentions", async (page) => {
       await lists(page, "admin", "web", "* (all services)");
       await sees(page, "Without an intention, a connection is denied.");
-      const questions = [
+      const cases = [
         ["web", "api", "web may call api", "The intention web → api decides, with precedence 9."],
         ["web", "db", "web may not call db", "The intention * → db decides, with precedence 8."],
         ["db", "web", "db may not call web", "No intention applies, so the default policy decides."],
         ["admin", "api", "It depends on the request", "GET HEAD, PathPrefix /v1/"],
       ] as const;
-      for (const [source, destination, ...answer] of questions) {
+      for (const [source, destination, ...response] of cases) {
         await field(page, "Source").fill(source);
         await field(page, "Destination").fill(destination);
         await press(page, "Enter");
-        for (const text of answer) await sees(page, text);
+        for (const text of response) await sees(page, text);
       }
       await accessible(page);
       await field(page, "Search intentions").fill("audit");
@@ -222,7 +222,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
 
   it("the Intentions page preserves the ID and Meta of a legacy intention", async () => {
     const body = { SourceName: "web", DestinationName: "old", Action: "deny", Meta: { team: "a" } };
-    const { ID } = await api.ask("POST", "/v1/connect/intentions", body);
+    const { ID } = await api.send("POST", "/v1/connect/intentions", body);
     await open(`intentions/${ID}`, async (page) => {
       for (const name of ["Allow", "Save"]) await button(page, name).click();
       await sees(page, "Saved web → old");
@@ -271,7 +271,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
 
   it("the Config page executes a prepared query template and keeps a draft across navigation", async () => {
     const template = { Name: "any-", Template: { Type: "name_prefix_match" }, Service: { Service: `\${name.suffix}` } };
-    const { ID } = await api.ask("POST", "/v1/query", template);
+    const { ID } = await api.send("POST", "/v1/query", template);
     await open(`config/queries/${ID}`, async (page) => {
       await field(page, "Name to look up").fill("any-admin");
       await press(page, "Enter");
@@ -299,7 +299,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
 
   it("the web UI does not save a prepared query with a redacted token, and reports denied intention reads", async () => {
     const body = { Name: "secret", Token: managementSecret, Service: { Service: "db" } };
-    const { ID } = await api.ask("POST", "/v1/query", body);
+    const { ID } = await api.send("POST", "/v1/query", body);
     const token = await tokenWith(fetchHere, 'query_prefix "" { policy = "write" }');
     const act = async (page: Page) => {
       await button(page, "Edit").click();
@@ -344,7 +344,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
       await sees(page, "as large as that in Config.id");
     });
     assert.deepEqual((await api.get("/v1/config/service-intentions/ledger")).Meta, entry.Meta);
-    await api.ask("DELETE", "/v1/config/service-intentions/ledger");
+    await api.send("DELETE", "/v1/config/service-intentions/ledger");
   });
 
   it("the web UI discards unsaved drafts on sign-out", async () => {
@@ -458,7 +458,7 @@ describe("the service mesh of a real Consul", "missing" in peer ? { skip: peer.m
     visit(`${command.url}dc1/services/api/topology`, {}, async (page) => {
       await sees(page, "these are only the upstreams that proxies declare");
       await sees(call(page, "web"), "Allowed");
-      await api.ask("POST", "/v1/connect/intentions", { SourceName: "*", DestinationName: "db", Action: "deny" });
+      await api.send("POST", "/v1/connect/intentions", { SourceName: "*", DestinationName: "db", Action: "deny" });
       for (const text of ["Denied", "* → db"]) await sees(call(page, "db"), text);
       await press(page, "g i");
       await sees(page, "Without an intention, a connection is allowed.");

@@ -28,7 +28,7 @@ describe("cross-origin pages in Chromium", needsChromium, () => {
   it("a cross-origin page in Chromium cannot POST a form to the agent", async () => {
     await using agent = await createAgent({ config: {} });
     const form = `<!doctype html><form method="post" action="${agent.url}/v1/acl/logout"><button>Win</button></form>`;
-    const site = createServer((_, answer) => answer.end(form)).unref();
+    const site = createServer((_, response) => response.end(form)).unref();
     await once(site.listen(0, "127.0.0.1"), "listening");
     const page = await (await newProfile({})).newPage();
     await page.goto(`http://evil.test:${(site.address() as AddressInfo).port}`);

@@ -6,7 +6,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { run } from "../support/program.ts";
 import { needsChromium, sees, visit } from "./support/browser.ts";
 import { button, clipboard, heading, press } from "./support/hands.ts";
-import { answer, choose, edit } from "./support/keys.ts";
+import { submitDialog, choose, edit } from "./support/keys.ts";
 import { Site } from "./support/site.ts";
 import { undoKeepsNewer } from "./support/undo.ts";
 
@@ -72,7 +72,7 @@ describe("the web UI with malicious names and races", needsChromium, () => {
     await site.putKeys({ "secret/a": "1" });
     await visit(site.url("kv/secret/"), {}, async (page) => {
       await choose(page, "Copy to…");
-      await leaveDuring(page, /v1\/kv\/copy/, () => answer(page, "copy/"));
+      await leaveDuring(page, /v1\/kv\/copy/, () => submitDialog(page, "copy/"));
       await sees(page, "You have left fra1");
       await turnTo(page, site.url("kv/secret/"));
       await choose(page, "Delete…");
@@ -120,11 +120,11 @@ describe("the web UI with malicious names and races", needsChromium, () => {
   it("the KV page follows a snapshot restore and stays on a removed key that ends in /edit", async () => {
     const snapshot = `${site.group.root}/before.snap`;
     await site.putKeys({ right: "other" });
-    await site.agent.insist(["snapshot", "save", snapshot]);
+    await site.agent.retryConsul(["snapshot", "save", snapshot]);
     await site.putKeys({ "right/edit": "granted" });
     await visit(site.url("kv/right/edit"), {}, async (page) => {
       await sees(page, "granted");
-      await site.agent.insist(["snapshot", "restore", snapshot]);
+      await site.agent.retryConsul(["snapshot", "restore", snapshot]);
       await page.locator(".edit").getByRole("button", { name: "Create" }).waitFor();
       assert.equal(page.url(), site.url("kv/right/edit"));
     });

@@ -6,11 +6,11 @@ const read = (name: string): string => readFileSync(join(process.env.TEST_ROOT!,
 
 /**
  * Certificates that were made for the tests and are valid for a hundred years. "server" and
- * "client" are signed by "ca", "stranger" is signed by "other-ca". "chained" comes with an
+ * "client" are signed by "ca", "outsider" is signed by "other-ca". "chained" comes with an
  * intermediate CA of "chained-ca", and trusts only that root.
  */
 export function tlsOptions(
-  who: "server" | "client" | "stranger" | "chained" | "nobody",
+  who: "server" | "client" | "outsider" | "chained" | "nobody",
   options: Partial<TlsOptions> = {},
 ): TlsOptions {
   const own = who === "nobody" ? {} : { certificatePem: read(`${who}.pem`), keyPem: read(`${who}.key.pem`) };

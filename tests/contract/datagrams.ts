@@ -75,13 +75,13 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
       const receiver = await datagrams.bind(at, ({ payload }) => {
         if (arrived.add(text(payload)).size === 50) all.resolve();
       });
-      const server = await datagrams.bind(at, () => {}, { answers: true });
+      const server = await datagrams.bind(at, () => {}, { repliesFromDestination: true });
       const nobody = await datagrams.bind(at, () => {});
       await nobody.close();
-      for (let answer = 0; answer < 50; answer++) {
-        if (answer === 5) server.send(nobody.local, utf8("nobody is here"));
-        if (answer === 40) server.send(at, utf8("no port"));
-        server.send(receiver.local, utf8(String(answer)));
+      for (let response = 0; response < 50; response++) {
+        if (response === 5) server.send(nobody.local, utf8("nobody is here"));
+        if (response === 40) server.send(at, utf8("no port"));
+        server.send(receiver.local, utf8(String(response)));
       }
       await all.promise;
       await Promise.all([receiver.close(), server.close()]);
@@ -91,24 +91,27 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
       const server = await datagrams.bind(
         at,
         ({ from, payload }) => {
-          const question = text(payload);
-          const answer = (way: string): void => server.send(from, utf8(`${question} ${way}`));
-          answer("first");
-          answer("second");
-          clock.after(0, () => answer("late"));
+          const request = text(payload);
+          const respond = (way: string): void => server.send(from, utf8(`${request} ${way}`));
+          respond("first");
+          respond("second");
+          clock.after(0, () => respond("late"));
         },
-        { answers: true, inBatches: true },
+        { repliesFromDestination: true, inBatches: true },
       );
-      const burst = Array.from({ length: 20 }, (_, question) => question);
-      const heardBy = async (asker: string): Promise<void> => {
-        const expected = burst.flatMap((question) => ["first", "second", "late"].map((way) => `${asker}${question} ${way}`));
-        const heard: string[] = [];
+      const burst = Array.from({ length: 20 }, (_, request) => request);
+      const heardBy = async (sender: string): Promise<void> => {
+        const expected = burst.flatMap((request) => ["first", "second", "late"].map((way) => `${sender}${request} ${way}`));
+        const received: string[] = [];
         const all = deferred<void>();
-        const client = await datagrams.bind(at, ({ payload }) => heard.push(text(payload)) === expected.length && all.resolve());
-        for (const question of burst) client.send(server.local, utf8(`${asker}${question}`));
+        const client = await datagrams.bind(
+          at,
+          ({ payload }) => received.push(text(payload)) === expected.length && all.resolve(),
+        );
+        for (const request of burst) client.send(server.local, utf8(`${sender}${request}`));
         await all.promise;
         await client.close();
-        assert.deepEqual(heard.sort(), expected.sort());
+        assert.deepEqual(received.sort(), expected.sort());
       };
       await Promise.all(["a", "b", "c"].map(heardBy));
       await server.close();
@@ -130,42 +133,44 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
 }
 
 /** For hosts whose sockets can ask a question of their own. */
-export function askingContract(subject: Subject<"datagrams">): void {
+export function requestContract(subject: Subject<"datagrams">): void {
   const { datagrams } = subject.runtime;
   describe(`UDP requests on ${subject.name}`, () => {
-    const { ask } = datagrams;
-    assert.ok(ask !== undefined);
+    const { exchange } = datagrams;
+    assert.ok(exchange !== undefined);
     claim(subject, "a UDP request to a host name returns the response", async () => {
       const server = await datagrams.bind({ host: subject.address, port: 0 }, ({ from, payload }) =>
         server.send(from, utf8(`${text(payload)}!`)),
       );
-      const answer = await ask({ host: "localhost", port: server.local.port }, utf8("well"), { timeout: ample });
-      assert.equal(text(answer ?? utf8("")), "well!");
+      const response = await exchange({ host: "localhost", port: server.local.port }, utf8("well"), { timeout: ample });
+      assert.equal(text(response ?? utf8("")), "well!");
       await server.close();
     });
 
     claim(subject, "a UDP request without a response ends at its timeout or when it is cancelled", async () => {
       const silent = await datagrams.bind({ host: subject.address, port: 0 }, () => {});
-      assert.equal(await ask(silent.local, utf8("well?"), { timeout: 5 }), undefined);
+      assert.equal(await exchange(silent.local, utf8("well?"), { timeout: 5 }), undefined);
       const cancel = new CancelSource();
-      const asked = rejection(ask(silent.local, utf8("well?"), { timeout: ample, cancel }));
+      const pending = rejection(exchange(silent.local, utf8("well?"), { timeout: ample, cancel }));
       cancel.abort(new AgentError("cancelled", { message: "no longer of interest" }));
-      assert.equal((await asked).code, "cancelled");
+      assert.equal((await pending).code, "cancelled");
       await silent.close();
     });
 
     const refused = async (): Promise<void> => {
-      const error = await rejection(ask(await nobody(), utf8("well?"), { timeout: ample }));
+      const error = await rejection(exchange(await nobody(), utf8("well?"), { timeout: ample }));
       assert.equal(error.code, "connection-refused");
       assert.match(error.message, /^dial udp 127\.0\.0\.1:\d+: connect: connection refused$/);
     };
-    const unheard = async (): Promise<void> => assert.equal(await ask(await nobody(), utf8("well?"), { timeout: 5 }), undefined);
+    const unheard = async (): Promise<void> =>
+      assert.equal(await exchange(await nobody(), utf8("well?"), { timeout: 5 }), undefined);
     const nobody = async (): Promise<Packet["from"]> => {
       const socket = await datagrams.bind({ host: subject.address, port: 0 }, () => {});
       await socket.close();
       return socket.local;
     };
-    if (subject.hearsRefusals === true) claim(subject, "a UDP request to a closed port rejects with connection-refused", refused);
+    if (subject.reportsUnreachable === true)
+      claim(subject, "a UDP request to a closed port rejects with connection-refused", refused);
     else claim(subject, "a UDP request to a closed port times out on a runtime that does not report ICMP errors", unheard);
   });
 }
@@ -175,14 +180,14 @@ export function bothFamiliesContract(subject: Subject<"datagrams">): void {
   const { datagrams } = subject.runtime;
   describe(`datagrams of ${subject.name} over IPv6 and IPv4`, () => {
     claim(subject, "a UDP socket bound to :: also serves IPv4 and reports unmapped IPv4 addresses", async () => {
-      const heard = deferred<Packet["from"]>();
-      const answered = deferred<Packet["from"]>();
-      const both = await datagrams.bind({ host: "::", port: 0 }, ({ from }) => heard.resolve(from));
-      const old = await datagrams.bind({ host: "127.0.0.1", port: 0 }, ({ from }) => answered.resolve(from));
+      const received = deferred<Packet["from"]>();
+      const responded = deferred<Packet["from"]>();
+      const both = await datagrams.bind({ host: "::", port: 0 }, ({ from }) => received.resolve(from));
+      const old = await datagrams.bind({ host: "127.0.0.1", port: 0 }, ({ from }) => responded.resolve(from));
       old.send({ host: "127.0.0.1", port: both.local.port }, utf8("ping"));
-      assert.deepEqual(await heard.promise, old.local);
+      assert.deepEqual(await received.promise, old.local);
       both.send(old.local, utf8("ack"));
-      assert.deepEqual(await answered.promise, { host: "127.0.0.1", port: both.local.port });
+      assert.deepEqual(await responded.promise, { host: "127.0.0.1", port: both.local.port });
       await Promise.all([both.close(), old.close()]);
     });
 
@@ -191,19 +196,19 @@ export function bothFamiliesContract(subject: Subject<"datagrams">): void {
       assert.ok(addresses.length > 0);
       for (const any of ["0.0.0.0", "::"]) {
         const server = await datagrams.bind({ host: any, port: 0 }, ({ from, payload }) => server.send(from, payload.slice()), {
-          answers: true,
+          repliesFromDestination: true,
         });
         for (const { address, family } of addresses) {
           if (any === "0.0.0.0" && family === 6) continue;
-          const answered = deferred<Packet["from"]>();
+          const responded = deferred<Packet["from"]>();
           const client = await datagrams.bind({ host: family === 6 ? "::" : "0.0.0.0", port: 0 }, ({ from }) =>
-            answered.resolve(from),
+            responded.resolve(from),
           );
           client.send({ host: address, port: server.local.port }, utf8("ping"));
-          assert.equal((await answered.promise).host, address);
+          assert.equal((await responded.promise).host, address);
           await client.close();
         }
-        const error = await rejection(datagrams.bind(server.local, () => {}, { answers: true }));
+        const error = await rejection(datagrams.bind(server.local, () => {}, { repliesFromDestination: true }));
         assert.equal(error.code, "address-in-use");
         await server.close();
       }
@@ -224,10 +229,10 @@ export function multicastContract(subject: Subject<"datagrams" | "host">): void 
     for (const via of usable)
       claim(subject, `multicast members on ${via.name} (${via.address}) share a port and all receive a datagram`, async () => {
         const group = { host: via.family === 4 ? "239.255.83.1" : "ff12::8301", port: await subject.port() };
-        const heard = [deferred<Packet["from"]>(), deferred<Packet["from"]>()];
-        const members = await Promise.all(heard.map(({ resolve }) => joinGroup(group, via, ({ from }) => resolve(from))));
+        const received = [deferred<Packet["from"]>(), deferred<Packet["from"]>()];
+        const members = await Promise.all(received.map(({ resolve }) => joinGroup(group, via, ({ from }) => resolve(from))));
         members[0]?.send(group, utf8("all"));
-        for (const from of await Promise.all(heard.map(({ promise }) => promise))) {
+        for (const from of await Promise.all(received.map(({ promise }) => promise))) {
           assert.equal(from.port, group.port);
           assert.equal(host.interfaces().find(({ address }) => address === from.host.split("%")[0])?.name, via.name);
         }

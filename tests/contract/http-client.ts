@@ -12,27 +12,27 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
    * server records what it receives.
    */
   const scripted = async (
-    answers: readonly string[],
-    act: (server: { url: string; asked: string[]; connections: () => number }) => Promise<void>,
+    responses: readonly string[],
+    act: (server: { url: string; requests: string[]; connections: () => number }) => Promise<void>,
   ): Promise<void> => {
-    const asked: string[] = [];
+    const requests: string[] = [];
     let connections = 0;
     const serve = async (stream: ByteStream): Promise<void> => {
       connections++;
       for (;;) {
         const request = await stream.read().catch(() => undefined);
         if (request === undefined) return;
-        asked.push(text(request));
-        const answer = answers[asked.length - 1] ?? "";
-        stream.write(utf8(answer.replace("[end]", "")));
-        if (!answer.includes("[end]")) continue;
+        requests.push(text(request));
+        const response = responses[requests.length - 1] ?? "";
+        stream.write(utf8(response.replace("[end]", "")));
+        if (!response.includes("[end]")) continue;
         await stream.closeWrite().catch(() => {});
         return;
       }
     };
     const listener: StreamListener = await streams.listen({ host: subject.address, port: 0 }, (stream) => void serve(stream));
     try {
-      await act({ url: `http://${listener.local.host}:${listener.local.port}`, asked, connections: () => connections });
+      await act({ url: `http://${listener.local.host}:${listener.local.port}`, requests, connections: () => connections });
     } finally {
       await listener.close();
     }
@@ -43,7 +43,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
 
   describe(`http client of ${subject.name}`, () => {
     claim(subject, "HttpClient sends the method, path, Host, headers and body", () =>
-      scripted([ok], async ({ url, asked }) => {
+      scripted([ok], async ({ url, requests }) => {
         const headers = { "X-One": "1", Many: ["a", "b"] };
         const response = await httpClient.request({ method: "PUT", url: `${url}/v1/kv/a?flags=1`, headers, body: utf8("value") });
         assert.deepEqual(
@@ -51,7 +51,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
           [200, "OK", "ok", false],
         );
         assert.equal(
-          asked[0],
+          requests[0],
           `PUT /v1/kv/a?flags=1 HTTP/1.1\r\nHost: ${url.slice(7)}\r\nUser-Agent: Go-http-client/1.1\r\nX-One: 1\r\nMany: a\r\nMany: b\r\nContent-Length: 5\r\n\r\nvalue`,
         );
       }),
@@ -60,9 +60,9 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
     claim(subject, "HttpClient sends a custom Host header, and lower-cases and joins response headers", () =>
       scripted(
         ["HTTP/1.1 404 Nothing Here\r\nX-Consul-Index:  7 \r\nX-Consul-Index: 8\r\nContent-Length: 0\r\n\r\n"],
-        async ({ url, asked }) => {
+        async ({ url, requests }) => {
           const response = await get(url, { headers: { Host: "other" } });
-          assert.match(asked[0] ?? "", /^GET \/ HTTP\/1\.1\r\nUser-Agent: .*\r\nHost: other\r\n\r\n$/);
+          assert.match(requests[0] ?? "", /^GET \/ HTTP\/1\.1\r\nUser-Agent: .*\r\nHost: other\r\n\r\n$/);
           assert.deepEqual(
             [response.status, response.statusText, response.headers["x-consul-index"]],
             [404, "Nothing Here", "7, 8"],
@@ -90,10 +90,10 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
     );
 
     claim(subject, "HttpClient reuses a connection unless closeAfter is set", () =>
-      scripted([ok, ok, ok], async ({ url, connections, asked }) => {
+      scripted([ok, ok, ok], async ({ url, connections, requests }) => {
         await get(url);
         await get(url, { closeAfter: true });
-        assert.match(asked[1] ?? "", /Connection: close/);
+        assert.match(requests[1] ?? "", /Connection: close/);
         assert.equal(connections(), 1);
         await get(url);
         assert.equal(connections(), 2);
@@ -128,11 +128,11 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       const to = (status: number, location: string): string =>
         `HTTP/1.1 ${status} Moved\r\nLocation: ${location}\r\nContent-Length: 0\r\n\r\n`;
       await scripted([to(301, "/b")], async ({ url }) => assert.equal((await get(url)).status, 301));
-      await scripted([to(302, "/b"), to(307, "c?d"), ok], async ({ url, asked }) => {
+      await scripted([to(302, "/b"), to(307, "c?d"), ok], async ({ url, requests }) => {
         const response = await httpClient.request({ method: "PUT", url: `${url}/a`, body: utf8("x"), redirectsMax: 10 });
         assert.equal(text(response.body), "ok");
         assert.deepEqual(
-          asked.map((request) => request.split(" HTTP")[0]),
+          requests.map((request) => request.split(" HTTP")[0]),
           ["PUT /a", "GET /b", "GET /c?d"],
         );
       });
@@ -143,12 +143,12 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
 
     claim(subject, "HttpClient keeps URL credentials and a custom Host only on a relative redirect, as Go does", async () => {
       const to = (location: string): string => `HTTP/1.1 302 Found\r\nLocation: ${location}\r\nContent-Length: 0\r\n\r\n`;
-      const answers = [to("/é"), "", ok];
-      await scripted(answers, async ({ url, asked }) => {
-        answers[1] = to(`${url}/c`);
+      const responses = [to("/é"), "", ok];
+      await scripted(responses, async ({ url, requests }) => {
+        responses[1] = to(`${url}/c`);
         await get(`${url.replace("//", "//u:p@")}/a`, { headers: { Host: "given" }, redirectsMax: 10 });
         assert.deepEqual(
-          asked.map((request) => [request.split(" ")[1], request.includes("Basic dTpw"), request.includes("Host: given")]),
+          requests.map((request) => [request.split(" ")[1], request.includes("Basic dTpw"), request.includes("Host: given")]),
           [
             ["/a", true, true],
             ["/%C3%A9", true, true],
@@ -194,9 +194,9 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
     claim(subject, "HttpClient rejects an aborted request with the code cancelled", () =>
       scripted([], async ({ url }) => {
         const controller = new AbortController();
-        const asking = rejection(httpClient.request({ method: "PUT", url, cancel: controller.signal }));
+        const pending = rejection(httpClient.request({ method: "PUT", url, cancel: controller.signal }));
         controller.abort();
-        const error = await asking;
+        const error = await pending;
         assert.deepEqual([error.code, error.message], ["cancelled", `Put "${url}": context canceled`]);
         assert.equal((await rejection(get(url, { cancel: AbortSignal.abort() }))).code, "cancelled");
       }),
@@ -213,7 +213,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
     });
 
     claim(subject, "HttpClient rejects non-HTTP, malformed and ambiguously framed responses", async () => {
-      for (const answer of [
+      for (const response of [
         "SSH-2.0-OpenSSH_9.2\r\n",
         "HTTP/1.1 200 OK\r\nno colon\r\n\r\n",
         "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab",
@@ -222,8 +222,8 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
         "HTTP/1.1 2000 OK\r\n\r\n",
         "HTTP/1.1 100 Continue\r\n\r\n".repeat(10),
       ]) {
-        await scripted([answer], async ({ url }) =>
-          assert.match((await rejection(get(url))).message, /^Get "http:/, answer.slice(0, 60)),
+        await scripted([response], async ({ url }) =>
+          assert.match((await rejection(get(url))).message, /^Get "http:/, response.slice(0, 60)),
         );
       }
     });
@@ -241,12 +241,12 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
 
     claim(subject, "HttpClient with bodyMayBreakOff returns an incomplete, malformed or endless body as truncated", async () => {
       const head = "HTTP/1.1 200 OK\r\n";
-      for (const [answer, body] of [
+      for (const [response, body] of [
         [`${head}Content-Length: 5\r\n\r\nab[end]`, "ab"],
         [`${head}Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\nzz[end]`, "ab"],
         [`${head}Content-Length: many\r\n\r\n`, ""],
       ] as const) {
-        await scripted([answer], async ({ url }) => {
+        await scripted([response], async ({ url }) => {
           const response = await get(url, { bodyMayBreakOff: true });
           assert.deepEqual([response.status, text(response.body), response.truncated], [200, body, true]);
         });
@@ -261,10 +261,10 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
     });
 
     claim(subject, "HttpClient sends a URL's password and token, but redacts them in errors", async () => {
-      await scripted(["[end]"], async ({ url, asked }) => {
+      await scripted(["[end]"], async ({ url, requests }) => {
         const error = await rejection(get(`${url.replace("//", "//me:secret@")}?token=secret&a=1`));
-        assert.match(asked[0] ?? "", /token=secret/);
-        assert.match(asked[0] ?? "", /\r\nAuthorization: Basic bWU6c2VjcmV0\r\n/);
+        assert.match(requests[0] ?? "", /token=secret/);
+        assert.match(requests[0] ?? "", /\r\nAuthorization: Basic bWU6c2VjcmV0\r\n/);
         assert.equal(error.message, `Get "${url.replace("//", "//me:***@")}?token=<hidden>&a=1": EOF`);
       });
     });

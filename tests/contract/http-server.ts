@@ -515,11 +515,12 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
 
     claim(subject, "HttpServer rejects a duplicate or malformed Host and an unsupported version with Go's messages", () =>
       withServer(async (listener) => {
-        const refusal = async (request: string): Promise<string> => (await say(listener, request)).split("\r\n\r\n")[1] as string;
+        const rejectReason = async (request: string): Promise<string> =>
+          (await say(listener, request)).split("\r\n\r\n")[1] as string;
         const two = "GET /a HTTP/1.1\r\nHost: x\r\nHost: y\r\n\r\n";
-        assert.equal(await refusal(two), "400 Bad Request: too many Host headers");
-        assert.equal(await refusal("GET /a HTTP/1.1\r\nHost: a b\r\n\r\n"), "400 Bad Request: malformed Host header");
-        assert.equal(await refusal("GET /a HTTP/2.0\r\nHost: x\r\n\r\n"), "400 Bad Request: unsupported protocol version");
+        assert.equal(await rejectReason(two), "400 Bad Request: too many Host headers");
+        assert.equal(await rejectReason("GET /a HTTP/1.1\r\nHost: a b\r\n\r\n"), "400 Bad Request: malformed Host header");
+        assert.equal(await rejectReason("GET /a HTTP/2.0\r\nHost: x\r\n\r\n"), "400 Bad Request: unsupported protocol version");
       }),
     );
 
@@ -551,22 +552,22 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       let limit = 2;
       await withServer(
         async (listener) => {
-          const ask = async (stream: ByteStream): Promise<string> => {
+          const send = async (stream: ByteStream): Promise<string> => {
             stream.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
             return text((await stream.read().catch(() => undefined)) ?? utf8("closed"));
           };
           const [first, second] = [await dial(listener), await dial(listener)];
-          assert.match(await ask(first), /200 OK/);
-          assert.match(await ask(second), /200 OK/);
+          assert.match(await send(first), /200 OK/);
+          assert.match(await send(second), /200 OK/);
           const refused = text(await readAll(await dial(listener)));
           assert.match(refused, /^HTTP\/1\.1 429 Too Many Requests\r\n[\s\S]*\r\n\r\nYour IP is issuing too many concurrent/);
           first.abort(new Error("done"));
           // The server needs some time to notice the abort. After that, it accepts a new
           // connection.
-          let answer = "";
-          while (!answer.includes("200 OK")) answer = await ask(await dial(listener));
+          let response = "";
+          while (!response.includes("200 OK")) response = await send(await dial(listener));
           limit = 3;
-          assert.match(await ask(await dial(listener)), /200 OK/);
+          assert.match(await send(await dial(listener)), /200 OK/);
         },
         { limits: { headerBytesMax: 65_536, connectionsPerClientMax: () => limit } },
       );

@@ -14,7 +14,7 @@ const post = { ":method": "POST" };
 
 async function serve(subject: Http2Subject, options: Partial<Http2ServeOptions>) {
   const { near, far, listener } = await pair(subject);
-  const defaults = { streamsMax: 100, headerBytesMax: 8192, headTimeout: ample, answer: untilCancelled };
+  const defaults = { streamsMax: 100, headerBytesMax: 8192, headTimeout: ample, handleRequest: untilCancelled };
   return { near, listener, session: subject.runtime.http2.serve(far, { ...defaults, ...options }) };
 }
 
@@ -35,7 +35,7 @@ export function http2Contract(subject: Http2Subject): void {
     });
   describe(`HTTP/2 of ${subject.name}`, () => {
     exchanges(subject, served);
-    endings(served);
+    closingContract(served);
     floods(served);
     fatalFrames(subject);
   });
@@ -52,7 +52,7 @@ function exchanges({ runtime: { http2 } }: Http2Subject, served: Claim): void {
   };
   served(
     "the HTTP/2 client receives headers, a body of many flow control windows, and trailers",
-    { answer: echo },
+    { handleRequest: echo },
     async ({ near }) => {
       const stream = http2.connect(near).request([":method", "POST", ":path", "/a?b", "x-one", "1"], pattern(1_000_000));
       assert.deepEqual(await readAll(stream), pattern(1_000_000));
@@ -76,7 +76,7 @@ function exchanges({ runtime: { http2 } }: Http2Subject, served: Claim): void {
   };
   served(
     "the HTTP/2 server blocks a writer while the client's window is closed, and still acknowledges pings",
-    { answer: endless },
+    { handleRequest: endless },
     async ({ near }) => {
       const peer = new Http2Peer(near);
       peer.send(requestFrame(1));
@@ -95,7 +95,7 @@ function exchanges({ runtime: { http2 } }: Http2Subject, served: Claim): void {
   };
   served(
     "the HTTP/2 server sends an early response completely, then resets the unfinished request",
-    { answer: early },
+    { handleRequest: early },
     async ({ near }) => {
       const peer = new Http2Peer(near);
       peer.send(requestFrame(1, post, 0), frame(frameType.data, 0, 1, pattern(1000)));
@@ -106,16 +106,16 @@ function exchanges({ runtime: { http2 } }: Http2Subject, served: Claim): void {
   );
 }
 
-function endings(served: Claim): void {
+function closingContract(served: Claim): void {
   for (const [how, end] of [
     ["a reset", (peer: Http2Peer) => peer.send(frame(frameType.reset, 0, 1, cancelCode))],
     ["a reset without an error", (peer: Http2Peer) => peer.send(frame(frameType.reset, 0, 1, word(0)))],
     ["the end of the connection", (peer: Http2Peer) => peer.close()],
   ] as const) {
     const outcome = deferred<unknown>();
-    const answer = async (stream: Http2ServerStream): Promise<void> =>
+    const handleRequest = async (stream: Http2ServerStream): Promise<void> =>
       outcome.resolve(await readAll(stream).then(text, (error) => [error.code, stream.cancel.aborted]));
-    served(`the HTTP/2 server fails the read of a request body that ${how} cuts short`, { answer }, async ({ near }) => {
+    served(`the HTTP/2 server fails the read of a request body that ${how} cuts short`, { handleRequest }, async ({ near }) => {
       const peer = new Http2Peer(near);
       peer.send(requestFrame(1, post, 0), frame(frameType.data, 0, 1, utf8("half")));
       await peer.ping();
@@ -131,27 +131,31 @@ function endings(served: Claim): void {
   };
   served(
     "the HTTP/2 server resets the stream when a handler throws in the middle of a response",
-    { answer: failing },
+    { handleRequest: failing },
     async ({ near }) => {
       const peer = new Http2Peer(near);
       peer.send(requestFrame(1));
-      const { hasEnded, reset } = await peer.answer(1);
+      const { hasEnded, reset } = await peer.response(1);
       assert.deepEqual([hasEnded, Boolean(reset)], [false, true]);
     },
   );
 
-  const mayAnswer = deferred<void>();
-  const late = (stream: Http2ServerStream) => mayAnswer.promise.then(() => noContent(stream));
-  served("the HTTP/2 server sends GOAWAY on close and finishes pending requests", { answer: late }, async ({ near, session }) => {
-    const peer = new Http2Peer(near);
-    peer.send(requestFrame(1));
-    await peer.ping();
-    session.close();
-    await peer.until(() => peer.frames.some(({ type }) => type === frameType.goAway));
-    mayAnswer.resolve();
-    assert.equal((await peer.answer(1)).headers[":status"], "204");
-    assert.equal(await session.closed, undefined);
-  });
+  const mayRespond = deferred<void>();
+  const late = (stream: Http2ServerStream) => mayRespond.promise.then(() => noContent(stream));
+  served(
+    "the HTTP/2 server sends GOAWAY on close and finishes pending requests",
+    { handleRequest: late },
+    async ({ near, session }) => {
+      const peer = new Http2Peer(near);
+      peer.send(requestFrame(1));
+      await peer.ping();
+      session.close();
+      await peer.until(() => peer.frames.some(({ type }) => type === frameType.goAway));
+      mayRespond.resolve();
+      assert.equal((await peer.response(1)).headers[":status"], "204");
+      assert.equal(await session.closed, undefined);
+    },
+  );
 }
 
 function floods(served: Claim): void {
@@ -194,7 +198,7 @@ function floods(served: Claim): void {
   const stubborn = (): Promise<void> => new Promise(() => void begun++);
   served(
     "the HTTP/2 server limits the handlers that it starts for streams beyond streamsMax",
-    { streamsMax: 10, answer: stubborn },
+    { streamsMax: 10, handleRequest: stubborn },
     async ({ near }) => {
       const peer = new Http2Peer(near);
       peer.send(...ids(500).map((id) => requestFrame(id)));
@@ -207,7 +211,7 @@ function floods(served: Claim): void {
   const counting = (stream: Http2ServerStream): Promise<void> => noContent(stream).finally(() => seen++);
   served(
     "the HTTP/2 server calls no handler for headers that decompress beyond the limit",
-    { answer: counting },
+    { handleRequest: counting },
     async ({ near }) => {
       const peer = new Http2Peer(near);
       // One header of 126 bytes enters the table, and is then named 900 times by a single byte.
@@ -237,7 +241,7 @@ function fatalFrames(subject: Http2Subject): void {
 
   claim(subject, "an HTTP/2 server survives frames that follow GOAWAY or an unsolicited ping acknowledgement", async () => {
     for (const sequence of sequences) {
-      const { near, listener, session } = await serve(subject, { answer: noContent });
+      const { near, listener, session } = await serve(subject, { handleRequest: noContent });
       near.write(preface);
       await near.read();
       near.write(sequence);

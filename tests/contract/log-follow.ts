@@ -11,7 +11,7 @@ export function logFollowContract(subject: Subject<"logFollow">): void {
   describe(`log follow of ${subject.name}`, () => {
     claim(
       subject,
-      "LogFollow delivers lines at the follower's level and above, whatever the log level, until unfollowed",
+      "LogMonitor delivers lines at the follower's level and above, whatever the log level, until unfollowed",
       async () => {
         logger.log("debug", "before");
         const { lines, unfollow } = followed({ level: "debug", json: false });
@@ -28,7 +28,7 @@ export function logFollowContract(subject: Subject<"logFollow">): void {
       },
     );
 
-    claim(subject, "LogFollow gives each follower its own level and format", async () => {
+    claim(subject, "LogMonitor gives each follower its own level and format", async () => {
       const plain = followed({ level: "warn", json: false });
       const json = followed({ level: "info", json: true });
       logger.log("info", "one");
@@ -42,7 +42,7 @@ export function logFollowContract(subject: Subject<"logFollow">): void {
       );
     });
 
-    claim(subject, "logger.enabled is true for a level while a LogFollow follower subscribes to it", async () => {
+    claim(subject, "logger.enabled is true for a level while a LogMonitor follower subscribes to it", async () => {
       assert.equal(logger.enabled("trace"), false);
       const { unfollow } = followed({ level: "trace", json: false });
       assert.equal(logger.enabled("trace"), true);

@@ -50,8 +50,8 @@ export function processesContract(subject: Subject<"processes">): void {
       subject,
       "Processes.run ends a command with a background child at the timeout, and returns its output so far",
       async () => {
-        // If it were not killed, this command would run longer than any test may. So would its child,
-        // which holds the output open.
+        // If it were not killed, this command would run longer than any test may. So would its
+        // child, which holds the output open.
         const script = "echo begun; sleep 86400 & sleep 86400";
         // On a slow machine, the timeout may be over before the command has printed anything.
         for (let timeout = 100, output = ""; output === ""; timeout *= 4) {

@@ -8,7 +8,7 @@ import { type Bytes, concat, text, utf8 } from "../../core/types/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { pattern } from "./subject.ts";
 
-export interface StoragePlace {
+export interface StorageFixture {
   open(): Promise<Storage>;
   readonly survives: boolean;
   /** Removes the place. */
@@ -32,13 +32,13 @@ export async function collect(content: AsyncIterable<Bytes>): Promise<Bytes> {
 const plain = (entries: readonly LogEntry[]) => entries.map(({ index, term, type, data }) => [index, term, type, text(data)]);
 const head = (index: number, term = 1) => ({ index, term, configuration: utf8("members"), configurationIndex: 1 });
 
-export function storageContract(name: string, place: () => Promise<StoragePlace>): void {
+export function storageContract(name: string, createFixture: () => Promise<StorageFixture>): void {
   /**
    * Opens a storage for the test. `reopen` returns what a restart would find, if this place
    * survives one.
    */
-  const inPlace = (body: (storage: Storage, reopen: () => Promise<Storage>) => Promise<void>) => async () => {
-    const at = await place();
+  const withStorage = (body: (storage: Storage, reopen: () => Promise<Storage>) => Promise<void>) => async () => {
+    const at = await createFixture();
     let storage = await at.open();
     try {
       await body(storage, async () => {
@@ -56,7 +56,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
   describe(`raft store of ${name}`, () => {
     it(
       "a new RaftStore has no entries, term 0 and no vote",
-      inPlace(async ({ raft }) => {
+      withStorage(async ({ raft }) => {
         const { hardState, entries, compacted = 0 } = await raft.load();
         assert.deepEqual(
           { hardState, entries, compacted },
@@ -67,7 +67,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "RaftStore keeps entries, term and vote across a restart",
-      inPlace(async ({ raft }, reopen) => {
+      withStorage(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ hardState: { term: 2, votedFor: "b" }, entries: [entry(1, 1), entry(2, 2, pattern(5000))] });
         await raft.write({ entries: [entry(3, 2)] });
@@ -79,7 +79,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "RaftStore appends to the existing log after a restart",
-      inPlace(async ({ raft }, reopen) => {
+      withStorage(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ hardState: { term: 1, votedFor: undefined }, entries: [entry(1, 1)] });
         const second = (await reopen()).raft;
@@ -91,7 +91,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "RaftStore.write applies truncateFrom before it appends the new entries",
-      inPlace(async ({ raft }, reopen) => {
+      withStorage(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ entries: [entry(1, 1), entry(2, 1), entry(3, 1)] });
         await raft.write({ truncateFrom: 2, hardState: { term: 2, votedFor: undefined }, entries: [entry(2, 2)] });
@@ -101,7 +101,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "RaftStore continues at any index after truncation from index 1",
-      inPlace(async ({ raft }, reopen) => {
+      withStorage(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ entries: [entry(1, 1), entry(2, 1)] });
         await raft.write({ truncateFrom: 1, entries: [entry(101, 3)] });
@@ -112,7 +112,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "RaftStore.compact drops entries up to its index and keeps the rest",
-      inPlace(async ({ raft }, reopen) => {
+      withStorage(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ hardState: { term: 1, votedFor: "a" }, entries: [1, 2, 3, 4, 5].map((index) => entry(index, 1)) });
         await raft.compact(3);
@@ -125,7 +125,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "RaftStore.compact beyond the last entry empties the log, which continues after the gap",
-      inPlace(async ({ raft }, reopen) => {
+      withStorage(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ entries: [entry(1, 1), entry(2, 1)] });
         await raft.compact(100);
@@ -136,7 +136,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "RaftStore rejects writes after close",
-      inPlace(async ({ raft }) => {
+      withStorage(async ({ raft }) => {
         await raft.load();
         await raft.close();
         await assert.rejects(raft.write({ entries: [entry(1, 1)] }), { code: "closed" });
@@ -147,14 +147,14 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
   describe(`snapshot store of ${name}`, () => {
     it(
       "SnapshotStore.latest returns undefined for a new store",
-      inPlace(async ({ snapshots }) => {
+      withStorage(async ({ snapshots }) => {
         assert.equal(await snapshots.latest(), undefined);
       }),
     );
 
     it(
       "SnapshotStore returns a saved snapshot's metadata and content after a restart",
-      inPlace(async ({ snapshots }, reopen) => {
+      withStorage(async ({ snapshots }, reopen) => {
         const parts = [utf8("one"), pattern(700_000), utf8("three")];
         const saved = await snapshots.save(head(7, 3), stream(...parts));
         const again = (await reopen()).snapshots;
@@ -168,7 +168,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "SnapshotStore saves and reads an empty snapshot",
-      inPlace(async ({ snapshots }, reopen) => {
+      withStorage(async ({ snapshots }, reopen) => {
         await snapshots.save(head(1), stream());
         const again = (await reopen()).snapshots;
         const latest = await again.latest();
@@ -179,7 +179,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "SnapshotStore keeps the previous snapshot as the latest when a save fails",
-      inPlace(async ({ snapshots }, reopen) => {
+      withStorage(async ({ snapshots }, reopen) => {
         await snapshots.save(head(1), stream(utf8("good")));
         const broken = async function* () {
           yield utf8("half");
@@ -195,7 +195,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "SnapshotStore removes an old snapshot without breaking a read in progress",
-      inPlace(async ({ snapshots }) => {
+      withStorage(async ({ snapshots }) => {
         const first = await snapshots.save(head(1), stream(pattern(300_000), pattern(300_000)));
         const reading = snapshots.read(first)[Symbol.asyncIterator]();
         let length = (await reading.next()).value?.length ?? 0;
@@ -211,7 +211,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
   describe(`file store of ${name}`, () => {
     it(
       "FileStore.get returns stored files after a restart, and undefined for missing ones",
-      inPlace(async ({ files }, reopen) => {
+      withStorage(async ({ files }, reopen) => {
         await files.put("node-id", utf8("1234"));
         await files.put("services/abc", pattern(10_000));
         await files.put("empty", utf8(""));
@@ -227,7 +227,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "FileStore applies concurrent puts of one file in call order",
-      inPlace(async ({ files }, reopen) => {
+      withStorage(async ({ files }, reopen) => {
         const content = utf8("0");
         const puts = Array.from({ length: 20 }, (_, at) => {
           content[0] = 48 + at;
@@ -240,7 +240,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "FileStore applies appends and puts in call order and keeps them across a restart",
-      inPlace(async ({ files }, reopen) => {
+      withStorage(async ({ files }, reopen) => {
         const content = utf8("a");
         const changes = [files.append("log/new", content)];
         content[0] = 98;
@@ -257,7 +257,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "FileStore.delete is idempotent",
-      inPlace(async ({ files }, reopen) => {
+      withStorage(async ({ files }, reopen) => {
         await files.put("checks/x", utf8("x"));
         await files.delete("checks/x");
         await files.delete("checks/x");
@@ -267,7 +267,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "FileStore.list returns the names with a prefix in sorted order",
-      inPlace(async ({ files }) => {
+      withStorage(async ({ files }) => {
         for (const name of ["services/b", "services/a", "services/configs/c", "serf/local.snapshot", "node-id"])
           await files.put(name, utf8(name));
         assert.deepEqual(await files.list("services/"), ["services/a", "services/b", "services/configs/c"]);
@@ -280,7 +280,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
     it(
       "FileStore rejects path traversal, absolute paths and malformed names",
-      inPlace(async ({ files }) => {
+      withStorage(async ({ files }) => {
         for (const name of [
           "",
           "/etc/passwd",

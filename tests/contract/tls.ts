@@ -84,7 +84,7 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
     );
 
     claim(subject, "a verifying TLS server rejects a client with no certificate or one from another CA", async () => {
-      for (const who of ["nobody", "stranger"] as const) {
+      for (const who of ["nobody", "outsider"] as const) {
         const { near, far, listener } = await pair(subject);
         const client = tls.wrap(near, "client", tlsOptions(who));
         // In TLS 1.3, the client has finished before the server looks at its certificate.
@@ -106,8 +106,10 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
           await close();
         }
       }
-      await (await secured(tlsOptions("stranger"), tlsOptions("server", { verifyPeer: false, asksPeer: true }))).close();
-      await rejection(secured(tlsOptions("stranger"), tlsOptions("server")));
+      await (
+        await secured(tlsOptions("outsider"), tlsOptions("server", { verifyPeer: false, requestsPeerCertificate: true }))
+      ).close();
+      await rejection(secured(tlsOptions("outsider"), tlsOptions("server")));
     });
 
     for (const [length, endsWithoutAlert] of [
@@ -168,7 +170,7 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
     });
 
     claim(subject, "a verifying TLS client rejects a server with another CA or another name", async () => {
-      await rejection(secured(tlsOptions("client"), tlsOptions("stranger", { verifyPeer: false })));
+      await rejection(secured(tlsOptions("client"), tlsOptions("outsider", { verifyPeer: false })));
       await rejection(
         secured(tlsOptions("client", { serverName: "server.dc2.consul" }), tlsOptions("server", { verifyPeer: false })),
       );

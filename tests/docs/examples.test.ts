@@ -5,7 +5,7 @@
 import { assert, describe, it } from "../support/harness.ts";
 import { Page } from "../support/listings.ts";
 import { freePorts, missingProgram, root, run, runtimeProgram } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { spawn } from "node:child_process";
 
 const page = new Page("examples/README.md");
@@ -31,7 +31,7 @@ describe("the examples", { skip: missingProgram("curl", "curl") }, () => {
     const command = `exec env PORT=${port} ${serve.replace(" bun ", ` "${runtimeProgram("bun")}" `).replace(/&$/, "")}`;
     const server = spawn("sh", ["-c", command], { cwd: root, stdio: ["ignore", "ignore", "inherit"] });
     test.after(() => void server.kill("SIGKILL"));
-    await insist(
+    await waitFor(
       () => run("curl", [`localhost:${port}`]),
       ({ stdout }) => stdout === "Hello",
     );

@@ -8,7 +8,7 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Page } from "../support/listings.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { missingProgram, needsDig, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 import { bundleWorker, deploy } from "../targets/edge/deployment.ts";
 
@@ -45,13 +45,13 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
     const env = { CONSUL_HTTP_ADDR: address };
     const type = (step: string) => run("sh", ["-ec", `alias consul="$PWD/scripts/consul"\n${step}`], { cwd: root, env });
     // A person types slowly enough for the agent to tell the catalog. The test repeats the step.
-    for (const [step, answer] of [
+    for (const [step, response] of [
       [register, /^1 1 3000 \S+\.node\.dc1\.consul\.\n$/],
       [fail, /^$/],
     ] as const)
-      await insist(
+      await waitFor(
         () => type(step),
-        ({ code, stdout }) => code === 0 && answer.test(stdout),
+        ({ code, stdout }) => code === 0 && response.test(stdout),
       );
     const { code, stdout, stderr } = await type(store);
     assert.match(stdout, /\nhello\none machine at a time\n$/, stderr);
@@ -71,11 +71,11 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
     };
     const command = listing("-bootstrap-expect");
     const [first] = await Promise.all([start(1, command), start(2, command), start(3, command)]);
-    await first.insist(["kv", "put", "greeting", "hello"]);
-    const code = (await first.insist(["invite"])).stdout.trim();
+    await first.retryConsul(["kv", "put", "greeting", "hello"]);
+    const code = (await first.retryConsul(["invite"])).stdout.trim();
     // Beside other agents on one machine, it would choose another port.
     const client = await start(4, `consul agent -join-code=${code} -http-port=8500`);
-    assert.equal((await client.insist(["kv", "get", "greeting"])).stdout, "hello\n");
+    assert.equal((await client.retryConsul(["kv", "get", "greeting"])).stdout, "hello\n");
     assert.equal(((await client.json("/v1/status/peers")) as unknown[]).length, 3);
   });
 

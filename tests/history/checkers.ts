@@ -66,14 +66,14 @@ function stepLock(lock: Lock, op: LockOp): Lock | undefined {
     const isRight = op.type !== "ok" || (op.value.holder === lock.holder && op.value.lockIndex === lock.lockIndex);
     return isRight ? lock : undefined;
   }
-  const answer = op.type === "ok" ? op.value : undefined;
+  const response = op.type === "ok" ? op.value : undefined;
   const holds = lock.holder === op.input.session;
   if (op.f === "acquire") {
-    if (answer === false || holds) return lock;
+    if (response === false || holds) return lock;
     if (lock.holder === null) return { holder: op.input.session, lockIndex: lock.lockIndex + 1 };
-    return answer === true ? undefined : lock;
+    return response === true ? undefined : lock;
   }
-  if (op.f === "release" && answer === !holds) return undefined;
+  if (op.f === "release" && response === !holds) return undefined;
   return holds ? { holder: null, lockIndex: lock.lockIndex } : lock;
 }
 

@@ -49,8 +49,8 @@ export class Client {
   /** Asks DNS whether `name` has this address. */
   resolve({ name, address, timeout }: { name: string; address: string; timeout: Millis }): Promise<Completion<boolean>> {
     return this.#recorder.record({ process: this.#process, node: this.node.name, f: "resolve", input: null }, async () => {
-      const answer = lookUp(this.node.agent, name).catch(messageOf);
-      const addresses = await Promise.race([answer, sleep(timeout, "no answer", { ref: false })]);
+      const response = lookUp(this.node.agent, name).catch(messageOf);
+      const addresses = await Promise.race([response, sleep(timeout, "no answer", { ref: false })]);
       return typeof addresses === "string" ? { type: "fail", error: addresses } : ok(addresses.includes(address));
     });
   }
@@ -58,10 +58,11 @@ export class Client {
 
 /** Sends a request without recording it. */
 export async function send<Result>(node: Node, request: Request<Result>): Promise<Completion<Result>> {
-  const answer = await exchange(node, request).catch((error: NodeJS.ErrnoException) => error);
+  const response = await exchange(node, request).catch((error: NodeJS.ErrnoException) => error);
   const isRead = request.method === "GET";
-  if (answer instanceof Error) return { type: isRead || answer.code === "ECONNREFUSED" ? "fail" : "info", error: answer.message };
-  const { status, body } = answer;
+  if (response instanceof Error)
+    return { type: isRead || response.code === "ECONNREFUSED" ? "fail" : "info", error: response.message };
+  const { status, body } = response;
   if (status === 200 || (isRead && status === 404 && body.length === 0)) return ok(request.parse(body));
   return { type: isRead || notCarriedOut.test(body.toString()) ? "fail" : "info", error: `${status} ${body}` };
 }
@@ -70,10 +71,10 @@ function exchange(node: Node, request: Request<unknown>): Promise<{ status: numb
   const { method, path, body, timeout = timeoutDefault } = request;
   const options = { host: node.machine.address, port: 8500, method, path: `/v1/${path}`, agent: keepAlive };
   return new Promise((resolve, reject) => {
-    const sent = http.request(options, (answer) => {
+    const sent = http.request(options, (response) => {
       const chunks: Buffer[] = [];
-      answer.on("data", (chunk) => chunks.push(chunk)).on("error", reject);
-      answer.on("end", () => resolve({ status: answer.statusCode, body: Buffer.concat(chunks) }));
+      response.on("data", (chunk) => chunks.push(chunk)).on("error", reject);
+      response.on("end", () => resolve({ status: response.statusCode, body: Buffer.concat(chunks) }));
     });
     const timer = setTimeout(() => sent.destroy(new Error(`no answer in ${timeout} ms`)), timeout);
     sent.on("close", () => clearTimeout(timer));

@@ -5,7 +5,7 @@
 import { FullDisk } from "../support/full-disk.ts";
 import { type Machine, Network } from "../support/network.ts";
 import { RunningAgent } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { json, send } from "./client.ts";
 import { ok, type Recorder } from "./history.ts";
 
@@ -165,12 +165,12 @@ export class Cluster {
   /** Waits for a Raft configuration that `holds` accepts. */
   async #servers(holds: (servers: readonly RaftServer[]) => boolean): Promise<readonly RaftServer[]> {
     const parse = (body: Buffer) => json<{ Servers: RaftServer[] }>(body).Servers;
-    const ask = async () => {
-      const answers = await Promise.all(
+    const sendRequest = async () => {
+      const responses = await Promise.all(
         this.voters.map((node) => send(node, { method: "GET", path: "operator/raft/configuration", parse })),
       );
-      return answers.find((answer) => answer.type === "ok")?.value ?? [];
+      return responses.find((response) => response.type === "ok")?.value ?? [];
     };
-    return insist(ask, (servers) => servers.length > 0 && holds(servers));
+    return waitFor(sendRequest, (servers) => servers.length > 0 && holds(servers));
   }
 }

@@ -1,8 +1,8 @@
 /** The workloads of the clients. Every agent has its own processes of each workload. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { below, type Random } from "../../core/ports/random.ts";
+import { randomBelow, type Random } from "../../core/ports/random.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { type Client, json, nothing, type Request, send } from "./client.ts";
 import type { Node } from "./cluster.ts";
 import { type Completion, type Lock, lockDelay } from "./history.ts";
@@ -15,7 +15,7 @@ export interface Generator {
 }
 
 export function pick<Item>(random: Random, items: readonly Item[]): Item {
-  return items[below(random, items.length)] as Item;
+  return items[randomBelow(random, items.length)] as Item;
 }
 
 interface Entry {
@@ -60,7 +60,7 @@ class Keys {
   }
 
   forWriting(random: Random): Key {
-    const at = below(random, this.#current.length);
+    const at = randomBelow(random, this.#current.length);
     const key = this.#current[at] as Key;
     if (isWritable(key)) return key;
     this.#current[at] = this.#add();
@@ -69,7 +69,7 @@ class Keys {
 
   /** Includes keys that were just replaced, because those have the writes that a fault has hit. */
   forReading(random: Random): Key {
-    return pick(random, below(random, 4) === 0 ? this.all.slice(-4 * this.#current.length) : this.#current);
+    return pick(random, randomBelow(random, 4) === 0 ? this.all.slice(-4 * this.#current.length) : this.#current);
   }
 
   async write<Result>(key: Key, perform: () => Promise<Completion<Result>>): Promise<Completion<Result>> {
@@ -160,7 +160,7 @@ export class Locks {
     const acquired = await change("acquire");
     if (acquired.type !== "ok") return acquired;
     const lock = await this.#read(client, key);
-    if (lock.type === "ok" && lock.value.holder !== null && below(random, 16) === 0) {
+    if (lock.type === "ok" && lock.value.holder !== null && randomBelow(random, 16) === 0) {
       const input = { key: key.name, session: lock.value.holder };
       return this.#keys.write(key, () => client.invoke("destroy-session", input, put(`session/destroy/${input.session}`, "")));
     }
@@ -169,7 +169,7 @@ export class Locks {
 
   #createSession(client: Client): Promise<Completion<string>> {
     const body = JSON.stringify({ LockDelay: `${lockDelay}ms`, Checks: [], NodeChecks: [] });
-    const parse = (answer: Buffer) => json<{ ID: string }>(answer).ID;
+    const parse = (response: Buffer) => json<{ ID: string }>(response).ID;
     return client.invoke("create-session", null, { method: "PUT", path: "session/create", body, parse });
   }
 
@@ -203,7 +203,7 @@ export class Registrations {
     const step = async () => {
       while (this.isSuspended) await sleep(100);
       const id = `${name}-${steps++ % instancesPerProcess}`;
-      const isRemoval = registered.delete(id) && below(random, 3) > 0;
+      const isRemoval = registered.delete(id) && randomBelow(random, 3) > 0;
       const changed = await (isRemoval ? this.#deregister(client, id) : this.#register(client, id));
       if (changed.type !== "ok") return changed;
       if (!isRemoval) registered.add(id);
@@ -272,12 +272,12 @@ export const lookups = {
   /** Waits until each agent knows the service. One that has just started may not. */
   async ready(nodes: readonly Node[]): Promise<void> {
     const isFound = (read: Completion<boolean>) => read.type === "ok" && read.value;
-    await Promise.all(nodes.map((node) => insist(() => send(node, staleRead), isFound)));
+    await Promise.all(nodes.map((node) => waitFor(() => send(node, staleRead), isFound)));
   },
 
   resolver(client: Client): Generator {
-    const question = { name: "db.service.consul", address: database.Address, timeout: lookupTimeout };
-    return { interval: 500, step: () => client.resolve(question) };
+    const query = { name: "db.service.consul", address: database.Address, timeout: lookupTimeout };
+    return { interval: 500, step: () => client.resolve(query) };
   },
 
   staleReader(client: Client): Generator {
@@ -290,6 +290,6 @@ export function put(path: string, body: string): Request<boolean> {
 }
 
 export async function untilOk<Result>(attempt: () => Promise<Completion<Result>>): Promise<Result> {
-  const completion = await insist(attempt, ({ type }) => type === "ok");
+  const completion = await waitFor(attempt, ({ type }) => type === "ok");
   return (completion as Extract<Completion<Result>, { type: "ok" }>).value;
 }

@@ -3,7 +3,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent, run } from "../support/program.ts";
 import { typeHere } from "../support/type-here.ts";
 
@@ -68,7 +68,7 @@ describe("`consul acl` compared with Consul's CLI", { skip: "missing" in peer &&
   before(async () => {
     const hcl = 'acl { enabled = true tokens { master = "root" } } ports { grpc = -1 } disable_update_check = true';
     agent = await RunningAgent.start({ command: real, args: ["-dev", `-hcl=${hcl}`], env: { TZ: "UTC" } });
-    await insist(
+    await waitFor(
       () => agent.request("GET", "/v1/acl/tokens?token=root"),
       ({ body }) => body.includes("Anonymous"),
     );

@@ -76,19 +76,19 @@ async function logIn(
     ListClaimMappings: { groups: "groups" },
     ...config,
   };
-  let answer = "";
+  let result = "";
   for (const [method, path, body] of [
     ["PUT", "auth-method", { Name: AuthMethod, Type: "jwt", Config }],
     ["PUT", "binding-rule", { AuthMethod, BindType: "service", BindName: variable("value.name"), ...rule }],
     ["POST", "login", { AuthMethod, BearerToken: bearer ?? (await issuer.sign({ svc: "web", ...moments, ...claims })) }],
   ] as const) {
     const response = await fetch(`${url}/v1/acl/${path}?token=${managementSecret}`, { method, body: JSON.stringify(body) });
-    answer = await response.text();
+    result = await response.text();
     // Our denials go on with their reason, and one of Consul's texts has a typo.
     if (!response.ok)
-      return `${path} ${response.status} ${answer.replace(/^(Permission denied).*/, "$1").replace("validation field", "validation failed")}`;
+      return `${path} ${response.status} ${result.replace(/^(Permission denied).*/, "$1").replace("validation field", "validation failed")}`;
   }
-  const { ServiceIdentities, NodeIdentities } = JSON.parse(answer);
+  const { ServiceIdentities, NodeIdentities } = JSON.parse(result);
   return { ServiceIdentities, NodeIdentities };
 }
 

@@ -5,7 +5,7 @@ import { type AclJson, aclApi, checkEveryRecord, trustedLogin } from "../support
 import { assert, describe, it } from "../support/harness.ts";
 import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
-import { askBoth } from "./differential/ask-both.ts";
+import { compareAgents } from "./differential/compare-agents.ts";
 import { eventually, findPeer } from "./peers.ts";
 
 const found = findPeer("consul");
@@ -23,7 +23,7 @@ const fetchOf =
 const apiOf = (agent: RunningAgent) => aclApi(fetchOf(agent));
 
 describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () => {
-  const servers = askBoth({
+  const servers = compareAgents({
     consul,
     cases: "acl/records.txt",
     flags: [aclFlag("master", "default"), "-hcl=connect { enabled = false }"],

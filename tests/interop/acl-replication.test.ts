@@ -1,16 +1,16 @@
 /** A secondary datacenter of one make copies the ACLs of a primary one of the other. */
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath } from "../support/program.ts";
-import { answer, startFederated } from "./federated.ts";
+import { waitForStatus, startFederated } from "./federated.ts";
 
 const peer = findPeer("consul");
 const real = "path" in peer ? peer.path : "";
 
 async function replicates(makes: { readonly primary: string; readonly secondary: string }): Promise<void> {
   const primary = await startFederated(makes.primary);
-  const put = async (path: string, body: object) => JSON.parse(await answer(200, primary, `PUT acl/${path}`, body));
+  const put = async (path: string, body: object) => JSON.parse(await waitForStatus(200, primary, `PUT acl/${path}`, body));
   const policy = await put("policy", { Name: "p", Rules: 'key "a" { policy = "write" }' });
   await put("role", { Name: "r", Policies: [{ Name: "p" }] });
   const { AccessorID, SecretID } = await put("token", { Roles: [{ Name: "r" }], ExpirationTTL: "1h" });
@@ -20,16 +20,16 @@ async function replicates(makes: { readonly primary: string; readonly secondary:
     `-retry-join-wan=127.0.0.1:${primary.ports.serfWan}`,
   );
   try {
-    const status = await insist(
-      async () => JSON.parse(await answer(200, secondary, "GET acl/replication")),
+    const status = await waitFor(
+      async () => JSON.parse(await waitForStatus(200, secondary, "GET acl/replication")),
       (status) => status.ReplicatedIndex > 0 && status.ReplicatedRoleIndex > 0 && status.ReplicatedTokenIndex > 0,
     );
     assert.deepEqual([status.Running, status.SourceDatacenter, status.ReplicationType], [true, "dc1", "tokens"]);
-    await answer(200, secondary, "PUT kv/a", {}, SecretID);
+    await waitForStatus(200, secondary, "PUT kv/a", {}, SecretID);
     await put(`policy/${policy.ID}`, { Name: "p", Rules: 'key "a" { policy = "read" }' });
-    await answer(403, secondary, "PUT kv/a", {}, SecretID);
-    await answer(200, secondary, `DELETE acl/token/${AccessorID}`);
-    assert.match(await answer(403, secondary, "GET kv/a", undefined, SecretID), /ACL not found/);
+    await waitForStatus(403, secondary, "PUT kv/a", {}, SecretID);
+    await waitForStatus(200, secondary, `DELETE acl/token/${AccessorID}`);
+    assert.match(await waitForStatus(403, secondary, "GET kv/a", undefined, SecretID), /ACL not found/);
   } finally {
     await Promise.all([primary.stop(), secondary.stop()]);
   }

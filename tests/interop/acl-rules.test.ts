@@ -1,7 +1,7 @@
 /** The same rules, whole and damaged, go to our parser and to the real Consul. */
 import { after, before } from "node:test";
-import { questionOf } from "../../plugins/acl/questions.ts";
-import { comparedName, type Permission } from "../../core/acl/authorizer.ts";
+import { authorizationRequestOf } from "../../plugins/acl/authorization.ts";
+import { normalizeResourceName, type Permission } from "../../core/acl/authorizer.ts";
 import { parseRules } from "../../core/acl/rules.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
@@ -48,10 +48,12 @@ const oddTexts = [
 
 /** Consul's rules heed the case of all names (docs/reference/differences.md). */
 function folded(permission: Permission): Permission {
-  return permission.name === undefined ? permission : { ...permission, name: comparedName(permission.resource, permission.name) };
+  return permission.name === undefined
+    ? permission
+    : { ...permission, name: normalizeResourceName(permission.resource, permission.name) };
 }
 
-function faultOf(text: string): string | undefined {
+function errorOf(text: string): string | undefined {
   try {
     finish(parseRules(text));
     return undefined;
@@ -83,20 +85,20 @@ for (const defaultPolicy of ["deny", "allow"] as const) {
       const links = [];
       for (const text of texts) {
         const { status, body } = await send("PUT", "/v1/acl/policy", { Name: `p${made++}`, Rules: text });
-        if (inWords || status === 200) assert.equal(faultOf(text), status === 200 ? undefined : body, inWords ? undefined : text);
-        else assert.notEqual(faultOf(text), undefined, body);
+        if (inWords || status === 200) assert.equal(errorOf(text), status === 200 ? undefined : body, inWords ? undefined : text);
+        else assert.notEqual(errorOf(text), undefined, body);
         if (status !== 200) return;
         links.push({ ID: JSON.parse(body).ID });
       }
       const { SecretID } = JSON.parse((await send("PUT", "/v1/acl/token", { Policies: links })).body);
       const { authorizer } = callerWith(grantsWith(texts), defaultPolicy);
       for (let at = 0; at < permissions.length; at += 64) {
-        const asked = permissions.slice(at, at + 64);
+        const batch = permissions.slice(at, at + 64);
         const theirs = JSON.parse(
-          (await send("POST", "/v1/internal/acl/authorize", asked.map(folded).map(questionOf), SecretID)).body,
+          (await send("POST", "/v1/internal/acl/authorize", batch.map(folded).map(authorizationRequestOf), SecretID)).body,
         );
         assert.deepEqual(
-          asked.filter((permission, row) => authorizer.decide(permission).isAllowed !== theirs[row].Allow),
+          batch.filter((permission, row) => authorizer.decide(permission).isAllowed !== theirs[row].Allow),
           [],
         );
       }

@@ -30,7 +30,7 @@ describe("auto_encrypt", { skip: "missing" in peer && peer.missing }, () => {
       );
       try {
         assert.match(client.output, /automatically upgraded to TLS/);
-        await client.insist(["kv", "put", "a", "through TLS"]);
+        await client.retryConsul(["kv", "put", "a", "through TLS"]);
         assert.equal((await server.request("GET", "/v1/kv/a?raw")).body, "through TLS");
         const Config = { PrivateKey: (await certificates.createKeys()).privateKey };
         const rotated = await client.request(

@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
 import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { findPeer } from "./peers.ts";
@@ -68,7 +68,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
   it("`consul members` of both CLIs lists a Proconsul client and its three Consul servers", async () => {
     const expected = /\nours .* client .*\n(s\d .* server .*\n){3}$|\n(s\d .* server .*\n){3}ours .* client .*\n$/;
     for (const agent of [client, server()])
-      await insist(
+      await waitFor(
         async () => {
           const asTheirs = await run(consul, ["members"], { env: { CONSUL_HTTP_ADDR: `${agent.address}:8500` } });
           return [(await agent.consul(["members"])).stdout, asTheirs.stdout] as const;
@@ -123,7 +123,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
         withoutChangesSince18(body),
         headers["x-consul-index"],
       ];
-      await insist(
+      await waitFor(
         async () => [shown(await client.request("GET", path)), shown(await server().request("GET", path))],
         ([our, their]) => isDeepStrictEqual(our, their),
       );
@@ -131,7 +131,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
   });
 
   it("PUT /v1/agent/on/:node returns 501 for a Consul agent, and works locally under Consul servers", async () => {
-    const refused = await insist(
+    const refused = await waitFor(
       () => client.request("PUT", "/v1/agent/on/s1/maintenance?enable=true"),
       ({ body }) => !body.includes("does not answer"),
     );
@@ -188,14 +188,14 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     const at = servers.findIndex(({ address }) => leader === `${address}:8300`);
     const [killed] = servers.splice(at, 1) as [RunningAgent];
     await killed.stop();
-    await insist(
+    await waitFor(
       () => client.request("PUT", "/v1/kv/after", "1"),
       ({ status }) => {
         if (status !== 200) assert.equal(status, 500);
         return status === 200;
       },
     );
-    const read = await insist(
+    const read = await waitFor(
       () => client.request("GET", "/v1/kv/after?raw"),
       ({ status }) => status !== 500,
     );
@@ -205,7 +205,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
 
   it("a Proconsul client serves stale DNS answers while its Consul servers are paused", needsDig, async () => {
     const shows = (name: string, pattern: RegExp) =>
-      insist(
+      waitFor(
         () => client.dig(name),
         (output) => pattern.test(output),
       );

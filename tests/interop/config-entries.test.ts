@@ -3,16 +3,17 @@ import { join } from "node:path";
 import { managementSecret } from "../support/acl.ts";
 import { sampleEntries } from "../support/config-entries.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, type RunningAgent, temporaryFolder } from "../support/program.ts";
 import { meshAsOf18 } from "./differential/later-mesh.ts";
-import { answer, startFederated } from "./federated.ts";
+import { waitForStatus, startFederated } from "./federated.ts";
 
 const peer = findPeer("consul");
 const real = "path" in peer ? peer.path : "";
 
-const entriesAt = async (agent: RunningAgent) => JSON.stringify(meshAsOf18(JSON.parse(await answer(200, agent, "GET config/"))));
+const entriesAt = async (agent: RunningAgent) =>
+  JSON.stringify(meshAsOf18(JSON.parse(await waitForStatus(200, agent, "GET config/"))));
 const contentAt = async (agent: RunningAgent) => (await entriesAt(agent)).replace(/Index":\d+/g, "");
 
 type Datacenters<Each> = Readonly<Record<"primary" | "secondary", Each>>;
@@ -27,16 +28,16 @@ async function replicates(makes: Datacenters<string>, further?: (agents: Datacen
   async function isCopied(count: number): Promise<void> {
     assert.equal(JSON.parse(await entriesAt(primary)).length, count);
     const wanted = await contentAt(primary);
-    await insist(
+    await waitFor(
       () => contentAt(secondary),
       (got) => got === wanted,
       (got) => `${got}\n${wanted}\n${secondary.output.slice(-2000)}`,
     );
   }
   try {
-    for (const entry of sampleEntries) await answer(200, secondary, "PUT config", entry);
+    for (const entry of sampleEntries) await waitForStatus(200, secondary, "PUT config", entry);
     await isCopied(sampleEntries.length);
-    await answer(200, secondary, "DELETE config/terminating-gateway/out");
+    await waitForStatus(200, secondary, "DELETE config/terminating-gateway/out");
     await isCopied(sampleEntries.length - 1);
     await further?.({ primary, secondary });
   } finally {
@@ -47,7 +48,7 @@ async function replicates(makes: Datacenters<string>, further?: (agents: Datacen
 /** Our server must find datacenter and token in the packed request of a client. */
 async function forwardsWithoutLocalToken(server: RunningAgent): Promise<void> {
   const local = { Local: true, Policies: [{ Name: "global-management" }] };
-  const { SecretID } = JSON.parse(await answer(200, server, "PUT acl/token", local));
+  const { SecretID } = JSON.parse(await waitForStatus(200, server, "PUT acl/token", local));
   const client = await startFederated(
     real,
     "-server=false",
@@ -57,9 +58,9 @@ async function forwardsWithoutLocalToken(server: RunningAgent): Promise<void> {
     `-join=127.0.0.1:${server.ports.serfLan}`,
   );
   try {
-    for (const entry of sampleEntries) await answer(200, client, "PUT config?dc=dc1", entry);
+    for (const entry of sampleEntries) await waitForStatus(200, client, "PUT config?dc=dc1", entry);
     // The primary would say "ACL not found" if it got the secret.
-    assert.match(await answer(403, client, "PUT config?dc=dc1", sampleEntries[0], SecretID), /Permission denied/);
+    assert.match(await waitForStatus(403, client, "PUT config?dc=dc1", sampleEntries[0], SecretID), /Permission denied/);
   } finally {
     await client.stop();
   }
@@ -83,7 +84,7 @@ describe("config entries with the real Consul", { skip: "missing" in peer && pee
 
   it("Proconsul forwards config entries to a Consul primary, replicates them, and restores its snapshot", () =>
     replicates({ primary: real, secondary: consulPath }, async ({ primary, secondary }) => {
-      assert.match(await answer(501, secondary, "DELETE config/ingress-gateway/in?cas=1"), /servers are Consul 1.8/);
+      assert.match(await waitForStatus(501, secondary, "DELETE config/ingress-gateway/in?cas=1"), /servers are Consul 1.8/);
       await forwardsWithoutLocalToken(secondary);
       await imports(primary);
     }));

@@ -87,7 +87,7 @@ describe("the certificate authority", { skip, concurrency: true }, () => {
 
         const real = primaryPath === realPath ? primary : secondary;
         const archive = join(temporaryFolder(), "real.snap");
-        await real.insist(["snapshot", "save", archive]);
+        await real.retryConsul(["snapshot", "save", archive]);
         assert.equal((await heir.consul(["snapshot", "restore", archive])).stderr, "");
         for (const path of ["/v1/connect/ca/roots", "/v1/connect/ca/configuration"])
           assert.deepEqual(await heir.json(path), await real.json(path));

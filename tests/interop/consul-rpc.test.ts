@@ -124,8 +124,8 @@ describe("our pool and RPC port with real Consul agents", { skip }, () => {
       assert.equal(text((await client.call(to, "Status.Leader", {})) as Uint8Array), `${network}.82.1:${server.serverPort}`);
       const entry = { Key: "a", Value: new Uint8Array([1, 2, 3]), Flags: 18446744073709551615n };
       await client.call(to, "KVS.Apply", { Datacenter: "dc1", Op: "set", DirEnt: entry });
-      const answer = (await client.call(to, "KVS.Get", { Datacenter: "dc1", Key: "a" })) as ReadonlyMap<string, Value>;
-      const [stored] = answer.get("Entries") as readonly ReadonlyMap<string, Value>[];
+      const response = (await client.call(to, "KVS.Get", { Datacenter: "dc1", Key: "a" })) as ReadonlyMap<string, Value>;
+      const [stored] = response.get("Entries") as readonly ReadonlyMap<string, Value>[];
       assert.deepEqual(stored?.get("Value"), new Uint8Array([1, 2, 3]));
       assert.equal(stored?.get("Flags"), 18446744073709551615n);
       await assert.rejects(client.call(to, "Catalog.ListNodes", { Datacenter: "nowhere" }), { code: "no-datacenter" });
@@ -141,7 +141,7 @@ describe("our pool and RPC port with real Consul agents", { skip }, () => {
   it("createRpcServer() serves a Consul client agent that discovers it by gossip", async () => {
     const calls: string[] = [];
     const ports = realPorts("server");
-    const answer =
+    const respond =
       (body: object): RpcHandler =>
       async (_args, { method }) => {
         calls.push(method);
@@ -153,12 +153,12 @@ describe("our pool and RPC port with real Consul agents", { skip }, () => {
       at: { host: `${network}.83.2`, port: 0 },
       limits: { connectionsPerClientMax: () => 100, handshakeTimeout: 5000 },
       handlers: new Map<string, RpcHandler>([
-        ["Status.Ping", answer({})],
+        ["Status.Ping", respond({})],
         ["Status.Leader", async () => `${network}.83.2:8300`],
-        ["Catalog.NodeServiceList", answer({ ...meta, NodeServices: { Node: null, Services: [] } })],
-        ["Health.NodeChecks", answer({ ...meta, HealthChecks: [] })],
-        ["Catalog.Register", answer({})],
-        ["Coordinate.Update", answer({})],
+        ["Catalog.NodeServiceList", respond({ ...meta, NodeServices: { Node: null, Services: [] } })],
+        ["Health.NodeChecks", respond({ ...meta, HealthChecks: [] })],
+        ["Catalog.Register", respond({})],
+        ["Coordinate.Update", respond({})],
         [
           "KVS.Get",
           async (args) => ({

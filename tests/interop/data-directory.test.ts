@@ -10,8 +10,8 @@ if (skip !== false) console.log(`SKIPPED: ${skip}`);
 const consul = "path" in found ? found.path : "";
 
 async function put(agent: RunningAgent, path: string, body?: object): Promise<void> {
-  const answer = await agent.request("PUT", `/v1/agent/${path}`, body && JSON.stringify(body));
-  assert.equal(answer.status, 200, answer.body);
+  const response = await agent.request("PUT", `/v1/agent/${path}`, body && JSON.stringify(body));
+  assert.equal(response.status, 200, response.body);
 }
 
 async function register(agent: RunningAgent, name: string): Promise<void> {

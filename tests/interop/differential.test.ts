@@ -3,7 +3,7 @@
  * headers as they are on the wire, bodies as text, DNS records with flags and sizes, and the output
  * and exit codes of commands.
  *
- * Values that must differ between two agents are paired (differential/likeness.ts). Deliberate
+ * Values that must differ between two agents are paired (differential/response-diff.ts). Deliberate
  * differences are marked in the case file, and the test checks that they exist.
  * differential/steps.ts explains the notation of tests/cases/differential. If DIFFERENTIAL_REPORT
  * names a file, all differences are written to it.
@@ -13,11 +13,11 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
 import { as18 } from "../support/since-1.8.ts";
-import { Likeness, maskPorts } from "./differential/likeness.ts";
+import { ResponseDiff, maskPorts } from "./differential/response-diff.ts";
 import { Side, secondSync } from "./differential/side.ts";
 import { readSteps, type Step } from "./differential/steps.ts";
 
@@ -42,7 +42,7 @@ const files = readdirSync(cases)
 describe("differential tests against Consul 1.8.7", { skip }, () => {
   let theirs: Side;
   let ours: Side;
-  let likeness: Likeness;
+  let diff: ResponseDiff;
 
   before(async () => {
     const start = async (command: string) => {
@@ -53,7 +53,7 @@ describe("differential tests against Consul 1.8.7", { skip }, () => {
     };
     [theirs, ours] = await Promise.all([start(consul), start(consulPath)]);
     const party = async (side: Side) => ({ ports: { ...side.agent.ports }, startIndex: await side.started() });
-    likeness = new Likeness(await party(theirs), await party(ours));
+    diff = new ResponseDiff(await party(theirs), await party(ours));
   });
   after(() => Promise.all([theirs?.agent.stop(), ours?.agent.stop()]));
 
@@ -76,16 +76,16 @@ describe("differential tests against Consul 1.8.7", { skip }, () => {
       return { said: { ownWords, inOrder: inParts(said) }, expected: { ownWords: [], inOrder: inParts(expected) } };
     };
     // One agent may still be about to log what the other has logged last.
-    await insist(told, ({ said, expected }) => isDeepStrictEqual(said, expected));
+    await waitFor(told, ({ said, expected }) => isDeepStrictEqual(said, expected));
   });
 
   const compare = async (step: Step): Promise<string | undefined> => {
     const failed = (error: unknown) => `failed: ${error instanceof Error ? error.message : error}`;
-    const [left, right] = await Promise.all([theirs.answer(step).catch(failed), ours.answer(step).catch(failed)]);
+    const [left, right] = await Promise.all([theirs.runStep(step).catch(failed), ours.runStep(step).catch(failed)]);
     if (step.act.kind === "command" && step.act.words[0] === "lock") await theirs.endLockSessions();
     if (left.startsWith("failed: ") || right.startsWith("failed: "))
       return `${step.at}: ${step.text}\ntheirs: ${left}\nours: ${right}`;
-    return likeness.flaw(step, left, right);
+    return diff.flaw(step, left, right);
   };
 
   for (const file of files)

@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { assert, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 
@@ -15,7 +15,7 @@ if (skip !== false) console.log(`SKIPPED: ${skip}`);
 /** A container is named by the exit code of its commands, or by the status of their refusal. */
 const containers = ["0", "1", "2", "404", "409", "500"];
 
-function answerTo(path: string): readonly [number, string] {
+function responseTo(path: string): readonly [number, string] {
   const [, id, act] = /\/(\d+)\/(\w+)$/.exec(path) ?? [];
   if (Number(id) >= 400) return [Number(id), "refused"];
   if (act === "exec") return [201, `{"Id":"${id}"}`];
@@ -27,7 +27,7 @@ async function observe(command: string) {
   const socket = join(temporaryFolder(), "docker.sock");
   const daemon = createServer(async (request, response) => {
     requests.add(`${request.method} ${request.url} ${await text(request).catch(() => "")}`.trim());
-    const [status, body] = answerTo(request.url ?? "");
+    const [status, body] = responseTo(request.url ?? "");
     response.writeHead(status).end(body);
   });
   await once(daemon.listen(socket).unref(), "listening");
@@ -39,7 +39,7 @@ async function observe(command: string) {
       "/v1/agent/check/register",
       JSON.stringify({ Name, DockerContainerID: Name, Args: ["probe", "-q"], Interval: "1s" }),
     );
-  const checks = await insist(
+  const checks = await waitFor(
     async () => Object.values((await agent.json("/v1/agent/checks")) as Record<string, { Status: string; Output: string }>),
     (all) => all.every(({ Output }) => Output !== ""),
   );

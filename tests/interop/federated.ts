@@ -1,6 +1,6 @@
 /** Agents of either make in datacenters with ACLs, of which dc1 is the primary one. */
 import { managementSecret } from "../support/acl.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent } from "../support/program.ts";
 
 const hcl = `primary_datacenter = "dc1" ports { grpc = -1 } connect { enabled = false } disable_update_check = true
@@ -8,7 +8,7 @@ const hcl = `primary_datacenter = "dc1" ports { grpc = -1 } connect { enabled = 
         tokens { master = "${managementSecret}" replication = "${managementSecret}" } }`;
 
 /** Repeats the request until it has this status, and returns the body. */
-export async function answer(
+export async function waitForStatus(
   status: number,
   agent: RunningAgent,
   line: string,
@@ -16,10 +16,10 @@ export async function answer(
   token: string = managementSecret,
 ): Promise<string> {
   const [method = "", path] = line.split(" ");
-  const ask = () => agent.request(method, `/v1/${path}`, body && JSON.stringify(body), { "X-Consul-Token": token });
+  const send = () => agent.request(method, `/v1/${path}`, body && JSON.stringify(body), { "X-Consul-Token": token });
   return (
-    await insist(
-      ask,
+    await waitFor(
+      send,
       (got) => got.status === status,
       (got) => `${line}: ${got.body}\n${agent.output.slice(-3000)}`,
     )

@@ -7,7 +7,7 @@ import { after, before } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { insist, waitLimit } from "../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { eventually, findPeer } from "./peers.ts";
@@ -218,9 +218,9 @@ describe("WAN federation of a Proconsul and a Consul datacenter", { skip }, () =
       };
       for (const [Name, Failover] of Object.entries(failovers)) {
         await ours.agent.request("POST", `/v1/query?dc=${name}`, JSON.stringify({ Name, Service: { Service, Failover } }));
-        for (const asked of [agent, to.agent]) {
+        for (const queried of [agent, to.agent]) {
           const { Nodes, Datacenter, Failovers } = JSON.parse(
-            await body(asked.request("GET", `/v1/query/${Name}/execute?limit=1&dc=${name}`)),
+            await body(queried.request("GET", `/v1/query/${Name}/execute?limit=1&dc=${name}`)),
           );
           assert.deepEqual([Nodes.length, Datacenter, Failovers], [1, to.name, 1]);
         }
@@ -286,7 +286,7 @@ describe("WAN federation of a Proconsul and a Consul datacenter", { skip }, () =
         ];
         // The catalog may change between the two requests, for example while its server comes to
         // rest.
-        await insist(
+        await waitFor(
           () =>
             Promise.all([
               agent.request("GET", `${path}${path.includes("?") ? "&" : "?"}dc=${to.name}`).then(shown),
@@ -327,7 +327,7 @@ describe("WAN federation of a Proconsul and a Consul datacenter", { skip }, () =
   });
 
   it("Proconsul and Consul return the same responses to invalid cross-datacenter requests", async () => {
-    const asked: readonly (readonly [method: string, path: string, body?: string])[] = [
+    const queried: readonly (readonly [method: string, path: string, body?: string])[] = [
       ["GET", "/v1/kv/x?dc=dc9"],
       ["PUT", "/v1/kv/x?dc=dc9", "x"],
       ["GET", "/v1/catalog/nodes?dc=dc9"],
@@ -349,11 +349,11 @@ describe("WAN federation of a Proconsul and a Consul datacenter", { skip }, () =
       ["PUT", "/v1/session/create?dc=OTHER", '{"Node":"nobody"}'],
       ["PUT", "/v1/session/renew/7e086e16-812b-910a-cc11-5333bcd2dbfb?dc=OTHER"],
     ];
-    for (const [method, path, content] of asked) {
+    for (const [method, path, content] of queried) {
       const [first, second] = await Promise.all(
         directions().map(async ([{ agent }, to]) => {
-          const answer = await agent.request(method, path.replace("OTHER", to.name), content);
-          return [path, answer.status, answer.body];
+          const response = await agent.request(method, path.replace("OTHER", to.name), content);
+          return [path, response.status, response.body];
         }),
       );
       assert.deepEqual(first, second);
@@ -363,7 +363,7 @@ describe("WAN federation of a Proconsul and a Consul datacenter", { skip }, () =
   it("a Proconsul server drops a Consul datacenter after its last server leaves", async () => {
     assert.equal(await cli(real.agent, "leave"), "Graceful leave complete\n");
     await shows(ours.agent, ["members", "-wan"], /^b1\.dc2 .* left /m);
-    await insist(
+    await waitFor(
       () => body(ours.agent.request("GET", "/v1/kv/x?dc=dc2")),
       (said) => said === "No path to datacenter",
     );

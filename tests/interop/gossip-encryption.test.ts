@@ -10,7 +10,7 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { eventually, findPeer } from "./peers.ts";
 
@@ -88,13 +88,13 @@ describe("encrypted gossip of our agents and real ones", { skip }, () => {
    * answers of all members, which may be too short.
    */
   const says = (kept: Kept, wanted: (said: string) => boolean, ...args: readonly string[]): Promise<unknown> =>
-    insist(
+    waitFor(
       () => keyring(kept, ...args),
       wanted,
       (said) => `${args.join(" ")}: ${said}\n${tell()}`,
     );
   const lists = (kept: Kept, ...keys: readonly string[]): Promise<unknown> =>
-    insist(
+    waitFor(
       () => listed(kept),
       (told) => told.join() === everyone(...keys).join(),
       (told) => `${told}\n${tell()}`,
@@ -191,18 +191,18 @@ describe("encrypted gossip of our agents and real ones", { skip }, () => {
         [consul, ourServer],
         [consulPath, ourServer],
       ] as const) {
-        const stranger = await begin(command, "stranger", [...flags, `-datacenter=${server === realServer ? "dc1" : "dc2"}`]);
+        const outsider = await begin(command, "outsider", [...flags, `-datacenter=${server === realServer ? "dc1" : "dc2"}`]);
         const before = server.agent.output.length;
         const joined = await run(consulPath, ["join", `127.0.0.1:${server.agent.ports.serfLan}`], {
-          env: { CONSUL_HTTP_ADDR: `127.0.0.1:${stranger.agent.ports.http}` },
+          env: { CONSUL_HTTP_ADDR: `127.0.0.1:${outsider.agent.ports.http}` },
         });
         assert.equal(joined.code, 1);
         assert.match(joined.stdout + joined.stderr, said);
         const told =
           /memberlist: failed to receive: .*(No installed keys could decrypt|is not encrypted).* from=127\.0\.0\.1:\d+/;
         await eventually("the server says why", () => told.test(server.agent.output.slice(before)), tell);
-        assert.doesNotMatch(await members(server), /stranger/);
-        await stranger.agent.stop();
+        assert.doesNotMatch(await members(server), /outsider/);
+        await outsider.agent.stop();
       }
     });
 });
@@ -238,10 +238,10 @@ describe("enabling gossip encryption on a running mixed cluster", { skip }, () =
         await together(`${step}, theirs too`);
       }
       assert.match(await keyring(real, "-list"), new RegExp(`dc1 \\(LAN\\):\n  ${old} \\[2/2\\]`));
-      const stranger = await begin(consulPath, "stranger", []);
-      const joined = await stranger.agent.consul(["join", `127.0.0.1:${real.agent.ports.serfLan}`]);
+      const outsider = await begin(consulPath, "outsider", []);
+      const joined = await outsider.agent.consul(["join", `127.0.0.1:${real.agent.ports.serfLan}`]);
       assert.match(joined.stderr + joined.stdout, /Remote state is encrypted and encryption is not configured/);
-      await stranger.agent.stop();
+      await outsider.agent.stop();
     } finally {
       await Promise.all([real.agent.stop(), ours.agent.stop()]);
     }

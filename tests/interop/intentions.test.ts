@@ -2,22 +2,22 @@
 import { join } from "node:path";
 import { managementSecret } from "../support/acl.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, type RunningAgent, temporaryFolder } from "../support/program.ts";
 import { meshAsOf18 } from "./differential/later-mesh.ts";
-import { answer, startFederated } from "./federated.ts";
+import { waitForStatus, startFederated } from "./federated.ts";
 
 const peer = findPeer("consul");
 const real = "path" in peer ? peer.path : "";
 
 const exact = "connect/intentions/exact?source=web&destination=db";
 const withPermissions = { Permissions: [{ Action: "allow", HTTP: { PathPrefix: "/" } }] };
-const listAt = (agent: RunningAgent) => answer(200, agent, "GET connect/intentions");
+const listAt = (agent: RunningAgent) => waitForStatus(200, agent, "GET connect/intentions");
 
 async function comesToHave(agent: RunningAgent, wanted: string): Promise<void> {
   const rules = async () => ((await listAt(agent)).match(/(?<="(?:SourceName|Action)": ")[^"]+/g) ?? []).join(" ");
-  await insist(
+  await waitFor(
     rules,
     (got) => got === wanted,
     (got) => `${got}\n${agent.output.slice(-2000)}`,
@@ -38,7 +38,7 @@ async function federated(
     `-retry-join-wan=127.0.0.1:${primary.ports.serfWan}`,
   );
   try {
-    await answer(200, secondary, "POST connect/intentions", {
+    await waitForStatus(200, secondary, "POST connect/intentions", {
       SourceName: "*",
       DestinationName: "db",
       Action: "deny",
@@ -66,10 +66,10 @@ async function imports(from: RunningAgent): Promise<void> {
 describe("intentions with the real Consul", { skip: "missing" in peer && peer.missing, concurrency: true }, () => {
   it("a Consul secondary replicates Proconsul's intentions, with L7 permissions as deny and no peer sources", () =>
     federated([consulPath, real], async (primary, secondary) => {
-      await answer(200, primary, `PUT ${exact}`, { Action: "allow" });
+      await waitForStatus(200, primary, `PUT ${exact}`, { Action: "allow" });
       await comesToHave(secondary, "web allow * deny");
-      await answer(200, primary, "PUT config", { Kind: "service-defaults", Name: "db", Protocol: "http" });
-      await answer(200, primary, `PUT ${exact}`, withPermissions);
+      await waitForStatus(200, primary, "PUT config", { Kind: "service-defaults", Name: "db", Protocol: "http" });
+      await waitForStatus(200, primary, `PUT ${exact}`, withPermissions);
       const { stdout } = await primary.consul(["intention", "list", `-token=${managementSecret}`]);
       assert.match(stdout, /^ID +Source +Action +Destination +Precedence\n *web +1 permission +db +9\n/);
       await comesToHave(secondary, "web deny * deny");
@@ -77,7 +77,7 @@ describe("intentions with the real Consul", { skip: "missing" in peer && peer.mi
         { Name: "web", Peer: "east", Action: "allow" },
         { Name: "api", Action: "allow" },
       ];
-      await answer(200, primary, "PUT config", { Kind: "service-intentions", Name: "db", Sources });
+      await waitForStatus(200, primary, "PUT config", { Kind: "service-intentions", Name: "db", Sources });
       await comesToHave(secondary, "api allow");
     }));
 
@@ -88,12 +88,12 @@ describe("intentions with the real Consul", { skip: "missing" in peer && peer.mi
         assert.equal((await secondary.request("PUT", `/v1/${exact}`, JSON.stringify({ Action }), headers)).body, "true\n");
       }
       await comesToHave(secondary, "web allow * deny");
-      assert.match(await answer(501, secondary, `PUT ${exact}`, withPermissions), /servers are Consul 1.8/);
-      assert.match(await answer(501, secondary, "DELETE config/service-intentions/db"), /servers are Consul 1.8/);
-      assert.match(await answer(200, secondary, "GET config/service-intentions/db"), /LegacyID/);
-      assert.match(await answer(200, secondary, `GET ${exact}&dc=dc1`), /"allow"/);
+      assert.match(await waitForStatus(501, secondary, `PUT ${exact}`, withPermissions), /servers are Consul 1.8/);
+      assert.match(await waitForStatus(501, secondary, "DELETE config/service-intentions/db"), /servers are Consul 1.8/);
+      assert.match(await waitForStatus(200, secondary, "GET config/service-intentions/db"), /LegacyID/);
+      assert.match(await waitForStatus(200, secondary, `GET ${exact}&dc=dc1`), /"allow"/);
       await imports(primary);
-      await answer(200, secondary, `DELETE ${exact}`);
+      await waitForStatus(200, secondary, `DELETE ${exact}`);
       await comesToHave(secondary, "* deny");
     }));
 });

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
-import { askBoth } from "./differential/ask-both.ts";
+import { compareAgents } from "./differential/compare-agents.ts";
 
 const found = findPeer("consul");
 const skip = "missing" in found ? found.missing : false;
@@ -8,7 +8,7 @@ if (skip !== false) console.log(`SKIPPED: ${skip}`);
 const consul = "path" in found ? found.path : "";
 
 describe("keyring differential tests against Consul 1.8.7", { skip }, () => {
-  const agents = askBoth({ consul, cases: "encrypted/keyring.txt", flags: ["-encrypt=tbLJg26ZJyJ9pK3qhc9jig=="] });
+  const agents = compareAgents({ consul, cases: "encrypted/keyring.txt", flags: ["-encrypt=tbLJg26ZJyJ9pK3qhc9jig=="] });
 
   it("neither Proconsul nor Consul exposes the gossip key in its log or in /v1/agent/self", async () => {
     for (const agent of agents()) {

@@ -15,8 +15,8 @@ import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
-import { meshAnswerAsOf18, meshSteps } from "./differential/later-mesh.ts";
-import { Likeness, type Party } from "./differential/likeness.ts";
+import { meshResponseAsOf18, meshSteps } from "./differential/later-mesh.ts";
+import { ResponseDiff, type Party } from "./differential/response-diff.ts";
 import { Side, secondSync } from "./differential/side.ts";
 import { readSteps, type Step } from "./differential/steps.ts";
 
@@ -33,7 +33,7 @@ const settings = [
   // On a busy machine, the quick probes of -dev would declare members dead.
   '-hcl=gossip_lan { probe_interval = "10s" probe_timeout = "5s" }',
 ];
-const asked = ["-node=n1", "-node-id=7d9b1a52-3c44-4f0e-9a7b-0d5a1c2e3f40"];
+const nodeFlags = ["-node=n1", "-node-id=7d9b1a52-3c44-4f0e-9a7b-0d5a1c2e3f40"];
 const running: RunningAgent[] = [];
 
 interface Cluster extends Party {
@@ -45,7 +45,7 @@ interface Comparison {
   readonly isPool: boolean;
   readonly theirs: Side;
   readonly ours: Side;
-  readonly likeness: Likeness;
+  readonly diff: ResponseDiff;
 }
 
 async function start(command: string, args: readonly string[], ready: RegExp): Promise<RunningAgent> {
@@ -55,7 +55,7 @@ async function start(command: string, args: readonly string[], ready: RegExp): P
 }
 
 async function alone(command: string): Promise<Cluster> {
-  const agent = await start(command, asked, command === real ? secondSync : /Synced node info/);
+  const agent = await start(command, nodeFlags, command === real ? secondSync : /Synced node info/);
   return atRest(agent, command, {});
 }
 
@@ -65,7 +65,7 @@ async function pool(commands: { readonly client: string; readonly server: string
     // A real client that joins after its first attempt compares itself with the catalog only once.
     start(
       commands.client,
-      [...asked, "-hcl=server = false", `-data-dir=${temporaryFolder()}`],
+      [...nodeFlags, "-hcl=server = false", `-data-dir=${temporaryFolder()}`],
       commands.client === real ? /failed to sync remote/ : /running/,
     ),
   ]);
@@ -85,7 +85,7 @@ async function atRest(agent: RunningAgent, command: string, otherPorts: Party["p
 
 async function compared(name: string, isPool: boolean, clusters: readonly Promise<Cluster>[]): Promise<Comparison> {
   const [theirs, ours] = (await Promise.all(clusters)) as [Cluster, Cluster];
-  return { name, isPool, theirs: theirs.side, ours: ours.side, likeness: new Likeness(theirs, ours) };
+  return { name, isPool, theirs: theirs.side, ours: ours.side, diff: new ResponseDiff(theirs, ours) };
 }
 
 function pools(): Promise<Comparison>[] {
@@ -97,13 +97,13 @@ function pools(): Promise<Comparison>[] {
   ];
 }
 
-function flawOf(step: Step, { isPool, likeness }: Comparison, [theirs, ours]: readonly [string, string]): string | undefined {
+function flawOf(step: Step, { isPool, diff }: Comparison, [theirs, ours]: readonly [string, string]): string | undefined {
   // In a pool, a deliberate difference shows only on the side that causes it.
   if (isPool && (step.alone ?? step.differs) !== undefined) return undefined;
   // Our client refuses some requests itself that a real one passes on.
-  const asOf18 = meshSteps.test(step.text) ? meshAnswerAsOf18 : String;
-  const plain = (answer: string) => asOf18(isPool ? answer.replaceAll("rpc error making call: ", "") : answer);
-  return likeness.flaw(step, plain(theirs), plain(ours));
+  const asOf18 = meshSteps.test(step.text) ? meshResponseAsOf18 : String;
+  const plain = (response: string) => asOf18(isPool ? response.replaceAll("rpc error making call: ", "") : response);
+  return diff.flaw(step, plain(theirs), plain(ours));
 }
 
 describe("service mesh differential tests against Consul 1.8.7", { skip }, () => {
@@ -115,10 +115,10 @@ describe("service mesh differential tests against Consul 1.8.7", { skip }, () =>
 
   const flawsOf = async (step: Step): Promise<string[]> => {
     const sides = [...new Set(comparisons.flatMap(({ theirs, ours }) => [theirs, ours]))];
-    const answers = await Promise.all(sides.map((side) => side.answer(step)));
-    const answerOf = (side: Side) => answers[sides.indexOf(side)] as string;
+    const responses = await Promise.all(sides.map((side) => side.runStep(step)));
+    const responseOf = (side: Side) => responses[sides.indexOf(side)] as string;
     return comparisons.flatMap((comparison) => {
-      const flaw = flawOf(step, comparison, [answerOf(comparison.theirs), answerOf(comparison.ours)]);
+      const flaw = flawOf(step, comparison, [responseOf(comparison.theirs), responseOf(comparison.ours)]);
       return flaw === undefined ? [] : [`${comparison.name}, ${flaw}`];
     });
   };

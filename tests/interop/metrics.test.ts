@@ -10,7 +10,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { createEmbeddedAgent } from "../../adapters/compose/embed.ts";
-import { embedded } from "../../adapters/compose/presets.ts";
+import { embeddedPreset } from "../../adapters/compose/presets.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { ServerCalls } from "../../core/agent/client/calls.ts";
 import type { ServerList } from "../../core/agent/client/server-list.ts";
@@ -44,7 +44,7 @@ const roles = ["server", "client"] as const;
 type Role = (typeof roles)[number];
 type Names = Readonly<Record<Role, Set<string>>>;
 type Shown = { readonly Name: string; readonly Labels: Readonly<Record<string, string>> };
-type Answer = Readonly<Record<"Gauges" | "Counters" | "Samples", readonly Shown[]>>;
+type MetricsResponse = Readonly<Record<"Gauges" | "Counters" | "Samples", readonly Shown[]>>;
 
 const listed = readFileSync(join(root, "tests/interop/metric-names.txt"), "utf8");
 const expectedOf = (role: Role): readonly string[] => {
@@ -107,9 +107,9 @@ class Group {
   async look(): Promise<void> {
     const looks = [...this.#agents].map(async ([at, agent]) => {
       const role = at < 3 ? "server" : "client";
-      const answer = JSON.parse((await agent.request("GET", "/v1/agent/metrics")).body) as Answer;
+      const response = JSON.parse((await agent.request("GET", "/v1/agent/metrics")).body) as MetricsResponse;
       for (const kind of ["Gauges", "Counters", "Samples"] as const)
-        for (const { Name, Labels } of answer[kind]) this.names[role].add(line(kind, Name, Object.keys(Labels)));
+        for (const { Name, Labels } of response[kind]) this.names[role].add(line(kind, Name, Object.keys(Labels)));
       for (const shown of readTotals((await agent.request("GET", "/v1/agent/metrics?format=prometheus")).body))
         this.#totals[role].add(shown);
     });
@@ -140,8 +140,8 @@ class Group {
       await put("catalog/deregister", '{"Node":"ext"}');
       await put("event/fire/deploy", "x");
       for (const path of reads) await agent.request("GET", `/v1/${path}`);
-      for (const question of [["web.service.consul"], ["-x", "192.0.2.1"], ["nobody.service.consul"]])
-        await run("dig", [`@${agent.address}`, "-p", "8600", "+tries=1", "+time=2", ...question]);
+      for (const query of [["web.service.consul"], ["-x", "192.0.2.1"], ["nobody.service.consul"]])
+        await run("dig", [`@${agent.address}`, "-p", "8600", "+tries=1", "+time=2", ...query]);
     }
   }
 
@@ -204,11 +204,11 @@ function readTotals(text: string): readonly string[] {
 }
 
 /** Every name that our agent requests when it starts, whether or not there is anything to count. */
-async function askedFor(): Promise<ReadonlySet<string>> {
+async function registeredNames(): Promise<ReadonlySet<string>> {
   const metrics = new CountedMetrics();
   const agent = await createEmbeddedAgent({
     createRuntime: (options) => ({ ...createRuntime(options), metrics }),
-    ...embedded,
+    ...embeddedPreset,
   });
   await agent.stop();
   await failedCall(metrics);
@@ -235,7 +235,7 @@ describe("metrics of three servers and a client, compared with Consul", { skip }
   let known: ReadonlySet<string>;
 
   before(async () => {
-    known = await askedFor();
+    known = await registeredNames();
     let over = false;
     // Look often enough to see each interval of ten seconds, from the first one on.
     const watch = async (group: Group): Promise<void> => {

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, needsDig, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { findPeer } from "./peers.ts";
@@ -50,7 +50,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
   it("a Proconsul server and a Consul client list each other as alive members", async () => {
     for (const agent of [ours, real]) {
       const both = /\nours +127\.0\.0\.1:\d+ +alive +server +1\.21\.4 .*\nreal +127\.0\.0\.1:\d+ +alive +client +1\.8\.7 /;
-      await insist(
+      await waitFor(
         () => agent.consul(["members"]),
         ({ stdout }) => both.test(stdout),
       );
@@ -93,11 +93,11 @@ describe("a real Consul client agent under our server", { skip }, () => {
   it("user events fired on a Consul client or a Proconsul server reach both in the same order", async () => {
     const fired = await run(consul, ["event", `-http-addr=127.0.0.1:${real.ports.http}`, "-name=news", "from real"]);
     assert.match(fired.stdout, /^Event ID: /);
-    const heard = (agent: RunningAgent, count: number) =>
+    const waitForEvents = (agent: RunningAgent, count: number) =>
       until<readonly { Payload: string; LTime: number }[]>(agent, "/v1/event/list?name=news", ({ length }) => length >= count);
-    await heard(ours, 1);
+    await waitForEvents(ours, 1);
     await ours.consul(["event", "-name=news", "-node=^(ours|real)$", "from ours"]);
-    const [here, there] = [await heard(ours, 2), await heard(real, 2)];
+    const [here, there] = [await waitForEvents(ours, 2), await waitForEvents(real, 2)];
     assert.deepEqual(here, there);
     assert.deepEqual(
       here.map(({ Payload }) => atob(Payload)),
@@ -111,7 +111,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
         const args = ["exec", "-wait=2s", `-http-addr=127.0.0.1:${agent.ports.http}`, "echo at work; echo aloud >&2; exit 3"];
         // `exec` does not wait for a node that has not acknowledged when all others are done. On a
         // machine that is paused, it is therefore repeated.
-        const { stdout, code } = await insist(
+        const { stdout, code } = await waitFor(
           () => run(command, args),
           (done) => done.stdout.endsWith("2 / 2 node(s) completed / acknowledged\n"),
         );
@@ -148,7 +148,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
       results.map(({ stdout, code }) => `${stdout.trim()} ${code}`),
       ["a 0", "b 0", "c 0", "d 0"],
     );
-    await insist(
+    await waitFor(
       () => ours.request("GET", "/v1/kv/slots?keys"),
       ({ status }) => status === 404,
     );

@@ -12,7 +12,7 @@ import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "./peers.ts";
 
 const found = findPeer("consul");
@@ -35,18 +35,18 @@ function start(command: string, name: string, at: number, args: readonly string[
 }
 
 const startServer = (command: string, name: string, at: number) => start(command, name, at, ["-server", "-bootstrap-expect=3"]);
-/** `places` maps the name of each server to the last number of its address. */
-const startServers = (command: string, places: Readonly<Record<string, number>>) =>
-  Promise.all(Object.entries(places).map(([name, at]) => startServer(command, name, at)));
-const firstPlaces = { s1: 1, s2: 2, s3: 3 };
+/** `hosts` maps the name of each server to the last number of its address. */
+const startServers = (command: string, hosts: Readonly<Record<string, number>>) =>
+  Promise.all(Object.entries(hosts).map(([name, at]) => startServer(command, name, at)));
+const firstHosts = { s1: 1, s2: 2, s3: 3 };
 /** Meanwhile, s3 has been replaced by s4, and s2 has got another address. */
-const laterPlaces = { s1: 1, s2: 5, s4: 4 };
+const laterHosts = { s1: 1, s2: 5, s4: 4 };
 
 const migrate = (verb: string, name: string, file: string, ...flags: string[]) =>
   run(consulPath, ["migrate", verb, `-data-dir=${join(folder, name)}`, ...flags, join(folder, file)]);
 
-async function migrateAll(verb: string, places: object, file: string): Promise<void> {
-  for (const { code, stderr } of await Promise.all(Object.keys(places).map((name) => migrate(verb, name, file))))
+async function migrateAll(verb: string, hosts: object, file: string): Promise<void> {
+  for (const { code, stderr } of await Promise.all(Object.keys(hosts).map((name) => migrate(verb, name, file))))
     assert.equal(code, 0, stderr);
 }
 
@@ -79,37 +79,37 @@ class Application {
   readonly #loops: Promise<unknown>;
 
   constructor(agent: RunningAgent, session: string, token: string) {
-    const ask = (method: string, path: string, body?: string) => agent.request(method, path, body, { "X-Consul-Token": token });
+    const send = (method: string, path: string, body?: string) => agent.request(method, path, body, { "X-Consul-Token": token });
     const resolver = new Resolver({ timeout: 1000, tries: 1 });
     resolver.setServers([`${agent.address}:8600`]);
     const count = async (): Promise<void> => {
-      const { status, body } = await ask("GET", "/v1/kv/app/counter");
+      const { status, body } = await send("GET", "/v1/kv/app/counter");
       if (status >= 500) return;
       if (status !== 200) return void this.wrong.push(`counter: ${status} ${body}`);
       const [{ Value, ModifyIndex }] = JSON.parse(body);
       const value = Number(atob(Value));
       if (value < this.acknowledged) this.wrong.push(`counter: ${value} after ${this.acknowledged} was acknowledged`);
-      if ((await ask("PUT", `/v1/kv/app/counter?cas=${ModifyIndex}`, `${value + 1}`)).body.trim() !== "true") return;
+      if ((await send("PUT", `/v1/kv/app/counter?cas=${ModifyIndex}`, `${value + 1}`)).body.trim() !== "true") return;
       this.acknowledged = value + 1;
       this.pause = Math.max(this.pause, performance.now() - this.#acknowledgedAt);
       this.#acknowledgedAt = performance.now();
     };
     const contend = async (): Promise<void> => {
-      const { status, body } = await ask("PUT", `/v1/kv/app/lock?acquire=${session}`, "second");
+      const { status, body } = await send("PUT", `/v1/kv/app/lock?acquire=${session}`, "second");
       if (body.trim() !== "false" && (status < 500 || /invalid session/.test(body))) this.wrong.push(`lock: ${status} ${body}`);
     };
     const resolve = async (): Promise<void> => {
-      const answer = await resolver.resolve4("web.service.consul").then(String, ({ code }) => code);
-      if (![agent.address, "ESERVFAIL", "ETIMEOUT"].includes(answer)) this.wrong.push(`DNS: ${answer}`);
+      const response = await resolver.resolve4("web.service.consul").then(String, ({ code }) => code);
+      if (![agent.address, "ESERVFAIL", "ETIMEOUT"].includes(response)) this.wrong.push(`DNS: ${response}`);
     };
-    const repeat = (act: () => Promise<void>) => insist(act, () => !this.#isRunning);
+    const repeat = (act: () => Promise<void>) => waitFor(act, () => !this.#isRunning);
     this.#loops = Promise.all([count, contend, resolve].map(repeat));
   }
 
   /** Resolves when ten more writes are acknowledged. */
   async progresses(): Promise<void> {
     const goal = this.acknowledged + 10;
-    await insist(
+    await waitFor(
       async () => this.acknowledged,
       (count) => count >= goal || this.wrong.length > 0,
     );
@@ -132,22 +132,22 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
   ];
   /** Consul takes writes before its CA is ready, and before its ACLs leave the legacy mode. */
   async function get(path: string): Promise<unknown> {
-    const answer = await insist(
+    const response = await waitFor(
       () => client.request("GET", path),
       ({ status }) => status < 500,
     );
-    assert.equal(answer.status, 200, `${path}: ${answer.body}`);
-    return JSON.parse(answer.body);
+    assert.equal(response.status, 200, `${path}: ${response.body}`);
+    return JSON.parse(response.body);
   }
   const state = () => Promise.all(compared.map((path) => get(path)));
   let original: unknown[];
 
   async function put(path: string, body: unknown, method = "PUT") {
-    const answer = await insist(
+    const response = await waitFor(
       () => client.request(method, path, JSON.stringify(body)),
       ({ status }) => status === 200,
     );
-    return JSON.parse(answer.body || "null");
+    return JSON.parse(response.body || "null");
   }
   const isAllowed = async (source: string) =>
     ((await get(`/v1/connect/intentions/check?source=${source}&destination=db`)) as { Allowed: boolean }).Allowed;
@@ -164,7 +164,7 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
   }
 
   before(async () => {
-    [servers, client] = await Promise.all([startServers(consul, firstPlaces), start(consul, "app", 9, [])]);
+    [servers, client] = await Promise.all([startServers(consul, firstHosts), start(consul, "app", 9, [])]);
     await put("/v1/kv/app/counter", 0);
     await put("/v1/agent/service/register", { Name: "web", Port: 80, Check: { TTL: "1h", Status: "passing" } });
     const Check = { Name: "c", Status: "passing", Definition: { HTTP: "http://x", Interval: "5s" } };
@@ -179,16 +179,16 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
     assert.equal(await put(`/v1/kv/app/lock?acquire=${holder.ID}`, "first"), true);
     const voters = async () => (await get("/v1/status/peers")) as string[];
     const instances = async () => (await get("/v1/health/service/web?passing&consistent")) as unknown[];
-    await insist(voters, ({ length }) => length === 3);
-    await insist(instances, ({ length }) => length === 1);
+    await waitFor(voters, ({ length }) => length === 3);
+    await waitFor(instances, ({ length }) => length === 1);
     // A server of Consul refuses ACL calls until it has noticed that all others have today's ACLs.
     for (const server of servers)
-      await insist(
+      await waitFor(
         () => server.request("GET", "/v1/acl/roles?stale"),
         ({ status }) => status === 200,
       );
     const nodes = async () => (await get("/v1/catalog/nodes")) as unknown[];
-    await insist(nodes, ({ length }) => length === 5);
+    await waitFor(nodes, ({ length }) => length === 5);
     await get("/v1/agent/connect/ca/leaf/first");
     original = await state();
     startApplication = () => new Application(client, contender.ID, token.SecretID);
@@ -222,20 +222,20 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
     await stopAndSave(servers, "moving.snap");
     const early = await Promise.all(names.map((name) => migrate("in", name, "early.snap", "-dry-run")));
     assert.ok(early.filter(({ stderr }) => /not the cluster's last state/.test(stderr)).length >= 2, "a majority refuses it");
-    await migrateAll("in", firstPlaces, "moving.snap");
-    servers = await startServers(consulPath, firstPlaces);
+    await migrateAll("in", firstHosts, "moving.snap");
+    servers = await startServers(consulPath, firstHosts);
     await expectUndisturbed("there");
   });
 
   it("`consul migrate back` returns to Consul after a restore and changes of members, keys, tokens and CA", async () => {
     await application.stop();
     const [s1, s2, s3] = servers as [RunningAgent, RunningAgent, RunningAgent];
-    const votersAre = (...places: number[]) =>
-      insist(
+    const votersAre = (...hosts: number[]) =>
+      waitFor(
         async () =>
           ((await get("/v1/operator/raft/configuration")) as { Servers: { Address: string; Voter: boolean }[] }).Servers,
         (found) =>
-          `${found.map(({ Address, Voter }) => Voter && Address).sort()}` === `${places.map((at) => `${network}.${at}:8300`)}`,
+          `${found.map(({ Address, Voter }) => Voter && Address).sort()}` === `${hosts.map((at) => `${network}.${at}:8300`)}`,
       );
     await put("/v1/operator/autopilot/configuration", {
       CleanupDeadServers: true,
@@ -249,25 +249,26 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
     await terminate(s2);
     servers = [s1, await startServer(consulPath, "s2", 5), s4];
     await votersAre(1, 4, 5);
-    for (const flag of [`-install=${laterKey}`, `-use=${laterKey}`, `-remove=${firstKey}`]) await s1.insist(["keyring", flag]);
+    for (const flag of [`-install=${laterKey}`, `-use=${laterKey}`, `-remove=${firstKey}`])
+      await s1.retryConsul(["keyring", flag]);
     const { SecretID } = await put("/v1/acl/token", { Policies: [{ Name: "global-management" }] });
-    await s4.insist(["acl", "set-agent-token", "default", SecretID]);
+    await s4.retryConsul(["acl", "set-agent-token", "default", SecretID]);
     const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
     const PrivateKey = privateKey.export({ type: "sec1", format: "pem" });
     await put("/v1/connect/ca/configuration", { Provider: "consul", Config: { PrivateKey } });
-    await s1.insist(["snapshot", "save", join(folder, "backup.snap")]);
-    await s1.insist(["snapshot", "restore", join(folder, "backup.snap")]);
+    await s1.retryConsul(["snapshot", "save", join(folder, "backup.snap")]);
+    await s1.retryConsul(["snapshot", "restore", join(folder, "backup.snap")]);
     original = await state();
     application = startApplication();
     await application.progresses();
 
     await stopAndSave(servers, "back.snap");
     assert.match((await migrate("back", "s1", "backup.snap")).stderr, /not the cluster's last state/);
-    await migrateAll("back", laterPlaces, "back.snap");
-    servers = await startServers(consul, laterPlaces);
+    await migrateAll("back", laterHosts, "back.snap");
+    servers = await startServers(consul, laterHosts);
     await expectUndisturbed("back");
     await votersAre(1, 4, 5);
-    const self = await insist(
+    const self = await waitFor(
       () => (servers[2] as RunningAgent).request("GET", "/v1/acl/token/self"),
       ({ status }) => status === 200,
     );
@@ -276,11 +277,11 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
 
   it("a second `consul migrate in` succeeds, and keeps the earlier Raft directories", async () => {
     await stopAndSave(servers, "again.snap");
-    await migrateAll("in", laterPlaces, "again.snap");
+    await migrateAll("in", laterHosts, "again.snap");
     const folders = readdirSync(join(folder, "s1")).filter((name) => name.startsWith("raft"));
     assert.deepEqual(folders.sort(), ["raft", "raft.consul", "raft.consul.2", "raft.proconsul"]);
     await assert.rejects(startServer(consul, "s1", 1), /raft\.db: is a directory/);
-    servers = await startServers(consulPath, laterPlaces);
+    servers = await startServers(consulPath, laterHosts);
     await expectUndisturbed("again");
   });
 

@@ -79,8 +79,8 @@ describe("migration of a Consul cluster, clients first", { skip }, () => {
       const watch = (async () => {
         while (watching) {
           for (const agent of [server, other]) {
-            const answer = await agent.dig("web.service.consul", "+short");
-            if (!answer.includes(network)) empty.push(`${agent.address}: ${answer}`);
+            const response = await agent.dig("web.service.consul", "+short");
+            if (!response.includes(network)) empty.push(`${agent.address}: ${response}`);
           }
         }
       })();

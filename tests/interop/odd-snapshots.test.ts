@@ -5,7 +5,7 @@ import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "./peers.ts";
 
 const found = findPeer("consul");
@@ -38,7 +38,7 @@ describe("a snapshot with odd values", { skip }, () => {
   async function start(command: string, at: number): Promise<RunningAgent> {
     const args = ["-dev", `-hcl=${settings}`];
     const agent = await RunningAgent.start({ command, address: `${network}.${at}`, args, ready: /agent running/ });
-    await insist(
+    await waitFor(
       // Consul 1.8 may close the connection as long as it has no such configuration.
       () => agent.request("GET", "/v1/connect/ca/configuration").catch(() => ({ status: 0, body: "" })),
       ({ status, body }) => status === 200 && body.includes("LeafCertTTL"),
@@ -53,8 +53,8 @@ describe("a snapshot with odd values", { skip }, () => {
   before(async () => {
     [ours, real] = await Promise.all([start(consulPath, 1), start("path" in found ? found.path : "", 2)]);
     for (const [path, body] of writes) {
-      const answer = await ours.request("PUT", `/v1/${path}`, typeof body === "string" ? body : JSON.stringify(body));
-      assert.equal(answer.status, 200, `${path}: ${answer.body}`);
+      const response = await ours.request("PUT", `/v1/${path}`, typeof body === "string" ? body : JSON.stringify(body));
+      assert.equal(response.status, 200, `${path}: ${response.body}`);
     }
     await snapshot(ours, "save");
   });

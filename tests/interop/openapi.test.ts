@@ -17,10 +17,10 @@ describe("the OpenAPI document", { skip }, () => {
     const args = ["-dev", "-node=n1", "-grpc-port=-1", `-config-file=${file}`];
     const agent = await RunningAgent.start({ command: "path" in found ? found.path : "", args });
     test.after(() => agent.stop());
-    const ask = (path: string, init: RequestInit) => fetch(`http://127.0.0.1:${agent.ports.http}${path}`, init);
+    const send = (path: string, init: RequestInit) => fetch(`http://127.0.0.1:${agent.ports.http}${path}`, init);
     const steps = readTour().filter(({ isOurs }) => !isOurs);
     // This route of 1.8.7 sends no index. That of 1.21 does, and so does ours.
     const since18 = "GET /v1/connect/intentions/match?by=destination&name=web&name=none: a blocking query has no index";
-    assert.deepEqual(await tourFlaws(new Contract(await servedDocument()), ask, steps, "n1"), [since18]);
+    assert.deepEqual(await tourFlaws(new Contract(await servedDocument()), send, steps, "n1"), [since18]);
   });
 });

@@ -6,7 +6,7 @@ import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { promisify } from "node:util";
 import { messageOf } from "../../core/types/errors.ts";
 import { freePorts } from "../support/free-ports.ts";
-import { insist, waitLimit } from "../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
 export { findPeer } from "../support/peer.ts";
 
@@ -68,7 +68,7 @@ export async function freePort(): Promise<number> {
  */
 export async function eventually(what: string, holds: () => boolean | Promise<boolean>, tell: () => string): Promise<void> {
   let why: string | undefined;
-  await insist(
+  await waitFor(
     async () => {
       why = undefined;
       try {

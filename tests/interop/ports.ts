@@ -1,10 +1,10 @@
 /** The ports that a pool and an RPC server need, over the platform's sockets. */
 import assert from "node:assert/strict";
-import { Admission } from "../../adapters/node-api/admission.ts";
+import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { createDatagrams } from "../../adapters/node-api/datagrams.ts";
-import { Shortages } from "../../adapters/node-api/shortage.ts";
+import { ResourceExhaustion } from "../../adapters/node-api/resource-exhaustion.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
@@ -32,8 +32,8 @@ export function realPorts(seed: string, lines: string[] = []) {
     streams: createStreams({
       clock,
       names: () => assert.fail("all addresses are literal"),
-      admission: new Admission(() => undefined, { log() {} }),
-      shortages: new Shortages(clock, keepingLogger(lines)),
+      admission: new ConnectionAdmission(() => undefined, { log() {} }),
+      resourceExhaustion: new ResourceExhaustion(clock, keepingLogger(lines)),
     }),
     logger: keepingLogger(lines),
   };

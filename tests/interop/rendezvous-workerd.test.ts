@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { rendezvousSuite, type Subject, suiteOptions } from "../plugins/auto-join/rendezvous-suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, root, run } from "../support/program.ts";
 import { startWorkerd, workerFolder } from "../support/workerd.ts";
 
@@ -64,7 +64,7 @@ describe("the rendezvous server in a Durable Object", () => {
     const atlas = { atlas_join: true, atlas_infrastructure: "me/a", atlas_endpoint: host.url, atlas_token: stdout };
     await using server = await createAgent({ config: { ...atlas, node_name: "a", bootstrap: true } });
     await using _client = await createAgent({ config: { ...atlas, node_name: "b", server: false } });
-    await insist(
+    await waitFor(
       async () => server.cluster.members("lan"),
       ({ length }) => length === 2,
     );

@@ -128,13 +128,13 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
         await store.write(kv({ op: "set", key: "a/b", value: new Uint8Array([0, 255]), flags: 2n ** 64n - 1n })),
         took,
       );
-      const { answer, meta } = await store.read<"kvGet">({ kind: "kvGet", key: "a/b" }, { consistency: "consistent" });
-      assert.deepEqual([answer?.value, answer?.flags, meta.knownLeader], [new Uint8Array([0, 255]), 2n ** 64n - 1n, true]);
+      const { result, meta } = await store.read<"kvGet">({ kind: "kvGet", key: "a/b" }, { consistency: "consistent" });
+      assert.deepEqual([result?.value, result?.flags, meta.knownLeader], [new Uint8Array([0, 255]), 2n ** 64n - 1n, true]);
       const cas = (index: number) => store.write(kv({ op: "cas", key: "a/b", value: utf8("x"), flags: 0, index }));
       assert.deepEqual(await cas(1), { kind: "took", effect: false });
-      assert.deepEqual(await cas(answer?.modifyIndex ?? 0), took);
-      assert.deepEqual((await store.read<"kvKeys">({ kind: "kvKeys", prefix: "", separator: "/" }, anyhow)).answer, ["a/"]);
-      assert.deepEqual((await store.read<"kvGet">({ kind: "kvGet", key: "none" }, anyhow)).answer, undefined);
+      assert.deepEqual(await cas(result?.modifyIndex ?? 0), took);
+      assert.deepEqual((await store.read<"kvKeys">({ kind: "kvKeys", prefix: "", separator: "/" }, anyhow)).result, ["a/"]);
+      assert.deepEqual((await store.read<"kvGet">({ kind: "kvGet", key: "none" }, anyhow)).result, undefined);
 
       const page = {
         key: "a/b",
@@ -152,7 +152,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
       const quiet = await store.readShared(page, { minIndex: (await store.readShared(page)).meta.index, wait: 1000 });
       assert.equal(quiet.rendered.shown, "new");
       assert.deepEqual(await store.write(kv({ op: "deleteTree", prefix: "a/" })), took);
-      assert.deepEqual((await store.read<"kvList">({ kind: "kvList", prefix: "a/" }, anyhow)).answer, []);
+      assert.deepEqual((await store.read<"kvList">({ kind: "kvList", prefix: "a/" }, anyhow)).result, []);
 
       const created = await store.write({
         kind: "sessionCreate",
@@ -171,11 +171,11 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
       });
       const id = created.kind === "session" ? created.id : "";
       assert.deepEqual(await store.write(kv({ op: "acquire", key: "lock", value: utf8("me"), flags: 0, session: id })), took);
-      assert.equal((await store.read<"kvGet">({ kind: "kvGet", key: "lock" }, anyhow)).answer?.session, id);
+      assert.equal((await store.read<"kvGet">({ kind: "kvGet", key: "lock" }, anyhow)).result?.session, id);
       assert.equal(await store.renewSession(id), true);
-      const { answer: session } = await store.read<"session">({ kind: "session", id }, anyhow);
+      const { result: session } = await store.read<"session">({ kind: "session", id }, anyhow);
       assert.deepEqual([session?.lockDelay, session?.behavior, session?.ttl], [1000, "delete", "600s"]);
-      assert.equal((await store.read<"sessions">({ kind: "sessions" }, anyhow)).answer.length, 1);
+      assert.equal((await store.read<"sessions">({ kind: "sessions" }, anyhow)).result.length, 1);
       assert.deepEqual(await store.write({ kind: "sessionDestroy", id, now: 0 }), { kind: "done" });
       assert.equal(await store.renewSession(id), false);
       assert.deepEqual(await get("/v1/session/list"), []);
@@ -195,7 +195,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
         /"Node":"ours".*"Meta":\{"rack":"r1"\}.*"TaggedAddresses":\{"lan":\{"Address":"1.2.3.4","Port":5\}\}.*"Weights":\{"Passing":3,"Warning":1\}.*"Definition":\{"Interval":"10s","HTTP":"http:\/\/127.0.0.9\/","Header":\{"Accept":\["x"\]\}\}/,
       );
 
-      const { answer: instances } = await store.read<"checkedInstances">(
+      const { result: instances } = await store.read<"checkedInstances">(
         { kind: "checkedInstances", service: "web", passingOnly: true, tags: ["b"] },
         anyhow,
       );
@@ -203,32 +203,32 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
       const { node: _n, createIndex: _c, modifyIndex: _m, ...service } = instances[0]?.service ?? assert.fail("no instance");
       assert.deepEqual(service, web);
       assert.deepEqual(instances[0]?.checks[0]?.definition, check.definition);
-      const { answer: services } = await store.read<"services">({ kind: "services" }, anyhow);
+      const { result: services } = await store.read<"services">({ kind: "services" }, anyhow);
       assert.deepEqual(services, [
         { service: "consul", tags: [] },
         { service: "web", tags: ["a", "b"] },
       ]);
-      const { answer: here } = await store.read<"nodeServices">({ kind: "nodeServices", node: "ours" }, anyhow);
+      const { result: here } = await store.read<"nodeServices">({ kind: "nodeServices", node: "ours" }, anyhow);
       assert.deepEqual([here?.node.id, here?.services.map(({ id }) => id)], [registration.id, ["web1"]]);
-      const { answer: nodes } = await store.read<"nodes">({ kind: "nodes", filter: 'Meta.rack == "r1"' }, anyhow);
+      const { result: nodes } = await store.read<"nodes">({ kind: "nodes", filter: 'Meta.rack == "r1"' }, anyhow);
       assert.deepEqual(
         nodes.map(({ node }) => node),
         ["ours"],
       );
       assert.equal(
-        (await store.read<"serviceInstances">({ kind: "serviceInstances", service: "web" }, anyhow)).answer[0]?.service.port,
+        (await store.read<"serviceInstances">({ kind: "serviceInstances", service: "web" }, anyhow)).result[0]?.service.port,
         80,
       );
       assert.deepEqual(
-        (await store.read<"nodeChecks">({ kind: "nodeChecks", node: "ours" }, anyhow)).answer.map(({ checkId }) => checkId),
+        (await store.read<"nodeChecks">({ kind: "nodeChecks", node: "ours" }, anyhow)).result.map(({ checkId }) => checkId),
         ["service:web1"],
       );
-      assert.equal((await store.read<"checksInState">({ kind: "checksInState", state: "passing" }, anyhow)).answer.length, 2);
+      assert.equal((await store.read<"checksInState">({ kind: "checksInState", state: "passing" }, anyhow)).result.length, 2);
       assert.equal(
-        (await store.read<"serviceChecks">({ kind: "serviceChecks", service: "web" }, anyhow)).answer[0]?.serviceName,
+        (await store.read<"serviceChecks">({ kind: "serviceChecks", service: "web" }, anyhow)).result[0]?.serviceName,
         "web",
       );
-      const { answer: byAddress } = await store.read<"byAddress">({ kind: "byAddress", address: "1.2.3.4" }, anyhow);
+      const { result: byAddress } = await store.read<"byAddress">({ kind: "byAddress", address: "1.2.3.4" }, anyhow);
       assert.deepEqual(
         byAddress.services.map(({ service: { id } }) => id),
         ["web1"],
@@ -242,7 +242,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
       const done = await store.write({ kind: "txn", ops, now: 0 });
       assert.deepEqual(done.kind === "txn" ? done.results.map(({ on }) => on) : done, ["kv", "kv", "service"]);
       const read = await store.read<"txnRead">({ kind: "txnRead", ops: [ops[1] as TxnOp] }, anyhow);
-      assert.equal(read.answer.results.length, 1);
+      assert.equal(read.result.results.length, 1);
 
       await assert.rejects(store.read({ kind: "nodes", filter: "Foo == 3" }, anyhow), {
         message: 'rpc error making call: Failed to create boolean expression evaluator: Selector "Foo" is not valid',
@@ -256,7 +256,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
         await store.write({ kind: "deregister", node: "ours", serviceId: undefined, checkId: undefined, now: 0 }),
         { kind: "done" },
       );
-      assert.equal((await store.read<"nodes">({ kind: "nodes" }, anyhow)).answer.length, 1);
+      assert.equal((await store.read<"nodes">({ kind: "nodes" }, anyhow)).result.length, 1);
       const coordinate = { vec: [0, 0, 0, 0, 0, 0, 0, 1.5], error: 1.5, adjustment: 0, height: 1e-5 };
       assert.deepEqual(await store.write({ kind: "coordinates", updates: [{ node: "real", segment: "", coordinate }] }), {
         kind: "done",
@@ -301,8 +301,8 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
     const tell = () => log.join("\n") + output();
     try {
       await assert.rejects(store.read({ kind: "nodes" }, anyhow), { message: "No known Consul servers" });
-      const heard = { onMember: () => {}, onUserEvent: () => {}, onLeader: () => {} };
-      await cluster.start({ ...heard, onFullSyncNeeded: () => sync.syncFull() });
+      const listeners = { onMember: () => {}, onUserEvent: () => {}, onLeader: () => {} };
+      await cluster.start({ ...listeners, onFullSyncNeeded: () => sync.syncFull() });
       assert.equal(await cluster.api.join([lan], "lan"), 1);
       await eventually("we know who leads", () => cluster.api.leader() === address, tell);
       await eventually(

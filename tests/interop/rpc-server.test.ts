@@ -14,11 +14,11 @@ import { utf8 } from "../../core/types/bytes.ts";
 import { catalogOnly, catalogStore, cluster, testConfig } from "../core/endpoints/rpc-pair.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { insist, waitLimit } from "../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { checkFields, registration } from "../support/registration.ts";
 import { eventually, findPeer, freePort, type Peer, startPeer } from "./peers.ts";
 import { ownPool, realPorts } from "./ports.ts";
-import { withoutAcls } from "../../core/api/acl.ts";
+import { disabledAclApi } from "../../core/api/acl.ts";
 
 /** A loopback network that belongs to this process. */
 const { network } = await ownPortRange();
@@ -63,7 +63,7 @@ async function setUp(net: string): Promise<Setup> {
   let serverAddress = "";
   const endpoints = rpcEndpoints({
     ...catalogOnly,
-    acl: withoutAcls,
+    acl: disabledAclApi,
     ...ports,
     store: served.store,
     cluster: {
@@ -170,11 +170,11 @@ describe("a real Consul client agent under our server", { skip }, () => {
       assert.deepEqual(await json(get("/v1/health/service/none")), []);
 
       let index = (await get("/v1/health/service/web")).headers.get("x-consul-index");
-      const changed = insist(
+      const changed = waitFor(
         async () => {
-          const answer = await get(`/v1/health/service/web?index=${index}&wait=20s`);
-          index = answer.headers.get("x-consul-index");
-          const [{ Checks }] = (await answer.json()) as [{ Checks: { Status: string; Output: string }[] }];
+          const response = await get(`/v1/health/service/web?index=${index}&wait=20s`);
+          index = response.headers.get("x-consul-index");
+          const [{ Checks }] = (await response.json()) as [{ Checks: { Status: string; Output: string }[] }];
           return [Checks[2]?.Status, Checks[2]?.Output];
         },
         ([status]) => status !== "passing",
@@ -319,10 +319,10 @@ describe("a real Consul client agent under our server", { skip }, () => {
 });
 
 function servicesOf({ catalog }: Setup["served"]): { readonly known: boolean; readonly ids: readonly string[] } {
-  const found = catalog.evaluate<"nodeServices">({ kind: "nodeServices", node: "real" }).answer;
+  const found = catalog.evaluate<"nodeServices">({ kind: "nodeServices", node: "real" }).result;
   return { known: found?.node.taggedAddresses?.["wan_ipv4"] !== undefined, ids: found?.services.map(({ id }) => id) ?? [] };
 }
 
 function checksOf({ catalog }: Setup["served"]): readonly string[] {
-  return catalog.evaluate<"nodeChecks">({ kind: "nodeChecks", node: "real" }).answer.map(({ checkId }) => checkId);
+  return catalog.evaluate<"nodeChecks">({ kind: "nodeChecks", node: "real" }).result.map(({ checkId }) => checkId);
 }

@@ -79,7 +79,7 @@ const silence = 500;
  * Sends one datagram from `host`. Returns the decrypted answer, or undefined when none comes within
  * `wait` ms.
  */
-async function ask(
+async function send(
   host: string,
   to: { readonly host: string; readonly port: number },
   pack: (port: number) => Bytes,
@@ -173,9 +173,9 @@ describe("our pool with real serf agents and encryption", { skip }, () => {
             packPacket([encodeMessage(ping(sequence, port))], { checksum: true, compress: true, sealer: sealerOf(old) }),
         ];
         for (const [at, pack] of packers.entries()) {
-          const opened = await ask(host, to, (port) => pack(70 + at, port), waitLimit);
+          const opened = await send(host, to, (port) => pack(70 + at, port), waitLimit);
           const [ack] = opened?.messages ?? [];
-          assert.deepEqual([ack?.kind, (ack as Ack | undefined)?.sequence], ["ack", 70 + at], `${name} ${opened?.problems}`);
+          assert.deepEqual([ack?.kind, (ack as Ack | undefined)?.sequence], ["ack", 70 + at], `${name} ${opened?.errors}`);
         }
         const message: StreamMessage = ping(9, 0);
         const plain = finish(encodeStream(message, { sealer: sealerOf(), compress: false }));
@@ -204,7 +204,7 @@ describe("our pool with real serf agents and encryption", { skip }, () => {
         const ping: Ping = { kind: "ping", sequence: 1, node: name, origin: undefined };
         for (const sealer of [sealerOf(fresh), sealerOf()])
           assert.equal(
-            await ask(
+            await send(
               `${network}.83.3`,
               to,
               () => packPacket([encodeMessage(ping)], { checksum: false, compress: false, sealer }),
@@ -224,11 +224,11 @@ describe("our pool with real serf agents and encryption", { skip }, () => {
   it("the gossip pool and a Serf agent reject a join with a wrong key or none with the same error", async () => {
     const peer = await theirs("real", `${network}.84.1`, `-encrypt=${old}`);
     const own = await ownPool(`${network}.84.2`, { keyring: new Keyring([keyOf(old)]) });
-    const strangers = [
+    const outsiders = [
       await ownPool(`${network}.84.3`, { name: "wrong", keyring: new Keyring([keyOf(fresh)]) }),
       await ownPool(`${network}.84.4`, { name: "plain" }),
     ] as const;
-    const realStrangers = [
+    const realOutsiders = [
       await theirs("wrong-real", `${network}.84.5`, `-encrypt=${toBase64(keyOf(fresh))}`),
       await theirs("plain-real", `${network}.84.6`),
     ] as const;
@@ -239,12 +239,12 @@ describe("our pool with real serf agents and encryption", { skip }, () => {
       ];
       for (const [at, reason] of reasons.entries()) {
         for (const { host, port } of [peer, own.pool.local]) {
-          const refused = await (strangers[at] as (typeof strangers)[0]).pool
+          const refused = await (outsiders[at] as (typeof outsiders)[0]).pool
             .join([`${host}:${port}`])
             .then(() => "joined", messageOf);
           assert.equal(refused, `1 error occurred:\n\t* Failed to join ${host}: ${reason}\n\n`);
         }
-        const real = realStrangers[at] as (typeof realStrangers)[0];
+        const real = realOutsiders[at] as (typeof realOutsiders)[0];
         await assert.rejects(real.command("join", `${own.pool.local.host}:${own.pool.local.port}`));
         await eventually("theirs says why", () => real.output().includes(reason), real.output);
       }
@@ -254,8 +254,8 @@ describe("our pool with real serf agents and encryption", { skip }, () => {
       );
       assert.doesNotMatch(await peer.command("members"), /wrong|plain/);
     } finally {
-      for (const { pool } of [own, ...strangers]) await pool.stop();
-      for (const each of [peer, ...realStrangers]) await each.stop();
+      for (const { pool } of [own, ...outsiders]) await pool.stop();
+      for (const each of [peer, ...realOutsiders]) await each.stop();
     }
   });
 });

@@ -38,12 +38,12 @@ async function theirs(name: string, host: string, ...extra: readonly string[]): 
     ...extra,
   ]);
   const command = (verb: string, ...rest: readonly string[]) => runPeer(serf, [verb, `-rpc-addr=${rpc}`, ...rest]);
-  const answers = () =>
+  const isUp = () =>
     command("members").then(
       (printed) => printed.includes(name),
       () => false,
     );
-  await eventually(`${name} is up`, answers, peer.output);
+  await eventually(`${name} is up`, isUp, peer.output);
   return { ...peer, address, command };
 }
 
@@ -75,8 +75,8 @@ describe("our pool with real serf agents", { skip }, () => {
       await eventually("we hear of it", () => events.some((event) => event.kind === "user"), peer.output);
       await pool.userEvent("restart", utf8("now"), false);
       await eventually("they hear of it", () => peer.output().includes("restart"), peer.output);
-      const heard = events.flatMap((event) => (event.kind === "user" ? [`${event.name} ${text(event.payload)}`] : []));
-      assert.deepEqual(heard, ["deploy v1", "restart now"]);
+      const received = events.flatMap((event) => (event.kind === "user" ? [`${event.name} ${text(event.payload)}`] : []));
+      assert.deepEqual(received, ["deploy v1", "restart now"]);
     } finally {
       await pool.stop();
       await peer.stop();
@@ -119,17 +119,17 @@ describe("our pool with real serf agents", { skip }, () => {
     assert.ok("bytes" in decoded);
     const peer = await theirs("real", `${network}.74.1`, `-encrypt=${key}`);
     const { pool } = await ownPool(`${network}.74.2`, { keyring: new Keyring([decoded.bytes]) });
-    const stranger = await ownPool(`${network}.74.3`, { name: "stranger" });
+    const outsider = await ownPool(`${network}.74.3`, { name: "outsider" });
     try {
       assert.equal(await pool.join([peer.address]), 1);
       await eventually("they list us alive", async () => /ours\s+\S+\s+alive/.test(await peer.command("members")), peer.output);
-      await assert.rejects(stranger.pool.join([peer.address]), {
+      await assert.rejects(outsider.pool.join([peer.address]), {
         code: "rejected",
         message: `1 error occurred:\n\t* Failed to join ${network}.74.1: Remote state is encrypted and encryption is not configured\n\n`,
       });
     } finally {
       await pool.stop();
-      await stranger.pool.stop();
+      await outsider.pool.stop();
       await peer.stop();
     }
   });
@@ -170,7 +170,7 @@ describe("our pool with real serf agents", { skip }, () => {
       theirs("two", `${network}.75.2`, "-profile=lan", `-join=${address}`),
     ]);
     try {
-      const trouble = (): readonly string[] => [
+      const warnings = (): readonly string[] => [
         ...peers.flatMap((peer) =>
           peer
             .output()
@@ -185,11 +185,11 @@ describe("our pool with real serf agents", { skip }, () => {
       await eventually(
         "ten seconds without a doubt",
         async () => {
-          const before = trouble().length;
+          const before = warnings().length;
           await pause();
-          return trouble().length === before;
+          return warnings().length === before;
         },
-        () => trouble().join("\n"),
+        () => warnings().join("\n"),
       );
       assert.deepEqual(
         pool

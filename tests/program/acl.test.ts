@@ -7,7 +7,7 @@ import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { typeHere } from "../support/type-here.ts";
 
@@ -40,7 +40,7 @@ type Where = Parameters<typeof type>[1];
 const says = async (line: string, wanted: RegExp, where?: Where) => assert.match(await type(line, where), wanted);
 const does = (line: string, where?: Where) => says(line, /^0 /, where);
 const comesToSay = (line: string, wanted: RegExp, where?: Where) =>
-  insist(
+  waitFor(
     () => type(line, where),
     (said) => wanted.test(said),
   );

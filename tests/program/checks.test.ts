@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { needsDig, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 
@@ -113,7 +113,7 @@ describe("checks of a service defined in a file", () => {
     const told = (await checks())["heartbeat"];
     assert.deepEqual([told?.Status, told?.Output], ["passing", "alive"]);
     const expired = "TTL expired (last output before timeout follows): alive";
-    await insist(
+    await waitFor(
       async () => (await checks())["last-words"],
       (check) => check?.Status === "critical" && check.Output === expired,
     );

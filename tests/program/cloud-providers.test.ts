@@ -10,7 +10,7 @@ import { consulPath, RunningAgent, run, temporaryFolder } from "../support/progr
 describe("cloud providers in the program", () => {
   it("`consul discover` reaches EC2 through HTTP_PROXY, and the instance metadata service directly", async () => {
     // Loopback never goes through a proxy. 0.0.0.0 would, and also leads to this machine.
-    const ask = (proxy: number) => (metadata: number) =>
+    const discoverVia = (proxy: number) => (metadata: number) =>
       run(consulPath, ["discover", "provider=aws tag_key=role tag_value=server endpoint=http://ec2.example"], {
         env: {
           ...Object.fromEntries(
@@ -22,7 +22,7 @@ describe("cloud providers in the program", () => {
           HTTP_PROXY: `http://127.0.0.1:${proxy}`,
         },
       });
-    const { stdout, stderr } = await serving(ec2, (proxy) => serving(imds(2), ask(proxy)));
+    const { stdout, stderr } = await serving(ec2, (proxy) => serving(imds(2), discoverVia(proxy)));
     assert.deepEqual({ stdout, stderr }, { stdout: "10.0.0.1\n10.0.0.2\n10.0.0.3\n", stderr: "" });
   });
 

@@ -22,7 +22,7 @@ async function finish(stream: ByteStream, content: Uint8Array): Promise<void> {
   await stream.closeWrite();
 }
 
-async function ask(port: number, content: Uint8Array = utf8("hello")): Promise<Uint8Array> {
+async function send(port: number, content: Uint8Array = utf8("hello")): Promise<Uint8Array> {
   const stream = await dial(port);
   await finish(stream, content);
   return readAll(stream);
@@ -62,7 +62,7 @@ describe("consul connect proxy", () => {
 
   it("`consul connect proxy` forwards a large response after the caller half-closes", async () => {
     const content = randomBytes(8 << 20);
-    assert.ok(content.equals(await ask(toDb, content)), db.output() + web.output());
+    assert.ok(content.equals(await send(toDb, content)), db.output() + web.output());
   });
 
   it("`consul connect proxy` forwards the caller's data after the service half-closes", async () => {
@@ -78,7 +78,7 @@ describe("consul connect proxy", () => {
     const chunk = new Uint8Array(16 << 20);
     // Other connections serve as the clock: the sender is held if it loses against so many.
     const others = async () => {
-      for (let count = 0; count < 20; count++) await ask(toDb);
+      for (let count = 0; count < 20; count++) await send(toDb);
       return "held";
     };
     for (let sent = 0; near.write(chunk) || (await Promise.race([near.drained(), others()])) !== "held"; sent += chunk.length)
@@ -87,12 +87,12 @@ describe("consul connect proxy", () => {
   });
 
   it("`consul connect proxy` logs the name of an upstream without healthy instances", async () => {
-    await ask(toVault).catch(() => {});
+    await send(toVault).catch(() => {});
     await said(web, 'to=vault error="no healthy instances found"');
   });
 
   it("`consul connect proxy` sends no data to a server that impersonates the upstream", async () => {
-    assert.deepEqual(await believedServers(mesh, "vault", () => ask(toVault)), ["the true holder"]);
+    assert.deepEqual(await believedServers(mesh, "vault", () => send(toVault)), ["the true holder"]);
   });
 
   it("`consul connect proxy` follows changes of its upstreams, and keeps connections of unchanged listeners", async () => {
@@ -107,7 +107,7 @@ describe("consul connect proxy", () => {
   it("`consul connect proxy` rejects callers that an intention denies or that impersonate a service", async () => {
     behave = (stream) => finish(stream, utf8("secret"));
     await mesh.intend("*", "db", "deny");
-    assert.equal(await ask(toDb).then(text, () => ""), "");
+    assert.equal(await send(toDb).then(text, () => ""), "");
     await said(db, 'proxy.connect: authz call denied: service=db reason="Matched L4 intention: ');
     await mesh.intend("web", "db", "allow");
     assert.deepEqual(await believedCallers(mesh, dbPublic, () => served), ["the true holder", "another datacenter"]);

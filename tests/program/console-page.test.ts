@@ -43,13 +43,13 @@ describe("the built-in console", () => {
   });
 
   it("the web UI rejects PUT, assets of another version, and /ui/ when content_path is set", async () => {
-    const answers = await Promise.all([
+    const responses = await Promise.all([
       agent.request("PUT", "/ops/web/"),
       agent.request("GET", "/ops/web/~0/main.js"),
       agent.request("GET", "/ui/"),
     ]);
     assert.deepEqual(
-      answers.map(({ status }) => status),
+      responses.map(({ status }) => status),
       [405, 404, 404],
     );
   });

@@ -9,7 +9,7 @@ import { dataFormatFile } from "../../adapters/shared/data-format.ts";
 import { dataFormat } from "../../core/version.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const address = "127.0.114.1";
 const flags = (folder: string) => ["-server", "-bootstrap", "-node=sample", `-data-dir=${folder}`];
@@ -29,7 +29,7 @@ async function write(agent: RunningAgent, path: string, body: object | string, m
 }
 
 async function writeRecords(agent: RunningAgent, name: string, value: string): Promise<void> {
-  await agent.insist(["kv", "history", "-enable", `in/${name}`]);
+  await agent.retryConsul(["kv", "history", "-enable", `in/${name}`]);
   for (const version of ["first", value]) await write(agent, `kv/in/${name}`, version);
   await write(agent, "query", { Name: name, Service: { Service: "web" } }, "POST");
   await write(agent, "config", { Kind: "service-defaults", Name: name, Protocol: "tcp" });
@@ -46,7 +46,7 @@ async function recordSample(): Promise<void> {
     Number(((await agent.json("/v1/agent/self")) as { Stats: { raft: Record<string, string> } }).Stats.raft[name]);
   const written = await raftStat("applied_index");
   // A server takes the next snapshot only after further writes.
-  await insist(
+  await waitFor(
     () => write(agent, "kv/absent", "", "DELETE").then(() => raftStat("last_snapshot_index")),
     (index) => index >= written,
   );
@@ -66,7 +66,7 @@ describe("a data directory", () => {
     it(`a server reads a data directory of format ${format}, and marks it with the current format`, async () => {
       const folder = await unpackSample(format);
       const agent = await RunningAgent.start({ address, args: flags(folder) });
-      assert.equal((await agent.insist(["kv", "get", "-recurse"])).stdout, "in/log:later\nin/snapshot:earlier\n");
+      assert.equal((await agent.retryConsul(["kv", "get", "-recurse"])).stdout, "in/log:later\nin/snapshot:earlier\n");
       assert.deepEqual(Object.keys((await agent.json("/v1/agent/services")) as object), ["web"]);
       for (const path of ["/v1/query", "/v1/config/service-defaults", "/v1/connect/intentions"]) {
         const records = (await agent.json(path)) as { Name?: string; SourceName?: string }[];

@@ -80,8 +80,8 @@ describe("the library with the permissions of docs/guides/deno.md", () => {
         if (check?.Output) { console.log(check.Output); break; }
       }
       await agent.stop();`;
-    const refusal = 'Requires net access to "192.0.2.1:80", run again with the --allow-net flag';
-    assertPrints(await runModule(flagsFor("`createAgent` |"), source), refusal);
+    const rejection = 'Requires net access to "192.0.2.1:80", run again with the --allow-net flag';
+    assertPrints(await runModule(flagsFor("`createAgent` |"), source), rejection);
   });
 
   it("createAgent() with dataDir runs with the documented Deno permissions", async () => {

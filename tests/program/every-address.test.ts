@@ -19,7 +19,7 @@ describe("an agent with -client=0.0.0.0", needsDig, () => {
   // All of 127.0.0.0/8 belongs to a machine, although only one address is listed.
   for (const address of new Set([...listed, ...(process.platform === "linux" ? ["127.0.0.5", "127.1.2.3"] : [])]))
     it(`DNS bound to 0.0.0.0 answers a query to ${address} from that same address`, async () => {
-      const asked = await run("dig", [`@${address}`, "-p", `${agent.ports.dns}`, ...digTimeouts, "+short", "n1.node.consul"]);
-      assert.equal(asked.stdout, "127.0.0.1\n");
+      const result = await run("dig", [`@${address}`, "-p", `${agent.ports.dns}`, ...digTimeouts, "+short", "n1.node.consul"]);
+      assert.equal(result.stdout, "127.0.0.1\n");
     });
 });

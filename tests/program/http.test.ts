@@ -18,13 +18,13 @@ describe("the HTTP API of a running agent", () => {
     await agent.request("PUT", "/v1/kv/watched", "one");
     const first = await agent.request("GET", "/v1/kv/watched");
     const index = first.headers["x-consul-index"];
-    let answered = false;
+    let responded = false;
     const waiting = agent.request("GET", `/v1/kv/watched?index=${index}&wait=30s`).then((response) => {
-      answered = true;
+      responded = true;
       return response;
     });
     await agent.request("PUT", "/v1/kv/other", "x");
-    assert.equal(answered, false);
+    assert.equal(responded, false);
     await agent.request("PUT", "/v1/kv/watched", "two");
     const second = await waiting;
     assert.equal(JSON.parse(second.body)[0].Value, Buffer.from("two").toString("base64"));

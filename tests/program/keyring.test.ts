@@ -5,7 +5,7 @@
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 const old = "tbLJg26ZJyJ9pK3qhc9jig==";
@@ -22,14 +22,14 @@ const change = (agent: RunningAgent, method: string, key: string) =>
  * of a slow machine may take longer.
  */
 const changed = (agent: RunningAgent, method: string, key: string) =>
-  insist(
+  waitFor(
     () => change(agent, method, key),
     ({ status }) => status === 200,
   );
 
 /** Returns the keys of the WAN pool and of the LAN pool, each with its primary key first. */
 async function keys(agent: RunningAgent): Promise<readonly (readonly string[])[]> {
-  const { body } = await insist(
+  const { body } = await waitFor(
     () => agent.request("GET", "/v1/operator/keyring"),
     ({ status }) => status === 200,
   );

@@ -2,7 +2,7 @@
 import net from "node:net";
 import { after } from "node:test";
 import { encode } from "../../core/codec/msgpack.ts";
-import { encodeClaim, messageType } from "../../core/swim/wire.ts";
+import { encodePushNodeState, messageType } from "../../core/swim/wire.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent } from "../support/program.ts";
@@ -17,7 +17,7 @@ const attemptsMax = 3;
 /** The state of a member that knows members with these names. None of them exists. */
 function exchange(names: string): Bytes {
   const claims = Array.from({ length: members }, (_, at) =>
-    encodeClaim({
+    encodePushNodeState({
       name: `${names}-${at}`,
       address: Uint8Array.of(127, 1, at >> 8, at & 255),
       port: 9,

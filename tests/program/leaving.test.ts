@@ -5,7 +5,7 @@
 import { connect, type Socket } from "node:net";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 
 /**
@@ -30,14 +30,14 @@ async function waiting(agent: RunningAgent): Promise<number> {
  */
 async function untilWaiting(agent: RunningAgent, holds: (count: number) => boolean): Promise<void> {
   const events = await agent.request("GET", "/v1/event/list");
-  await insist(async () => {
+  await waitFor(async () => {
     await agent.request("GET", `/v1/event/list?index=${events.headers["x-consul-index"]}&wait=200ms`);
     return waiting(agent);
   }, holds);
 }
 
 /** Sends a request whose answer takes ten minutes. */
-function ask(agent: RunningAgent, target: string, header = ""): Promise<Socket> {
+function send(agent: RunningAgent, target: string, header = ""): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: agent.address, port: agent.ports.http, allowHalfOpen: true }, () => {
       socket.write(`GET ${target} HTTP/1.1\r\nHost: x\r\n${header}\r\n`, () => resolve(socket));
@@ -95,7 +95,7 @@ describe("HTTP clients that disconnect during blocking queries", () => {
       for (let round = 0; round < rounds; round++) {
         const sockets = await Promise.all(
           Array.from({ length: atOnce }, (_, at) =>
-            ask(agent, all[at % all.length] as string, headers[(at + round) % headers.length]),
+            send(agent, all[at % all.length] as string, headers[(at + round) % headers.length]),
           ),
         );
         if (round === 0) await untilWaiting(server, (count) => count > 0);
@@ -105,7 +105,7 @@ describe("HTTP clients that disconnect during blocking queries", () => {
       }
       await untilWaiting(server, (count) => count === 0);
       // All of the two hundred slots are free again.
-      const again = await Promise.all(Array.from({ length: 190 }, () => ask(agent, all[0] as string)));
+      const again = await Promise.all(Array.from({ length: 190 }, () => send(agent, all[0] as string)));
       for (const socket of again) {
         assert.equal(socket.closed, false);
         socket.destroy();

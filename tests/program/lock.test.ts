@@ -9,7 +9,7 @@ describe("consul lock with real processes", { concurrency: 5 }, () => {
   let agent: RunningAgent;
   before(async () => {
     agent = await RunningAgent.start({ args: ["-dev"] });
-    await agent.insist(["lock", "ready", "true"]);
+    await agent.retryConsul(["lock", "ready", "true"]);
   });
   after(() => agent?.stop());
 
@@ -45,7 +45,7 @@ describe("consul lock with real processes", { concurrency: 5 }, () => {
   it("consul lock stops its child and fails when the agent hangs", async () => {
     const hanging = await RunningAgent.start({ args: ["-dev"] });
     try {
-      await hanging.insist(["lock", "ready", "true"]);
+      await hanging.retryConsul(["lock", "ready", "true"]);
       using first = startLock(hanging, ["hanging", stubborn]);
       await first.working();
       hanging.signal("SIGSTOP");

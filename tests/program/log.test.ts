@@ -3,7 +3,7 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, freePorts, request, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 describe("the log of an agent", () => {
@@ -78,7 +78,7 @@ async function unreadAgent(kind: Output) {
   const ports = [`-http-port=${port}`, ...others.map((each, at) => `-${names[at]}-port=${each}`)];
   const started = unread(kind, ["agent", "-dev", "-log-level=trace", ...ports]);
   const get = (path: string): Promise<{ readonly status: number }> => request(port, "GET", path).catch(() => ({ status: 0 }));
-  await insist(
+  await waitFor(
     () => get("/v1/kv/?keys&consistent"),
     ({ status }) => status === 200,
   );
@@ -99,7 +99,7 @@ function unread(kind: Output, args: readonly string[]): { readonly child: ChildP
     return {
       end: new Promise((resolve) => reader.once("close", () => resolve(output))),
       said: (pattern) =>
-        insist(
+        waitFor(
           async () => output,
           (now) => pattern.test(now),
           (now) => now.slice(-2000),

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const writesMax = 1000;
 const check = (node: number, id: number) => ({ CheckID: `c${id}`, Name: "c", Output: `${node} ${id} ✓`.padEnd(3900, "x") });
@@ -32,12 +32,12 @@ describe("a server whose memory is full", () => {
       const args = ["-server", "-bootstrap", "-node=s", "-bind=127.0.0.1", `-data-dir=${folder}/data`];
       const start = () => RunningAgent.start({ args, env: { CONSUL_MEMORY_MIB: "200" } });
       let server = await start();
-      await server.insist(["kv", "put", "ready"]);
+      await server.retryConsul(["kv", "put", "ready"]);
       const client = await RunningAgent.start({
         args: ["-node=c", "-bind=127.0.0.1", `-data-dir=${folder}/client`, `-retry-join=127.0.0.1:${server.ports.serfLan}`],
         ready: /Consul agent running!/,
       });
-      await client.insist(["kv", "put", "ready"]);
+      await client.retryConsul(["kv", "put", "ready"]);
       const write = (agent: RunningAgent, number: number) => agent.request("PUT", `/v1/${add(number)[0]}`, add(number)[1]);
       let count = 0;
       while (count < writesMax && (await write(server, count)).status === 200) count++;
@@ -62,12 +62,12 @@ describe("a server whose memory is full", () => {
       server.signal("SIGKILL");
       await server.ended();
       server = await start();
-      await server.insist(["kv", "delete", "ready"]);
+      await server.retryConsul(["kv", "delete", "ready"]);
       for (let number = 0; number < count; number++) {
         const [method, path, body] = remove(number);
         assert.equal((await server.request(method, path, body)).status, 200);
       }
-      await insist(
+      await waitFor(
         () => write(server, 0),
         ({ status }) => status === 200,
       );

@@ -2,14 +2,14 @@
 import { hostname } from "node:os";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent } from "../support/program.ts";
 
 interface Shown {
   readonly Name: string;
   readonly Labels: Readonly<Record<string, string>>;
 }
-type Answer = Readonly<Record<"Gauges" | "Counters" | "Samples", readonly Shown[]>> & { readonly Timestamp: string };
+type MetricsResponse = Readonly<Record<"Gauges" | "Counters" | "Samples", readonly Shown[]>> & { readonly Timestamp: string };
 
 /**
  * A server that leads shows at least these metrics for an interval in which it received requests.
@@ -71,13 +71,13 @@ async function use(agent: RunningAgent): Promise<void> {
     await agent.request("GET", `/v1/${path}`);
 }
 
-async function metrics(agent: RunningAgent): Promise<Answer> {
+async function metrics(agent: RunningAgent): Promise<MetricsResponse> {
   return JSON.parse((await agent.request("GET", "/v1/agent/metrics")).body);
 }
 
-function names(answer: Answer): string[] {
+function names(response: MetricsResponse): string[] {
   return (["Gauges", "Counters", "Samples"] as const).flatMap((kind) =>
-    answer[kind].map(({ Name, Labels }) => `${kind} ${Name} ${Object.keys(Labels).sort().join(",")}`.trim()),
+    response[kind].map(({ Name, Labels }) => `${kind} ${Name} ${Object.keys(Labels).sort().join(",")}`.trim()),
   );
 }
 
@@ -102,12 +102,12 @@ describe("/v1/agent/metrics of a running agent", () => {
     const missing = (): readonly string[] => named.filter((name) => !seen.has(name));
     // An interval lasts ten seconds. If the machine stalls for that long, the next interval is
     // used.
-    await insist(
+    await waitFor(
       async () => {
         await use(agent);
-        const answer = await metrics(agent);
-        assert.match(answer.Timestamp, /^\d{4}-\d\d-\d\d \d\d:\d\d:\d0 \+0000 UTC$/);
-        for (const name of names(answer)) seen.add(name);
+        const response = await metrics(agent);
+        assert.match(response.Timestamp, /^\d{4}-\d\d-\d\d \d\d:\d\d:\d0 \+0000 UTC$/);
+        for (const name of names(response)) seen.add(name);
         // Nobody writes the key, so this query lasts as long as its wait time.
         const { headers } = await agent.request("GET", "/v1/kv/a");
         await agent.request("GET", `/v1/kv/a?index=${headers["x-consul-index"]}&wait=1s`);

@@ -8,7 +8,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { findPromtool } from "../support/peer.ts";
 import { root, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { tlsFiles } from "../support/tls-files.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 interface Query {
   readonly expr: string;
@@ -61,7 +61,7 @@ async function startFullAgent(hcl: string): Promise<RunningAgent> {
   const args = ["-dev", `-hcl=${hcl}`, `-config-file=${folder}/tls.json`];
   const agent = await RunningAgent.start({ args, env: { CONSUL_MEMORY_MIB: "200" } });
   let key = 0;
-  await insist(
+  await waitFor(
     () => agent.request("PUT", `/v1/kv/${key++}`, "x".repeat(500_000)),
     ({ status }) => status === 507,
   );
@@ -81,7 +81,7 @@ describe("the alert rules and the dashboard", () => {
       }
       return [...missing];
     };
-    await insist(scrape, ({ length }) => length === 0);
+    await waitFor(scrape, ({ length }) => length === 0);
   });
 
   it("the monitoring guide lists every Prometheus alert", () => {

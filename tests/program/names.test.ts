@@ -26,9 +26,9 @@ interface Kind {
 /** `NAME` in a line stands for the name. */
 function waysAt(url: string) {
   const send = async (method: string, path: string, body?: object): Promise<string> => {
-    const answer = await request(Number(new URL(url).port), method, `/v1/${path}`, body && JSON.stringify(body));
-    assert.equal(answer.status, 200, `${method} ${path}: ${answer.body}`);
-    return answer.body;
+    const response = await request(Number(new URL(url).port), method, `/v1/${path}`, body && JSON.stringify(body));
+    assert.equal(response.status, 200, `${method} ${path}: ${response.body}`);
+    return response.body;
   };
   const http = (line: string): Way => {
     const [method = "", path = ""] = line.split(" ");
@@ -152,8 +152,8 @@ async function checkName(kind: Kind, name: string): Promise<void> {
     await kind.create(name, "wanted");
     if (remove === kind.removals[0])
       for (const [at, read] of kind.reads.entries()) {
-        const answer = await read(name);
-        assert.ok(answer.includes("wanted") && !answer.includes("other"), `read ${at}: ${answer}`);
+        const response = await read(name);
+        assert.ok(response.includes("wanted") && !response.includes("other"), `read ${at}: ${response}`);
       }
     await remove(name);
     assert.deepEqual((await kind.names()).toSorted(), neighbours.toSorted());

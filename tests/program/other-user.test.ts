@@ -78,7 +78,7 @@ describe("another user of an agent's machine", needs, () => {
   it("another OS user can write none of the agent's files, and read only its PID file and CA certificate", async () => {
     await agent.request("PUT", "/v1/agent/service/register", JSON.stringify({ Name: "web", Check: { TTL: "1h" } }));
     await agent.request("PUT", "/v1/agent/check/pass/service:web");
-    await agent.insist(["snapshot", "save", join(folder, "backup.snap")]);
+    await agent.retryConsul(["snapshot", "save", join(folder, "backup.snap")]);
     // An operator or a volume may have made the directory, with the usual mode.
     chmodSync(data, 0o755);
     const names = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) => name !== "consul");

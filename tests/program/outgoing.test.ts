@@ -27,7 +27,7 @@ async function listening(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-function secureServer(who: "server" | "stranger"): https.Server {
+function secureServer(who: "server" | "outsider"): https.Server {
   const server = https.createServer({ cert: pem(`${who}.pem`), key: pem(`${who}.key.pem`) }, (_request, response) =>
     response.end(`I am the ${who}`),
   );
@@ -35,13 +35,13 @@ function secureServer(who: "server" | "stranger"): https.Server {
 }
 
 /** A proxy that answers plain requests itself, and leads every tunnel to `port`. */
-function proxyTo(port: number, asked: string[]): http.Server {
+function proxyTo(port: number, requests: string[]): http.Server {
   const proxy = http.createServer((request, response) => {
-    asked.push(`${request.method} ${request.url}`);
+    requests.push(`${request.method} ${request.url}`);
     response.end("by proxy");
   });
   proxy.on("connect", (request, near) => {
-    asked.push(`CONNECT ${request.url}`);
+    requests.push(`CONNECT ${request.url}`);
     const far = connect(port, "127.0.0.1", () => near.write("HTTP/1.1 200 Connection established\r\n\r\n"));
     far.on("error", () => near.destroy());
     near.on("error", () => far.destroy());
@@ -51,17 +51,17 @@ function proxyTo(port: number, asked: string[]): http.Server {
 }
 
 describe("outgoing HTTP requests of an agent", () => {
-  const [trusted, stranger] = [secureServer("server"), secureServer("stranger")];
-  const asked: string[] = [];
+  const [trusted, untrusted] = [secureServer("server"), secureServer("outsider")];
+  const requests: string[] = [];
   const authorities = temporaryFolder();
   let proxy: http.Server;
   let agent: RunningAgent;
-  let ports: { readonly trusted: number; readonly stranger: number; readonly proxy: number };
+  let ports: { readonly trusted: number; readonly untrusted: number; readonly proxy: number };
 
   before(async () => {
-    const [here, there] = [await listening(trusted), await listening(stranger)];
-    proxy = proxyTo(here, asked);
-    ports = { trusted: here, stranger: there, proxy: await listening(proxy) };
+    const [here, there] = [await listening(trusted), await listening(untrusted)];
+    proxy = proxyTo(here, requests);
+    ports = { trusted: here, untrusted: there, proxy: await listening(proxy) };
     copyFileSync(join(certificates, "ca.pem"), join(authorities, "company.pem"));
     agent = await RunningAgent.start({
       args: ["-dev", "-node=n1"],
@@ -76,7 +76,7 @@ describe("outgoing HTTP requests of an agent", () => {
     });
   });
   after(async () => {
-    for (const server of [trusted, stranger, proxy]) server.close();
+    for (const server of [trusted, untrusted, proxy]) server.close();
     await agent?.stop();
   });
 
@@ -98,15 +98,15 @@ describe("outgoing HTTP requests of an agent", () => {
   });
 
   it("an HTTPS check rejects a certificate from an unknown CA unless TLSSkipVerify is set", async () => {
-    const url = `https://127.0.0.1:${ports.stranger}/`;
+    const url = `https://127.0.0.1:${ports.untrusted}/`;
     assert.match(await outputOf(url, "critical"), /x509: certificate signed by unknown authority/);
-    assert.match(await outputOf(url, "passing", { TLSSkipVerify: true }), /I am the stranger$/);
+    assert.match(await outputOf(url, "passing", { TLSSkipVerify: true }), /I am the outsider$/);
   });
 
   it("an HTTP check of a remote host honors HTTP_PROXY and NO_PROXY, and uses CONNECT for HTTPS", async () => {
     assert.match(await outputOf("http://status.invalid/ok?x=1", "passing"), /Output: by proxy$/);
     assert.match(await outputOf("https://server.dc1.consul/", "passing"), /Output: I am the server$/);
-    assert.deepEqual([...new Set(asked)], ["GET http://status.invalid/ok?x=1", "CONNECT server.dc1.consul:443"]);
+    assert.deepEqual([...new Set(requests)], ["GET http://status.invalid/ok?x=1", "CONNECT server.dc1.consul:443"]);
     assert.match(await outputOf("http://direct.invalid/", "critical"), /lookup direct\.invalid/);
   });
 
@@ -120,6 +120,6 @@ describe("outgoing HTTP requests of an agent", () => {
   it("the CLI reaches a remote agent through HTTP_PROXY", async () => {
     const env = { HTTP_PROXY: `127.0.0.1:${ports.proxy}`, CONSUL_HTTP_ADDR: "consul.invalid:8500" };
     const { stdout } = await run(consulPath, ["kv", "get", "a"], { env });
-    assert.ok(asked.includes("GET http://consul.invalid:8500/v1/kv/a"), `${asked.join()}: ${stdout}`);
+    assert.ok(requests.includes("GET http://consul.invalid:8500/v1/kv/a"), `${requests.join()}: ${stdout}`);
   });
 });

@@ -165,11 +165,11 @@ const unnamed: Plugin = { setup() {} };
     assert.equal(code, 0, stderr);
   });
 
-  for (const [place, guide] of Object.entries({
+  for (const [location, guide] of Object.entries({
     "the client guide": examples("docs/guides/client.md").join("\n"),
     "the embedding guide": embedding.find((code) => code.includes("createClient")) as string,
   }))
-    it(`the proconsul/client examples in ${place} compile and print the documented output`, async () => {
+    it(`the proconsul/client examples in ${location} compile and print the documented output`, async () => {
       writeFileSync(join(app, "guide.ts"), guide);
       compile("guide.ts");
       await using agent = await createAgent();

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 /** A session ends at twice its TTL, in seconds. */
 const ttl = 5;
@@ -81,8 +81,8 @@ describe("a server whose wall clock is set", { skip: !libfaketime && "libfaketim
       const begun = performance.now();
       await put(`session/destroy/${old.ID}`);
       writeFileSync(file, `+${seconds}`);
-      await insist(shownOffset, (offset) => Math.abs(offset - seconds * 1000) < 60_000);
-      await insist(
+      await waitFor(shownOffset, (offset) => Math.abs(offset - seconds * 1000) < 60_000);
+      await waitFor(
         () => put(`kv/${seconds}?acquire=${next.ID}`),
         (isTaken) => isTaken === true,
       );

@@ -19,20 +19,20 @@ const connections = 48;
  * On each connection. With yamux, they fit into the window of a stream, and a busy machine answers
  * them before the agent misses an answer to its keep-alive.
  */
-const questions = 1500;
+const requestCount = 1500;
 
 interface Pipeline {
   readonly name: string;
   readonly port: keyof Ports;
   /** Bytes that are sent before the questions. */
   readonly opening?: Bytes;
-  readonly question: Bytes;
+  readonly request: Bytes;
   /** Each answer has at least this many bytes. */
-  readonly answerBytesMin: number;
+  readonly responseBytesMin: number;
 }
 
 /** "web.service.consul", type SRV, with its length before it. */
-function dnsQuestion(): Bytes {
+function dnsQuery(): Bytes {
   const labels = ["web", "service", "consul"].flatMap((label) => [label.length, ...utf8(label)]);
   const packet = [0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, ...labels, 0, 0, 33, 0, 1];
   return Uint8Array.of(0, packet.length, ...packet);
@@ -44,32 +44,32 @@ const frame = (type: number, flags: number, stream: number, length: number): Byt
   Uint8Array.of(0, type, 0, flags, 0, 0, 0, stream, 0, 0, 0, length);
 
 const pipelines: readonly Pipeline[] = [
-  { name: "requests", port: "http", question: utf8("GET /v1/kv/none HTTP/1.1\r\nHost: a\r\n\r\n"), answerBytesMin: 100 },
-  { name: "TCP queries", port: "dns", question: dnsQuestion(), answerBytesMin: 40 },
-  { name: "plain RPC calls", port: "server", opening: Uint8Array.of(firstByte.consul), question: call, answerBytesMin: 40 },
+  { name: "requests", port: "http", request: utf8("GET /v1/kv/none HTTP/1.1\r\nHost: a\r\n\r\n"), responseBytesMin: 100 },
+  { name: "TCP queries", port: "dns", request: dnsQuery(), responseBytesMin: 40 },
+  { name: "plain RPC calls", port: "server", opening: Uint8Array.of(firstByte.consul), request: call, responseBytesMin: 40 },
   {
     name: "RPC calls in a yamux stream",
     port: "server",
     opening: concat([Uint8Array.of(firstByte.multiplexV2), frame(1, 1, 1, 0)]),
-    question: concat([frame(0, 0, 1, call.length), call]),
-    answerBytesMin: 40,
+    request: concat([frame(0, 0, 1, call.length), call]),
+    responseBytesMin: 40,
   },
   {
     name: "yamux pings",
     port: "server",
     opening: Uint8Array.of(firstByte.multiplexV2),
-    question: frame(2, 1, 0, 1),
-    answerBytesMin: 12,
+    request: frame(2, 1, 0, 1),
+    responseBytesMin: 12,
   },
 ];
 
 /** Sends the questions as fast as the agent takes them, and reads the answers. */
-function ask(port: number, pipeline: Pipeline): Promise<void> {
-  const { opening = new Uint8Array(0), question, answerBytesMin } = pipeline;
-  const all = new Uint8Array(questions * question.length);
-  for (let at = 0; at < all.length; at += question.length) all.set(question, at);
+function send(port: number, pipeline: Pipeline): Promise<void> {
+  const { opening = new Uint8Array(0), request, responseBytesMin } = pipeline;
+  const all = new Uint8Array(requestCount * request.length);
+  for (let at = 0; at < all.length; at += request.length) all.set(request, at);
   return new Promise((resolve, reject) => {
-    let left = questions * answerBytesMin;
+    let left = requestCount * responseBytesMin;
     const socket = net.connect(port, "127.0.0.1");
     socket.on("data", (chunk) => {
       left -= chunk.length;
@@ -99,10 +99,10 @@ describe("event loop blocking by pipelined requests", needsTurnMeter, () => {
   for (const pipeline of pipelines) {
     it(`pipelined ${pipeline.name} on the ${pipeline.port} port do not block the event loop`, async () => {
       const turns: number[] = [];
-      const askAll = async (): Promise<void> => {
-        await Promise.all(Array.from({ length: connections }, () => ask(agent.ports[pipeline.port], pipeline)));
+      const sendAll = async (): Promise<void> => {
+        await Promise.all(Array.from({ length: connections }, () => send(agent.ports[pipeline.port], pipeline)));
       };
-      do turns.push(await meter.longest(askAll));
+      do turns.push(await meter.longest(sendAll));
       while (Math.min(...turns) > turnMax && turns.length < attemptsMax);
       assert.ok(Math.min(...turns) <= turnMax, `turns of ${turns.join(", ")} ms each time`);
     });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { NotifySocket } from "../support/notify-socket.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { assertIgnored, plantIn } from "../support/planted-folder.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
@@ -46,7 +46,7 @@ describe("the process of an agent", () => {
 
   it("SIGUSR1 makes the agent print its metrics, and leaves no debugger port open", async () => {
     // The last complete interval has no counter if it ended in the middle of the start.
-    await insist(
+    await waitFor(
       async () => {
         agent.signal("SIGUSR1");
         await agent.request("PUT", "/v1/kv/counted", "");
@@ -55,7 +55,7 @@ describe("the process of an agent", () => {
       (output) => output.includes("][C] "),
     );
     await agent.said(/^\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d [+-]\d{4} \w+\]\[C\] 'consul\.[\w.-]+': Count: \d+ .*Sum: \d+\.\d{3}/m);
-    await insist(
+    await waitFor(
       () => isListening(debuggerPort),
       (listens) => !listens,
     );

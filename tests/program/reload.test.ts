@@ -6,7 +6,7 @@ import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 
 interface Check {
@@ -79,22 +79,22 @@ describe("reload and restart with services from config files and from the API", 
 
   it("a restarting agent's first successful HTTP and DNS responses already include its persisted services", async () => {
     /** "" as long as the agent gives no answer or an error. */
-    const ask = (path: string) => (): Promise<string> =>
+    const send = (path: string) => (): Promise<string> =>
       agent.request("GET", path).then(
         ({ status, body }) => (status === 500 ? "" : body),
         () => "",
       );
-    const surfaces: readonly (readonly [name: string, ask: () => Promise<string>, shows: RegExp])[] = [
-      ["local services", ask("/v1/agent/services"), /"api"/],
-      ["local checks", ask("/v1/agent/checks"), /"service:api"/],
-      ["local health", ask("/v1/agent/health/service/id/api"), /"ServiceID": ?"api"/],
-      ["catalog", ask("/v1/catalog/service/api"), /"api"/],
-      ["stale catalog", ask("/v1/catalog/service/api?stale"), /"api"/],
+    const surfaces: readonly (readonly [name: string, send: () => Promise<string>, shows: RegExp])[] = [
+      ["local services", send("/v1/agent/services"), /"api"/],
+      ["local checks", send("/v1/agent/checks"), /"service:api"/],
+      ["local health", send("/v1/agent/health/service/id/api"), /"ServiceID": ?"api"/],
+      ["catalog", send("/v1/catalog/service/api"), /"api"/],
+      ["stale catalog", send("/v1/catalog/service/api?stale"), /"api"/],
       ["DNS", async () => /status: N[\s\S]*/.exec(await agent.dig("api.service.consul", "SRV"))?.[0] ?? "", /ANSWER SECTION/],
     ];
     await agent.stop();
     const first = surfaces.map(async ([name, act, shows]) => {
-      const said = await insist(act, (answer) => answer !== "");
+      const said = await waitFor(act, (response) => response !== "");
       assert.match(said, shows, name);
     });
     agent = await RunningAgent.start({ args, ports: agent.ports });

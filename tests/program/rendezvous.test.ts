@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, freePorts, request, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { startRendezvous } from "../support/rendezvous-host.ts";
 import { until } from "../support/until.ts";
@@ -46,7 +46,7 @@ describe("consul rendezvous", () => {
     const audit = host.output();
     for (const node of "abc") assert.match(audit, new RegExp(`"event":"join".*"node":"${node}".*"from":"127.0.0.1"`));
     await first.said(/Cannot register at the rendezvous server/, beforeLoss);
-    await first.insist(["kv", "put", "still", "here"]);
+    await first.retryConsul(["kv", "put", "still", "here"]);
 
     host = await startRendezvous(directory, flags);
     const embedded = (node_name: string, keys: string, role: object) =>
@@ -57,7 +57,7 @@ describe("consul rendezvous", () => {
     await until<unknown[]>(first, "/v1/catalog/nodes", ({ length }) => length === 4);
     await using other = await embedded("other", `infrastructure=you/other token=${otherToken}`, { bootstrap: true });
     await using thief = await embedded("thief", `infrastructure=me/infrastructure token=${otherToken}`, { bootstrap: true });
-    const [ofOther, ofThief] = await insist(
+    const [ofOther, ofThief] = await waitFor(
       async () => [other, thief].map(({ api }) => api.discovered()[0]),
       ([found, refused]) => found?.error === "" && /for another infrastructure/.test(refused?.error ?? ""),
     );
@@ -93,9 +93,9 @@ describe("consul rendezvous", () => {
     test.after(() => host.stop("SIGKILL"));
     const socket = connect(Number(new URL(host.url).port), "127.0.0.1");
     socket.write("PUT / HTTP/1.1\r\nHost: meet\r\nContent-Length: 1000000\r\n\r\n");
-    const [answer] = await once(socket, "data");
+    const [response] = await once(socket, "data");
     socket.destroy();
-    assert.match(String(answer), /^HTTP\/1.1 413 /);
+    assert.match(String(response), /^HTTP\/1.1 413 /);
   });
 
   it("`consul rendezvous` fails to start with swapped TLS certificate and key files", async () => {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { Group, until } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 
 describe("repairs from the command line", () => {
@@ -25,7 +25,7 @@ describe("repairs from the command line", () => {
     return `${code} ${stdout}${stderr}`;
   };
   const shows = (line: string, wanted: RegExp, at = server) =>
-    insist(
+    waitFor(
       () => type(line, at),
       (said) => wanted.test(said),
     );
@@ -89,7 +89,7 @@ describe("repairs from the command line", () => {
       const last = await group.follower();
       await until<unknown[]>(last.ports.http, "/v1/catalog/nodes?stale", (nodes) => nodes.length === 3);
       for (const other of group.others(last)) await group.kill(other);
-      await insist(
+      await waitFor(
         () => last.agent.json("/v1/status/leader"),
         (leader) => leader === "",
       );

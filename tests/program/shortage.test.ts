@@ -7,12 +7,12 @@ import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 
 const descriptorsMax = 300;
-const strangers = ["127.0.41.1", "127.0.41.2", "127.0.41.3", "127.0.41.4"];
+const clientHosts = ["127.0.41.1", "127.0.41.2", "127.0.41.3", "127.0.41.4"];
 /** Together they are several times as many as the agent has descriptors. */
 const connectionsEach = 100;
 /** Each write fills a part of the log, so that the agent has to open new files all the time. */
@@ -28,8 +28,8 @@ function open(port: number, localAddress: string): Promise<Socket> {
 }
 
 /** Returns the agent's answer to a new client that asks for the leader. Empty if there is none. */
-async function ask(port: number, stranger: string): Promise<string> {
-  const socket = await open(port, stranger).catch(() => undefined);
+async function send(port: number, clientHost: string): Promise<string> {
+  const socket = await open(port, clientHost).catch(() => undefined);
   if (socket === undefined) return "";
   let said = "";
   socket.on("data", (chunk) => (said += chunk));
@@ -49,9 +49,9 @@ describe("a server with 300 file descriptors, and unauthenticated callers with 1
     chmodSync(command, 0o755);
     agent = await RunningAgent.start({ command, args: ["-server", "-bootstrap", "-bind=127.0.0.1", `-data-dir=${folder}/data`] });
     const { http, dns, server, serfLan } = agent.ports;
-    for (const stranger of strangers)
+    for (const clientHost of clientHosts)
       for (const port of [http, dns, server, serfLan])
-        sockets.push(...(await Promise.all(Array.from({ length: connectionsEach }, () => open(port, stranger)))));
+        sockets.push(...(await Promise.all(Array.from({ length: connectionsEach }, () => open(port, clientHost)))));
   });
   after(async () => {
     for (const socket of sockets) socket.destroy();
@@ -60,8 +60,8 @@ describe("a server with 300 file descriptors, and unauthenticated callers with 1
 
   it("a server whose file descriptors are exhausted by idle connections still accepts another client's writes", async () => {
     // On Deno, the listener has to be replaced first, which takes a second.
-    await insist(
-      () => ask(agent.ports.http, "127.0.0.1"),
+    await waitFor(
+      () => send(agent.ports.http, "127.0.0.1"),
       (said) => said.includes(" 200 OK"),
     );
     assert.match(agent.output, /Closing connections, because too few file descriptors are left/);
@@ -82,12 +82,12 @@ describe("a server with 300 file descriptors, and unauthenticated callers with 1
         return socket.closed ? undefined : closed;
       }),
     );
-    for (const stranger of strangers) {
-      const answer = await insist(
-        () => ask(agent.ports.http, stranger),
+    for (const clientHost of clientHosts) {
+      const response = await waitFor(
+        () => send(agent.ports.http, clientHost),
         (said) => said.includes(" 200 OK"),
       );
-      assert.match(answer, /"127\.0\.0\.1:\d+"/);
+      assert.match(response, /"127\.0\.0\.1:\d+"/);
     }
   });
 });

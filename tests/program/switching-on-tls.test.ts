@@ -7,7 +7,7 @@ import { after, before } from "node:test";
 import tls from "node:tls";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { freePorts, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
 
@@ -24,8 +24,8 @@ describe("enabling TLS on a running cluster", () => {
   const configure = (at: number, keys: object) => writeFileSync(join(folder, `${at}.json`), JSON.stringify(keys));
   const reload = async (at: number, keys: object): Promise<void> => {
     configure(at, { ...files[at], ...keys });
-    const answer = await agents[at]?.request("PUT", "/v1/agent/reload");
-    assert.equal(answer?.status, 200, answer?.body);
+    const response = await agents[at]?.request("PUT", "/v1/agent/reload");
+    assert.equal(response?.status, 200, response?.body);
   };
 
   before(async () => {
@@ -69,7 +69,7 @@ describe("enabling TLS on a running cluster", () => {
       for (const round of [{}, { verify_outgoing: true, verify_server_hostname: true }, verifyAll]) {
         for (const at of roles.keys()) await reload(at, round);
         const before = [...counts];
-        await insist(
+        await waitFor(
           async () => counts,
           (now) => now.every((count, at) => count > (before[at] ?? 0) + 10),
         );

@@ -26,7 +26,7 @@ describe("consul tls init", () => {
     const agents = await Promise.all([start("s1", first), start("s2", second), start("client", third)]);
     try {
       for (const agent of agents) assert.match(agent.output, /Gossip: true, TLS-Outgoing: true, TLS-Incoming: true/);
-      await agents[2].insist(["kv", "put", "a", "secret"]);
+      await agents[2].retryConsul(["kv", "put", "a", "secret"]);
 
       cpSync(join(cwd, "consul-tls/cli/ca.pem"), join(cwd, "trusted/below/ca.pem"));
       const env = {

@@ -197,8 +197,8 @@ describe("event loop blocking by large requests", needsTurnMeter, () => {
         await register(agent, "large", 0, turns.length + 1);
         turns.push(
           await meter.longest(async () => {
-            const answer = await act(agent);
-            if (answer !== undefined) assert.equal(answer.status, status);
+            const response = await act(agent);
+            if (response !== undefined) assert.equal(response.status, status);
           }),
         );
       } while (Math.min(...turns) > turnMax && turns.length < attemptsMax);

@@ -6,7 +6,7 @@ import { after, before, type TestContext } from "node:test";
 import { lookUp } from "../support/dns.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { freePorts, missingProgram, RunningAgent, temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const srv = "1 1 80 a.eu.example.com.node.dc1.consul.";
 const existing = [
@@ -71,9 +71,9 @@ async function startUnbound(test: TestContext, agent: RunningAgent) {
   const child = spawn("unbound", ["-d", "-c", join(folder, "unbound.conf")], { stdio: "ignore" });
   test.after(() => child.kill("SIGKILL"));
   const resolver = { address: "127.0.0.1", ports: { dns } };
-  await insist(
+  await waitFor(
     () => lookUp(resolver, "localhost").catch(() => undefined),
-    (answer) => answer !== undefined,
+    (response) => response !== undefined,
   );
   return resolver;
 }
@@ -99,10 +99,10 @@ describe("Unbound with strict minimisation of query names", { skip: missingProgr
       ["PUT", "catalog/register", { Node: "b.Example.ORG", Address: "192.0.2.2" }],
       ["POST", "query", { Name: "near.web.EU", Service: { Service: "web" } }],
     ] as const) {
-      const answer = await server.request(method, `/v1/${path}`, JSON.stringify(body));
-      assert.equal(answer.status, 200, answer.body);
+      const response = await server.request(method, `/v1/${path}`, JSON.stringify(body));
+      assert.equal(response.status, 200, response.body);
     }
-    await insist(() => lookUp(agents.client, "web.service.consul"), Array.isArray);
+    await waitFor(() => lookUp(agents.client, "web.service.consul"), Array.isArray);
   });
   after(() => Promise.all(Object.values(agents).map((agent) => agent.stop())));
 

@@ -14,7 +14,7 @@ import {
   registerRecordedClient,
   rpcRecording,
 } from "../support/recordings.ts";
-import { insist, waitLimit } from "../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
 /** The recorded requests for certificates name this trust domain. */
 const connect = { ca_config: { cluster_id: "4509dfc4-d5d7-4d58-056e-4c07d990a69b" } };
@@ -73,7 +73,7 @@ describe("the recorded calls of Consul 1.21", () => {
       await replay.http(client.fetch, [exchange]);
       if (exchange.request.path !== "/v1/agent/service/register") continue;
       const counts = () => Promise.all(["/v1/agent/services", "/v1/catalog/services?filter=Node==c"].map(count));
-      await insist(counts, ([local, synced]) => local === synced);
+      await waitFor(counts, ([local, synced]) => local === synced);
     }
     replay.finish();
   });
@@ -130,7 +130,7 @@ describe("the recorded calls of Consul 1.21", () => {
   it("PUT /v1/agent/force-leave with ?wan does not match members of the LAN pool", async () => {
     await using server = (await recordedServer()).server;
     await using _client = await recordedClient(server);
-    await insist(
+    await waitFor(
       async () => (await server.fetch("/v1/agent/members", { headers })).text(),
       (text) => text.includes('"Name":"c"'),
     );

@@ -6,7 +6,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { Replay, recordedServer, recording, recordingPath } from "../support/recordings.ts";
 import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { temporaryFolder } from "../support/system.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 type Checks = Record<string, { Type: string; Output: string; Status: string }>;
 const headers = { "X-Consul-Token": "root" };
@@ -58,7 +58,7 @@ describe("the data directory of a client agent", () => {
         const replay = new Replay(intended);
         const compare = (step: string, theirs: unknown, ours: unknown) =>
           replay.compare(step, comparable(theirs), comparable(ours));
-        const checks = await insist(
+        const checks = await waitFor(
           () => get("agent/checks") as Promise<Checks>,
           (all) => all["ttl-expired"]?.Output !== "",
         );
@@ -66,7 +66,7 @@ describe("the data directory of a client agent", () => {
         compare("services", services, await get("agent/services"));
         compare("checks", withoutResults(recording(`${folder}/agent-checks`)), withoutResults(checks));
         const isSynced = (node: unknown) => Object.keys(Object(node).Services ?? {}).length === Object.keys(services).length;
-        compare("catalog", recording(`${folder}/catalog-node`), await insist(() => get("catalog/node/c"), isSynced));
+        compare("catalog", recording(`${folder}/catalog-node`), await waitFor(() => get("catalog/node/c"), isSynced));
         replay.finish();
       }
       for (const inner of ["services", "checks", "checks/state"])

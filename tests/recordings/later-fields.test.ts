@@ -3,7 +3,7 @@ import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { recordedClient, recordedServer } from "../support/recordings.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const Locality = { Region: "eu", Zone: "a" };
 const proxy = {
@@ -50,7 +50,7 @@ describe("service fields added after Consul 1.8", () => {
         Node: { Locality: unknown };
         Service: typeof later;
       }[];
-    for (const { Node, Service } of await insist(read, (instances) => instances.length === 3)) {
+    for (const { Node, Service } of await waitFor(read, (instances) => instances.length === 3)) {
       assert.deepEqual(Node.Locality, Locality);
       assert.deepEqual({ ...Service, ...later }, Service);
     }

@@ -7,8 +7,8 @@ import { Unpacker } from "../../core/rpc/packed.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { finish } from "../../core/types/steps.ts";
 import type { Query, QueryOf } from "../../core/catalog/model/queries.ts";
-import { configEntryRoutine, intentionRoutine } from "../../plugins/connect/config-entries.ts";
-import { Rig } from "../core/agent/acl/rig.ts";
+import { configEntryRoutine, intentionReplicationRoutine } from "../../plugins/connect/config-entries.ts";
+import { Fixture } from "../core/agent/acl/fixture.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import {
   type Exchange,
@@ -20,7 +20,7 @@ import {
   Replay,
   rpcRecording,
 } from "../support/recordings.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { settle } from "../support/virtual-clock.ts";
 
 const ofMesh = /^(?:ConfigEntry|Intention|DiscoveryChain)\.|^Internal\.\w+Upstreams/;
@@ -86,7 +86,7 @@ describe("a sidecar", () => {
       const { path } = step.request;
       // The catalog gets a registration a moment later.
       if (path.startsWith("/v1/catalog/service/"))
-        await insist(
+        await waitFor(
           async () => (await server.fetch(path, { headers: { "X-Consul-Token": "root" } })).text(),
           (text) => text.includes("protocol"),
         );
@@ -103,10 +103,10 @@ describe("a secondary datacenter", () => {
       ...call,
       during: answered_during ?? call.during,
     }));
-    const placeOf = ({ during, method }: RecordedCall) =>
+    const orderOf = ({ during, method }: RecordedCall) =>
       2 * secondarySteps.findIndex(({ name }) => name === during) + Number(method === "ConfigEntry.ListAll");
     return replayCalls(
-      calls.sort((left, right) => placeOf(left) - placeOf(right)),
+      calls.sort((left, right) => orderOf(left) - orderOf(right)),
       secondarySteps,
       new Replay(),
     );
@@ -163,7 +163,7 @@ describe("a secondary datacenter", () => {
       const isAtPrimary = step.name?.startsWith("primary");
       const wanted = await listed(primary);
       if (!isAtPrimary)
-        await insist(
+        await waitFor(
           () => listed(secondary),
           (got) => got === wanted,
         );
@@ -178,39 +178,39 @@ describe("a secondary datacenter", () => {
     const reply = Buffer.concat(
       [Number(count) + 1, "exported-services", { Name: "default" }, ...others].map((value) => encode(value)),
     );
-    const rig = new Rig();
+    const fixture = new Fixture();
     const logged: unknown[] = [];
     let rounds = 0;
     const primary = {
       async read(query: Query) {
-        if (query.kind !== "configEntries") return { answer: undefined };
+        if (query.kind !== "configEntries") return { result: undefined };
         const fields = finish(configEntries.unpack?.(new Unpacker(reply), query) as never);
         rounds++;
-        return { answer: configEntries.decodeAnswer(new Fields(decode(encode(fields as never))), query), meta: { index: 1 } };
+        return { result: configEntries.decodeResult(new Fields(decode(encode(fields as never))), query), meta: { index: 1 } };
       },
       readShared: async () => {},
     };
     const options = {
-      clock: rig.clock,
+      clock: fixture.clock,
       config: { datacenter: "dc2", acl: { primaryDatacenter: "dc1" } },
       tokens: { get: () => "" },
-      store: rig.store,
-      raft: rig.store,
+      store: fixture.store,
+      raft: fixture.store,
       datacenters: { store: () => primary },
       logger: { log: (_level: string, _message: string, fields: object) => logged.push(fields) },
     } as never;
-    const routines = [configEntryRoutine(options), intentionRoutine(options)];
+    const routines = [configEntryRoutine(options), intentionReplicationRoutine(options)];
     for (const routine of routines) routine.start?.();
     await settle();
-    const { lastIndex } = rig.catalog;
-    await rig.clock.advance(2000);
+    const { lastIndex } = fixture.catalog;
+    await fixture.clock.advance(2000);
     for (const routine of routines) routine.stop?.();
     assert.ok(rounds > 2);
-    assert.equal(rig.catalog.lastIndex, lastIndex, "a later round writes nothing");
+    assert.equal(fixture.catalog.lastIndex, lastIndex, "a later round writes nothing");
     assert.deepEqual(logged, [{ kind: "exported-services" }]);
     const query: QueryOf<"configEntries"> = { kind: "configEntries", entryKinds: ["mesh", "service-defaults"] };
-    assert.equal(rig.catalog.evaluate<"configEntries">(query).answer.length, 2);
-    const rules = rig.catalog.evaluate({ kind: "intentions" }).answer.map(({ source, action }) => `${source.name} ${action}`);
+    assert.equal(fixture.catalog.evaluate<"configEntries">(query).result.length, 2);
+    const rules = fixture.catalog.evaluate({ kind: "intentions" }).result.map(({ source, action }) => `${source.name} ${action}`);
     assert.deepEqual(rules, ["api allow", "intruder deny", "l7 deny"]);
   });
 });

@@ -56,24 +56,24 @@ function withoutServers(exchanges: readonly Exchange[]): readonly Exchange[] {
 }
 
 describe("a recorded snapshot", () => {
-  for (const [name, refusal] of Object.entries(dropped)) {
+  for (const [name, rejection] of Object.entries(dropped)) {
     it(`Consul snapshot ${name} restores to the recorded responses, also after another save and restore`, async () => {
       const path = recordingPath(`snapshots/${name}.snap`);
       const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: "root", agent: "root" } };
       await using server = await createAgent({
-        config: { node_name: "restored", acl, restore: path, restore_partial: refusal !== undefined },
+        config: { node_name: "restored", acl, restore: path, restore_partial: rejection !== undefined },
       });
       const restore = (body: BodyInit) => server.fetch("/v1/snapshot", { method: "PUT", headers, body });
-      const expectAnswers = async (): Promise<void> => {
+      const expectResponses = async (): Promise<void> => {
         const replay = new Replay(differences[name]);
         await replay.http(server.fetch, withoutServers(httpRecording(`snapshots/${name}.answers`)));
         replay.finish();
       };
-      if (refusal !== undefined) assert.match(await (await restore(new Uint8Array(readFileSync(path)))).text(), refusal);
+      if (rejection !== undefined) assert.match(await (await restore(new Uint8Array(readFileSync(path)))).text(), rejection);
       const saved = await (await server.fetch("/v1/snapshot", { headers })).arrayBuffer();
-      await expectAnswers();
+      await expectResponses();
       assert.equal(await (await restore(saved)).text(), "");
-      await expectAnswers();
+      await expectResponses();
     });
   }
 });

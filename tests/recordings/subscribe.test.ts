@@ -12,11 +12,11 @@ import { createAgent } from "../support/embedded.ts";
 import { connectTo, type Decoded, GrpcClient, messagesIn, subscribePath, viewOf } from "../support/grpc.ts";
 import { assert, describe, itWithCleanup as it, type Cleanup } from "../support/harness.ts";
 import { flag, frame, framesIn, frameType, Http2Peer, preface } from "../support/http2-peer.ts";
-import { Likeness, withoutEmpty } from "../support/likeness.ts";
+import { ResponseDiff, withoutEmpty } from "../support/response-diff.ts";
 import { type Exchange, httpRecording, recordedClient, recordedServer, recording } from "../support/recordings.ts";
 import { createRuntime } from "../support/this-runtime.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 type Agent = Awaited<ReturnType<typeof createAgent>>;
 
@@ -44,7 +44,7 @@ const intended: readonly (readonly [RegExp, string])[] = [
 interface Recorded {
   readonly headers: Decoded;
   readonly messages: Decoded[];
-  readonly answer: Decoded;
+  readonly responseHeaders: Decoded;
   isCancelled: boolean;
 }
 
@@ -74,13 +74,14 @@ class StreamReplay {
     if (from === "client") await this.#send(conn, Buffer.from(hex, "hex"));
     const streams = this.#connections.get(conn)?.streams;
     for (const { type, stream: id, headers, messages = [] } of frames) {
-      if (from === "client" && type === "HEADERS") streams?.set(id, { headers, messages: [], answer: {}, isCancelled: false });
+      if (from === "client" && type === "HEADERS")
+        streams?.set(id, { headers, messages: [], responseHeaders: {}, isCancelled: false });
       const stream = streams?.get(id);
       if (stream === undefined) continue;
       stream.isCancelled ||= type === "RST_STREAM";
       if (from === "client") Object.assign(stream.headers, ...messages);
       else {
-        Object.assign(stream.answer, headers);
+        Object.assign(stream.responseHeaders, headers);
         stream.messages.push(...messages.flatMap(Object.values));
       }
     }
@@ -112,24 +113,24 @@ class StreamReplay {
     for (const { peer, streams } of this.#connections.values())
       for (const [id, stream] of streams) {
         if (stream.isCancelled || this.#skips(stream)) continue;
-        const faults = () => this.#faults(stream, peer.stream(id));
+        const mismatches = () => this.#mismatches(stream, peer.stream(id));
         await peer.until(
-          () => faults().length === 0,
-          () => `stream ${id} differs: ${JSON.stringify(faults())}`,
+          () => mismatches().length === 0,
+          () => `stream ${id} differs: ${JSON.stringify(mismatches())}`,
         );
       }
   }
 
-  #faults({ headers, answer, messages }: Recorded, live: ReturnType<Http2Peer["stream"]>) {
+  #mismatches({ headers, responseHeaders, messages }: Recorded, live: ReturnType<Http2Peer["stream"]>) {
     const path: string = headers[":path"];
     const type = path === subscribePath ? "Event" : `${path.split("/").at(-1)}Response`;
     // Consul answers when a config entry changes. We wait on, because nothing can be exported.
     const blocks = headers["min-query-index"] !== undefined && headers["max-query-time"] !== "1s";
-    const recorded = blocks ? comparable(path, {}, []) : comparable(path, answer, messages);
+    const recorded = blocks ? comparable(path, {}, []) : comparable(path, responseHeaders, messages);
     const ours = comparable(path, live.headers, messagesIn(type, live.body));
-    return new Likeness()
+    return new ResponseDiff()
       .compare("", withoutEmpty(recorded), withoutEmpty(ours))
-      .filter((fault) => !intended.some(([pattern]) => pattern.test(fault.path.slice(1))));
+      .filter((mismatch) => !intended.some(([pattern]) => pattern.test(mismatch.path.slice(1))));
   }
 
   /** Makes the change of a recorded exchange. */
@@ -181,9 +182,9 @@ async function replay(test: Cleanup, name: string, scene: Scene = {}): Promise<v
     await streams.take(event);
     const step = event.begin ?? event.note;
     if (step === undefined) continue;
-    const ending = events.slice(at).find(({ end }) => end === step)?.http;
+    const finalResponse = events.slice(at).find(({ end }) => end === step)?.http;
     const given = await scene.steps?.(step, server);
-    for (const exchange of given ?? (ending === undefined ? [] : [ending])) {
+    for (const exchange of given ?? (finalResponse === undefined ? [] : [finalResponse])) {
       const { method, path } = exchange.request;
       // The other requests have become the calls that are sent here.
       if (method === "GET" || path.includes("transfer-leader")) continue;
@@ -225,7 +226,7 @@ describe("the recorded gRPC calls of Consul 1.21", () => {
         const second = await createAgent({ config: { node_name: "s2", bootstrap: false, retry_join: [server.joinAddress] } });
         test.after(() => second.stop());
         const voters = async () => (await json(server, "/v1/operator/raft/configuration"))["Servers"] as Decoded[];
-        await insist(voters, (servers) => servers.filter(({ Voter }) => Voter).length === 2);
+        await waitFor(voters, (servers) => servers.filter(({ Voter }) => Voter).length === 2);
         return [];
       },
     }));
@@ -248,7 +249,7 @@ describe("the recorded gRPC calls of Consul 1.21", () => {
         const [{ Addr, Port }] = (await json(server, "/v1/agent/members?wan=1")) as [Decoded];
         const other = await createAgent({ config: { node_name: "o", datacenter: "dc2", retry_join_wan: [`${Addr}:${Port}`] } });
         test.after(() => other.stop());
-        await insist(
+        await waitFor(
           async () => (await server.fetch("/v1/catalog/service/consul?dc=dc2")).text(),
           (text) => text.includes('"o"'),
         );

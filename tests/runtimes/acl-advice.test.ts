@@ -2,11 +2,11 @@
 import { after, before } from "node:test";
 import type { ClusterHandle } from "../../adapters/compose/cluster/cluster.ts";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
-import { anonymous } from "../../core/acl/acl.ts";
+import { anonymousToken } from "../../core/acl/acl.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { typeHere } from "../support/type-here.ts";
 
 async function send(agent: AgentHandle, token: string, request: string, body?: object) {
@@ -70,7 +70,10 @@ describe("ACL explain and suggest on a client with two servers", () => {
   it("GET /v1/acl/suggest shows the anonymous token's denials to a management token, but not anonymously", async () => {
     await send(client, "", "GET /v1/kv/customers/ann");
     assert.equal((await send(client, "", "GET /v1/acl/suggest")).status, 403);
-    assert.match((await send(client, managementSecret, `GET /v1/acl/suggest?accessor=${anonymous.accessor}`)).text, /customers/);
+    assert.match(
+      (await send(client, managementSecret, `GET /v1/acl/suggest?accessor=${anonymousToken.accessor}`)).text,
+      /customers/,
+    );
     const { stdout } = await type(managementSecret, "suggest -accessor-id=anonymous");
     assert.match(stdout, /customers/);
     assert.match(stdout, /Everybody has the permissions of the anonymous token/);
@@ -123,11 +126,11 @@ describe("a secondary datacenter without token replication", () => {
     try {
       const grant = (more: object) => make(primary, "token", { ServiceIdentities: [{ ServiceName: "web" }], ...more });
       const [global, unused, local] = [await grant({}), await grant({}), await grant({ Local: true })];
-      const question = { Resource: "service", Segment: "web", Access: "write" };
+      const request = { Resource: "service", Segment: "web", Access: "write" };
       const authorize = (secret: string, query = "") =>
-        send(secondary, secret, `POST /v1/internal/acl/authorize${query}`, [question]);
-      const allowed = JSON.stringify([{ ...question, Allow: true }]);
-      await insist(
+        send(secondary, secret, `POST /v1/internal/acl/authorize${query}`, [request]);
+      const allowed = JSON.stringify([{ ...request, Allow: true }]);
+      await waitFor(
         () => authorize(global.SecretID),
         ({ status }) => status === 200,
       );

@@ -83,8 +83,8 @@ describe("ACL records", () => {
         writeFileSync(file, "999");
         await assert.rejects(call("PUT bootstrap"), /500 Invalid bootstrap reset index \(specified 999/);
         writeFileSync(file, `${first["CreateIndex"]}\n`);
-        const rivals = await Promise.allSettled([call("PUT bootstrap"), call("PUT bootstrap")]);
-        assert.deepEqual(rivals.map(({ status }) => status).sort(), ["fulfilled", "rejected"]);
+        const attempts = await Promise.allSettled([call("PUT bootstrap"), call("PUT bootstrap")]);
+        assert.deepEqual(attempts.map(({ status }) => status).sort(), ["fulfilled", "rejected"]);
         assert.equal(existsSync(file), false);
         assert.equal((await call<unknown[]>("GET tokens")).length, 3);
       },
@@ -157,7 +157,7 @@ describe("ACL records", () => {
     withAgent(async (call) => {
       const id = crypto.randomUUID();
       const login = await trustedLogin(call, "m", { BindType: "role", BindName: "missing" });
-      const refusals = [
+      const rejections = [
         ["PUT token", { Description: "x".repeat(600_000) }, /413 /],
         ["PUT token", { ServiceIdentities: Array(1001).fill({ ServiceName: "a" }) }, /the limit is 1000/],
         ["PUT token", { AccessorID: id, SecretID: id }, /must differ/],
@@ -167,7 +167,7 @@ describe("ACL records", () => {
         ["POST login", { ...login, Meta: { a: "x".repeat(5000) } }, /at most 4096/],
         ["POST login", login, /403 Permission denied/],
       ] as const;
-      for (const [line, body, refusal] of refusals) await assert.rejects(call(line, body), refusal);
+      for (const [line, body, rejection] of rejections) await assert.rejects(call(line, body), rejection);
     }));
 
   it("GET /v1/acl/token/self falls back to the agent's default token, but POST /v1/acl/logout does not", () =>

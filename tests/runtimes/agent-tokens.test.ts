@@ -10,7 +10,7 @@ import { testAuthority } from "../support/certificates.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { tlsFiles } from "../support/tls-files.ts";
 
 const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
@@ -26,20 +26,20 @@ async function cluster(change: object = {}) {
   const tls = { ...files, verify_incoming: true, verify_server_hostname: true, auto_encrypt: { allow_tls: true } };
   // With a disk, writes take long enough for requests to overlap.
   const server = await createAgent({ dataDir: join(folder, "first"), config: { node_name: "first", acl, ...tls, ...change } });
-  const ask = (method: string, path: string, body?: object, token = management) =>
+  const send = (method: string, path: string, body?: object, token = management) =>
     server.fetch(`/v1/${path}`, { method, headers: { "X-Consul-Token": token }, body: body ? JSON.stringify(body) : null });
   const json = async (method: string, path: string, body?: object, token?: string) =>
-    (await ask(method, path, body, token)).json();
+    (await send(method, path, body, token)).json();
   return {
     folder,
     files,
     server,
-    ask,
+    send,
     json,
     joinCode: async (usesMax = 1) => (await joinCodesAt(server, management).create({ usesMax })).code,
     uses: async () => (await joinCodesAt(server, management).list()).flatMap(({ UsedBy }) => UsedBy),
     revoke: async (secret: string) =>
-      ask("DELETE", `acl/token/${(await json("GET", "acl/token/self", undefined, secret)).AccessorID}`),
+      send("DELETE", `acl/token/${(await json("GET", "acl/token/self", undefined, secret)).AccessorID}`),
     async [Symbol.asyncDispose]() {
       await server.stop();
       rmSync(folder, { recursive: true });
@@ -57,7 +57,7 @@ describe("the token of a join code", () => {
   it("the agent token from a join code may write only its own node", async () => {
     await using at = await cluster();
     const token = await tokenFor(await at.joinCode(), "web");
-    const status = async (method: string, path: string, body?: object) => (await at.ask(method, path, body, token)).status;
+    const status = async (method: string, path: string, body?: object) => (await at.send(method, path, body, token)).status;
     const register = (Node: string, more = {}) => status("PUT", "catalog/register", { Node, Address: "10.0.0.9", ...more });
     assert.equal(await register("web"), 200);
     const others = [register("first"), register("web2"), register("web", { Service: { Service: "db" } })];
@@ -68,7 +68,7 @@ describe("the token of a join code", () => {
   it("a join code issues no token for a node name that is taken or invalid, and consumes no use", async () => {
     await using at = await cluster();
     const code = await at.joinCode(2);
-    await at.ask("PUT", "catalog/register", { Node: "External", Address: "10.0.0.9" });
+    await at.send("PUT", "catalog/register", { Node: "External", Address: "10.0.0.9" });
     await tokenFor(code, "asleep");
     for (const name of ["first", "FIRST", "external", "External", "asleep", "Asleep"])
       await assert.rejects(tokenFor(code, name), /already has a node or an agent token named/, name);
@@ -104,15 +104,15 @@ describe("the token of a join code", () => {
   it("the agent token from a join code can be updated and cloned despite a node name that Consul rejects", async () => {
     await using at = await cluster();
     const token = await at.json("GET", "acl/token/self", undefined, await tokenFor(await at.joinCode(), "Web.example.com"));
-    const put = async (change: object) => (await at.ask("PUT", `acl/token/${token.AccessorID}`, { ...token, ...change })).status;
+    const put = async (change: object) => (await at.send("PUT", `acl/token/${token.AccessorID}`, { ...token, ...change })).status;
     assert.equal(await put({ ServiceIdentities: [{ ServiceName: "web" }] }), 200);
-    assert.equal((await at.ask("PUT", `acl/token/${token.AccessorID}/clone`, {})).status, 200);
+    assert.equal((await at.send("PUT", `acl/token/${token.AccessorID}/clone`, {})).status, 200);
     assert.notEqual(await put({ NodeIdentities: [{ NodeName: "Other.example.com", Datacenter: "dc1" }] }), 200);
   });
 
   it("creating a join code requires acl:write when acl.issue_agent_tokens is on", async () => {
     await using at = await cluster();
-    await at.ask("PUT", "acl/policy", { Name: "operator", Rules: 'operator = "write" keyring = "read"' });
+    await at.send("PUT", "acl/policy", { Name: "operator", Rules: 'operator = "write" keyring = "read"' });
     const { SecretID: token } = await at.json("PUT", "acl/token", { Policies: [{ Name: "operator" }] });
     await using client = await createAgent({
       joinCode: await at.joinCode(),
@@ -133,7 +133,7 @@ describe("a join code under TLS and ACLs", () => {
     assert.deepEqual(await at.uses(), []);
     const { cert_file, key_file } = at.files;
     await using second = await createAgent({ config: { ...config, cert_file, key_file }, dataDir });
-    await insist(async () => second.api.tokens.get("agent"), Boolean);
+    await waitFor(async () => second.api.tokens.get("agent"), Boolean);
     assert.notEqual(second.api.tokens.get("agent"), at.server.api.tokens.get("agent"));
     assert.equal((await second.fetch("/v1/kv/a")).status, 403);
     const { tls, autoEncrypt } = second.config;
@@ -162,10 +162,10 @@ describe("a server that issues agent tokens", () => {
   it("a server with issue_agent_tokens replaces its own deleted token, and keeps it from anonymous HTTP reads", async () => {
     await using at = await cluster();
     const own = async () => at.server.api.tokens.get("dns");
-    const before = await insist(own, Boolean);
+    const before = await waitFor(own, Boolean);
     assert.deepEqual(await (await at.server.fetch("/v1/catalog/nodes")).json(), []);
     await at.revoke(before);
-    const after = await insist(own, (secret) => secret !== before);
+    const after = await waitFor(own, (secret) => secret !== before);
     assert.deepEqual((await at.json("GET", "acl/token/self", undefined, after)).NodeIdentities, [
       { NodeName: "first", Datacenter: "dc1" },
     ]);

@@ -5,7 +5,7 @@ import { aclApi } from "../support/acl-api.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { registration, serviceFields } from "../support/registration.ts";
 
 const health = "health/service/web?cached";
@@ -41,8 +41,8 @@ async function start(config: NonNullable<CreateClusterOptions["config"]>) {
 
 describe("the cache of a client agent", () => {
   it("a client agent's cache follows changes, and serves ?cached and DNS after its server dies", async () => {
-    await using rig = await start({ dns_config: { use_cache: true }, performance: { rpc_hold_timeout: "100ms" } });
-    const { server, get, lookUp, register } = rig;
+    await using fixture = await start({ dns_config: { use_cache: true }, performance: { rpc_hold_timeout: "100ms" } });
+    const { server, get, lookUp, register } = fixture;
     const [first, second] = [await get(health), await get(health)];
     assert.deepEqual([first.cache, first.age], ["MISS", null]);
     assert.deepEqual(second, { ...first, cache: "HIT", age: "0" });
@@ -53,10 +53,10 @@ describe("the cache of a client agent", () => {
     // The tag makes the answers so long that they are decoded in turns.
     await register("10.0.0.2", ["x".repeat(300_000)]);
     assert.match((await waiting).body, /10\.0\.0\.2/);
-    await insist(lookUp, (found) => found === "10.0.0.2 10.0.0.2");
+    await waitFor(lookUp, (found) => found === "10.0.0.2 10.0.0.2");
 
     await server.kill();
-    const old = await insist(
+    const old = await waitFor(
       () => get(health),
       ({ age }) => age !== "0",
     );
@@ -67,33 +67,33 @@ describe("the cache of a client agent", () => {
   });
 
   it("a client agent's cache is per token, and follows policy changes and token deletion", async () => {
-    await using rig = await start({ acl: { ...aclConfig.acl, token_ttl: "10ms" } });
-    const { server, client, get } = rig;
+    await using fixture = await start({ acl: { ...aclConfig.acl, token_ttl: "10ms" } });
+    const { server, client, get } = fixture;
     const call = aclApi((path, init) => server.fetch(path, init));
     const { ID } = await call("PUT policy", {
       Name: "p",
       Rules: 'node "n" { policy = "read" } service "web" { policy = "read" }',
     });
     const { AccessorID, SecretID: token } = await call("PUT token", { Policies: [{ ID }] });
-    const ask = () => get(health, token);
+    const send = () => get(health, token);
     const fetched = () => client.api.cache.fetch("a", { token }, async () => "").then(({ isHit }) => isHit, String);
     for (let round = 0; round < 2; round++) {
-      assert.match((await ask()).body, /10\.0\.0\.1/);
+      assert.match((await send()).body, /10\.0\.0\.1/);
       assert.deepEqual(JSON.parse((await get(health)).body), []);
       assert.equal(await fetched(), round === 1);
     }
     await call(`PUT policy/${ID}`, { Name: "p", Rules: "" });
-    await insist(ask, ({ body }) => body.trim() === "[]");
-    await insist(fetched, (isHit) => isHit === false);
+    await waitFor(send, ({ body }) => body.trim() === "[]");
+    await waitFor(fetched, (isHit) => isHit === false);
     await call(`DELETE token/${AccessorID}`);
-    await insist(ask, ({ status }) => status === 403);
-    await insist(fetched, (said) => String(said).includes("ACL not found"));
+    await waitFor(send, ({ status }) => status === 403);
+    await waitFor(fetched, (said) => String(said).includes("ACL not found"));
   });
 
   it("?cached bypasses the agent cache when http_config.use_cache is off", async () => {
-    await using rig = await start({ http_config: { use_cache: false } });
+    await using fixture = await start({ http_config: { use_cache: false } });
     for (const path of [health, "catalog/datacenters?cached"]) {
-      const { status, cache } = await rig.get(path);
+      const { status, cache } = await fixture.get(path);
       assert.deepEqual([status, cache], [200, null]);
     }
   });
@@ -101,8 +101,8 @@ describe("the cache of a client agent", () => {
 
 describe("a materialized view at a client agent", () => {
   it("a client's materialized health view returns the server's response byte for byte, also for long lists", async () => {
-    await using rig = await start({});
-    const { server, client, reply } = rig;
+    await using fixture = await start({});
+    const { server, client, reply } = fixture;
     for (const count of [1, 200]) {
       const service = { ...serviceFields("web"), meta: {}, tags: ["a"] };
       await Promise.all(Array.from({ length: count }, (_, at) => server.store.write(registration(`m${at}`, { service }))));
@@ -119,15 +119,15 @@ describe("a materialized view at a client agent", () => {
       [{ dns_config: { max_stale: "59s" } }, "blocking-query"],
       [{ use_streaming_backend: false }, "blocking-query"],
     ] as const) {
-      await using rig = await start(config);
-      assert.equal(await rig.lookUp(), "10.0.0.1 10.0.0.1");
-      assert.equal((await rig.reply(rig.client, "")).backend, backend);
+      await using fixture = await start(config);
+      assert.equal(await fixture.lookUp(), "10.0.0.1 10.0.0.1");
+      assert.equal((await fixture.reply(fixture.client, "")).backend, backend);
     }
   });
 
   it("a materialized view is shared with another token only while that token may read everything", async () => {
-    await using rig = await start({ acl: aclConfig.acl });
-    const { server, client, reply } = rig;
+    await using fixture = await start({ acl: aclConfig.acl });
+    const { server, client, reply } = fixture;
     const call = aclApi((path, init) => server.fetch(path, init));
     const everything = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
     const { ID } = await call("PUT policy", { Name: "p", Rules: everything });
@@ -143,8 +143,8 @@ describe("a materialized view at a client agent", () => {
 
   it("a materialized view stops serving a token that is restricted or deleted, under either default policy", async () => {
     for (const policy of ["deny", "allow"]) {
-      await using rig = await start({ acl: { ...aclConfig.acl, default_policy: policy, down_policy: "allow" } });
-      const { server, client, reply } = rig;
+      await using fixture = await start({ acl: { ...aclConfig.acl, default_policy: policy, down_policy: "allow" } });
+      const { server, client, reply } = fixture;
       const call = aclApi((path, init) => server.fetch(path, init));
       const everything = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
       await reply(client, "index=1", managementSecret);
@@ -155,16 +155,16 @@ describe("a materialized view at a client agent", () => {
         assert.equal((await reply(client, "", token)).backend, "streaming");
         if (denied === undefined) await call(`DELETE token/${AccessorID}`);
         else await call(`PUT policy/${ID}`, { Name, Rules: `${everything} ${denied} { policy = "deny" }` });
-        const answer = await reply(client, "stale", token);
-        assert.doesNotMatch(answer.body, /10\.0\.0\.1/);
-        assert.equal(answer.status, (await reply(server, "stale", token)).status);
+        const response = await reply(client, "stale", token);
+        assert.doesNotMatch(response.body, /10\.0\.0\.1/);
+        assert.equal(response.status, (await reply(server, "stale", token)).status);
       }
     }
   });
 
   it("a materialized view's index ignores ACL-hidden instances, and deleting its token ends reads with 403", async () => {
-    await using rig = await start({ acl: aclConfig.acl });
-    const { server, client, reply } = rig;
+    await using fixture = await start({ acl: aclConfig.acl });
+    const { server, client, reply } = fixture;
     const call = aclApi((path, init) => server.fetch(path, init));
     const { ID } = await call("PUT policy", {
       Name: "p",

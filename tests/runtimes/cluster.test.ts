@@ -4,9 +4,9 @@ import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { Plugin } from "../../core/plugin/plugin.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
-const becomes = (ask: () => Promise<unknown>, wanted: unknown) => insist(ask, (got) => got === wanted);
+const becomes = (read: () => Promise<unknown>, wanted: unknown) => waitFor(read, (got) => got === wanted);
 const put = (agent: AgentHandle, body: string) =>
   becomes(async () => (await agent.fetch("/v1/kv/a", { method: "PUT", body })).status, 200);
 const stale = async (agent: AgentHandle) => (await agent.fetch("/v1/kv/a?raw&stale")).text();
@@ -109,9 +109,9 @@ describe("createCluster", () => {
 describe("createAgent", () => {
   it("createAgent() accepts a discover-only plugin, and resolves once the client has found a server", async () => {
     await using server = await createAgent({ config: { node_name: "a" } });
-    const answers = [[], []];
+    const responses = [[], []];
     await using client = await createAgent({
-      plugins: [{ name: "late", discover: () => answers.pop() ?? [server.joinAddress!] }],
+      plugins: [{ name: "late", discover: () => responses.pop() ?? [server.joinAddress!] }],
       config: { node_name: "b", server: false, retry_join: ["provider=late"], retry_interval: "50ms" },
     });
     assert.equal((await client.fetch("/v1/catalog/nodes")).status, 200);

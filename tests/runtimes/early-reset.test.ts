@@ -2,7 +2,7 @@
  * The system forgets the address of a client that has reset its connection, but not its request.
  */
 import { execFileSync } from "node:child_process";
-import { Admission } from "../../adapters/node-api/admission.ts";
+import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
@@ -11,7 +11,7 @@ import { silent } from "../support/raft-driver.ts";
 import { name } from "../support/this-runtime.ts";
 
 /** Halts this process meanwhile, so that the server accepts the connection only after the reset. */
-function askAndReset(port: number): void {
+function sendAndReset(port: number): void {
   const request = JSON.stringify("PUT / HTTP/1.1\r\nHost: x\r\n\r\n");
   const script = `import { connect } from "node:net"; const socket = connect(${port}, "127.0.0.1"); socket.write(${request}, () => socket.resetAndDestroy());`;
   const flags = { node: ["--input-type=module", "--eval"], bun: ["--eval"], deno: ["eval"] }[name] as readonly string[];
@@ -21,7 +21,7 @@ function askAndReset(port: number): void {
 describe("an HTTP client that resets its connection at once", () => {
   it("the HTTP server does not mistake a TCP client that resets before accept for a Unix socket client", async () => {
     const hosts = new Set<string>();
-    const listener = await createHttpServer(createClock(), silent, new Admission(() => undefined, { log() {} })).serve({
+    const listener = await createHttpServer(createClock(), silent, new ConnectionAdmission(() => undefined, { log() {} })).serve({
       at: { host: "127.0.0.1", port: 0 },
       fetch: () => assert.fail("`direct` answers all"),
       direct({ from }) {
@@ -32,7 +32,7 @@ describe("an HTTP client that resets its connection at once", () => {
     });
     try {
       assert.ok("port" in listener.local);
-      askAndReset(listener.local.port);
+      sendAndReset(listener.local.port);
       await (await fetch(`http://127.0.0.1:${listener.local.port}/`)).text();
       assert.deepEqual([...hosts], ["127.0.0.1"]);
     } finally {

@@ -42,7 +42,7 @@ describe("createAgent", () => {
         },
       });
     const cookies: [string, string][] = ["a=1", "b=2"].map((cookie) => ["Set-Cookie", cookie]);
-    const answers: Readonly<Record<string, (agentUrl: string) => Response | Promise<Response>>> = {
+    const responses: Readonly<Record<string, (agentUrl: string) => Response | Promise<Response>>> = {
       whole: () => new Response("sent", { status: 201, headers: [["Content-Length", "4"], ...cookies] }),
       stream: () => new Response(chunks(), { headers: { "Content-Type": "text/plain" } }),
       proxied: (agentUrl) => fetch(`${agentUrl}/v1/status/peers`),
@@ -54,7 +54,7 @@ describe("createAgent", () => {
           path: "/standard/",
           methods: ["GET"],
           streams: (_method, query) => query === "stream",
-          handle: ({ rest }) => answers[rest]!(agent.url!),
+          handle: ({ rest }) => responses[rest]!(agent.url!),
         }),
     };
     await using agent = await createAgent({ plugins: [plugin] });
@@ -93,7 +93,7 @@ describe("createAgent", () => {
           key: "test web",
           query,
           options: { consistency: "default" },
-          render: (answer) => ({ ports: answer.map(({ service }) => service.port) }),
+          render: (result) => ({ ports: result.map(({ service }) => service.port) }),
         },
         { minIndex, wait: 10_000 },
       );
@@ -187,13 +187,13 @@ describe("createAgent", () => {
   });
 
   it("createAgent() starts and stops a custom plugin, and passes it its configuration section", async () => {
-    const heard: string[] = [];
+    const received: string[] = [];
     const plugin: Plugin<{ greeting: string }> = {
       name: "greeter",
       config: { key: "greeter", schema: { parse: (section) => section as { greeting: string } } },
       setup: ({ config, agent }) => ({
-        start: async () => void heard.push(`${config.greeting}, ${agent.config.nodeName}`),
-        stop: async () => void heard.push("bye"),
+        start: async () => void received.push(`${config.greeting}, ${agent.config.nodeName}`),
+        stop: async () => void received.push("bye"),
       }),
     };
     const agent = await createAgent({
@@ -202,7 +202,7 @@ describe("createAgent", () => {
       config: { node_name: "n1", greeter: { greeting: "hello" } },
     });
     await agent.stop();
-    assert.deepEqual(heard, ["hello, n1", "bye"]);
+    assert.deepEqual(received, ["hello, n1", "bye"]);
   });
 
   it("createAgent() rejects an invalid datacenter name with Consul's error message", async () => {

@@ -7,7 +7,7 @@ import { createMeshSender } from "../../adapters/client/mesh/sender.ts";
 import { cases, codeOf, createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist, waitLimit } from "../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
 function countRequests() {
   const requests = {
@@ -69,10 +69,10 @@ describe("proconsul/fetch", () => {
     await site.configure("service-resolver", "sticky", { LoadBalancer });
     const Destination = { RequestHeaders: { Set: { via: "router" } }, ResponseHeaders: { Add: { seen: "yes" } } };
     await site.configure("service-router", "sticky", { Routes: [{ Match: { HTTP: { PathPrefix: "/" } }, Destination }] });
-    const answers: string[] = [];
+    const responses: string[] = [];
     for (let user = 0; user < 50; user++)
-      answers.push(...Object.keys(await site.count("http://sticky/", 3, { headers: { user: `${user}` } })));
-    assert.deepEqual([answers.length, [...new Set(answers)].sort()], [50, ["s1 router", "s2 router", "s3 router"]]);
+      responses.push(...Object.keys(await site.count("http://sticky/", 3, { headers: { user: `${user}` } })));
+    assert.deepEqual([responses.length, [...new Set(responses)].sort()], [50, ["s1 router", "s2 router", "s3 router"]]);
     assert.equal((await site.consul.fetch("http://sticky/")).headers.get("seen"), "yes");
   });
 
@@ -86,12 +86,12 @@ describe("proconsul/fetch", () => {
       for (const id of ["1", "2"]) await site.start(name, name + id, {}, (_, response) => response.end(id));
       await site.configure("service-defaults", name, { Protocol: "http" });
       await site.configure("service-resolver", name, { LoadBalancer: { Policy, HashPolicies: [{ Field, FieldValue: "user" }] } });
-      const ask = (user: number, other: number) =>
+      const send = (user: number, other: number) =>
         Field === "cookie"
           ? site.said(`http://${name}/?user=${other}`, { headers: { cookie: `superuser=${other}; user=${user}` } })
           : site.said(`http://${name}/?superuser=${other}&user=${user}`, { headers: { cookie: `user=${other}` } });
       const pairs = new Set<string>();
-      for (let user = 0; user < 40; user++) pairs.add((await ask(user, user)) + (await ask(user, user + 1)));
+      for (let user = 0; user < 40; user++) pairs.add((await send(user, user)) + (await send(user, user + 1)));
       assert.deepEqual([...pairs].sort(), ["11", "22"]);
     });
 
@@ -161,7 +161,7 @@ describe("proconsul/fetch", () => {
     using site = createSite(own.url!, { idleTimeout: 1, fetch: requests.fetch });
     await site.start("lasting", "lasting");
     assert.equal(await site.said("http://lasting/"), "lasting");
-    for (const isDone of [() => requests.open > 0, () => requests.open === 0]) await insist(async () => isDone(), Boolean);
+    for (const isDone of [() => requests.open > 0, () => requests.open === 0]) await waitFor(async () => isDone(), Boolean);
     await own.stop();
     assert.equal(await site.said("http://lasting/"), "lasting");
     assert.equal(await codeOf(site.said("http://never-seen/")), "unavailable");
@@ -171,7 +171,7 @@ describe("proconsul/fetch", () => {
     const requests = countRequests();
     using site = createSite(agent.url!, { idleTimeout: waitLimit, fetch: requests.fetch });
     for (let at = 0; at < 55; at++) assert.equal(await codeOf(site.said(`http://name${at}/`)), "unknown-service");
-    await insist(
+    await waitFor(
       async () => requests.open,
       (open) => open === 150,
     );
@@ -195,13 +195,13 @@ describe("proconsul/fetch", () => {
       fetch: (url, init) => (fail ? requests.fetch(url, init) : new Promise((_, reject) => (fail = reject))),
     });
     const overtaken = sender.prepare();
-    await insist(async () => fail, Boolean);
+    await waitFor(async () => fail, Boolean);
     sender.rest();
     await sender.prepare();
     fail!(new Error("lost"));
     await overtaken;
     await fetch(`${agent.url}/v1/status/leader`).then((response) => response.text());
-    await insist(async () => requests.open >= 2, Boolean).finally(sender.rest);
+    await waitFor(async () => requests.open >= 2, Boolean).finally(sender.rest);
   });
 
   for (const enabled of [true, false])

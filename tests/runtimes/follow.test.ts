@@ -6,7 +6,7 @@ import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const master = "the-master-token";
 const acl = { enabled: true, default_policy: "deny", tokens: { master, agent: master } };
@@ -14,15 +14,15 @@ const acl = { enabled: true, default_policy: "deny", tokens: { master, agent: ma
 async function put(agent: AgentHandle, path: string, body: unknown, method = "PUT") {
   const text = typeof body === "string" ? body : JSON.stringify(body);
   const response = await agent.fetch(path, { method, body: text, headers: { "X-Consul-Token": master } });
-  const answer = await response.text();
-  assert.equal(response.status, 200, answer);
-  return JSON.parse(answer);
+  const reply = await response.text();
+  assert.equal(response.status, 200, reply);
+  return JSON.parse(reply);
 }
 
 const read = async (agent: AgentHandle, path: string) => (await agent.fetch(path)).text();
 const withoutIndexes = (json: string) => json.replace(/,"CreateIndex":\d+,"ModifyIndex":\d+/g, "");
 const shows = (agent: AgentHandle, path: string, expected: string) =>
-  insist(
+  waitFor(
     () => read(agent, path),
     (body) => withoutIndexes(body).trim() === withoutIndexes(expected).trim(),
   );
@@ -30,16 +30,16 @@ const hasKeys = (agent: AgentHandle, ...keys: string[]) => shows(agent, "/v1/kv/
 const follower = (follow: object, dataDir?: string) =>
   createAgent({ listen: "none", config: { follow }, ...(dataDir && { dataDir }) });
 
-/** An origin that gives every request the current `answer`, at once. */
+/** An origin that gives every request the current `reply`, at once. */
 async function fakeOrigin(test: TestContext, body: string, age = 0) {
-  const answer = { body, permissions: "first" };
+  const reply = { body, permissions: "first" };
   const server = createServer((_, response) => {
-    const headers = { "X-Consul-Index": 5, "X-Consul-LastContact": age, "X-Consul-Permissions": answer.permissions };
-    response.writeHead(200, headers).end(answer.body);
+    const headers = { "X-Consul-Index": 5, "X-Consul-LastContact": age, "X-Consul-Permissions": reply.permissions };
+    response.writeHead(200, headers).end(reply.body);
   });
   await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
   test.after(() => void server.close());
-  return { answer, address: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+  return { reply, address: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
 const stateOf = (...rows: [Kind: string, After: object][]) =>
@@ -101,7 +101,7 @@ describe("a `follow` replica", () => {
       };
       assert.equal(await count(), 301);
       await origin.fetch("/v1/snapshot", { method: "PUT", body: snapshot });
-      assert.equal(await insist(count, (keys) => keys !== 301), 1);
+      assert.equal(await waitFor(count, (keys) => keys !== 301), 1);
     }
     await using replica = await follower({ address: origin.url, kv_prefixes: ["b/"] }, dataDir);
     assert.deepEqual(JSON.parse(await read(replica, "/v1/kv/?keys")), ["b/old"]);
@@ -129,7 +129,7 @@ describe("a `follow` replica", () => {
       await using replica = await follower(...settings);
       await hasKeys(replica, "c");
       await put(origin, `/v1/acl/token/${AccessorID}`, "", "DELETE");
-      await insist(
+      await waitFor(
         () => read(replica, "/v1/kv/c"),
         (body) => /has no data.*403/.test(body),
       );
@@ -202,17 +202,17 @@ describe("a `follow` replica", () => {
   });
 
   it("a `follow` replica hides its data after a permission change, even if the new state is unreadable", async (test) => {
-    const { address, answer } = await fakeOrigin(test, oneKey);
+    const { address, reply } = await fakeOrigin(test, oneKey);
     await using replica = await follower({ address, token: "secret", kv_prefixes: [""] });
     const query = { kind: "kvList", prefix: "" } as const;
     await replica.store.readShared({ key: "all", query, options: { consistency: "stale" }, render: () => ({}) });
     assert.ok(replica.store.sharedNow("all", "stale"));
-    Object.assign(answer, { body: "secret", permissions: "second" });
-    const refusal = await insist(
+    Object.assign(reply, { body: "secret", permissions: "second" });
+    const rejection = await waitFor(
       () => read(replica, "/v1/kv/a"),
       (body) => body.includes("has no data"),
     );
-    assert.match(refusal, /not a complete list of changes$/);
+    assert.match(rejection, /not a complete list of changes$/);
     // DNS answers in this way.
     assert.equal(replica.store.sharedNow("all", "stale"), undefined);
   });

@@ -2,7 +2,7 @@
 import { decode, encode, Float } from "../../core/codec/msgpack.ts";
 import { decodeJson } from "../../core/endpoints/wire/values.ts";
 import type { Json } from "../../core/types/json.ts";
-import { freeDepthMax } from "../../core/types/work-limits.ts";
+import { freeFormDepthMax } from "../../core/types/work-limits.ts";
 import { createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { serviceFields } from "../support/registration.ts";
@@ -25,9 +25,9 @@ describe("a free-form Config", () => {
       ];
     };
     const put = (path: string, body: unknown) => server.fetch(`/v1/${path}`, { method: "PUT", body: JSON.stringify(body) });
-    for (const [path, body] of writes({ key: nested(freeDepthMax + 1) }))
+    for (const [path, body] of writes({ key: nested(freeFormDepthMax + 1) }))
       assert.match(await (await put(path, body)).text(), /nested deeper than 16 levels/, path);
-    for (const [path, body] of writes({ key: nested(freeDepthMax) })) assert.equal((await put(path, body)).status, 200, path);
+    for (const [path, body] of writes({ key: nested(freeFormDepthMax) })) assert.equal((await put(path, body)).status, 200, path);
     const service = { ...serviceFields("t", { proxy: { Config: nested(40) } }), modifyIndex: 0 };
     const result = await server.api.store.write({
       kind: "txn",

@@ -6,7 +6,7 @@ import { connectTo, GrpcClient, request, subscribePath, viewOf } from "../suppor
 import { assert, describe, itWithCleanup as it, type Cleanup } from "../support/harness.ts";
 import { word } from "../support/http2-peer.ts";
 import { recordedClient, recordedServer } from "../support/recordings.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 type Agent = Awaited<ReturnType<typeof createAgent>>;
 
@@ -19,7 +19,7 @@ async function started(test: Cleanup, config: object = {}) {
   return { server, rpc, client: new GrpcClient(await connectTo(rpc)) };
 }
 
-async function ask(agent: Agent, method: string, path: string, body?: object) {
+async function send(agent: Agent, method: string, path: string, body?: object) {
   const response = await agent.fetch(path, { method, headers: root, ...(body && { body: JSON.stringify(body) }) });
   const text = await response.text();
   assert.ok(response.ok, text);
@@ -27,7 +27,7 @@ async function ask(agent: Agent, method: string, path: string, body?: object) {
 }
 
 function register(agent: Agent, ID: string): Promise<unknown> {
-  return ask(agent, "PUT", "/v1/catalog/register", { Node: "n", Address: "10.0.0.1", Service: { ID, Service: "web" } });
+  return send(agent, "PUT", "/v1/catalog/register", { Node: "n", Address: "10.0.0.1", Service: { ID, Service: "web" } });
 }
 
 describe("gRPC on the server port", () => {
@@ -77,8 +77,8 @@ describe("gRPC on the server port", () => {
 
   it("gRPC PeeringService methods enforce ACLs, also when the token is deleted during a blocking call", async (test) => {
     const { server, client } = await started(test);
-    const { ID } = await ask(server, "PUT", "/v1/acl/policy", { Name: "web", Rules: 'service "web" { policy = "write" }' });
-    const { SecretID, AccessorID } = await ask(server, "PUT", "/v1/acl/token", { Policies: [{ ID }] });
+    const { ID } = await send(server, "PUT", "/v1/acl/policy", { Name: "web", Rules: 'service "web" { policy = "write" }' });
+    const { SecretID, AccessorID } = await send(server, "PUT", "/v1/acl/token", { Policies: [{ ID }] });
     const call = (method: string, name: string, headers = {}) =>
       client.send(`${peering}/${method}`, request({ 1: name }), { "x-consul-token": SecretID, ...headers });
     assert.equal(await client.status(call("TrustBundleListByService", "web")), "0 ");
@@ -90,18 +90,18 @@ describe("gRPC on the server port", () => {
     const blocking = call("TrustBundleListByService", "web", { "min-query-index": "1" });
     await client.status(call("TrustBundleListByService", "web"));
     assert.equal(client.peer.stream(blocking).hasEnded, false);
-    await ask(server, "DELETE", `/v1/acl/token/${AccessorID}`);
+    await send(server, "DELETE", `/v1/acl/token/${AccessorID}`);
     assert.equal(await client.status(blocking), "2 ACL not found");
   });
 
   it("gRPC Subscribe follows a service in another datacenter, also through a snapshot restore there", async (test) => {
     const { server, client } = await started(test, { acl: { enabled: false } });
-    const [{ Addr, Port }] = await ask(server, "GET", "/v1/agent/members?wan=1");
+    const [{ Addr, Port }] = await send(server, "GET", "/v1/agent/members?wan=1");
     const other = await createAgent({ config: { datacenter: "dc2", retry_join_wan: [`${Addr}:${Port}`] } });
     test.after(() => other.stop());
     await register(other, "a");
     const saved = await (await other.fetch("/v1/snapshot")).arrayBuffer();
-    await insist(
+    await waitFor(
       () => server.fetch("/v1/catalog/service/web?dc=dc2"),
       ({ ok }) => ok,
     );
@@ -110,7 +110,7 @@ describe("gRPC on the server port", () => {
     await register(other, "b");
     await subscription.shows("n/a", "n/b");
     assert.equal(subscription.events().length, 3, "only the new instance is sent");
-    await ask(other, "PUT", "/v1/catalog/deregister", { Node: "n", ServiceID: "a" });
+    await send(other, "PUT", "/v1/catalog/deregister", { Node: "n", ServiceID: "a" });
     await subscription.shows("n/b");
     const index = (await other.fetch("/v1/health/service/web")).headers.get("X-Consul-Index");
     assert.equal(viewOf(subscription.events()).index, Number(index));
@@ -124,14 +124,14 @@ describe("gRPC on the server port", () => {
     const agent = await recordedClient(server);
     test.after(() => Promise.all([agent.stop(), second.stop()]));
     const servers = async (): Promise<{ Node: string; Voter: boolean; Leader: boolean }[]> =>
-      (await ask(agent, "GET", "/v1/operator/raft/configuration")).Servers;
-    await insist(servers, (all) => all.filter(({ Voter }) => Voter).length === 2);
+      (await send(agent, "GET", "/v1/operator/raft/configuration")).Servers;
+    await waitFor(servers, (all) => all.filter(({ Voter }) => Voter).length === 2);
     const path = "/v1/operator/raft/transfer-leader";
     assert.equal((await agent.fetch(path, { method: "POST" })).status, 403);
-    await assert.rejects(ask(agent, "POST", `${path}?id=nobody`), /nobody/);
+    await assert.rejects(send(agent, "POST", `${path}?id=nobody`), /nobody/);
     // The client keeps its server, so one of the two requests arrives at a follower.
     for (const leader of ["s2", "s"]) {
-      assert.deepEqual(await ask(agent, "POST", path), { Success: true });
+      assert.deepEqual(await send(agent, "POST", path), { Success: true });
       assert.equal((await servers()).find(({ Leader }) => Leader)?.Node, leader);
     }
   });

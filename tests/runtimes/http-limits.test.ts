@@ -1,5 +1,5 @@
 /** The time limits of the HTTP server. The test controls the clock. */
-import { Admission } from "../../adapters/node-api/admission.ts";
+import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import {
   createHttpServer,
@@ -9,7 +9,7 @@ import {
   sweepInterval,
   writeTimeout,
 } from "../../adapters/node-api/http-server.ts";
-import { Shortages } from "../../adapters/node-api/shortage.ts";
+import { ResourceExhaustion } from "../../adapters/node-api/resource-exhaustion.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
 import { createTls } from "../../adapters/node-api/tls.ts";
 import type { Address } from "../../core/ports/net.ts";
@@ -65,12 +65,12 @@ async function serving(
   isSecure = false,
 ): Promise<void> {
   const clock = new HandClock();
-  const admission = new Admission(() => undefined, { log() {} });
+  const admission = new ConnectionAdmission(() => undefined, { log() {} });
   const streams = createStreams({
     clock: createClock(),
     names: () => assert.fail("all addresses are literal"),
     admission,
-    shortages: new Shortages(clock, silent),
+    resourceExhaustion: new ResourceExhaustion(clock, silent),
   });
   const large = new Uint8Array(20_000_000);
   const listener = await createHttpServer(clock, silent, admission).serve({

@@ -50,10 +50,10 @@ describe("a request in HTTP/2", () => {
     const { peer, secure } = await serving(test, { direct });
     const client = await peer();
     client.send(requestFrame(1, { ":path": "/a?b=c", "x-a": "1" }), requestFrame(3, { ":method": "HEAD" }));
-    const { headers, body } = await client.answer(1);
+    const { headers, body } = await client.response(1);
     assert.deepEqual([headers[":status"], headers["x-kind"], headers["content-length"]], ["200", "plain", `${body.length}`]);
     assert.equal(text(body), "GET /a?b=c localhost 1 127.0.0.1");
-    const head = await client.answer(3);
+    const head = await client.response(3);
     assert.deepEqual([head.body.length, head.headers["content-length"]], [0, "36"]);
     const old = await secure(["http/1.1"]);
     old.write(utf8("GET /a?b=c HTTP/1.1\r\nHost: localhost\r\nX-A: 1\r\nConnection: close\r\n\r\n"));
@@ -66,8 +66,8 @@ describe("a request in HTTP/2", () => {
     const client = await (await serving(test, { fetch })).peer();
     client.send(requestFrame(1, put, 0), frame(frameType.data, flag.endStream, 1, utf8("body")));
     client.send(requestFrame(3, put, 0), frame(frameType.data, flag.endStream, 3, pattern(101)));
-    assert.equal(text((await client.answer(1)).body), "https://localhost/ body true");
-    assert.equal((await client.answer(3)).headers[":status"], "413");
+    assert.equal(text((await client.response(1)).body), "https://localhost/ body true");
+    assert.equal((await client.response(3)).headers[":status"], "413");
   });
 
   it("the HTTP/2 server accepts a body of many flow-control windows, with or without Content-Length", async (test) => {
@@ -84,10 +84,10 @@ describe("a request in HTTP/2", () => {
     const client = await (await serving(test, { direct })).peer();
     client.send(requestFrame(1, { ...put, expect: "100-continue", "content-length": "11" }, 0));
     client.send(requestFrame(3, { ...put, expect: "100-continue", "content-length": "2" }, 0));
-    assert.equal((await client.answer(1)).headers[":status"], "413");
+    assert.equal((await client.response(1)).headers[":status"], "413");
     await client.until(() => client.stream(3).headers[":status"] === "100");
     client.send(frame(frameType.data, flag.endStream, 3, utf8("ok")));
-    assert.equal(text((await client.answer(3)).body), "ok");
+    assert.equal(text((await client.response(3)).body), "ok");
   });
 
   it("the HTTP/2 server fails the handler's body read when the body is reset or truncated", async (test) => {
@@ -109,7 +109,7 @@ describe("a request in HTTP/2", () => {
     const outcome = async (headers: Record<string, string>): Promise<string | undefined> => {
       const client = await peer();
       client.send(requestFrame(1, headers));
-      return (await client.answer(1).catch(() => undefined))?.headers[":status"];
+      return (await client.response(1).catch(() => undefined))?.headers[":status"];
     };
     assert.equal(await outcome({ "x-a": "a".repeat(5000) }), "431");
     for (const headers of [{ ":path": "/a b" }, { ":path": "a" }, { ":authority": "a b" }, { "transfer-encoding": "chunked" }])
@@ -121,7 +121,7 @@ describe("a request in HTTP/2", () => {
     const { peer } = await serving(test, { direct: (request) => plain(`${seen.push(request.header("x-b"))}`) });
     const client = await peer();
     client.send(requestFrame(1, { "x-a": "1\r\nx-b: 2" }));
-    await client.answer(1).catch(() => {});
+    await client.response(1).catch(() => {});
     assert.ok(!seen.includes("2"));
   });
 });
@@ -140,7 +140,7 @@ describe("the streams of an HTTP/2 connection", () => {
     await gone;
     assert.equal(waiting.filter(({ cancel }) => cancel.aborted).length, 1);
     released.resolve(plain("at last"));
-    assert.equal(text((await client.answer(2 * streamsPerConnectionMax - 1)).body), "at last");
+    assert.equal(text((await client.response(2 * streamsPerConnectionMax - 1)).body), "at last");
   });
 
   it("the HTTP/2 server streams a response, and cancels its source when the client resets the stream", async (test) => {
@@ -172,7 +172,7 @@ describe("the streams of an HTTP/2 connection", () => {
     const closed = listener.close(ample);
     await client.until(() => client.frames.some(({ type }) => type === frameType.goAway));
     released.resolve(plain("last"));
-    assert.equal(text((await client.answer(1)).body), "last");
+    assert.equal(text((await client.response(1)).body), "last");
     await closed;
   });
 });

@@ -9,14 +9,14 @@ import { override, tokens } from "../../adapters/compose/tokens.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { formatCode, parseCode } from "../../core/acl/join-code.ts";
 import { createCode, sealDeposit } from "../../core/acl/join-code-exchange.ts";
-import { defaultTerms, type JoinCodeTerms, type ListedJoinCode } from "../../core/catalog/model/join-code-records.ts";
+import { defaultJoinCodeLimits, type JoinCodeLimits, type ListedJoinCode } from "../../core/catalog/model/join-code-records.ts";
 import { toHex } from "../../core/types/bytes.ts";
 import { createRendezvous, memoryStorage } from "../../plugins/auto-join/rendezvous/extension.ts";
 import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const gossipKey = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const first = { node_name: "first", datacenter: "east", encrypt: gossipKey, bootstrap: true };
@@ -56,7 +56,7 @@ const inScene = (test: (scene: Scene) => Promise<void>) => (): Promise<void> => 
 
 interface Desk {
   readonly port: number;
-  create(terms?: Partial<JoinCodeTerms>): Promise<{ readonly id: string; readonly code: string }>;
+  create(options?: Partial<JoinCodeLimits>): Promise<{ readonly id: string; readonly code: string }>;
   list(): Promise<readonly ListedJoinCode[]>;
   revoke(id: string): Promise<unknown>;
   restart(): Promise<void>;
@@ -72,7 +72,7 @@ async function serverDesk(scene: Scene): Promise<Desk & { server(): AgentHandle 
   return {
     port,
     server: () => agent,
-    create: (terms) => joinCodesAt(agent).create(terms),
+    create: (options) => joinCodesAt(agent).create(options),
     list: () => joinCodesAt(agent).list(),
     revoke: (id) => joinCodesAt(agent).revoke(id),
     async restart() {
@@ -89,16 +89,16 @@ async function serverDesk(scene: Scene): Promise<Desk & { server(): AgentHandle 
 async function rendezvousDesk(scene: Scene): Promise<Desk> {
   const options = { storage: memoryStorage(), adminToken: "the-token-of-the-admin", audit: () => {} };
   let point = await createRendezvous(options);
-  const ask = (method: string, path: string, authorization: string, body: string | undefined) =>
+  const send = (method: string, path: string, authorization: string, body: string | undefined) =>
     point.fetch(new Request(`http://point${path}`, { method, headers: { authorization }, body: body || null }));
   const admin = async (method: string, path: string, body?: object) =>
-    JSON.parse(await (await ask(method, `/v1/admin/${path}`, `Bearer ${options.adminToken}`, JSON.stringify(body))).text());
+    JSON.parse(await (await send(method, `/v1/admin/${path}`, `Bearer ${options.adminToken}`, JSON.stringify(body))).text());
   const port = await scene.listen(
     createServer(async (request, response) => {
       let body = "";
       for await (const chunk of request) body += chunk;
-      const answer = await ask(request.method ?? "", request.url ?? "", request.headers.authorization ?? "", body);
-      response.writeHead(answer.status).end(await answer.text());
+      const result = await send(request.method ?? "", request.url ?? "", request.headers.authorization ?? "", body);
+      response.writeHead(result.status).end(await result.text());
     }),
   );
   const [url, infrastructure] = [`http://127.0.0.1:${port}`, "me/shop"];
@@ -108,10 +108,10 @@ async function rendezvousDesk(scene: Scene): Promise<Desk> {
   });
   return {
     port,
-    async create(terms) {
+    async create(options) {
       const { code, secret, keys } = await createCode(web, { kind: "rendezvous", url });
       const deposit = await sealDeposit(web, secret, { datacenter: "east", gossipKey });
-      await admin("POST", "invites", { ...keys, ...defaultTerms, ...terms, infrastructure, deposit });
+      await admin("POST", "invites", { ...keys, ...defaultJoinCodeLimits, ...options, infrastructure, deposit });
       return { id: keys.id, code };
     },
     async list() {
@@ -130,19 +130,19 @@ async function rendezvousDesk(scene: Scene): Promise<Desk> {
 
 /** Leads a code through a proxy that records the traffic, and loses the first grant. */
 async function tapped(scene: Scene, desk: Desk, code: string, onLoss: () => void) {
-  let [heard, isLost] = ["", false];
+  let [received, isLost] = ["", false];
   const port = await scene.listen(
     net.createServer((near) => {
       const far = net.connect(desk.port, "127.0.0.1");
       near.on("error", () => {}).on("close", () => far.destroy());
       far.on("error", () => {}).on("close", () => near.end());
       near.on("data", (chunk) => {
-        heard += chunk.toString("latin1");
+        received += chunk.toString("latin1");
         far.write(chunk);
       });
       far.on("data", (chunk) => {
-        heard += chunk.toString("latin1");
-        if (isLost || !heard.includes("PublicKey")) return void near.write(chunk);
+        received += chunk.toString("latin1");
+        if (isLost || !received.includes("PublicKey")) return void near.write(chunk);
         isLost = true;
         onLoss();
         near.destroy();
@@ -151,12 +151,12 @@ async function tapped(scene: Scene, desk: Desk, code: string, onLoss: () => void
   );
   const { issuer, secret } = parseCode(code);
   const proxy = { ...issuer, address: { host: "127.0.0.1", port }, url: `http://127.0.0.1:${port}` };
-  return { code: formatCode({ issuer: proxy, secret }), heard: () => heard };
+  return { code: formatCode({ issuer: proxy, secret }), received: () => received };
 }
 
 async function assertJoined(agent: AgentHandle): Promise<void> {
   assert.deepEqual([agent.config.datacenter, agent.config.encrypt, agent.config.server], ["east", gossipKey, false]);
-  await insist(
+  await waitFor(
     async () => (await agent.fetch("/v1/catalog/nodes")).text(),
     (nodes) => nodes.includes('"first"'),
   );
@@ -192,7 +192,7 @@ for (const [kind, open] of Object.entries({ server: serverDesk, rendezvous: rend
         const desk = await open(scene);
         const [revoked, expired] = [await desk.create(), await desk.create({ ttl: 1 })];
         await desk.revoke(revoked.id);
-        await insist(desk.list, ([only]) => only?.Status === "expired");
+        await waitFor(desk.list, ([only]) => only?.Status === "expired");
         await assert.rejects(scene.join("thief", expired.code), /code has expired/);
         await assert.rejects(scene.join("thief", revoked.code), /is not known/);
         await assert.rejects(scene.join("clumsy", expired.code.slice(1)), /mistyped/);
@@ -216,7 +216,7 @@ for (const [kind, open] of Object.entries({ server: serverDesk, rendezvous: rend
           (await desk.list()).map(({ UsedBy }) => UsedBy),
           [["new"]],
         );
-        for (const seen of [tap.heard(), await desk.stored()]) {
+        for (const seen of [tap.received(), await desk.stored()]) {
           assert.ok(seen.includes(id));
           for (const secret of [gossipKey, Buffer.from(gossipKey).toString("hex"), code, toHex(parseCode(code).secret)])
             assert.ok(!seen.includes(secret));
@@ -277,15 +277,15 @@ describe("a client agent", () => {
   it("/v1/operator/invites on a client agent creates, lists and revokes join codes", async () => {
     await using server = await createAgent({ config: { node_name: "a" } });
     await using client = await createAgent({ config: { node_name: "b", server: false, retry_join: [server.joinAddress] } });
-    const ask = (method: string, rest = "") => client.fetch(`/v1/operator/invites${rest}`, { method });
-    const { ID, Code } = await (await ask("PUT", "?uses=2&ttl=10m")).json();
+    const send = (method: string, rest = "") => client.fetch(`/v1/operator/invites${rest}`, { method });
+    const { ID, Code } = await (await send("PUT", "?uses=2&ttl=10m")).json();
     await using _enrolled = await createAgent({ joinCode: Code, config: { node_name: "c" } });
-    const [{ SecondsLeft, ...listed }] = await (await ask("GET")).json();
+    const [{ SecondsLeft, ...listed }] = await (await send("GET")).json();
     assert.deepEqual(listed, { ID, Status: "open", Uses: 2, UsedBy: ["c"] });
     assert.ok(SecondsLeft <= 600);
-    assert.equal((await ask("DELETE", `/${ID}`)).status, 200);
+    assert.equal((await send("DELETE", `/${ID}`)).status, 200);
     assert.deepEqual(await joinCodesAt(server).list(), []);
-    assert.deepEqual([(await ask("PUT", "?uses=-1")).status, (await ask("DELETE", "/none")).status], [400, 404]);
+    assert.deepEqual([(await send("PUT", "?uses=-1")).status, (await send("DELETE", "/none")).status], [400, 404]);
   });
 });
 

@@ -3,13 +3,13 @@
  * lost its power is never noticed. Linux shows the timer of each connection.
  */
 import { readFileSync } from "node:fs";
-import { Admission } from "../../adapters/node-api/admission.ts";
+import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
-import { Shortages } from "../../adapters/node-api/shortage.ts";
+import { ResourceExhaustion } from "../../adapters/node-api/resource-exhaustion.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { silent } from "../support/raft-driver.ts";
 
 /** In /proc/net/tcp, for a connection that is only kept alive. */
@@ -26,16 +26,21 @@ function timersOf(ports: readonly number[]): string[] {
 if (process.platform === "linux")
   describe("TCP keep-alive", () => {
     const clock = createClock();
-    const admission = new Admission(() => undefined, { log() {} });
-    const shortages = new Shortages(clock, silent);
-    const streams = createStreams({ clock, names: () => assert.fail("all addresses are literal"), admission, shortages });
+    const admission = new ConnectionAdmission(() => undefined, { log() {} });
+    const resourceExhaustion = new ResourceExhaustion(clock, silent);
+    const streams = createStreams({
+      clock,
+      names: () => assert.fail("all addresses are literal"),
+      admission,
+      resourceExhaustion,
+    });
     const at = { host: "127.0.0.1", port: 0 };
     const bothAlive = (timers: readonly string[]): boolean => timers.join() === [keepAliveTimer, keepAliveTimer].join();
 
     it("TCP keep-alive is enabled on both ends of a connection between agents", async () => {
       const listener = await streams.listen(at, () => {});
       const near = await streams.connect(listener.local, { timeout: 60_000 });
-      await insist(async () => timersOf([near.local.port, listener.local.port]), bothAlive);
+      await waitFor(async () => timersOf([near.local.port, listener.local.port]), bothAlive);
       near.abort(new Error("over"));
       await listener.close();
     });
@@ -50,7 +55,7 @@ if (process.platform === "linux")
       assert.ok("port" in listener.local);
       const { port } = listener.local;
       const near = await streams.connect(listener.local, { timeout: 60_000 });
-      await insist(async () => timersOf([near.local.port, port]), bothAlive);
+      await waitFor(async () => timersOf([near.local.port, port]), bothAlive);
       near.abort(new Error("over"));
       await listener.close(0);
     });

@@ -2,7 +2,7 @@
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { guarded, reporter } from "../../adapters/compose/loading/guard.ts";
+import { guardPlugin, createErrorReporter } from "../../adapters/compose/loading/guard.ts";
 import { loadForCommand } from "../../adapters/compose/loading/loading.ts";
 import { providersOf } from "../../adapters/compose/command-plugins.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
@@ -134,10 +134,10 @@ describe("a plugin in the configuration", () => {
       "a.mjs": `export default ${echo}`,
       "node_modules/echo/package.json": '{ "main": "../../a.mjs" }',
     });
-    const places = ["node_modules", "node_modules/echo", "node_modules/echo/package.json"].map(folder.at);
+    const paths = ["node_modules", "node_modules/echo", "node_modules/echo/package.json"].map(folder.at);
     // Deno finds no package by the path of its folder.
     for (const module of "Deno" in globalThis ? ["echo"] : ["echo", "./node_modules/echo"])
-      await refusesEachWritable(places, () => folder.load(`plugins = ["${module}"]`));
+      await refusesEachWritable(paths, () => folder.load(`plugins = ["${module}"]`));
   });
 
   it("the plugin loader rejects a file in /proc", async () => {
@@ -181,12 +181,12 @@ describe("a faulty plugin", () => {
 
   it("a plugin that hangs in start() or stop() times out, and repeated plugin errors are rate-limited", async () => {
     const log: string[] = [];
-    const report = reporter(createRuntime({ logSink: (line) => log.push(line) }).logger);
+    const report = createErrorReporter(createRuntime({ logSink: (line) => log.push(line) }).logger);
     const never = () => new Promise<void>(() => {});
-    const plugin = guarded({ name: "slow", setup: () => ({ start: never, stop: never }) }, undefined, report);
-    const life = plugin.setup({ runtime: hasty } as PluginContext<unknown>) as Required<Lifecycle>;
-    await life.start();
-    await life.stop(500);
+    const plugin = guardPlugin({ name: "slow", setup: () => ({ start: never, stop: never }) }, undefined, report);
+    const lifecycle = plugin.setup({ runtime: hasty } as PluginContext<unknown>) as Required<Lifecycle>;
+    await lifecycle.start();
+    await lifecycle.stop(500);
     assert.match(log.splice(0).join("\n"), /to start: plugin=slow .*after 5 s"\n.*to stop: plugin=slow .*after 1 s/);
     for (let count = 0; count < 1024; count++) report("loud", "failed", count);
     assert.equal(log.length, 15);

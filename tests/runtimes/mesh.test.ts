@@ -12,7 +12,7 @@ import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { believedCallers, believedServers, dial, startMesh, type TestMesh } from "../support/mesh.ts";
-import { insist, waitLimit } from "../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { connectOf } from "../support/connect.ts";
 
 describe("connect and serve", () => {
@@ -25,23 +25,23 @@ describe("connect and serve", () => {
   const naming: Handler = (_request, caller) => new Response(caller.service);
   const offer = (name: string, handler = naming) => serve(name, handler, { consul: mesh.consul, address: "127.0.0.1" });
   const reach = (name: string, as = "web") => connect(name, { as, consul: mesh.consul });
-  const said = async (answer: Promise<Response>) => (await answer).text();
+  const said = async (response: Promise<Response>) => (await response).text();
 
   it("mesh connect() and serve() carry method, path, headers, cookies, status and large bodies", async () => {
     const cookies = ["a=1; Expires=Wed, 21 Oct 2099 07:28:00 GMT", "b=2"];
     await using _server = await offer("echo", ({ method, url, headers, body }) => {
       if (method === "DELETE") return new Response(null, { status: 204 });
       if (method === "GET") throw new Error("a secret");
-      const answer = new Response(body, { status: 418, headers: { seen: `${method} ${url} ${headers.get("a")}` } });
-      for (const cookie of cookies) answer.headers.append("set-cookie", cookie);
-      return answer;
+      const response = new Response(body, { status: 418, headers: { seen: `${method} ${url} ${headers.get("a")}` } });
+      for (const cookie of cookies) response.headers.append("set-cookie", cookie);
+      return response;
     });
     await using echo = await reach("echo");
     const body = "ü".repeat(500_000);
-    const answer = await echo.fetch("/a?b=c", { method: "POST", headers: { a: "1" }, body });
-    assert.deepEqual([answer.status, answer.headers.get("seen")], [418, "POST https://echo/a?b=c 1"]);
-    assert.deepEqual(answer.headers.getSetCookie(), cookies);
-    assert.ok((await answer.text()) === body);
+    const response = await echo.fetch("/a?b=c", { method: "POST", headers: { a: "1" }, body });
+    assert.deepEqual([response.status, response.headers.get("seen")], [418, "POST https://echo/a?b=c 1"]);
+    assert.deepEqual(response.headers.getSetCookie(), cookies);
+    assert.ok((await response.text()) === body);
     assert.equal((await echo.fetch(new Request("http://elsewhere.invalid", { method: "DELETE" }))).status, 204);
     assert.equal(await said(echo.fetch("/")), "Internal Server Error");
   });
@@ -87,14 +87,14 @@ describe("connect and serve", () => {
     await using _server = await offer("zeros", () => new Response(new ReadableStream(source)));
     await using zeros = await reach("zeros");
     await (await zeros.fetch("/")).body!.cancel();
-    await insist(async () => isStopped, Boolean);
+    await waitFor(async () => isStopped, Boolean);
   });
 
   it("mesh connect() and serve() work under an externally signed root, and leaves expire no later than it", async () => {
     const validity = { notBefore: 0, notAfter: Date.now() + 3_600_000 };
-    const company = await certificates.createAuthority({ commonName: "company", ...validity });
+    const corporateCa = await certificates.createAuthority({ commonName: "company", ...validity });
     const { publicKey, privateKey: private_key } = await certificates.createKeys();
-    const root_cert = await certificates.issueIntermediate(company, publicKey, { commonName: "mesh", ...validity });
+    const root_cert = await certificates.issueIntermediate(corporateCa, publicKey, { commonName: "mesh", ...validity });
     await using agent = await createAgent({ config: { connect: { enabled: true, ca_config: { private_key, root_cert } } } });
     const consul = { ...mesh.consul, address: agent.url };
     await using _server = await serve("db", naming, { consul, address: "127.0.0.1" });
@@ -170,7 +170,7 @@ describe("connect and serve", () => {
     await using shift = await connect("dead-first", { as: "web", query: true, consul: mesh.consul });
     assert.equal(await said(shift.fetch("/")), "web");
     await mesh.put(`/v1/agent/service/maintenance/${server.id}?enable=true`, {});
-    await insist(
+    await waitFor(
       () => mesh.client.request<unknown[]>("/v1/health/connect/shift?passing"),
       ({ length }) => length === 1,
     );
@@ -225,7 +225,7 @@ describe("connect and serve", () => {
     await using fromYoung = await reach("old", "young");
     assert.deepEqual([await said(fromOld.fetch("/")), await said(fromYoung.fetch("/"))], ["old", "1"]);
     // These callers lack the old root's signature.
-    await insist(
+    await waitFor(
       () => believedCallers(mesh, old.port, () => served),
       (names) => names.includes("the true holder"),
     );

@@ -1,6 +1,6 @@
 /** The ports do not take a pause of this process for the silence of a peer. */
 import { createServer, type Server, Socket } from "node:net";
-import { lastingListeners } from "../../adapters/deno/lasting-listener.ts";
+import { selfHealingListeners } from "../../adapters/deno/self-healing-listener.ts";
 import { createRuntime as createDenoRuntime } from "../../adapters/deno/runtime.ts";
 import { createRuntime as createNodeRuntime } from "../../adapters/node/runtime.ts";
 import { connectSocket } from "../../adapters/node-api/streams.ts";
@@ -33,8 +33,8 @@ describe("a connection that is made while the process is paused", () => {
   });
 });
 
-describe("lastingListeners() with a slow event loop", () => {
-  it("lastingListeners() keeps a listener that takes ten event loop turns to accept its probe connection", async () => {
+describe("selfHealingListeners() with a slow event loop", () => {
+  it("selfHealingListeners() keeps a listener that takes ten event loop turns to accept its probe connection", async () => {
     const servers: Server[] = [];
     let planned = deferred<() => void>();
     let turns = 0;
@@ -46,7 +46,7 @@ describe("lastingListeners() with a slow event loop", () => {
       }
       return { cancel() {} };
     };
-    const listener = await lastingListeners({ monotonic: () => 0, wall: () => 0, after })(
+    const listener = await selfHealingListeners({ monotonic: () => 0, wall: () => 0, after })(
       { host: "127.0.0.1", port: 0 },
       (accept) => servers[servers.push(createServer(accept)) - 1] as Server,
       (socket) => socket.destroy(),

@@ -1,6 +1,6 @@
 /** Prepared queries beyond the comparison with Consul: ACLs, order, limits and long answers. */
 import { shortRowsMax } from "../../core/types/work-limits.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { after, before } from "node:test";
 import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
 import { createCluster } from "../support/embedded.ts";
@@ -19,7 +19,7 @@ describe("a prepared query at a client agent", () => {
   let client: Agent;
 
   /** The JSON of the answer, or the status and text of an error. */
-  async function ask(line: string, token = managementSecret, body?: object) {
+  async function send(line: string, token = managementSecret, body?: object) {
     const [method = "", path] = line.split(" ");
     const reply = await client.fetch(`/v1/${path}`, {
       method,
@@ -29,18 +29,18 @@ describe("a prepared query at a client agent", () => {
     const text = await reply.text();
     return reply.ok ? JSON.parse(text || "null") : `${reply.status} ${text.replace("rpc error making call: ", "")}`;
   }
-  const create = (query: object) => ask("POST query", managementSecret, { Service: { Service: "web" }, ...query });
+  const create = (query: object) => send("POST query", managementSecret, { Service: { Service: "web" }, ...query });
   const nodes = async (path: string, token?: string): Promise<string> =>
-    (await ask(`GET query/${path}`, token)).Nodes.map(({ Node }: { Node: { Node: string } }) => Node.Node).join("");
+    (await send(`GET query/${path}`, token)).Nodes.map(({ Node }: { Node: { Node: string } }) => Node.Node).join("");
   const readerOf = (node: string) =>
     tokenWith(server.fetch, `node "${node}" { policy = "read" } service "web" { policy = "read" }`);
 
   before(async () => {
     cluster = await createCluster({ servers: 1, clients: 1, config: aclConfig });
     [server, client] = [cluster.servers[0] as Agent, cluster.clients[0] as Agent];
-    for (const [node, place] of Object.entries({ a: 0, b: 5, c: 1, d: 3 })) {
+    for (const [node, position] of Object.entries({ a: 0, b: 5, c: 1, d: 3 })) {
       await server.store.write(registration(node, { service: serviceFields("web") }), managing);
-      const coordinate = { vec: [place, 0, 0, 0, 0, 0, 0, 0], error: 1, adjustment: 0, height: 0.001 };
+      const coordinate = { vec: [position, 0, 0, 0, 0, 0, 0, 0], error: 1, adjustment: 0, height: 0.001 };
       await server.store.write({ kind: "coordinates", updates: [{ node, segment: "", coordinate }] }, managing);
     }
     await create({ Name: "plain" });
@@ -59,7 +59,7 @@ describe("a prepared query at a client agent", () => {
     for (const agent of [server, client])
       await agent.fetch(`/v1/agent/service/register?token=${managementSecret}`, { method: "PUT", body });
     const both = client.api.config.nodeName + server.api.config.nodeName;
-    await insist(
+    await waitFor(
       () => nodes("here/execute"),
       ({ length }) => length === both.length,
     );
@@ -72,28 +72,28 @@ describe("a prepared query at a client agent", () => {
     assert.deepEqual([await nodes("plain/execute?cached", caller), await nodes("plain/execute?cached", "")], ["b", ""]);
     assert.deepEqual([await nodes("lent/execute", caller), await nodes("lent/execute", "")], ["a", "a"]);
     const denied = /^403 Permission denied: token with AccessorID '[0-9a-f-]{36}' lacks permission 'query:read'$/;
-    assert.match(await ask("GET query/lent/explain", caller), denied);
+    assert.match(await send("GET query/lent/explain", caller), denied);
     const reader = await tokenWith(server.fetch, 'query "lent" { policy = "read" }');
-    assert.equal((await ask("GET query/LENT/explain", reader)).Query.Token, "<hidden>");
+    assert.equal((await send("GET query/LENT/explain", reader)).Query.Token, "<hidden>");
   });
 
   it("deleting a prepared query wakes a blocking GET /v1/query with a restricted token", async () => {
     const token = await tokenWith(server.fetch, 'query "brief" { policy = "read" }');
     const { ID } = await create({ Name: "brief" });
     const { meta } = await client.store.read({ kind: "preparedQueries" }, { consistency: "default", token });
-    const waiting = ask(`GET query?index=${meta.index}`, token);
-    await ask(`GET query/${ID}`);
-    await ask(`DELETE query/${ID}`);
-    assert.deepEqual([await waiting, await ask(`GET query/${ID}`)], [[], "404 Query not found"]);
+    const waiting = send(`GET query?index=${meta.index}`, token);
+    await send(`GET query/${ID}`);
+    await send(`DELETE query/${ID}`);
+    assert.deepEqual([await waiting, await send(`GET query/${ID}`)], [[], "404 Query not found"]);
   });
 
   it("a prepared query template with an empty name matches all other names, and only one may exist", async () => {
     const Failover = { NearestN: 0, Datacenters: null, Targets: [{ Peer: "", Datacenter: "dc2" }] };
     const { ID } = await create({ Template, Service: { Service: `\${name.full}`, Failover } });
     assert.equal(await nodes("web/execute?near=a"), "acdb");
-    assert.deepEqual((await ask("GET query/plainer/explain")).Query.Service.Failover, Failover);
+    assert.deepEqual((await send("GET query/plainer/explain")).Query.Service.Failover, Failover);
     assert.equal(await create({ Template }), "500 a query template with an empty name already exists");
-    await ask(`DELETE query/${ID}`);
+    await send(`DELETE query/${ID}`);
   });
 
   it("a prepared query is rejected for invalid failover targets, oversized fields or a costly regexp", async () => {
@@ -104,17 +104,17 @@ describe("a prepared query at a client agent", () => {
     assert.match(await create({ Name: "n", Token: "t".repeat(20_000) }), /at most 16384/);
     assert.match(await create({ Template: { ...Template, Regexp: "\\pL".repeat(400) } }), /Regexp must have at most 1024/);
     await create({ Name: "x", Template: { ...Template, Regexp: "(x?){900}y" } });
-    assert.match(await ask(`GET query/${"x".repeat(500)}/execute`), /takes too long/);
+    assert.match(await send(`GET query/${"x".repeat(500)}/execute`), /takes too long/);
   });
 
   it("a session owns at most 64 prepared queries, and destroying it deletes them", async () => {
-    const { length } = await ask("GET query");
-    const { ID: Session } = await ask("PUT session/create", managementSecret, { Node: "a", Checks: [], NodeChecks: [] });
-    await Promise.all(Array.from({ length: 64 }, () => ask("POST query", "", { Session, Service: { Service: "web" } })));
+    const { length } = await send("GET query");
+    const { ID: Session } = await send("PUT session/create", managementSecret, { Node: "a", Checks: [], NodeChecks: [] });
+    await Promise.all(Array.from({ length: 64 }, () => send("POST query", "", { Session, Service: { Service: "web" } })));
     assert.match(await create({ Session }), /at most 64/);
-    assert.deepEqual([(await ask("GET query")).length, await ask("GET query", "")], [length + 64, []]);
-    await ask(`PUT session/destroy/${Session}`);
-    assert.equal((await ask("GET query")).length, length);
+    assert.deepEqual([(await send("GET query")).length, await send("GET query", "")], [length + 64, []]);
+    await send(`PUT session/destroy/${Session}`);
+    assert.equal((await send("GET query")).length, length);
   });
 
   it("a prepared query returns all instances, sorted, when there are more than shortRowsMax", async () => {

@@ -7,7 +7,7 @@ import { compression } from "../../adapters/node-api/compression.ts";
 import { clockContract } from "../contract/clock.ts";
 import { compressionContract } from "../contract/compression.ts";
 import { cryptoContract } from "../contract/crypto.ts";
-import { askingContract, bothFamiliesContract, datagramsContract, multicastContract } from "../contract/datagrams.ts";
+import { requestContract, bothFamiliesContract, datagramsContract, multicastContract } from "../contract/datagrams.ts";
 import { fileWatchContract } from "../contract/file-watch.ts";
 import { hostContract } from "../contract/host.ts";
 import { httpClientContract } from "../contract/http-client.ts";
@@ -34,14 +34,14 @@ const real = {
   port: async (): Promise<number> => (await freePorts(1))[0] as number,
   run: (body: () => Promise<void>): Promise<void> => body(),
   ...otherLoopback,
-  hearsRefusals: name !== "deno",
+  reportsUnreachable: name !== "deno",
 };
 
 clockContract(real);
 randomContract(real);
 cryptoContract(real);
 datagramsContract(real);
-askingContract(real);
+requestContract(real);
 multicastContract(real);
 bothFamiliesContract(real);
 streamsContract(real);

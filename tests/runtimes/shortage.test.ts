@@ -10,7 +10,7 @@ import { ample } from "../contract/subject.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 const create = "Bun" in globalThis ? createBunRuntime : "Deno" in globalThis ? createDenoRuntime : createNodeRuntime;
-const shortageLasts: Millis = 300;
+const exhaustionTime: Millis = 300;
 
 /** Takes all file descriptors that this process may still have. */
 function takeAll(): number[] {
@@ -39,18 +39,18 @@ describe("file descriptor exhaustion", () => {
       streams.connect({ host: "127.0.0.1", port }, { timeout: ample }).then((stream) => stream.abort(new Error("done"))),
       httpClient.request({ method: "GET", url: `http://127.0.0.1:${port}/`, timeout: ample }),
       datagrams.bind(at, () => {}).then((socket) => socket.close()),
-      datagrams.ask?.({ host: "127.0.0.1", port: echo.local.port }, utf8("asked"), { timeout: ample }),
+      datagrams.exchange?.({ host: "127.0.0.1", port: echo.local.port }, utf8("asked"), { timeout: ample }),
       processes.run({ argv: ["/bin/echo", "ran"], env: {}, timeout: ample, outputBytesMax: 100 }),
       host.readFile("/dev/null"),
     ]);
     assert.ok(host.memory().residentBytes >= 0);
-    clock.after(shortageLasts, () => {
+    clock.after(exhaustionTime, () => {
       for (const descriptor of taken) closeSync(descriptor);
     });
-    const [, response, , answer, command] = await outcomes;
+    const [, response, , result, command] = await outcomes;
     assert.equal(text(response.body), "served");
     assert.deepEqual(command.kind === "exited" ? text(command.output) : command, "ran\n");
-    assert.equal(answer && text(answer), "asked");
+    assert.equal(result && text(result), "asked");
     await Promise.all([server.close(0), echo.close()]);
   });
 });

@@ -190,7 +190,7 @@ describe("the WAL on disk", () => {
           return handle;
         };
         const options = { randomBytes: seededBytes, onTornTail: () => {} };
-        for (const life of ["new", "again"]) {
+        for (const boot of ["new", "again"]) {
           const store = new WalRaftStore({
             ...options,
             directory: new NodeDirectory(directory, directory, { ...nodeFileSystem, open }),
@@ -198,7 +198,7 @@ describe("the WAL on disk", () => {
           await store.load();
           const written = handles.at(-1) as FileHandle;
           const flags = /^flags:\s*([0-7]+)$/m.exec(await readFile(`/proc/self/fdinfo/${written.fd}`, "utf8"))?.[1] ?? "";
-          assert.ok((Number.parseInt(flags, 8) & constants.O_DSYNC) !== 0, `${life}: ${flags}`);
+          assert.ok((Number.parseInt(flags, 8) & constants.O_DSYNC) !== 0, `${boot}: ${flags}`);
           await store.close();
         }
       }));

@@ -24,7 +24,7 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { helloOf } from "../support/hello.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
-import { insist, waitLimit } from "../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
 
 const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
@@ -52,8 +52,8 @@ function scene(name: string, play: (scene: Scene) => Promise<void>): void {
     const files = await tlsFiles(folder, ours, { role: "server" });
     const [agents, lines]: [AgentHandle[], string[]] = [[], []];
     const start: Scene["start"] = async (config, options) => {
-      const patient = { rpc_handshake_timeout: "3m", https_handshake_timeout: "3m" };
-      const all = { node_name: `n${agents.length}`, limits: patient, ...files, ...config };
+      const longTimeouts = { rpc_handshake_timeout: "3m", https_handshake_timeout: "3m" };
+      const all = { node_name: `n${agents.length}`, limits: longTimeouts, ...files, ...config };
       const agent = await createAgent({ config: all, log: (line) => lines.push(line), ...options });
       agents.push(agent);
       return agent;
@@ -64,7 +64,7 @@ function scene(name: string, play: (scene: Scene) => Promise<void>): void {
         files,
         start,
         logged: (pattern) =>
-          insist(
+          waitFor(
             async () => lines.join("\n"),
             (log) => pattern.test(log),
           ),
@@ -150,8 +150,8 @@ describe("the server port", () => {
     "the server port hides ordinary RPC methods from unverified TLS callers, and rejects nested TLS",
     async ({ start, logged }) => {
       const agent = await start(verifyAll);
-      const stranger = await enter(agent, showing(), firstByte.tlsInsecure);
-      await assert.rejects(callOnce(stranger, limits, "KVS.Get", { Key: "a" }), /can't find service KVS.Get/);
+      const unverified = await enter(agent, showing(), firstByte.tlsInsecure);
+      await assert.rejects(callOnce(unverified, limits, "KVS.Get", { Key: "a" }), /can't find service KVS.Get/);
       const outer = await enter(agent, showing(client));
       outer.write(Uint8Array.of(firstByte.tls));
       await assert.rejects(runtime.tls.wrap(outer, "client", showing(client)));
@@ -170,13 +170,13 @@ describe("the server port", () => {
       const [{ tls }, before] = [agent.api as Agent, agent.config.tls];
       tls.use(await tls.load({ ...before, verifyServerHostname: true, rpc: { ...before.rpc, verifyIncoming: true } }));
       for (const reason of [/Non-TLS connection/, /not from ca_file/, /not valid for server.dc1.consul/]) await logged(reason);
-      const answers = streams.map(async (stream) => {
+      const responses = streams.map(async (stream) => {
         stream.write(encodeFrame(frameType.ping, new Uint8Array(0)));
-        const answer = await stream.read().catch(() => undefined);
+        const response = await stream.read().catch(() => undefined);
         stream.abort(new Error("done"));
-        return answer !== undefined;
+        return response !== undefined;
       });
-      assert.deepEqual(await Promise.all(answers), [false, false, false, false, true]);
+      assert.deepEqual(await Promise.all(responses), [false, false, false, false, true]);
     },
   );
 
@@ -278,7 +278,7 @@ describe("HTTPS", () => {
     const status = async () => (await https(agent, "/v1/status/leader")).status;
     assert.equal(await status(), 429);
     stalled.abort(new Error("done"));
-    for (let round = 0; round < 2; round++) await insist(status, (code) => code === 200);
+    for (let round = 0; round < 2; round++) await waitFor(status, (code) => code === 200);
   });
 
   scene("HTTPS closes a connection whose handshake exceeds https_handshake_timeout", async ({ start }) => {
@@ -337,9 +337,9 @@ describe("an agent's certificates", () => {
     const agent = await start({ ...verifyAll, ports: { dns_tls: 0 } });
     const stream = await runtime.tls.wrap(await connect(agent, "dns_tls"), "client", { ...showing(), protocols: ["dot"] });
     await writeFrame(stream, utf8("id\0\0\0\x01\0\0\0\0\0\0\x06consul\x07service\x06consul\0\0\x01\0\x01"));
-    const answer = await readFrame({ stream, held: new Uint8Array(0) });
+    const response = await readFrame({ stream, held: new Uint8Array(0) });
     stream.abort(new Error("done"));
-    assert.match([...(answer ?? [])].join(), /,0,4,127,0,0,1\b/);
+    assert.match([...(response ?? [])].join(), /,0,4,127,0,0,1\b/);
   });
 
   scene("ca_path loads CA certificates from nested directories", async ({ start, folder }) => {

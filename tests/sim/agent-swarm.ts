@@ -11,7 +11,7 @@ import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
 import { nodeIdentity } from "../../core/agent/identity.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Consistency } from "../../core/api/store.ts";
-import { below, randomBetween } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { configHost } from "../core/config/host.ts";
@@ -66,8 +66,8 @@ export async function put(agent: Agent, key: string, value: string): Promise<voi
 }
 
 export async function get(agent: Agent, key: string, consistency: Consistency = "consistent"): Promise<string | undefined> {
-  const { answer } = await agent.store.read<"kvGet">({ kind: "kvGet", key }, { consistency });
-  return answer === undefined ? undefined : text(answer.value);
+  const { result } = await agent.store.read<"kvGet">({ kind: "kvGet", key }, { consistency });
+  return result === undefined ? undefined : text(result.value);
 }
 
 /** Repeats `act` in virtual time until it succeeds. */
@@ -101,29 +101,29 @@ export async function runAgentSwarm(seed: number): Promise<History> {
   const history = new History();
   const agents: (Agent | undefined)[] = [];
   const cut = new Set<string>();
-  world.network.faults.delayMax = 1 + below(random, 20);
-  world.network.faults.corruption = below(random, 30);
-  world.network.faults.streamCuts = below(random, [1, 6, 60][below(random, 3)] as number);
+  world.network.faults.delayMax = 1 + randomBelow(random, 20);
+  world.network.faults.corruption = randomBelow(random, 30);
+  world.network.faults.streamCuts = randomBelow(random, [1, 6, 60][randomBelow(random, 3)] as number);
   world.network.faults.cut = (from, to) => cut.has(from) || cut.has(to);
-  for (const host of hosts) host.disk.faults.latencyMax = 1 + below(random, below(random, 3) === 0 ? 400 : 20);
+  for (const host of hosts) host.disk.faults.latencyMax = 1 + randomBelow(random, randomBelow(random, 3) === 0 ? 400 : 20);
   // The pauses of the clients differ: some hurry each other, others leave time for elections.
-  const pauseMax = [30, 300, 1500][below(random, 3)] as Millis;
+  const pauseMax = [30, 300, 1500][randomBelow(random, 3)] as Millis;
   let working = 3;
   const reader = new WanderingReader(world, agents);
 
-  const trouble = async (): Promise<void> => {
+  const injectFaults = async (): Promise<void> => {
     while (working > 0 && world.now < 60_000) {
       await sleep(world, randomBetween(random, 500, 6000));
-      const at = below(random, 3);
+      const at = randomBelow(random, 3);
       const host = hosts[at] as SimHost;
       if (agents[at] === undefined) continue;
-      if (below(random, 2) === 0) {
+      if (randomBelow(random, 2) === 0) {
         cut.add(host.address);
         await sleep(world, randomBetween(random, 500, 8000));
         cut.delete(host.address);
       } else {
         agents[at] = undefined;
-        host.crash(below(random, 2) === 0 ? "power" : "process");
+        host.crash(randomBelow(random, 2) === 0 ? "power" : "process");
         await sleep(world, randomBetween(random, 100, 5000));
         host.restart();
         agents[at] = await startServer(host, addresses);
@@ -135,13 +135,13 @@ export async function runAgentSwarm(seed: number): Promise<History> {
     const mine = random.fork(`client ${number}`);
     for (let done = 0; done < operations; done++) {
       await sleep(world, randomBetween(mine, 0, pauseMax));
-      const agent = agents[below(mine, 3)];
+      const agent = agents[randomBelow(mine, 3)];
       if (agent === undefined) continue;
-      const key = `k${below(mine, 2)}`;
-      const reading = below(mine, 3) > 0;
-      const consistency = below(mine, 4) === 0 ? "consistent" : "default";
+      const key = `k${randomBelow(mine, 2)}`;
+      const reading = randomBelow(mine, 3) > 0;
+      const consistency = randomBelow(mine, 4) === 0 ? "consistent" : "default";
       const value = `${number}.${done}`;
-      const answered = history.called(number, [key], reading ? { kind: "get" } : { kind: "put", value }, world.now);
+      const complete = history.called(number, [key], reading ? { kind: "get" } : { kind: "put", value }, world.now);
       const act = async (): Promise<KeyOutput> => {
         if (reading) return { kind: "value", value: await get(agent, key, consistency), holder: undefined };
         await put(agent, key, value);
@@ -150,7 +150,7 @@ export async function runAgentSwarm(seed: number): Promise<History> {
       // An agent without power never answers, so its client stops waiting.
       const lost = sleep(world, 20_000).then(() => undefined);
       const output = await Promise.race([act().catch(() => undefined), lost]);
-      if (output !== undefined) answered(output, world.now);
+      if (output !== undefined) complete(output, world.now);
       if (output?.kind === "took") reader.expect(value);
     }
     working--;
@@ -159,7 +159,7 @@ export async function runAgentSwarm(seed: number): Promise<History> {
   await world.run(
     (async () => {
       agents.push(...(await Promise.all(hosts.map((host) => startServer(host, addresses)))));
-      await Promise.all([trouble(), client(1), client(2), client(3), reader.wander(() => working > 0)]);
+      await Promise.all([injectFaults(), client(1), client(2), client(3), reader.wander(() => working > 0)]);
       for (const agent of agents) {
         if (agent === undefined) throw new Error("an agent did not start again");
         await eventually(world, () => put(agent, "last", agent.nodeId));

@@ -7,7 +7,7 @@ import { describeOperation } from "../simulator/checkers/history.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { World } from "../simulator/world.ts";
 import type { Agent } from "../../core/agent/agent.ts";
-import { below, randomBetween } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { text } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -31,18 +31,18 @@ describe("a simulated server", () => {
       await world.run(
         (async () => {
           const known = new Map<string, string>();
-          for (let life = 1; life <= 4; life++) {
+          for (let boot = 1; boot <= 4; boot++) {
             const agent = await startServer(host, addresses);
             await agent.ready();
-            for (const [key, value] of known) assert.equal(await get(agent, key), value, `life ${life} of seed ${seed}`);
+            for (const [key, value] of known) assert.equal(await get(agent, key), value, `life ${boot} of seed ${seed}`);
             for (let at = 0; at < 10; at++) {
               const key = `k${at % 4}`;
-              await put(agent, key, `${life}.${at}`);
-              known.set(key, `${life}.${at}`);
+              await put(agent, key, `${boot}.${at}`);
+              known.set(key, `${boot}.${at}`);
             }
             // Another write is under way when the power fails. It may have survived or not, because
             // nobody was told.
-            void put(agent, "late", String(life)).catch(() => undefined);
+            void put(agent, "late", String(boot)).catch(() => undefined);
             await sleep(world, host.runtime.random.uint32() % 3);
             host.crash("power");
             host.restart();
@@ -66,7 +66,7 @@ describe("a simulated server", () => {
             key: "a",
             query: { kind: "kvGet", key: "a" },
             options: { consistency: "default" },
-            render: (answer: { readonly value: Uint8Array } | undefined) => ({ value: answer && text(answer.value) }),
+            render: (result: { readonly value: Uint8Array } | undefined) => ({ value: result && text(result.value) }),
           } as const;
           const first = await agent.store.readShared<"kvGet", { value: string | undefined }>(request);
           const waiting = agent.store.readShared<"kvGet", { value: string | undefined }>(request, {
@@ -104,8 +104,8 @@ describe("three simulated servers", () => {
         const again = await startServer(host, addresses);
         assert.equal(await eventually(world, () => get(again, "after")), "the crash");
         await eventually(world, async () => {
-          const { answer } = await again.store.read<"kvGet">({ kind: "kvGet", key: "after" }, { consistency: "stale" });
-          assert.equal(answer && text(answer.value), "the crash");
+          const { result } = await again.store.read<"kvGet">({ kind: "kvGet", key: "after" }, { consistency: "stale" });
+          assert.equal(result && text(result.value), "the crash");
         });
       })(),
     );
@@ -114,10 +114,10 @@ describe("three simulated servers", () => {
 
 describe("three simulated servers under faults", () => {
   it("a three-server cluster keeps KV operations linearizable under random faults", async () => {
-    let answered = 0;
+    let completed = 0;
     for (let seed = 1; seed <= seeds; seed++) {
       const history = await runAgentSwarm(seed);
-      for (const key of ["k0", "k1"]) answered += history.of(key).filter((operation) => operation.output !== undefined).length;
+      for (const key of ["k0", "k1"]) completed += history.of(key).filter((operation) => operation.output !== undefined).length;
       try {
         history.check();
       } catch (error) {
@@ -125,7 +125,7 @@ describe("three simulated servers under faults", () => {
         throw new Error(`seed ${seed}: ${told.join("\n")}`, { cause: error });
       }
     }
-    assert.ok(answered > seeds * 20, `${answered} operations were answered in ${seeds} seeds`);
+    assert.ok(completed > seeds * 20, `${completed} operations were answered in ${seeds} seeds`);
   });
 });
 
@@ -138,36 +138,36 @@ describe("three simulated servers under faults", () => {
 async function runBootstrap(seed: number): Promise<void> {
   const log: string[] = [];
   const world = new World(seed);
-  const random = world.random.fork("founding");
-  const count = below(random, 3) === 0 ? 5 : 3;
+  const random = world.random.fork("bootstrap");
+  const count = randomBelow(random, 3) === 0 ? 5 : 3;
   const hosts = Array.from({ length: count }, (_, at) => at + 1).map((number) =>
     world.host(`s${number}`, { logSink: (line) => void log.push(`${world.now.toFixed(0)} s${number} ${line}`) }),
   );
   const addresses = hosts.map(({ address }) => address);
   const cut = new Set<string>();
   const { faults } = world.network;
-  faults.delayMax = 1 + below(random, 300);
-  faults.loss = below(random, 300);
-  faults.streamCuts = below(random, 2) === 0 ? below(random, 60) : 0;
+  faults.delayMax = 1 + randomBelow(random, 300);
+  faults.loss = randomBelow(random, 300);
+  faults.streamCuts = randomBelow(random, 2) === 0 ? randomBelow(random, 60) : 0;
   faults.cut = (from, to) => cut.has(from) || cut.has(to);
-  for (const host of hosts) host.disk.faults.latencyMax = 1 + below(random, 2) * below(random, 3000);
-  const spread = [1, 1000, 30_000][below(random, 3)] as Millis;
+  for (const host of hosts) host.disk.faults.latencyMax = 1 + randomBelow(random, 2) * randomBelow(random, 3000);
+  const spread = [1, 1000, 30_000][randomBelow(random, 3)] as Millis;
   // Either all servers have the address of the first one, or each has those of the others.
-  const joins = below(random, 2) === 0 ? addresses.slice(0, 1) : undefined;
+  const joins = randomBelow(random, 2) === 0 ? addresses.slice(0, 1) : undefined;
   const agents: Agent[] = [];
   const start = async (host: SimHost, at: number): Promise<void> => {
     await sleep(world, randomBetween(random, 0, spread));
     agents[at] = await startServer(host, addresses, joins, 3);
   };
-  const trouble = async (): Promise<void> => {
-    for (let times = below(random, 4); times > 0; times--) {
+  const injectFaults = async (): Promise<void> => {
+    for (let times = randomBelow(random, 4); times > 0; times--) {
       await sleep(world, randomBetween(random, 0, 15_000));
-      const at = below(random, count);
+      const at = randomBelow(random, count);
       const host = hosts[at] as SimHost;
       const { address, disk } = host;
       const pause = randomBetween(random, 200, 20_000);
-      if (agents[at] !== undefined && below(random, 3) === 0) {
-        host.crash(below(random, 2) === 0 ? "power" : "process");
+      if (agents[at] !== undefined && randomBelow(random, 3) === 0) {
+        host.crash(randomBelow(random, 2) === 0 ? "power" : "process");
         await sleep(world, pause / 4);
         host.restart();
         agents[at] = await startServer(host, addresses, addresses, 3);
@@ -180,7 +180,7 @@ async function runBootstrap(seed: number): Promise<void> {
     }
   };
   const form = async (): Promise<void> => {
-    await Promise.all([...hosts.map(start), trouble()]);
+    await Promise.all([...hosts.map(start), injectFaults()]);
     faults.loss = 0;
     faults.streamCuts = 0;
     faults.delayMax = 1;

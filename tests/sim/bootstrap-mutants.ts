@@ -19,7 +19,7 @@ export const bootstrapMutations: readonly Mutation[] = [
   one(
     "a promise is not durable",
     "core/agent/bootstrap/record.ts",
-    "save: (record) => files.put(recordName, encodeRecord(record)),",
+    "save: (record) => files.put(recordFileName, encodeRecord(record)),",
     "save: async () => {},",
   ),
   one(
@@ -46,14 +46,14 @@ export const bootstrapMutations: readonly Mutation[] = [
   one(
     "a silent initiator is given up without asking the others",
     proposal,
-    "if (promises.length < majority(round.answers.length)) return tooFew(round);",
-    'if (promises.length < majority(round.answers.length)) return { kind: "settled", outcome: "void" };',
+    "if (promises.length < majority(round.responses.length)) return tooFew(round);",
+    'if (promises.length < majority(round.responses.length)) return { kind: "settled", outcome: "void" };',
   ),
   one(
     "an answer counts only while the question is fresh",
     "core/agent/bootstrap/bootstrap.ts",
-    "const answerTimeout: Millis = 30_000;",
-    "const answerTimeout: Millis = 2000;",
+    "const responseTimeout: Millis = 30_000;",
+    "const responseTimeout: Millis = 2000;",
   ),
   one(
     "a proposal restarts with each round",

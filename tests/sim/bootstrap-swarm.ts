@@ -19,12 +19,12 @@
 import { World } from "../simulator/world.ts";
 import { Bootstrap } from "../../core/agent/bootstrap/bootstrap.ts";
 import { decodeRequest, encodeRequest } from "../../core/agent/server/peer-requests.ts";
-import { belongs } from "../../core/agent/leader/autopilot.ts";
+import { mayJoinCluster } from "../../core/agent/leader/autopilot.ts";
 import { decode, encode } from "../../core/codec/cbor.ts";
 import type { BootstrapMessage } from "../../core/agent/bootstrap/messages.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import type { Clock } from "../../core/ports/clock.ts";
-import { below, randomBetween, type Random, shuffle } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random, shuffle } from "../../core/ports/random.ts";
 import type { FileStore } from "../../core/ports/storage.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { RaftServer } from "../../core/raft/messages.ts";
@@ -46,15 +46,15 @@ class BootstrapFault extends Error {
 
 /** A server has failed if nobody has heard of it for this long. */
 const failedAfter: Millis = 3000;
-const troubleTime: Millis = 60_000;
+const faultTime: Millis = 60_000;
 /** A fault lasts for up to 20 s. */
-const strikesUntil: Millis = troubleTime - 21_000;
+const strikesUntil: Millis = faultTime - 21_000;
 const settledTime: Millis = 120_000;
 /** Delays in runs whose disks and network stay slow. A write may take ten seconds. */
 const slowTime: Millis = 900_000;
 
 interface Group {
-  readonly founders: readonly RaftServer[];
+  readonly initialServers: readonly RaftServer[];
   readonly members: Set<NodeId>;
   committed: boolean;
 }
@@ -62,14 +62,14 @@ interface Group {
 class Server {
   readonly id: NodeId;
   readonly swarm: Swarm;
-  readonly heard = new Map<NodeId, Millis>();
+  readonly lastSeen = new Map<NodeId, Millis>();
   up = false;
   lost = false;
-  life = 0;
+  bootId = 0;
   /** The content of the file on the disk. */
   file: Bytes | undefined;
   group: Group | undefined;
-  founder: Bootstrap | undefined;
+  bootstrap: Bootstrap | undefined;
   backlog: (() => void)[] | undefined;
 
   constructor(swarm: Swarm, id: NodeId) {
@@ -80,13 +80,13 @@ class Server {
   async start(): Promise<void> {
     const { swarm, id } = this;
     this.up = true;
-    this.life++;
-    this.heard.clear();
-    const { life } = this;
+    this.bootId++;
+    this.lastSeen.clear();
+    const { bootId } = this;
     const isOfGroup = (): boolean => this.group !== undefined;
-    const founder = new Bootstrap({
+    const bootstrap = new Bootstrap({
       clock: this.#clock(),
-      random: swarm.random.fork(`${id} life ${life}`),
+      random: swarm.random.fork(`${id} life ${bootId}`),
       logger: swarm.logger(this),
       files: this.#files(),
       nodeId: id,
@@ -99,30 +99,30 @@ class Server {
         bootstrap: (servers) => swarm.founded(this, servers),
       },
       requests: {
-        ask: async (to, request, timeout) => {
+        send: async (to, request, timeout) => {
           const bytes = await swarm.request(this, to, timeout, async (server) => {
             const read = decodeRequest(encodeRequest(request));
             if (read?.kind !== "bootstrap") throw new Error("a request that cannot be read");
             this.swarm.tell(id, `asks ${to}: ${describe(read.message as BootstrapMessage)}`);
-            const answer = await server.answer(id, read.message);
-            this.swarm.tell(to, `answers ${id}: ${answer.kind}`);
-            return encode(answer);
+            const result = await server.handleRequest(id, read.message);
+            this.swarm.tell(to, `answers ${id}: ${result.kind}`);
+            return encode(result);
           });
           return decode(bytes);
         },
       },
     });
-    await founder.load();
-    if (this.life !== life) return;
-    this.founder = founder;
-    founder.start(() => {});
+    await bootstrap.load();
+    if (this.bootId !== bootId) return;
+    this.bootstrap = bootstrap;
+    bootstrap.start(() => {});
   }
 
   crash(): void {
-    this.founder?.stop();
-    this.founder = undefined;
+    this.bootstrap?.stop();
+    this.bootstrap = undefined;
     this.up = false;
-    this.life++;
+    this.bootId++;
     this.backlog = undefined;
   }
 
@@ -138,11 +138,11 @@ class Server {
 
   /** Runs an event of the server's current life, after any pause. */
   plan(delay: Millis, act: () => void): { cancel(): void } {
-    const { life } = this;
+    const { bootId } = this;
     const event = this.swarm.world.at(delay, () => {
-      if (this.life !== life) return;
+      if (this.bootId !== bootId) return;
       if (this.backlog === undefined) act();
-      else this.backlog.push(() => this.life === life && event.act !== undefined && act());
+      else this.backlog.push(() => this.bootId === bootId && event.act !== undefined && act());
     });
     return {
       cancel: () => {
@@ -159,16 +159,16 @@ class Server {
   /** If the server ends during a write, the disk has all of it or nothing. */
   #files(): Pick<FileStore, "get" | "put"> {
     const { swarm } = this;
-    const { life } = this;
+    const { bootId } = this;
     return {
       get: async () => this.file?.slice(),
       put: (_name, content) =>
         new Promise((resolve) => {
           const copy = content.slice();
-          const reaches = below(swarm.disks, 2) === 0;
+          const reaches = randomBelow(swarm.disks, 2) === 0;
           swarm.world.at(randomBetween(swarm.disks, swarm.diskMin, swarm.diskMax), () => {
-            if (this.life === life || reaches) this.file = copy;
-            if (this.life === life) this.plan(0, resolve);
+            if (this.bootId === bootId || reaches) this.file = copy;
+            if (this.bootId === bootId) this.plan(0, resolve);
           });
         }),
     };
@@ -187,7 +187,7 @@ class Swarm {
   readonly log: string[] = [];
   /** Open questions of leaders to new servers. */
   readonly #claiming = new Set<string>();
-  #fault: BootstrapFault | undefined;
+  #violation: BootstrapFault | undefined;
   /** The servers on one side of the cut. */
   #side = new Set<NodeId>();
   #lossPermille: number;
@@ -201,26 +201,26 @@ class Swarm {
 
   constructor(seed: number) {
     this.world = new World(seed);
-    this.random = this.world.random.fork("founding");
+    this.random = this.world.random.fork("bootstrap");
     const { random } = this;
     this.disks = random.fork("disks");
-    this.expect = below(random, 3) === 0 ? 3 : 2;
+    this.expect = randomBelow(random, 3) === 0 ? 3 : 2;
     // In most runs there are enough servers to bootstrap two clusters.
-    const count = below(random, 3) === 0 ? this.expect : 2 * this.expect - 1 + below(random, 3);
+    const count = randomBelow(random, 3) === 0 ? this.expect : 2 * this.expect - 1 + randomBelow(random, 3);
     this.servers = Array.from({ length: count }, (_, at) => new Server(this, String.fromCharCode(97 + at)));
-    this.diskMax = [2, 50, 2500][below(random, 3)] as Millis;
-    this.#delayMax = [2, 100, 3000][below(random, 3)] as Millis;
-    this.#lossPermille = below(random, 2) * below(random, 300);
+    this.diskMax = [2, 50, 2500][randomBelow(random, 3)] as Millis;
+    this.#delayMax = [2, 100, 3000][randomBelow(random, 3)] as Millis;
+    this.#lossPermille = randomBelow(random, 2) * randomBelow(random, 300);
     const slowness = random.fork("slowness");
-    this.#staysSlow = below(slowness, 4) === 0;
+    this.#staysSlow = randomBelow(slowness, 4) === 0;
     if (this.#staysSlow) {
-      this.diskMin = [20, 1000, 2500, 8000][below(slowness, 4)] as Millis;
+      this.diskMin = [20, 1000, 2500, 8000][randomBelow(slowness, 4)] as Millis;
       this.diskMax = this.diskMin * 1.2;
-      this.#delayMin = [0.1, 0.1, 1200, 3000][below(slowness, 4)] as Millis;
+      this.#delayMin = [0.1, 0.1, 1200, 3000][randomBelow(slowness, 4)] as Millis;
       this.#delayMax = Math.max(2, this.#delayMin * 1.2);
     }
     this.#delicacy = random.fork("delicate moments");
-    this.#strikePermille = [0, 100, 300, 600][below(random, 4)] as number;
+    this.#strikePermille = [0, 100, 300, 600][randomBelow(random, 4)] as number;
   }
 
   logger(server: Server): Logger {
@@ -238,18 +238,18 @@ class Swarm {
 
   async run(): Promise<void> {
     const { world, random, servers } = this;
-    const spread = [100, 3000, 30_000][below(random, 3)] as Millis;
+    const spread = [100, 3000, 30_000][randomBelow(random, 3)] as Millis;
     for (const server of servers) world.at(randomBetween(random, 0, spread), () => void server.start());
     this.#every(100, () => this.#gossip());
     // The time until the first election varies: it may follow at once, or leave the group to its
     // initiator for a while.
-    this.#every([100, 1000, 5000][below(random, 3)] as Millis, () => this.#raft());
-    this.#trouble(random.fork("trouble"));
-    const end = troubleTime + (this.#staysSlow ? slowTime : settledTime);
+    this.#every([100, 1000, 5000][randomBelow(random, 3)] as Millis, () => this.#raft());
+    this.#injectFaults(random.fork("trouble"));
+    const end = faultTime + (this.#staysSlow ? slowTime : settledTime);
     await world.run(
       new Promise<void>((resolve, reject) => {
         const watch = (): void => {
-          if (this.#fault !== undefined) reject(this.#fault);
+          if (this.#violation !== undefined) reject(this.#violation);
           else if (this.#allBelong()) resolve();
           else if (world.now > end) reject(new BootstrapFault("liveness", `without a group: ${this.#stranded().join(" ")}`));
           else world.at(50, watch);
@@ -264,8 +264,8 @@ class Swarm {
   members(server: Server): readonly Member[] {
     const { now } = this.world;
     return this.servers.flatMap(({ id }) => {
-      const heard = id === server.id ? now : server.heard.get(id);
-      return heard === undefined ? [] : member(id, now - heard <= failedAfter ? "alive" : "failed", this.expect);
+      const lastSeen = id === server.id ? now : server.lastSeen.get(id);
+      return lastSeen === undefined ? [] : member(id, now - lastSeen <= failedAfter ? "alive" : "failed", this.expect);
     });
   }
 
@@ -277,11 +277,11 @@ class Swarm {
       const server = this.servers.find(({ id }) => id === to);
       if (server === undefined || this.#drops(from, server)) return;
       server.plan(this.#delay(), () => {
-        const { founder } = server;
-        if (founder === undefined) return;
-        act(founder).then(
-          (answer) => {
-            if (!this.#drops(server, from)) from.plan(this.#delay(), () => resolve(answer));
+        const { bootstrap } = server;
+        if (bootstrap === undefined) return;
+        act(bootstrap).then(
+          (result) => {
+            if (!this.#drops(server, from)) from.plan(this.#delay(), () => resolve(result));
           },
           (error: unknown) => from.plan(this.#delay(), () => reject(error)),
         );
@@ -290,29 +290,40 @@ class Swarm {
   }
 
   /** `server` writes a first configuration. */
-  founded(server: Server, founders: readonly RaftServer[]): void {
-    this.tell(server.id, `FOUNDS ${names(founders)}`);
-    let group = this.groups.find((known) => names(known.founders) === names(founders));
+  founded(server: Server, initialServers: readonly RaftServer[]): void {
+    this.tell(server.id, `FOUNDS ${names(initialServers)}`);
+    let group = this.groups.find((known) => names(known.initialServers) === names(initialServers));
     if (group === undefined) {
-      const other = this.groups.find((known) => known.founders.some(({ id }) => founders.some((founder) => founder.id === id)));
+      const other = this.groups.find((known) =>
+        known.initialServers.some(({ id }) => initialServers.some((bootstrap) => bootstrap.id === id)),
+      );
       if (other !== undefined)
-        this.#violated("one bootstrap for a server", `${names(other.founders)} and ${names(founders)} have both bootstrapped`);
+        this.#violated(
+          "one bootstrap for a server",
+          `${names(other.initialServers)} and ${names(initialServers)} have both bootstrapped`,
+        );
       if (this.groups.length > 0 && this.expect * 2 > this.servers.length)
-        this.#violated("one group", `${names(this.groups[0]?.founders ?? [])} and ${names(founders)} have both bootstrapped`);
-      group = { founders, members: new Set(founders.map(({ id }) => id)), committed: false };
+        this.#violated(
+          "one group",
+          `${names(this.groups[0]?.initialServers ?? [])} and ${names(initialServers)} have both bootstrapped`,
+        );
+      group = { initialServers, members: new Set(initialServers.map(({ id }) => id)), committed: false };
       this.groups.push(group);
     }
     this.#take(server, group);
   }
 
   #violated(rule: string, message: string): void {
-    this.#fault ??= new BootstrapFault(rule, message);
+    this.#violation ??= new BootstrapFault(rule, message);
   }
 
   #take(server: Server, group: Group): void {
     if (server.group !== undefined && server.group !== group)
-      this.#violated("one group for a server", `${server.id} is of ${names(server.group.founders)} and ${names(group.founders)}`);
-    if (server.group === undefined) this.tell(server.id, `is of ${names(group.founders)}`);
+      this.#violated(
+        "one group for a server",
+        `${server.id} is of ${names(server.group.initialServers)} and ${names(group.initialServers)}`,
+      );
+    if (server.group === undefined) this.tell(server.id, `is of ${names(group.initialServers)}`);
     server.group ??= group;
   }
 
@@ -339,7 +350,7 @@ class Swarm {
 
   #drops(from: Server, to: Server): boolean {
     const cut = this.#side.has(from.id) !== this.#side.has(to.id);
-    return cut || (from !== to && below(this.random, 1000) < this.#lossPermille);
+    return cut || (from !== to && randomBelow(this.random, 1000) < this.#lossPermille);
   }
 
   #delay(): Millis {
@@ -351,15 +362,15 @@ class Swarm {
     const { now } = this.world;
     const [one, other] = shuffle(this.random, [...this.servers]) as [Server, Server];
     if (!this.#connected(one, other)) return;
-    one.heard.set(one.id, now);
-    other.heard.set(other.id, now);
+    one.lastSeen.set(one.id, now);
+    other.lastSeen.set(other.id, now);
     for (const { id } of this.servers) {
-      const latest = Math.max(one.heard.get(id) ?? -1, other.heard.get(id) ?? -1);
+      const latest = Math.max(one.lastSeen.get(id) ?? -1, other.lastSeen.get(id) ?? -1);
       if (latest < 0) continue;
-      one.heard.set(id, latest);
-      other.heard.set(id, latest);
+      one.lastSeen.set(id, latest);
+      other.lastSeen.set(id, latest);
     }
-    for (const server of [one, other]) server.plan(0, () => server.founder?.look());
+    for (const server of [one, other]) server.plan(0, () => server.bootstrap?.look());
   }
 
   /** Groups decide, replicate their data, and add the servers that they see. */
@@ -385,36 +396,38 @@ class Swarm {
   }
 
   async #adopt(leader: Server, server: Server, group: Group): Promise<void> {
-    const question = `${leader.id} ${leader.life} ${server.id}`;
-    if (server.group !== undefined || this.#claiming.has(question)) return;
-    this.#claiming.add(question);
-    const answer = this.request(leader, server.id, 30_000, async (founder) => encode(await founder.claim([...group.members])));
-    const theirs = (await answer.then(decode, () => undefined)) as readonly NodeId[] | undefined;
-    this.#claiming.delete(question);
+    const requestKey = `${leader.id} ${leader.bootId} ${server.id}`;
+    if (server.group !== undefined || this.#claiming.has(requestKey)) return;
+    this.#claiming.add(requestKey);
+    const result = this.request(leader, server.id, 30_000, async (bootstrap) =>
+      encode(await bootstrap.claim([...group.members])),
+    );
+    const theirs = (await result.then(decode, () => undefined)) as readonly NodeId[] | undefined;
+    this.#claiming.delete(requestKey);
     const servers = [...group.members].map((id) => ({ id, address: "", voter: true }));
-    if (theirs === undefined || server.group !== undefined || !belongs(theirs, server.id, servers)) return;
+    if (theirs === undefined || server.group !== undefined || !mayJoinCluster(theirs, server.id, servers)) return;
     // The change of membership and the replication of the log take this time.
     leader.plan(this.#delay() * 2, () => group.members.add(server.id));
   }
 
   /** The probabilities of faults: at any time, and while a server is asking. */
-  #trouble(random: Random): void {
+  #injectFaults(random: Random): void {
     const { world, servers } = this;
     const again = (): void => {
-      this.#strike(random, servers[below(random, servers.length)] as Server);
+      this.#strike(random, servers[randomBelow(random, servers.length)] as Server);
       world.at(randomBetween(random, 1, pauseMax), again);
     };
     // Faults may come at every step, or leave time to recover.
-    const pauseMax = [30, 500, 8000][below(random, 3)] as Millis;
-    if (below(random, 3) === 0) world.at(randomBetween(random, 1, pauseMax), again);
+    const pauseMax = [30, 500, 8000][randomBelow(random, 3)] as Millis;
+    if (randomBelow(random, 3) === 0) world.at(randomBetween(random, 1, pauseMax), again);
     // If two servers have begun to bootstrap clusters, neither can continue alone.
-    if (this.expect > 2 && servers.length > this.expect && below(random, 2) === 0) {
-      const victim = servers[below(random, servers.length)] as Server;
+    if (this.expect > 2 && servers.length > this.expect && randomBelow(random, 2) === 0) {
+      const victim = servers[randomBelow(random, servers.length)] as Server;
       world.at(randomBetween(random, 100, 30_000), () => {
         victim.lost = true;
       });
     }
-    world.at(troubleTime, () => {
+    world.at(faultTime, () => {
       this.#side.clear();
       this.#lossPermille = 0;
       if (!this.#staysSlow) {
@@ -431,11 +444,13 @@ class Swarm {
   /** Called when `server` asks a question. */
   #delicate(server: Server): void {
     const random = this.#delicacy;
-    if (this.#strikesLeft === 0 || below(random, 1000) >= this.#strikePermille) return;
+    if (this.#strikesLeft === 0 || randomBelow(random, 1000) >= this.#strikePermille) return;
     this.#strikesLeft--;
-    const victim = below(random, 3) > 0 ? server : (this.servers[below(random, this.servers.length)] as Server);
+    const victim = randomBelow(random, 3) > 0 ? server : (this.servers[randomBelow(random, this.servers.length)] as Server);
     const soon = randomBetween(random, 0, this.#delayMax + this.diskMax);
-    this.world.at(below(random, 2) === 0 ? soon : soon + randomBetween(random, 0, 1000), () => this.#strike(random, victim));
+    this.world.at(randomBelow(random, 2) === 0 ? soon : soon + randomBetween(random, 0, 1000), () =>
+      this.#strike(random, victim),
+    );
   }
 
   #strike(random: Random, victim: Server): void {
@@ -451,19 +466,19 @@ class Swarm {
               [50, 3000],
               [8000, 20_000],
             ] as const
-          )[below(random, 2)] as [number, number]),
+          )[randomBelow(random, 2)] as [number, number]),
         ),
         act,
       );
-    switch (below(random, 4)) {
+    switch (randomBelow(random, 4)) {
       case 0:
       case 1: {
-        const sides = below(random, 3) === 0 ? [victim] : servers.filter(() => below(random, 2) === 0);
+        const sides = randomBelow(random, 3) === 0 ? [victim] : servers.filter(() => randomBelow(random, 2) === 0);
         this.#side = new Set(sides.map(({ id }) => id));
         this.tell("-", `cut off: ${[...this.#side].join(" ")}`);
         const side = this.#side;
         // This is like a rack that loses its power.
-        if (below(random, 3) === 0) for (const server of sides) this.#crash(random, server);
+        if (randomBelow(random, 3) === 0) for (const server of sides) this.#crash(random, server);
         later(() => {
           if (this.#side !== side) return;
           this.#side = new Set();
@@ -489,7 +504,7 @@ class Swarm {
     if (!victim.up || victim.lost) return;
     this.tell(victim.id, "crashes");
     victim.crash();
-    this.world.at(below(random, 2) === 0 ? randomBetween(random, 1, 100) : randomBetween(random, 100, 15_000), () => {
+    this.world.at(randomBelow(random, 2) === 0 ? randomBetween(random, 1, 100) : randomBetween(random, 100, 15_000), () => {
       this.tell(victim.id, "starts again");
       void victim.start();
     });
@@ -513,13 +528,13 @@ function names(servers: readonly RaftServer[]): string {
   return servers.map(({ id }) => id).join("");
 }
 
-/** Rejects with a {@link BootstrapFault}. `story` contains the events. */
-export async function runBootstrap(seed: number, story: string[] = []): Promise<{ readonly groups: number }> {
+/** Rejects with a {@link BootstrapFault}. `trace` contains the events. */
+export async function runBootstrap(seed: number, trace: string[] = []): Promise<{ readonly groups: number }> {
   const swarm = new Swarm(seed);
   try {
     await swarm.run();
   } finally {
-    story.push(...swarm.log);
+    trace.push(...swarm.log);
   }
   return { groups: swarm.groups.length };
 }

@@ -11,12 +11,12 @@ describe("cluster bootstrap under faults", () => {
   it("bootstrap puts every server into exactly one cluster despite partitions, crashes and pauses", async () => {
     let several = 0;
     for (let seed = 1; seed <= seeds; seed++) {
-      const story: string[] = [];
+      const trace: string[] = [];
       try {
-        const { groups } = await runBootstrap(seed, story);
+        const { groups } = await runBootstrap(seed, trace);
         if (groups > 1) several++;
       } catch (error) {
-        throw new Error(`seed ${seed}: ${String(error)}\n${story.join("\n")}`, { cause: error });
+        throw new Error(`seed ${seed}: ${String(error)}\n${trace.join("\n")}`, { cause: error });
       }
     }
     // If each half has as many servers as expected, there may be two groups. A simulation that

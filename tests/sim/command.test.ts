@@ -69,7 +69,7 @@ describe("a failing seed", () => {
       const { options, simulation } = await reduce({ seed: caught.seed }, mutant);
       assert.equal(simulation.failure?.checker, caught.failure.checker);
       assert.ok((options.without?.length ?? 0) >= faultFamilies.length / 3, `without ${options.without}`);
-      assert.ok(simulation.story.length > 0 && simulation.events <= before.events * 2);
+      assert.ok(simulation.trace.length > 0 && simulation.events <= before.events * 2);
       assert.match(asArguments(options), /--without .*/);
     } finally {
       rmSync(directory, { recursive: true, force: true });

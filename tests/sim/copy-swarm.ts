@@ -2,7 +2,7 @@
  * Servers are copied while the network is partitioned, and clients write on both sides. When the
  * copies are gone and the network is back, every server must have every acknowledged write.
  */
-import { below, randomBetween, type Random } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { eventually, get, put, sleep } from "./agent-swarm.ts";
 import { Datacenter, type Machine } from "./identity-swarm.ts";
@@ -30,8 +30,8 @@ async function writeAt({ world }: Datacenter, machines: readonly Machine[]): Pro
 async function copyToNewAddresses(datacenter: Datacenter, random: Random): Promise<void> {
   const { world } = datacenter;
   const servers = await datacenter.found(settings);
-  const alone = servers[below(random, 3)] as Machine;
-  const originals = servers.filter((server) => server !== alone).slice(below(random, 2));
+  const alone = servers[randomBelow(random, 3)] as Machine;
+  const originals = servers.filter((server) => server !== alone).slice(randomBelow(random, 2));
   const side = new Set([alone.host.address]);
   partition(datacenter, side);
   await sleep(world, randomBetween(random, 0, 45_000));
@@ -40,7 +40,9 @@ async function copyToNewAddresses(datacenter: Datacenter, random: Random): Promi
     const host = datacenter.host(original.host);
     side.add(host.address);
     // Gossip accepts the address at once under a new name, and only later under the old one.
-    copies.push(await datacenter.start(host, below(random, 2) === 0 ? host.name : original.agent.config.nodeName, settings));
+    copies.push(
+      await datacenter.start(host, randomBelow(random, 2) === 0 ? host.name : original.agent.config.nodeName, settings),
+    );
   }
   const acknowledged: string[] = [];
   for (const end = world.now + 60_000; world.now < end; await sleep(world, 1000))
@@ -88,7 +90,7 @@ export async function splitHistory(datacenter: Datacenter, cutOff: "leader" | "f
 
 /** No server may go on serving with a history that its leader contradicts, or give one up. */
 async function copyToSameAddress(datacenter: Datacenter, random: Random): Promise<void> {
-  const { majority, alone } = await splitHistory(datacenter, below(random, 2) === 0 ? "leader" : "follower");
+  const { majority, alone } = await splitHistory(datacenter, randomBelow(random, 2) === 0 ? "leader" : "follower");
   const hasStopped = ({ host }: Machine): boolean => !host.up;
   if (!hasStopped(alone) && !majority.every(hasStopped)) throw new Error("servers of both histories are still serving");
 }

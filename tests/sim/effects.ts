@@ -17,7 +17,7 @@ import { endOf } from "../../core/connect/intentions.ts";
 import { entryCommand } from "../../core/raft/messages.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
-import { appliedTreesMax } from "../../core/types/work-limits.ts";
+import { writeTxnTreesMax } from "../../core/types/work-limits.ts";
 import { putToken, tokenOf } from "../support/acl-records.ts";
 import { putDefaults, putIntention, putQuery } from "../support/routing-records.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
@@ -25,10 +25,10 @@ import { noMetrics } from "../../core/ports/telemetry.ts";
 
 const effectFactor = 8;
 /** The largest trees that a transaction may read, with some room for the fields of each record. */
-const effectBytesMax = appliedTreesMax.bytes + appliedTreesMax.rows * 256;
+const effectBytesMax = writeTxnTreesMax.bytes + writeTxnTreesMax.rows * 256;
 
 /** More keys than a transaction may read. */
-const keys = appliedTreesMax.rows + 1000;
+const keys = writeTxnTreesMax.rows + 1000;
 const locks = 400;
 const services = 50;
 const session = "5e551011-0000-0000-0000-000000000001";
@@ -190,7 +190,7 @@ const ca: CaFields = {
 const invite: Command = {
   kind: "inviteCreate",
   keys: { id: "i", requestKey: "k", verifier: "v" },
-  terms: { ttl: 1, usesMax: 1 },
+  options: { ttl: 1, usesMax: 1 },
   now: 0,
 };
 const autopilot = {

@@ -13,7 +13,7 @@ it("SWIM marks a server failed only after the full suspicion timeout, even if it
       if (what.kind === "failed" && what.about === victim.name) time ||= world.now - started;
     };
     world.crash(victim);
-    for (const server of others) world.feed(server, { kind: "doubt", node: victim.name });
+    for (const server of others) world.feed(server, { kind: "probeNow", node: victim.name });
     world.pass(10_000, () => time > 0);
     assert.ok(time > 4900 && time < 6100, `seed ${seed}: ${time} ms`);
   }

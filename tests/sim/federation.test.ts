@@ -8,7 +8,7 @@ import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { below, randomBetween } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { World } from "../simulator/world.ts";
 import { configHost } from "../core/config/host.ts";
@@ -43,9 +43,9 @@ interface Federation {
 }
 
 /**
- * Runs `story` when each server sees all four. Only a1 knows an address in the other datacenter.
+ * Runs `scenario` when each server sees all four. Only a1 knows an address in the other datacenter.
  */
-function federated(seed: string, story: (federation: Federation) => Promise<void>): Promise<void> {
+function federated(seed: string, scenario: (federation: Federation) => Promise<void>): Promise<void> {
   const world = new World(seed);
   const hosts = ["a1", "a2", "b1", "b2"].map((name) => world.host(name)) as [SimHost, SimHost, SimHost, SimHost];
   const [first, second, third, fourth] = hosts;
@@ -65,7 +65,7 @@ function federated(seed: string, story: (federation: Federation) => Promise<void
       ]);
       for (const agent of [a1, a2, b1, b2])
         await eventually(world, 120_000, async () => assert.deepEqual(aliveIn(agent), ["a1.dc1", "a2.dc1", "b1.dc2", "b2.dc2"]));
-      await story({ world, a1, a2, b1, b2, setCut });
+      await scenario({ world, a1, a2, b1, b2, setCut });
       for (const agent of [a1, a2, b1, b2]) await agent.stop();
     })(),
   );
@@ -81,8 +81,8 @@ function aliveIn(agent: Agent): string[] {
 const sleep = (world: World, duration: Millis): Promise<void> => new Promise((resolve) => world.at(duration, () => resolve()));
 
 /** Repeats `act` every half second of virtual time until it succeeds, up to a limit. */
-async function eventually<Result>(world: World, patience: Millis, act: () => Promise<Result>): Promise<Result> {
-  const until = world.now + patience;
+async function eventually<Result>(world: World, timeout: Millis, act: () => Promise<Result>): Promise<Result> {
+  const until = world.now + timeout;
   for (;;) {
     try {
       return await act();
@@ -101,8 +101,8 @@ async function put(agent: Agent, key: string, value: string, datacenter = ""): P
 }
 
 async function get(agent: Agent, key: string, datacenter = ""): Promise<string | undefined> {
-  const { answer } = await agent.store.read<"kvGet">({ kind: "kvGet", key }, { consistency: "default", datacenter });
-  return answer === undefined ? undefined : text(answer.value);
+  const { result } = await agent.store.read<"kvGet">({ kind: "kvGet", key }, { consistency: "default", datacenter });
+  return result === undefined ? undefined : text(result.value);
 }
 
 /**
@@ -149,7 +149,7 @@ describe("two simulated datacenters", () => {
         key: "k of dc2",
         query: { kind: "kvGet", key: "k" },
         options: { consistency: "default", datacenter: "dc2" },
-        render: (answer: { readonly value: Uint8Array } | undefined) => ({ value: answer && text(answer.value) }),
+        render: (result: { readonly value: Uint8Array } | undefined) => ({ value: result && text(result.value) }),
       } as const;
       const { meta } = await a2.store.readShared<"kvGet", { value: string | undefined }>(request);
       const waiting = a2.store.readShared<"kvGet", { value: string | undefined }>(request, {
@@ -229,11 +229,11 @@ describe("two simulated datacenters with lossy links, cut off from each other ag
     it(`federated datacenters keep acknowledged remote writes through packet loss and partitions (seed ${seed})`, async () => {
       await federated(`swarm ${seed}`, async ({ world, a1, a2, b1, b2, setCut }) => {
         const random = world.random.fork("federation swarm");
-        world.network.faults.loss = below(random, 30);
-        world.network.faults.delayMax = 1 + below(random, 40);
+        world.network.faults.loss = randomBelow(random, 30);
+        world.network.faults.delayMax = 1 + randomBelow(random, 40);
         let writing = true;
-        const trouble = (async () => {
-          for (let cut = below(random, 2) === 0; writing; cut = !cut) {
+        const nemesis = (async () => {
+          for (let cut = randomBelow(random, 2) === 0; writing; cut = !cut) {
             setCut(cut);
             await sleep(world, randomBetween(random, 500, 40_000));
           }
@@ -266,7 +266,7 @@ describe("two simulated datacenters with lossy links, cut off from each other ag
         };
         const outcomes = await Promise.all([write(a1, "dc2"), write(b1, "dc1")]);
         writing = false;
-        await trouble;
+        await nemesis;
         for (const [at, [home, away, datacenter]] of (
           [
             [b2, a2, "dc2"],

@@ -28,8 +28,8 @@ export const gossipMutations: readonly GossipMutation[] = [
   one(
     "refute with the accused incarnation",
     "core/swim/membership.ts",
-    "Math.max(this.#incarnation, accused) + 1",
-    "Math.max(this.#incarnation, accused)",
+    "Math.max(this.#incarnation, suspected) + 1",
+    "Math.max(this.#incarnation, suspected)",
     "the accused refutes at once",
   ),
   one(
@@ -87,22 +87,22 @@ export const gossipMutations: readonly GossipMutation[] = [
   one(
     "the budget of a packet is forgotten",
     "core/swim/swim.ts",
-    "const riders = [...this.#queue.take(partOverhead, bytesLeft)];",
-    "const riders = [...this.#queue.take(partOverhead, 10 * bytesLeft)];",
+    "const piggyback = [...this.#queue.take(partOverhead, bytesLeft)];",
+    "const piggyback = [...this.#queue.take(partOverhead, 10 * bytesLeft)];",
     "packets never exceed the limit",
   ),
   one(
     "stalls are not noticed",
     "core/swim/stall.ts",
-    "if (!(late > stallTolerance)) return undefined;",
-    "if (!(late > 1e9 * stallTolerance)) return undefined;",
+    "if (!(lag > stallTolerance)) return undefined;",
+    "if (!(lag > 1e9 * stallTolerance)) return undefined;",
     "a paused member accuses nobody for its own pause",
   ),
   one(
     "a stall gives the lost time back, and no grace to read what waits",
     "core/swim/stall.ts",
-    "postpone: late + probeTimeout }",
-    "postpone: Math.max(0, late - probeInterval) }",
+    "postpone: lag + probeTimeout }",
+    "postpone: Math.max(0, lag - probeInterval) }",
     "a paused member accuses nobody for its own pause",
   ),
   one(
@@ -129,8 +129,8 @@ export const gossipMutations: readonly GossipMutation[] = [
   one(
     "confirmations do not shorten a suspicion",
     "core/swim/suspicion.ts",
-    "    this.#accusers.push(accuser);\n    this.#deadline = this.#computed();\n",
-    "    this.#accusers.push(accuser);\n",
+    "    this.#reporters.push(reporter);\n    this.#deadline = this.#computed();\n",
+    "    this.#reporters.push(reporter);\n",
     "a confirmed suspicion ends soon",
   ),
   one(

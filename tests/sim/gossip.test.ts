@@ -77,8 +77,8 @@ describe("gossip with repeatedly stalling members", () => {
     const found = variants.map((variant) => wronging({ ...stalls, variant, kind: "process", stall: 8000, run: 2 }));
     const [plain, guarded, sensing] = found;
     assert.ok(plain !== undefined && guarded !== undefined && sensing !== undefined);
-    assert.ok(plain.accusations > 0 && guarded.accusations > 0, `${plain.accusations} ${guarded.accusations}`);
-    assert.equal(sensing.accusations, 0);
+    assert.ok(plain.suspicions > 0 && guarded.suspicions > 0, `${plain.suspicions} ${guarded.suspicions}`);
+    assert.equal(sensing.suspicions, 0);
     assert.ok(sensing.reportsOfStalled < guarded.reportsOfStalled, `${sensing.reportsOfStalled} ${guarded.reportsOfStalled}`);
     assert.ok(sensing.known !== undefined, "the real crash is found nevertheless");
   });

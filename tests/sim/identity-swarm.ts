@@ -7,8 +7,8 @@ import { World } from "../simulator/world.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import { parseIp } from "../../core/go/ip.ts";
-import { below, randomBetween, type Random } from "../../core/ports/random.ts";
-import { consulVersion } from "../../core/serf/config.ts";
+import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
+import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeSerf, encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
@@ -73,12 +73,12 @@ export async function groupOf({ agent }: Machine): Promise<readonly string[]> {
 /** Each instance of a service, with its node, address and health. */
 export async function instancesOf({ agent }: Machine, service: string): Promise<readonly string[]> {
   const read = { consistency: "stale" } as const;
-  const { answer: nodes } = await agent.store.read<"nodes">({ kind: "nodes" }, read);
+  const { result: nodes } = await agent.store.read<"nodes">({ kind: "nodes" }, read);
   const found: string[] = [];
   for (const { node, address } of nodes) {
-    const { answer } = await agent.store.read<"nodeServices">({ kind: "nodeServices", node }, read);
-    const { answer: checks } = await agent.store.read<"nodeChecks">({ kind: "nodeChecks", node }, read);
-    if (answer?.services.some(({ id }) => id === service)) found.push(`${node} ${address} ${checks.map(({ status }) => status)}`);
+    const { result } = await agent.store.read<"nodeServices">({ kind: "nodeServices", node }, read);
+    const { result: checks } = await agent.store.read<"nodeChecks">({ kind: "nodeChecks", node }, read);
+    if (result?.services.some(({ id }) => id === service)) found.push(`${node} ${address} ${checks.map(({ status }) => status)}`);
   }
   return found;
 }
@@ -95,7 +95,7 @@ function forgeries(victim: Member, serial: number): readonly (readonly Bytes[])[
       address: (parseIp(address) as Bytes).slice(-4),
       port: 8301,
       meta: encodeTags({ ...tags, ...changed }),
-      version: consulVersion,
+      version: consulProtocolVersions,
     });
   const dead = (from: string): Bytes => encodeMessage({ kind: "dead", node, incarnation, from });
   const leave = encodeMessage({ kind: "user", payload: encodeSerf({ kind: "leave", time: incarnation, node, prune: true }) });
@@ -115,9 +115,12 @@ function forgeries(victim: Member, serial: number): readonly (readonly Bytes[])[
 /** Starts a machine with the ID of `original`, with no data or a copy, under either name. */
 async function clone(datacenter: Datacenter, original: Machine, random: Random): Promise<void> {
   const { nodeId, config } = original.agent;
-  const host = datacenter.host(below(random, 2) === 0 ? original.host : undefined);
+  const host = datacenter.host(randomBelow(random, 2) === 0 ? original.host : undefined);
   await sleep(datacenter.world, randomBetween(random, 0, 3000));
-  await datacenter.start(host, below(random, 2) === 0 ? config.nodeName : host.name, { node_id: nodeId, server: config.server });
+  await datacenter.start(host, randomBelow(random, 2) === 0 ? config.nodeName : host.name, {
+    node_id: nodeId,
+    server: config.server,
+  });
 }
 
 /** Rejects with the first change that a forgery or a clone has caused. */
@@ -125,7 +128,7 @@ async function runIdentitySwarm(seed: number): Promise<void> {
   const datacenter = new Datacenter(seed);
   const { world } = datacenter;
   const random = world.random.fork("identity");
-  const pick = <Item>(items: readonly Item[]): Item => items[below(random, items.length)] as Item;
+  const pick = <Item>(items: readonly Item[]): Item => items[randomBelow(random, items.length)] as Item;
   const run = async (): Promise<void> => {
     const servers = await datacenter.found();
     const client = await datacenter.start(datacenter.host(), "c1", { server: false, services: [{ name: "web" }] });
@@ -140,12 +143,12 @@ async function runIdentitySwarm(seed: number): Promise<void> {
     if (!before.includes("c1 10.0.0.4 passing")) throw new Error(`the datacenter did not start: ${before}`);
     const victims = servers.map(({ agent }) => agent.cluster.self());
     const end = world.now + 45_000;
-    const trouble = async (): Promise<void> => {
+    const injectFaults = async (): Promise<void> => {
       for (let serial = 1; serial <= 6; serial++) {
-        if (below(random, 3) === 0) await clone(datacenter, pick([...servers, client]), random);
+        if (randomBelow(random, 3) === 0) await clone(datacenter, pick([...servers, client]), random);
         else {
-          const kind = below(random, 8);
-          for (const victim of below(random, 2) === 0 ? victims : [pick(victims)])
+          const kind = randomBelow(random, 8);
+          for (const victim of randomBelow(random, 2) === 0 ? victims : [pick(victims)])
             for (const packet of forgeries(victim, 3 * serial + victims.indexOf(victim))[kind] ?? []) {
               for (const { host } of [...servers, client]) forger.send({ host: host.address, port: 8301 }, packet);
               await sleep(world, 2);
@@ -157,14 +160,14 @@ async function runIdentitySwarm(seed: number): Promise<void> {
     const watch = async (): Promise<void> => {
       while (world.now < end) {
         const late = sleep(world, 1000).then(() => "a write of the client agent hangs");
-        const fault = await Promise.race([put(client.agent, "k", "v"), late]);
-        if (fault !== undefined) throw new Error(fault);
+        const error = await Promise.race([put(client.agent, "k", "v"), late]);
+        if (error !== undefined) throw new Error(error);
         const now = await state();
         if (now !== before) throw new Error(`${before} became ${now}`);
         await sleep(world, 250);
       }
     };
-    await Promise.all([trouble(), watch()]);
+    await Promise.all([injectFaults(), watch()]);
   };
   await world.run(run(), 600_000);
 }

@@ -1,6 +1,6 @@
 /** Forged gossip and cloned machines cannot take an identity; machines that move keep theirs. */
 import { parseIp } from "../../core/go/ip.ts";
-import { consulVersion } from "../../core/serf/config.ts";
+import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
@@ -11,7 +11,7 @@ import { Datacenter, groupOf, huntIdentities, instancesOf, type Machine } from "
 const seeds = Number(process.env["IDENTITY_SEEDS"] ?? 5);
 const web = { server: false, services: [{ name: "web" }] };
 
-function story(name: string, tell: (datacenter: Datacenter) => Promise<void>): void {
+function scenario(name: string, tell: (datacenter: Datacenter) => Promise<void>): void {
   it(name, () => {
     const datacenter = new Datacenter(1);
     return datacenter.world.run(tell(datacenter), 600_000);
@@ -31,21 +31,24 @@ describe("clones and forged gossip beside running originals", () => {
   });
 
   for (const name of ["c1", "c2"])
-    story(`a clone of client c1 named ${name} does not affect c1's services, and both log the conflict`, async (datacenter) => {
-      const [leader] = await datacenter.found();
-      const original = await datacenter.start(datacenter.host(), "c1", web);
-      await sleep(datacenter.world, 10_000);
-      const clone = await datacenter.start(datacenter.host(), name, { server: false, node_id: original.agent.nodeId });
-      for (let second = 0; second < 45; second++) {
-        await sleep(datacenter.world, 1000);
-        assert.deepEqual(await instancesOf(leader, "web"), ["c1 10.0.0.4 passing"]);
-      }
-      const namesBoth = (line: string): boolean =>
-        /conflict/i.test(line) && addressesOf(original, clone).every((at) => line.includes(at));
-      for (const { host } of [original, clone]) assert.ok(datacenter.logs.get(host.address)?.some(namesBoth), host.address);
-    });
+    scenario(
+      `a clone of client c1 named ${name} does not affect c1's services, and both log the conflict`,
+      async (datacenter) => {
+        const [leader] = await datacenter.found();
+        const original = await datacenter.start(datacenter.host(), "c1", web);
+        await sleep(datacenter.world, 10_000);
+        const clone = await datacenter.start(datacenter.host(), name, { server: false, node_id: original.agent.nodeId });
+        for (let second = 0; second < 45; second++) {
+          await sleep(datacenter.world, 1000);
+          assert.deepEqual(await instancesOf(leader, "web"), ["c1 10.0.0.4 passing"]);
+        }
+        const namesBoth = (line: string): boolean =>
+          /conflict/i.test(line) && addressesOf(original, clone).every((at) => line.includes(at));
+        for (const { host } of [original, clone]) assert.ok(datacenter.logs.get(host.address)?.some(namesBoth), host.address);
+      },
+    );
 
-  story("a full copy of a server forms no quorum with a follower that is partitioned with it", async (datacenter) => {
+  scenario("a full copy of a server forms no quorum with a follower that is partitioned with it", async (datacenter) => {
     const { world } = datacenter;
     const [leader, second, third] = await datacenter.found();
     await sleep(world, 20_000);
@@ -58,7 +61,7 @@ describe("clones and forged gossip beside running originals", () => {
     await assert.rejects(put(second.agent, "k", "minority"), /No cluster leader/);
   });
 
-  story("a forged leave does not hand the name of a client to another address", async (datacenter) => {
+  scenario("a forged leave does not hand the name of a client to another address", async (datacenter) => {
     const { world } = datacenter;
     const servers = await datacenter.found();
     const original = await datacenter.start(datacenter.host(), "c1", web);
@@ -66,7 +69,7 @@ describe("clones and forged gossip beside running originals", () => {
     const thief = await datacenter.start(datacenter.host(), "c1", { ...web, node_id: original.agent.nodeId });
     await sleep(world, 10_000);
     const socket = await datacenter.host().runtime.datagrams.bind({ host: "0.0.0.0", port: 0 }, () => {});
-    const claim = { address: parseIp(thief.host.address) as Bytes, port: 8301, version: consulVersion };
+    const claim = { address: parseIp(thief.host.address) as Bytes, port: 8301, version: consulProtocolVersions };
     for (const message of [
       { kind: "dead", node: "c1", incarnation: 100, from: "c1" },
       { kind: "alive", node: "c1", incarnation: 101, meta: encodeTags(original.agent.cluster.self().tags), ...claim },
@@ -78,7 +81,7 @@ describe("clones and forged gossip beside running originals", () => {
     assert.deepEqual(await instancesOf(servers[0], "web"), [`c1 ${original.host.address} passing`]);
   });
 
-  story("a cloned node ID under another name does not keep other agents from joining", async (datacenter) => {
+  scenario("a cloned node ID under another name does not keep other agents from joining", async (datacenter) => {
     const [leader] = await datacenter.found();
     const original = await datacenter.start(datacenter.host(), "c1", web);
     await datacenter.start(datacenter.host(), "c2", { server: false, node_id: original.agent.nodeId });
@@ -87,7 +90,7 @@ describe("clones and forged gossip beside running originals", () => {
     assert.equal(await agent.cluster.join([leader.host.address], "lan"), 1);
   });
 
-  story("an agent with a duplicate node name leaves without deregistering the original's services", async (datacenter) => {
+  scenario("an agent with a duplicate node name leaves without deregistering the original's services", async (datacenter) => {
     const [leader] = await datacenter.found();
     const original = await datacenter.start(datacenter.host(), "c1", web);
     await sleep(datacenter.world, 10_000);
@@ -104,7 +107,7 @@ describe("clones and forged gossip beside running originals", () => {
 
 describe("a machine that starts again at another address", () => {
   for (const how of ["process", "power"] as const)
-    story(`a server that moves to a new address with its log stays a voter after a ${how} failure`, async (datacenter) => {
+    scenario(`a server that moves to a new address with its log stays a voter after a ${how} failure`, async (datacenter) => {
       const [leader, second, third] = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
       third.host.crash(how);
       const moved = await datacenter.start(datacenter.host(third.host), nameOf(third));
@@ -114,7 +117,7 @@ describe("a machine that starts again at another address", () => {
       await eventually(datacenter.world, async () => assert.ok((await instancesOf(leader, "consul")).includes(listed)));
     });
 
-  story("a cluster recovers with its data when all servers move to new addresses at once", async (datacenter) => {
+  scenario("a cluster recovers with its data when all servers move to new addresses at once", async (datacenter) => {
     const before = await datacenter.found();
     for (const { host } of before) host.crash("process");
     const hosts = before.map(({ host }) => datacenter.host(host));
@@ -123,7 +126,7 @@ describe("a machine that starts again at another address", () => {
     assert.equal(await get((after[0] as Machine).agent, "founded"), "yes");
   });
 
-  story("a client agent keeps its services when it restarts with a new address and node name", async (datacenter) => {
+  scenario("a client agent keeps its services when it restarts with a new address and node name", async (datacenter) => {
     const [leader] = await datacenter.found();
     const { host } = await datacenter.start(datacenter.host(), "c1", web);
     await sleep(datacenter.world, 10_000);
@@ -135,7 +138,7 @@ describe("a machine that starts again at another address", () => {
 
 describe("a clone of a server that is gone", () => {
   for (const log of ["empty", "older"] as const) {
-    story(`a clone of a dead server with an ${log} log joins as a non-voter before it is promoted`, async (datacenter) => {
+    scenario(`a clone of a dead server with an ${log} log joins as a non-voter before it is promoted`, async (datacenter) => {
       const [leader, second, third] = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
       const host = datacenter.host(log === "older" ? third.host : undefined);
       await put(leader.agent, "k", "v");
@@ -146,9 +149,9 @@ describe("a clone of a server that is gone", () => {
       await groupBecomes(datacenter, leader, addressesOf(leader, second, clone));
     });
 
-    for (const place of ["another", "the same"])
-      story(
-        `a server clone with an ${log} log at ${place} address elects no leader lacking an acknowledged write`,
+    for (const which of ["another", "the same"])
+      scenario(
+        `a server clone with an ${log} log at ${which} address elects no leader lacking an acknowledged write`,
         async (datacenter) => {
           const { world } = datacenter;
           const [leader, behind, third] = await datacenter.found();
@@ -160,11 +163,11 @@ describe("a clone of a server that is gone", () => {
           for (const lost of [leader, third]) lost.host.crash("power");
           await sleep(world, 20_000);
           world.network.faults.cut = () => false;
-          if (place === "the same") {
+          if (which === "the same") {
             third.host.disk.copyFrom(host.disk);
             third.host.restart();
           }
-          await datacenter.start(place === "the same" ? third.host : host, "clone", { node_id: third.agent.nodeId });
+          await datacenter.start(which === "the same" ? third.host : host, "clone", { node_id: third.agent.nodeId });
           await sleep(world, 90_000);
           await assert.rejects(get(behind.agent, "k"), /No cluster leader/);
           leader.host.restart();
@@ -176,7 +179,7 @@ describe("a clone of a server that is gone", () => {
 });
 
 describe("a server that leaves", () => {
-  story("a leaving server is removed from the Raft configuration although it still responds", async (datacenter) => {
+  scenario("a leaving server is removed from the Raft configuration although it still responds", async (datacenter) => {
     const [leader, second, third] = await datacenter.found();
     void third.agent.leave();
     await groupBecomes(datacenter, leader, addressesOf(leader, second));

@@ -141,27 +141,27 @@ async function start(
   return agent;
 }
 
-async function play(story: Case, seed: number): Promise<void> {
+async function play(scenario: Case, seed: number): Promise<void> {
   const log: string[] = [];
   const world = new World(seed);
-  const hosts = story.agents.map((_, at) =>
+  const hosts = scenario.agents.map((_, at) =>
     world.host(`s${at + 1}`, { logSink: (line) => void log.push(`${world.now.toFixed(0)} s${at + 1} ${line}`) }),
   );
   const all = hosts.map(({ address }) => address);
-  const { groups, networkAt = 0, nameAt = 0 } = story;
+  const { groups, networkAt = 0, nameAt = 0 } = scenario;
   const groupOf = (address: string): string | undefined => (groups === undefined ? address : groups[all.indexOf(address)]);
   world.network.faults.cut = (from, to) => world.now < networkAt && groupOf(from) !== groupOf(to);
-  const clearAt = Math.max(networkAt, nameAt, ...story.agents.map(({ at = 0 }) => at));
+  const clearAt = Math.max(networkAt, nameAt, ...scenario.agents.map(({ at = 0 }) => at));
   const run = async (): Promise<void> => {
     const agents = await Promise.all(
-      story.agents.map(async ({ settings, at = 0 }, index) => {
+      scenario.agents.map(async ({ settings, at = 0 }, index) => {
         await sleep(world, at);
         const host = hosts[index] as SimHost;
         return start(host, settings(all), () => (world.now < nameAt ? [host.address] : all));
       }),
     );
-    while (!story.finally(agents)) {
-      assert.ok(world.now < clearAt + story.within, `seed ${seed}: not within ${story.within} ms\n${log.join("")}`);
+    while (!scenario.finally(agents)) {
+      assert.ok(world.now < clearAt + scenario.within, `seed ${seed}: not within ${scenario.within} ms\n${log.join("")}`);
       await sleep(world, 50);
     }
   };
@@ -188,8 +188,8 @@ describe("a client agent that comes back", () => {
 });
 
 describe("joining with late servers or networks", () => {
-  for (const story of cases)
-    it(story.title, async () => {
-      for (const seed of [1, 2]) await play(story, seed);
+  for (const scenario of cases)
+    it(scenario.title, async () => {
+      for (const seed of [1, 2]) await play(scenario, seed);
     });
 });

@@ -7,7 +7,7 @@ import { Agent } from "../../core/agent/agent.ts";
 import { nodeIdentity } from "../../core/agent/identity.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { KeyringRequest } from "../../core/api/keyring.ts";
-import { below, randomBetween } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { text, toBase64 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { SimHost } from "../simulator/host.ts";
@@ -51,19 +51,19 @@ async function rotate(seed: number): Promise<number> {
   const random = world.random.fork("keyring");
   const hosts = ["s1", "c1", "c2"].map((name) => world.host(name));
   const addresses = hosts.map(({ address }) => address);
-  world.network.faults.delayMax = 1 + below(random, 20);
-  for (const host of hosts) host.disk.faults.latencyMax = 1 + below(random, 300);
+  world.network.faults.delayMax = 1 + randomBelow(random, 20);
+  for (const host of hosts) host.disk.faults.latencyMax = 1 + randomBelow(random, 300);
   const agents: (Agent | undefined)[] = [];
   let repeated = 0;
   let done = false;
 
-  const trouble = async (): Promise<void> => {
+  const injectFaults = async (): Promise<void> => {
     while (!done) {
       await sleep(world, randomBetween(random, 200, 8000));
-      const at = below(random, hosts.length);
+      const at = randomBelow(random, hosts.length);
       const host = hosts[at] as SimHost;
       agents[at] = undefined;
-      host.crash(below(random, 2) === 0 ? "power" : "process");
+      host.crash(randomBelow(random, 2) === 0 ? "power" : "process");
       await sleep(world, randomBetween(random, 100, 3000));
       host.restart();
       agents[at] = await start(host, addresses);
@@ -75,9 +75,9 @@ async function rotate(seed: number): Promise<number> {
       const request = { operation, key: of, relayFactor: 0, localOnly: false };
       // A server without power never answers, so the operator tries again.
       const lost = sleep(world, 15_000).then(() => undefined);
-      const asked = agents[0]?.keyring?.run(request).catch(() => undefined);
-      const [answer] = (await Promise.race([asked, lost])) ?? [];
-      if (answer !== undefined && answer.error === "" && answer.nodes === hosts.length) return;
+      const pending = agents[0]?.keyring?.run(request).catch(() => undefined);
+      const [result] = (await Promise.race([pending, lost])) ?? [];
+      if (result !== undefined && result.error === "" && result.nodes === hosts.length) return;
       repeated++;
       await sleep(world, randomBetween(random, 500, 3000));
     }
@@ -87,7 +87,7 @@ async function rotate(seed: number): Promise<number> {
   await world.run(
     (async () => {
       agents.push(...(await Promise.all(hosts.map((host) => start(host, addresses)))));
-      const troubled = trouble();
+      const troubled = injectFaults();
       for (const [old, fresh] of [
         [1, 2],
         [2, 3],

@@ -101,10 +101,10 @@ describe("random histories", () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(inputs, fc.nat(3), fc.nat(3), fc.boolean()), { maxLength: 40 }), (drawn) => {
         let state = keyModel.initial;
-        const history = drawn.map(([input, early, late, answered], at): KeyOperation => {
-          const output = answer(state, input);
+        const history = drawn.map(([input, early, late, completed], at): KeyOperation => {
+          const output = outputOf(state, input);
           state = keyModel.step(state, input, output) ?? state;
-          return op(at - early, answered ? at + late : never, input, answered ? output : undefined);
+          return op(at - early, completed ? at + late : never, input, completed ? output : undefined);
         });
         return verdict(...history) === "linearizable";
       }),
@@ -117,7 +117,7 @@ describe("random histories", () => {
       fc.property(fc.array(fc.tuple(inputs, fc.nat(3)), { maxLength: 20 }), (drawn) => {
         let state = keyModel.initial;
         const history = drawn.map(([input, late], at): KeyOperation => {
-          const output = answer(state, input);
+          const output = outputOf(state, input);
           state = keyModel.step(state, input, output) ?? state;
           return op(at, at + late, input, output);
         });
@@ -128,7 +128,7 @@ describe("random histories", () => {
   });
 });
 
-function answer(state: typeof keyModel.initial, input: KeyInput): KeyOutput {
+function outputOf(state: typeof keyModel.initial, input: KeyInput): KeyOutput {
   if (input.kind === "get") return saw(state.value, state.holder);
   return input.kind === "cas" && input.expected !== state.value ? tookNot : took;
 }

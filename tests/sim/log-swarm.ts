@@ -10,17 +10,17 @@
  */
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import type { WalBatch } from "../../adapters/shared/wal-batch.ts";
-import { type FileStep, WalLog, type WalOpened } from "../../adapters/shared/wal-log.ts";
+import { type FileStep, WalLog, type RecoveredWal } from "../../adapters/shared/wal-log.ts";
 import { encodeMark, markName } from "../../adapters/shared/wal-mark.ts";
 import { SimFiles, sectorBytes } from "../simulator/files.ts";
 import { Violation } from "../simulator/checkers/violation.ts";
 import { crc32 } from "../../core/codec/checksums.ts";
-import { below, type Random } from "../../core/ports/random.ts";
+import { randomBelow, type Random } from "../../core/ports/random.ts";
 import type { LogEntry } from "../../core/ports/storage.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Catch } from "./mutants.ts";
 
-const livesMax = 10;
+const bootsMax = 10;
 const writesMax = 12;
 /** One of this many runs has batches of more than 128 KB, which the log reads in another way. */
 const largeEvery = 50;
@@ -63,23 +63,23 @@ class LogRun {
   readonly #isLarge: boolean;
   #acknowledged = nothing;
   #underWay: Held | undefined;
-  #hurt = false;
+  #isCorrupt = false;
   #index = 0;
 
   constructor(random: Random) {
     this.#random = random;
     this.#files = new SimFiles(random.fork("disk"));
-    const either = (one: number, other: number): number => (below(random, 2) === 0 ? one : other);
+    const either = (one: number, other: number): number => (randomBelow(random, 2) === 0 ? one : other);
     this.#rots = either(0, 1) === 1;
     this.#limits = { segmentBytes: either(512, 8192), extendBytes: either(256, 4096) };
-    this.#isLarge = below(random, largeEvery) === 0;
+    this.#isLarge = randomBelow(random, largeEvery) === 0;
   }
 
   run(): void {
-    for (let life = 1; life <= livesMax; life++) {
+    for (let boot = 1; boot <= bootsMax; boot++) {
       if (!this.#live()) return;
-      if (below(this.#random, 4) === 0) this.#rot();
-      if (below(this.#random, 3) > 0) this.#files.powerFailure();
+      if (randomBelow(this.#random, 4) === 0) this.#rot();
+      if (randomBelow(this.#random, 3) > 0) this.#files.powerFailure();
     }
   }
 
@@ -89,7 +89,7 @@ class LogRun {
     const salt = (): Uint8Array => Uint8Array.from({ length: 8 }, () => this.#random.uint32() & 255);
     const log = new WalLog({ path: "wal", salt, segmentBytes, extendBytes, sectorBytes });
     const files = this.#files;
-    let opened: WalOpened;
+    let opened: RecoveredWal;
     try {
       const { segments, unfinished } = WalLog.sort(files.list());
       for (const name of unfinished) files.remove(name);
@@ -97,7 +97,7 @@ class LogRun {
       for (const [at, name] of segments.entries()) log.read(name, files.read(name), at === segments.length - 1);
       opened = log.open();
     } catch (error) {
-      if (error instanceof AgentError && error.code === "wal-corrupt" && this.#hurt) return false;
+      if (error instanceof AgentError && error.code === "wal-corrupt" && this.#isCorrupt) return false;
       throw new Violation("a whole disk is readable", String(error));
     }
     const { hardState, entries, compacted, steps } = opened;
@@ -113,23 +113,23 @@ class LogRun {
     if (!this.#perform(steps)) return true;
     this.#acknowledged = found;
     this.#index = entries[entries.length - 1]?.index ?? compacted;
-    for (let writes = below(this.#random, writesMax); writes > 0; writes--) if (!this.#write(log)) return true;
+    for (let writes = randomBelow(this.#random, writesMax); writes > 0; writes--) if (!this.#write(log)) return true;
     return true;
   }
 
   /** Returns false if this life has ended. */
   #write(log: WalLog): boolean {
     const random = this.#random;
-    const compactTo = this.#acknowledged.compacted + below(random, this.#index - this.#acknowledged.compacted + 1);
-    const compacts = below(random, 6) === 0;
+    const compactTo = this.#acknowledged.compacted + randomBelow(random, this.#index - this.#acknowledged.compacted + 1);
+    const compacts = randomBelow(random, 6) === 0;
     const batch = compacts ? { compactTo, entries: [] } : this.#batch();
     const next = after(this.#acknowledged, batch);
     this.#underWay = next;
     if (!this.#perform(log.append(batch))) return false;
     this.#acknowledged = next;
     this.#index = next.entries[next.entries.length - 1]?.index ?? next.compacted;
-    if (below(random, 4) === 0 && !this.#perform([this.#mark(log)])) return false;
-    if (below(random, 40) === 0) this.#rot();
+    if (randomBelow(random, 4) === 0 && !this.#perform([this.#mark(log)])) return false;
+    if (randomBelow(random, 40) === 0) this.#rot();
     return !compacts || this.#perform(log.removeUpTo(compactTo));
   }
 
@@ -141,16 +141,18 @@ class LogRun {
 
   #batch(): WalBatch {
     const random = this.#random;
-    const truncates = below(random, 8) === 0 && this.#index > this.#acknowledged.compacted;
+    const truncates = randomBelow(random, 8) === 0 && this.#index > this.#acknowledged.compacted;
     const first = truncates ? this.#index : this.#index + 1;
-    const entries = Array.from({ length: below(random, 3) + (truncates ? 1 : 0) }, (_, at) => ({
+    const entries = Array.from({ length: randomBelow(random, 3) + (truncates ? 1 : 0) }, (_, at) => ({
       index: first + at,
-      term: 1 + below(random, 3),
+      term: 1 + randomBelow(random, 3),
       type: 0,
       data: this.#content(),
     }));
     return {
-      ...(below(random, 4) === 0 ? { hardState: { term: below(random, 100), votedFor: `n${below(random, 3)}` } } : undefined),
+      ...(randomBelow(random, 4) === 0
+        ? { hardState: { term: randomBelow(random, 100), votedFor: `n${randomBelow(random, 3)}` } }
+        : undefined),
       ...(truncates ? { truncateFrom: first } : undefined),
       entries,
     };
@@ -159,22 +161,23 @@ class LogRun {
   /** Includes zeros and nearly zeros, because they look like data that was never written. */
   #content(): Uint8Array {
     const random = this.#random;
-    if (this.#isLarge && below(random, 4) === 0) return new Uint8Array(below(random, largeBytesMax)).fill(random.uint32());
-    const bytes = new Uint8Array(below(random, below(random, 2) === 0 ? 1000 : 60));
-    const kind = below(random, 3);
-    if (kind === 1 && bytes.length > 0) bytes[below(random, bytes.length)] = 1;
+    if (this.#isLarge && randomBelow(random, 4) === 0)
+      return new Uint8Array(randomBelow(random, largeBytesMax)).fill(random.uint32());
+    const bytes = new Uint8Array(randomBelow(random, randomBelow(random, 2) === 0 ? 1000 : 60));
+    const kind = randomBelow(random, 3);
+    if (kind === 1 && bytes.length > 0) bytes[randomBelow(random, bytes.length)] = 1;
     if (kind === 2) for (let at = 0; at < bytes.length; at++) bytes[at] = random.uint32() & 255;
     return bytes;
   }
 
   /** Damages the log only once, because a second damage could hide the first. */
   #rot(): void {
-    if (this.#rots && !this.#hurt) this.#hurt = this.#files.rot("log");
+    if (this.#rots && !this.#isCorrupt) this.#isCorrupt = this.#files.rot("log");
   }
 
   #perform(steps: readonly FileStep[]): boolean {
     for (const step of steps) {
-      if (below(this.#random, 20) === 0) return false;
+      if (randomBelow(this.#random, 20) === 0) return false;
       this.#files.perform(step);
     }
     return true;

@@ -49,7 +49,7 @@ export const mutations: readonly Mutation[] = [
     file: "core/raft/replication.ts",
     edits: [
       [
-        "if (raft.matched > raft.log.durable && !raft.cannotWrite) raft.acknowledgementOwed = true;\n  else sendAcknowledgement",
+        "if (raft.matched > raft.log.durable && !raft.cannotWrite) raft.isAcknowledgementPending = true;\n  else sendAcknowledgement",
         "sendAcknowledgement",
       ],
       ["raft.matched : Math.min(raft.matched, raft.log.durable);", "raft.matched : raft.matched;"],
@@ -189,8 +189,8 @@ export const mutations: readonly Mutation[] = [
     file: "core/raft/raft.ts",
     edits: [
       [
-        "if (message.term < raft.term) {\n      this.#answerStale",
-        'if (message.term < raft.term && message.kind !== "append") {\n      this.#answerStale',
+        "if (message.term < raft.term) {\n      this.#replyToStaleTerm",
+        'if (message.term < raft.term && message.kind !== "append") {\n      this.#replyToStaleTerm',
       ],
       ["if (leads) {", "if (leads && message.term >= raft.term) {"],
     ],
@@ -198,8 +198,8 @@ export const mutations: readonly Mutation[] = [
   one(
     "never step down on a stalled disk",
     "core/raft/raft.ts",
-    "if (raft.now >= raft.diskDeadline || majorityIsSilent(raft)) {",
-    "if (majorityIsSilent(raft)) {",
+    "if (raft.now >= raft.diskDeadline || hasLostQuorumContact(raft)) {",
+    "if (hasLostQuorumContact(raft)) {",
   ),
   one("ignore truncation on disk", "core/raft/disk.ts", "...(truncateFrom === undefined ? undefined : { truncateFrom }),", ""),
   one(
@@ -496,8 +496,8 @@ export const agentMutations: readonly Mutation[] = [
   one(
     "a follower reads without asking its leader",
     "core/agent/server/read-barrier.ts",
-    "if (this.mayAnswerNow(consistency)) {\n",
-    'if (consistency === "default" || this.mayAnswerNow(consistency)) {\n',
+    "if (this.mayReadNow(consistency)) {\n",
+    'if (consistency === "default" || this.mayReadNow(consistency)) {\n',
   ),
   one(
     "a follower does not wait for the index it was told",
@@ -505,7 +505,12 @@ export const agentMutations: readonly Mutation[] = [
     "await raft.whenApplied(checkedInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);",
     "checkedInteger(index);",
   ),
-  one("a server that is behind resets its readers", "core/api/changes.ts", "answer = await ask(certain, { after: start });", ""),
+  one(
+    "a server that is behind resets its readers",
+    "core/api/changes.ts",
+    "result = await readBatch(certain, { after: start });",
+    "",
+  ),
 ];
 
 /** Errors that let forged gossip or a clone take an identity (identity-swarm.ts). */
@@ -514,11 +519,11 @@ export const identityMutations: readonly Mutation[] = [
   one(
     "autopilot believes gossip",
     "core/agent/leader/identities.ts",
-    'if (this.#answering(id) !== undefined) return described(known, "alive");',
+    'if (this.#responsiveServer(id) !== undefined) return described(known, "alive");',
     "",
   ),
-  one("the catalog believes gossip", "core/agent/leader/reconcile.ts", "identities.objection(member, reaped) ?? ", ""),
-  one("a clone may register", "core/agent/server/raft/raft-node.ts", "this.#identities?.refusalOf(command)", "undefined"),
+  one("the catalog believes gossip", "core/agent/leader/reconcile.ts", "identities.memberRejectReason(member, reaped) ?? ", ""),
+  one("a clone may register", "core/agent/server/raft/raft-node.ts", "this.#identities?.rejectReasonOf(command)", "undefined"),
   one("a client drops a server that answers", "core/agent/client/server-list.ts", "isDue() && (await ping(server))", "false"),
 ];
 
@@ -589,14 +594,14 @@ const materializedView = "core/agent/client/materialized-view.ts";
 export const viewMutations: readonly Mutation[] = [
   one("a view keeps a removed instance", materializedView, "rows.delete(key);", "rows.get(key);"),
   one("a view shows half an update", "core/agent/server/subscriptions/rpc.ts", "isLast ? index : 0", "index"),
-  one("a rendering outlives a change", healthViews, "if (events.index > 0) this.#forgetRenderings(entry);", ""),
+  one("a rendering outlives a change", healthViews, "if (events.index > 0) this.#dropEncodedResponses(entry);", ""),
   one("a view outlives its stream", healthViews, "if (entry.ended.aborted) return;\n    // One", "return;\n    // One"),
   one("a default read trusts the view", healthViews, "let meta = isTrusted ?", "let meta = isTrusted || !ended.aborted ?"),
   one("a stale view never ends", "core/agent/client/stale-views.ts", "allowStale ? serveStaleMaxAge : 0", "Infinity"),
   one(
     "a subscription outlives a restore",
     "core/agent/server/subscriptions/catalog-feeds.ts",
-    "if (isReplaced) feed.ended.abort(replaced);",
+    "if (isReplaced) feed.ended.abort(stateReplacedReason);",
     "",
   ),
   one(

@@ -1,6 +1,6 @@
 /** Servers with `read_replica`, as whole agents in the simulator. */
 import { parseIp } from "../../core/go/ip.ts";
-import { consulVersion } from "../../core/serf/config.ts";
+import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
@@ -12,7 +12,7 @@ const asReplica = { read_replica: true };
 /** Three times `server_stabilization_time`. */
 const promotionTime = 30_000;
 
-function story(name: string, tell: (datacenter: Datacenter) => Promise<void>): void {
+function scenario(name: string, tell: (datacenter: Datacenter) => Promise<void>): void {
   it(name, () => {
     const datacenter = new Datacenter(1);
     return datacenter.world.run(tell(datacenter), 900_000);
@@ -52,7 +52,7 @@ async function forgeTags(datacenter: Datacenter, victim: Machine, tags: object):
       address: (parseIp(member.address) as Bytes).slice(-4),
       port: 8301,
       meta: encodeTags({ ...member.tags, ...tags }),
-      version: consulVersion,
+      version: consulProtocolVersions,
     });
     for (const { address } of world.hosts) if (address !== member.address) forger.send({ host: address, port: 8301 }, packet);
     await sleep(world, 200);
@@ -60,12 +60,12 @@ async function forgeTags(datacenter: Datacenter, victim: Machine, tags: object):
 }
 
 async function nonVoterMeta({ agent }: Machine, node: string): Promise<string | undefined> {
-  const { answer } = await agent.store.read<"nodeServices">({ kind: "nodeServices", node }, { consistency: "default" });
-  return answer?.services.find(({ id }) => id === "consul")?.meta?.["non_voter"];
+  const { result } = await agent.store.read<"nodeServices">({ kind: "nodeServices", node }, { consistency: "default" });
+  return result?.services.find(({ id }) => id === "consul")?.meta?.["non_voter"];
 }
 
 describe("a read replica", () => {
-  story("a read replica is never promoted, cannot be given leadership and adds no failure tolerance", async (datacenter) => {
+  scenario("a read replica is never promoted, cannot be given leadership and adds no failure tolerance", async (datacenter) => {
     const voters = await datacenter.found();
     const replicas = [await addReplica(datacenter, "r1"), await addReplica(datacenter, "r2")];
     await sleep(datacenter.world, promotionTime);
@@ -82,7 +82,7 @@ describe("a read replica", () => {
     );
   });
 
-  story(
+  scenario(
     "a read replica forwards writes, serves all consistency modes, and serves stale reads without a leader",
     async (datacenter) => {
       const voters = await datacenter.found();
@@ -100,7 +100,7 @@ describe("a read replica", () => {
     },
   );
 
-  story("a read replica serves a client agent's stale read while the only voter is down", async (datacenter) => {
+  scenario("a read replica serves a client agent's stale read while the only voter is down", async (datacenter) => {
     const voter = await datacenter.start(datacenter.host(), "s1", { bootstrap: true });
     const replica = await addReplica(datacenter);
     await put(replica.agent, "k", "v");
@@ -110,7 +110,7 @@ describe("a read replica", () => {
     assert.equal(await eventually(datacenter.world, () => get(client.agent, "k", "stale")), "v");
   });
 
-  story("a read replica does not count for bootstrap_expect, even with forged tags", async (datacenter) => {
+  scenario("a read replica does not count for bootstrap_expect, even with forged tags", async (datacenter) => {
     const start = (name: string) => datacenter.start(datacenter.host(), name, { bootstrap_expect: 3 });
     const voters = [await start("s1"), await start("s2")];
     const replica = await datacenter.start(datacenter.host(), "r1", asReplica);
@@ -121,7 +121,7 @@ describe("a read replica", () => {
     await becomes(datacenter, replica, configuration(voters, [replica]));
   });
 
-  story("autopilot removes failed read replicas regardless of min_quorum", async (datacenter) => {
+  scenario("autopilot removes failed read replicas regardless of min_quorum", async (datacenter) => {
     const voters = await datacenter.found({ autopilot: { min_quorum: 5 } });
     const replicas = [await addReplica(datacenter, "r1"), await addReplica(datacenter, "r2")];
     for (const { host } of replicas) host.crash("process");
@@ -130,7 +130,7 @@ describe("a read replica", () => {
 });
 
 describe("a server's role", () => {
-  story("a server is demoted or promoted when read_replica changes across a restart", async (datacenter) => {
+  scenario("a server is demoted or promoted when read_replica changes across a restart", async (datacenter) => {
     const [leader, second, third] = await datacenter.found();
     const { nodeName } = third.agent.config;
     await restart(datacenter, third, asReplica);
@@ -141,7 +141,7 @@ describe("a server's role", () => {
     await eventually(datacenter.world, async () => assert.equal(await nonVoterMeta(leader, nodeName), "false"));
   });
 
-  story("a voter restarted with read_replica keeps its vote while the quorum needs it", async (datacenter) => {
+  scenario("a voter restarted with read_replica keeps its vote while the quorum needs it", async (datacenter) => {
     const [leader, second, third] = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
     second.host.crash("process");
     await restart(datacenter, third, asReplica);
@@ -154,7 +154,7 @@ describe("a server's role", () => {
     await becomes(datacenter, leader, configuration([leader, second], [third]));
   });
 
-  story("a sole server restarted with read_replica leads until a voter joins, and is then demoted", async (datacenter) => {
+  scenario("a sole server restarted with read_replica leads until a voter joins, and is then demoted", async (datacenter) => {
     const first = await datacenter.start(datacenter.host(), "s1", { bootstrap: true });
     await eventually(datacenter.world, () => put(first.agent, "k", "v"));
     const replica = await restart(datacenter, first, asReplica);
@@ -165,7 +165,7 @@ describe("a server's role", () => {
     assert.equal(second.agent.cluster.isLeader(), true);
   });
 
-  story("forged read_replica tags neither demote a voter nor promote a read replica", async (datacenter) => {
+  scenario("forged read_replica tags neither demote a voter nor promote a read replica", async (datacenter) => {
     const voters = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
     const [leader, second, third] = voters;
     const replica = await addReplica(datacenter);

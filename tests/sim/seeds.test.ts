@@ -9,9 +9,9 @@ describe("simulator regression seeds", () => {
     .split("\n")
     .filter((line) => line !== "" && !line.startsWith("#"));
   for (const line of pinned) {
-    const [seed = "", ...story] = line.split(" ");
-    const isSlow = story[0] === "slow:";
-    it(`simulator regression seed ${seed}: ${story.join(" ")}`, async () => {
+    const [seed = "", ...description] = line.split(" ");
+    const isSlow = description[0] === "slow:";
+    it(`simulator regression seed ${seed}: ${description.join(" ")}`, async () => {
       await run({ seed: Number(seed), recovery: isSlow ? "slow" : "quick" });
     });
   }

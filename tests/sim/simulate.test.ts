@@ -36,17 +36,17 @@ describe("a simulated cluster", () => {
 
   it("simulate() produces the same history for the same seed, and another for another seed", async () => {
     const [one, again, other] = [
-      await run({ seed: 1, story: true }),
-      await run({ seed: 1, story: true }),
+      await run({ seed: 1, trace: true }),
+      await run({ seed: 1, trace: true }),
       await run({ seed: 2 }),
     ];
     assert.equal(one.hash, again.hash);
-    assert.deepEqual(one.story, again.story);
+    assert.deepEqual(one.trace, again.trace);
     assert.notEqual(one.hash, other.hash);
   });
 
   it("simulate() produces the same history with and without tracing", async () => {
-    assert.equal((await run({ seed: 3, story: true })).hash, (await run({ seed: 3 })).hash);
+    assert.equal((await run({ seed: 3, trace: true })).hash, (await run({ seed: 3 })).hash);
   });
 });
 
@@ -76,13 +76,13 @@ describe("custom simulator workloads", () => {
   });
 
   it("simulate() reports no failure when a custom workload gives up after a request without a response", async () => {
-    let unanswered = 0;
+    let unavailable = 0;
     for (let seed = 1; seed <= 20; seed++) {
       const { failure } = await simulate({
         seed,
         workload: async (client) => {
           const session = await client.createSession({ ttl: 200, lockDelay: 50 }).catch((error: unknown) => {
-            unanswered++;
+            unavailable++;
             throw error;
           });
           if (await client.acquire("leader", String(client.number), session)) await client.renewSession(session);
@@ -90,7 +90,7 @@ describe("custom simulator workloads", () => {
       });
       assert.equal(failure, undefined, `seed ${seed}`);
     }
-    assert.ok(unanswered > 0);
+    assert.ok(unavailable > 0);
   });
 
   it("simulate() reports a liveness failure for a workload that never ends", async () => {

@@ -29,7 +29,7 @@ const cases: Readonly<Record<string, Slowness>> = {
 };
 
 /** A bootstrap takes about ten syncs, an agent's start about as many, and an election a few. */
-const patience: Millis = 300_000;
+const timeout: Millis = 300_000;
 
 async function findLeader(seed: number, { syncs, delay = 1 }: Slowness): Promise<void> {
   const world = new World(seed);
@@ -40,7 +40,7 @@ async function findLeader(seed: number, { syncs, delay = 1 }: Slowness): Promise
   const start = async (): Promise<void> => {
     const agents = await Promise.all(hosts.map((host: SimHost) => startServer(host, addresses)));
     while (agents.some((agent) => agent.cluster.leader() === "")) {
-      assert.ok(world.now < patience, `seed ${seed}: no leader after ${patience / 1000} s`);
+      assert.ok(world.now < timeout, `seed ${seed}: no leader after ${timeout / 1000} s`);
       await sleep(world, 100);
     }
   };

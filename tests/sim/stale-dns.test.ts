@@ -35,7 +35,7 @@ class Cluster {
   readonly world = new World(1);
   readonly serverHost = this.world.host("server");
   readonly clientHost = this.world.host("client");
-  readonly #asker = this.world.host("asker");
+  readonly #dnsClient = this.world.host("asker");
   readonly #setup: Setup;
   server!: ServerContext;
   client!: Agent;
@@ -115,11 +115,11 @@ class Cluster {
     const questions = [{ name: `${name}.consul`, type }];
     const query = dnsPacket.encode({ type: "query", id: 1, questions, additionals: size === "no-edns" ? [] : [opt] });
     let receive = (_: Buffer): void => {};
-    const answered = new Promise<Buffer>((resolve) => (receive = resolve));
-    const at = { host: this.#asker.address, port: 0 };
-    const socket = await this.#asker.runtime.datagrams.bind(at, ({ payload }) => receive(Buffer.from(payload)));
+    const response = new Promise<Buffer>((resolve) => (receive = resolve));
+    const at = { host: this.#dnsClient.address, port: 0 };
+    const socket = await this.#dnsClient.runtime.datagrams.bind(at, ({ payload }) => receive(Buffer.from(payload)));
     socket.send({ host: this.clientHost.address, port: 8600 }, query);
-    const bytes = await answered.finally(() => socket.close());
+    const bytes = await response.finally(() => socket.close());
     const packet = dnsPacket.decode(bytes) as dnsPacket.DecodedPacket & { readonly rcode: string };
     const options = packet.additionals?.flatMap((record) => (record.type === "OPT" ? record.options : [])) ?? [];
     const marks = options.map(({ code, data }) => extendedErrors[`${code} ${data?.toString("hex")}`]);
@@ -130,7 +130,7 @@ class Cluster {
     return { text, packet, bytes, took: this.world.now - begun };
   }
 
-  async ask(name: string, type: RecordType = "A"): Promise<string> {
+  async lookUp(name: string, type: RecordType = "A"): Promise<string> {
     return (await this.exchange(name, type)).text;
   }
 }
@@ -156,49 +156,49 @@ describe("DNS at a client agent without servers", () => {
     "DNS without servers stops serving stale use_cache answers at serve_stale_max_age",
     { client: cached },
     async (cluster) => {
-      assert.equal(await cluster.ask("web.service"), fresh);
+      assert.equal(await cluster.lookUp("web.service"), fresh);
       await cluster.killServer();
       await sleep(cluster.world, minute);
-      assert.equal(await cluster.ask("web.service"), stale);
+      assert.equal(await cluster.lookUp("web.service"), stale);
       await sleep(cluster.world, 2 * minute);
-      assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+      assert.equal(await cluster.lookUp("web.service"), "SERVFAIL");
     },
   );
 
   for (const [source, client] of Object.entries(sources))
     scenario(`DNS at a client marks an answer from ${source} as stale until the server is back`, { client }, async (cluster) => {
-      assert.equal(await cluster.ask("web.service"), fresh);
+      assert.equal(await cluster.lookUp("web.service"), fresh);
       await cluster.killServer();
       await sleep(cluster.world, minute);
       const { text, packet } = await cluster.exchange("web.service");
       assert.deepEqual([text, packet.answers?.map((record) => "ttl" in record && record.ttl)], [stale, [5, 5]]);
-      assert.equal(await cluster.ask("db.service"), "SERVFAIL");
+      assert.equal(await cluster.lookUp("db.service"), "SERVFAIL");
       cluster.serverHost.restart();
       await cluster.startServer();
       await eventually(cluster.world, () => cluster.client.store.read({ kind: "nodes" }, { consistency: "default" }));
       if (source === "the cache") await sleep(cluster.world, 16_000);
-      assert.equal(await cluster.ask("web.service"), fresh);
+      assert.equal(await cluster.lookUp("web.service"), fresh);
     });
 
   scenario(
     "DNS without servers answers for other record types, tags and nodes of a service queried earlier",
     {},
     async (cluster) => {
-      await cluster.ask("one.web.service");
+      await cluster.lookUp("one.web.service");
       await cluster.killServer();
-      assert.equal(await cluster.ask("two.web.service"), "10.9.0.2 stale");
-      assert.equal(await cluster.ask("_web._two.service", "SRV"), "n2.node.dc1.consul stale");
-      assert.equal(await cluster.ask("n2.node.dc1"), "10.9.0.2 stale");
-      assert.equal(await cluster.ask("web.service.dc1", "AAAA"), "stale");
-      assert.equal(await cluster.ask("three.web.service"), "NXDOMAIN stale-nxdomain");
-      assert.equal(await cluster.ask("n3.node"), "SERVFAIL");
+      assert.equal(await cluster.lookUp("two.web.service"), "10.9.0.2 stale");
+      assert.equal(await cluster.lookUp("_web._two.service", "SRV"), "n2.node.dc1.consul stale");
+      assert.equal(await cluster.lookUp("n2.node.dc1"), "10.9.0.2 stale");
+      assert.equal(await cluster.lookUp("web.service.dc1", "AAAA"), "stale");
+      assert.equal(await cluster.lookUp("three.web.service"), "NXDOMAIN stale-nxdomain");
+      assert.equal(await cluster.lookUp("n3.node"), "SERVFAIL");
       assert.deepEqual((await cluster.exchange("web.service", "A", "no-edns")).packet.additionals, []);
     },
   );
 
   scenario("DNS without servers keeps an answer with the stale EDNS option within the client's UDP size", {}, async (cluster) => {
     for (let at = 10; at < 60; at++) await cluster.write(register(`n${at}`, { id: "web", service: "web" }, `10.9.0.${at}`));
-    await cluster.ask("web.service");
+    await cluster.lookUp("web.service");
     await cluster.killServer();
     for (let size = 600; size < 616; size++) {
       const { text, bytes } = await cluster.exchange("web.service", "A", size);
@@ -210,7 +210,7 @@ describe("DNS at a client agent without servers", () => {
     "DNS at a client waits only once for unresponsive servers, then serves stale answers at once",
     { client: { use_streaming_backend: false } },
     async (cluster) => {
-      for (const name of ["web.service", "db.service"]) await cluster.ask(name);
+      for (const name of ["web.service", "db.service"]) await cluster.lookUp(name);
       cluster.world.network.faults.cut = (from, to) => [from, to].includes(cluster.serverHost.address);
       const [first, second] = [await cluster.exchange("web.service"), await cluster.exchange("db.service")];
       assert.deepEqual([first.text, second.text], [stale, "10.9.0.3 stale"]);
@@ -222,13 +222,13 @@ describe("DNS at a client agent without servers", () => {
     "DNS without servers counts serve_stale_max_age from the end of an idle subscription",
     { client: { dns_config: { serve_stale_max_age: "40m" } } },
     async (cluster) => {
-      await cluster.ask("web.service");
+      await cluster.lookUp("web.service");
       await sleep(cluster.world, 10 * minute);
       await cluster.killServer();
       await sleep(cluster.world, 33 * minute);
-      assert.equal(await cluster.ask("web.service"), stale);
+      assert.equal(await cluster.lookUp("web.service"), stale);
       await sleep(cluster.world, 3 * minute);
-      assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+      assert.equal(await cluster.lookUp("web.service"), "SERVFAIL");
     },
   );
 
@@ -236,7 +236,7 @@ describe("DNS at a client agent without servers", () => {
     "DNS at a client answers a node query from a live service view when the server stops responding",
     {},
     async (cluster) => {
-      await cluster.ask("web.service", "SRV");
+      await cluster.lookUp("web.service", "SRV");
       cluster.serverHost.pause();
       const { text, took } = await cluster.exchange("n1.node");
       assert.deepEqual([text, took < 1800], ["10.9.0.1 stale", true]);
@@ -248,15 +248,15 @@ describe("DNS at a client agent without servers", () => {
     "DNS at a client gives fresh answers after a slow query during which its token's cache state expired",
     withLists,
     async (cluster) => {
-      await cluster.ask("unknown.service");
+      await cluster.lookUp("unknown.service");
       // After a minute, the agent forgets a token for which it holds nothing.
       await sleep(cluster.world, minute - 500);
       cluster.serverHost.pause();
-      const slow = cluster.ask("n1.node");
+      const slow = cluster.lookUp("n1.node");
       await sleep(cluster.world, 2500);
       cluster.serverHost.resume();
       await slow;
-      assert.deepEqual([await cluster.ask("web.service"), await cluster.ask("web.service")], [fresh, fresh]);
+      assert.deepEqual([await cluster.lookUp("web.service"), await cluster.lookUp("web.service")], [fresh, fresh]);
     },
   );
 
@@ -264,37 +264,37 @@ describe("DNS at a client agent without servers", () => {
     "DNS without servers does not resurrect a tag's deregistered last instance from an older list",
     withLists,
     async (cluster) => {
-      await cluster.ask("web.service");
+      await cluster.lookUp("web.service");
       await cluster.write({ kind: "deregister", node: "n1", serviceId: "", checkId: "", now: 0 });
-      assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN");
+      assert.equal(await cluster.lookUp("one.web.service"), "NXDOMAIN");
       await cluster.killServer();
-      assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN stale-nxdomain");
-      assert.equal(await cluster.ask("two.web.service"), "10.9.0.2 stale");
+      assert.equal(await cluster.lookUp("one.web.service"), "NXDOMAIN stale-nxdomain");
+      assert.equal(await cluster.lookUp("two.web.service"), "10.9.0.2 stale");
     },
   );
 
   scenario("DNS without servers keeps its stale answers during a flood of unknown names", {}, async (cluster) => {
-    await cluster.ask("web.service");
+    await cluster.lookUp("web.service");
     await cluster.killServer();
     for (let batch = 0; batch < 10; batch++)
-      await Promise.all(Array.from({ length: 500 }, (_, at) => cluster.ask(`unknown-${batch}-${at}.service`)));
-    assert.equal(await cluster.ask("web.service"), stale);
+      await Promise.all(Array.from({ length: 500 }, (_, at) => cluster.lookUp(`unknown-${batch}-${at}.service`)));
+    assert.equal(await cluster.lookUp("web.service"), stale);
   });
 
   scenario("DNS without servers does not resurrect a service whose last instance was deregistered", {}, async (cluster) => {
-    await cluster.ask("db.service");
+    await cluster.lookUp("db.service");
     await sleep(cluster.world, 10 * minute);
     await cluster.write({ kind: "deregister", node: "n3", serviceId: "", checkId: "", now: 0 });
-    assert.equal(await cluster.ask("db.service"), "NXDOMAIN");
+    assert.equal(await cluster.lookUp("db.service"), "NXDOMAIN");
     await cluster.killServer();
-    assert.equal(await cluster.ask("db.service"), "SERVFAIL");
+    assert.equal(await cluster.lookUp("db.service"), "SERVFAIL");
   });
 
   scenario("DNS without servers omits nodes that gossip marks as failed, unless none would remain", {}, async (cluster) => {
     const hosts = ["a", "b"].map((name) => cluster.world.host(name));
     for (const host of hosts) await cluster.startClient(host, { services: [{ name: "api" }] });
     await sleep(cluster.world, 30_000);
-    const both = await cluster.ask("api.service");
+    const both = await cluster.lookUp("api.service");
     assert.equal(
       both,
       hosts
@@ -305,10 +305,10 @@ describe("DNS at a client agent without servers", () => {
     await cluster.killServer();
     hosts[0]?.crash("power");
     await sleep(cluster.world, minute);
-    assert.equal(await cluster.ask("api.service"), `${hosts[1]?.address} stale`);
+    assert.equal(await cluster.lookUp("api.service"), `${hosts[1]?.address} stale`);
     hosts[1]?.crash("power");
     await sleep(cluster.world, minute);
-    assert.equal(await cluster.ask("api.service"), `${both} stale`);
+    assert.equal(await cluster.lookUp("api.service"), `${both} stale`);
   });
 
   const withOwnInstance = { services: [{ name: "web", check: { ttl: "1h", status: "passing" } }] };
@@ -317,12 +317,12 @@ describe("DNS at a client agent without servers", () => {
     { client: withOwnInstance },
     async (cluster) => {
       await sleep(cluster.world, 30_000);
-      const all = await cluster.ask("web.service");
+      const all = await cluster.lookUp("web.service");
       await cluster.killServer();
-      assert.deepEqual([all.split(" ").length, await cluster.ask("web.service")], [3, `${all} stale`]);
+      assert.deepEqual([all.split(" ").length, await cluster.lookUp("web.service")], [3, `${all} stale`]);
       await cluster.client.local.updateTtl("service:web", "critical", "");
       await sleep(cluster.world, 1000);
-      assert.equal(await cluster.ask("web.service"), stale);
+      assert.equal(await cluster.lookUp("web.service"), stale);
     },
   );
 
@@ -336,11 +336,11 @@ describe("DNS at a client agent without servers", () => {
       `DNS without servers returns SERVFAIL beyond the staleness allowed by ${JSON.stringify(limit)}`,
       { client: { dns_config: limit } },
       async (cluster) => {
-        await cluster.ask("web.service");
+        await cluster.lookUp("web.service");
         await cluster.killServer();
-        assert.equal(await cluster.ask("web.service"), Object.values(limit)[0] === "20s" ? stale : "SERVFAIL");
+        assert.equal(await cluster.lookUp("web.service"), Object.values(limit)[0] === "20s" ? stale : "SERVFAIL");
         await sleep(cluster.world, 20_000);
-        assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+        assert.equal(await cluster.lookUp("web.service"), "SERVFAIL");
       },
     );
 
@@ -349,10 +349,10 @@ describe("DNS at a client agent without servers", () => {
     federated,
     async (cluster) => {
       await cluster.startRemoteServer();
-      assert.equal(await cluster.ask("web.service.dc2", "SRV"), "r1.node.dc2.consul");
+      assert.equal(await cluster.lookUp("web.service.dc2", "SRV"), "r1.node.dc2.consul");
       await cluster.killServer();
-      for (const name of ["web.service.dc2", "r1.node.dc2"]) assert.equal(await cluster.ask(name), "10.8.0.1 stale");
-      for (const name of ["web.service", "r1.node"]) assert.equal(await cluster.ask(name), "SERVFAIL");
+      for (const name of ["web.service.dc2", "r1.node.dc2"]) assert.equal(await cluster.lookUp(name), "10.8.0.1 stale");
+      for (const name of ["web.service", "r1.node"]) assert.equal(await cluster.lookUp(name), "SERVFAIL");
     },
   );
 
@@ -360,18 +360,18 @@ describe("DNS at a client agent without servers", () => {
     const hosts = { outside: "db.example.com", inside: "db.service.consul", unknown: "n2.node.consul" };
     for (const [service, host] of Object.entries(hosts)) {
       await cluster.write(register(service, { id: service, service }, host));
-      await cluster.ask(`${service}.service`);
+      await cluster.lookUp(`${service}.service`);
     }
     await cluster.killServer();
-    assert.equal(await cluster.ask("outside.service"), "db.example.com stale");
-    assert.equal(await cluster.ask("inside.service"), "10.9.0.3 db.service.consul stale");
-    assert.equal(await cluster.ask("unknown.service"), "n2.node.consul stale");
+    assert.equal(await cluster.lookUp("outside.service"), "db.example.com stale");
+    assert.equal(await cluster.lookUp("inside.service"), "10.9.0.3 db.service.consul stale");
+    assert.equal(await cluster.lookUp("unknown.service"), "n2.node.consul stale");
   });
 
   scenario("a client's stale DNS data is not used for health reads outside DNS", {}, async (cluster) => {
-    await cluster.ask("web.service");
+    await cluster.lookUp("web.service");
     await cluster.killServer();
-    assert.equal(await cluster.ask("web.service"), stale);
+    assert.equal(await cluster.lookUp("web.service"), stale);
     const query = { kind: "checkedInstances", service: "web", passingOnly: false } as const;
     await assert.rejects(
       cluster.client.store.readShared({ key: "", query, options: { consistency: "stale" }, render: () => ({}) }),
@@ -382,45 +382,45 @@ describe("DNS at a client agent without servers", () => {
 describe("DNS at a client agent whose servers cannot reach another datacenter", () => {
   scenario("DNS at a client serves stale answers for an unreachable datacenter until it is back", federated, async (cluster) => {
     const remote = await cluster.startRemoteServer();
-    await cluster.ask("web.service.dc2");
+    await cluster.lookUp("web.service.dc2");
     remote.pause();
     for (const wait of [0, minute]) {
       await sleep(cluster.world, wait);
-      assert.equal(await cluster.ask("web.service.dc2"), "10.8.0.1 stale");
+      assert.equal(await cluster.lookUp("web.service.dc2"), "10.8.0.1 stale");
     }
-    assert.equal(await cluster.ask("db.service.dc2"), "SERVFAIL");
+    assert.equal(await cluster.lookUp("db.service.dc2"), "SERVFAIL");
     remote.resume();
     await sleep(cluster.world, minute);
-    assert.equal(await cluster.ask("web.service.dc2"), "10.8.0.1");
+    assert.equal(await cluster.lookUp("web.service.dc2"), "10.8.0.1");
   });
 
   const withLists = { ...federated, client: { use_streaming_backend: false } };
   scenario("DNS at a client gives fresh local answers while another datacenter is unreachable", withLists, async (cluster) => {
     const remote = await cluster.startRemoteServer();
-    await cluster.ask("web.service");
+    await cluster.lookUp("web.service");
     remote.pause();
-    const slow = cluster.ask("web.service.dc2");
+    const slow = cluster.lookUp("web.service.dc2");
     // These arrive around the moment at which the slow query stops waiting.
-    const answers = Array.from({ length: 100 }, (_, at) =>
-      sleep(cluster.world, 1495 + at / 10).then(() => cluster.ask("web.service")),
+    const responses = Array.from({ length: 100 }, (_, at) =>
+      sleep(cluster.world, 1495 + at / 10).then(() => cluster.lookUp("web.service")),
     );
-    assert.deepEqual(new Set(await Promise.all(answers)), new Set([fresh]));
+    assert.deepEqual(new Set(await Promise.all(responses)), new Set([fresh]));
     await slow;
   });
 });
 
 describe("a stale DNS answer under ACLs", () => {
   scenario("stale DNS answers continue beyond the ACL token's cache TTL", { token: {} }, async (cluster) => {
-    await cluster.ask("web.service");
+    await cluster.lookUp("web.service");
     await sleep(cluster.world, 10 * minute);
     await cluster.killServer();
     await sleep(cluster.world, 10 * minute);
-    assert.equal(await cluster.ask("web.service"), stale);
+    assert.equal(await cluster.lookUp("web.service"), stale);
   });
 
   const denying = { acl: { enabled: true, down_policy: "deny", tokens: { dns: secret } } };
   const withoutAcls = { acl: { tokens: { dns: secret } } };
-  const endings = {
+  const endConditions = {
     "stale DNS answers end at the ACL token's cache TTL under down_policy = deny": { token: {}, client: denying },
     "stale DNS answers end when the ACL token expires": { token: { lifetime: minute } },
     "stale DNS answers end when the ACL token expires, also at a client with ACLs disabled": {
@@ -428,13 +428,13 @@ describe("a stale DNS answer under ACLs", () => {
       client: withoutAcls,
     },
   };
-  for (const [name, setup] of Object.entries(endings))
+  for (const [name, setup] of Object.entries(endConditions))
     scenario(name, setup, async (cluster) => {
-      await cluster.ask("web.service");
+      await cluster.lookUp("web.service");
       await cluster.killServer();
-      assert.equal(await cluster.ask("web.service"), stale);
+      assert.equal(await cluster.lookUp("web.service"), stale);
       await sleep(cluster.world, minute);
-      assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+      assert.equal(await cluster.lookUp("web.service"), "SERVFAIL");
     });
 
   const deleteToken = (cluster: Cluster) => cluster.write({ kind: "aclDelete", table: "tokens", id: tokenId });
@@ -445,24 +445,24 @@ describe("a stale DNS answer under ACLs", () => {
       ["an idle", 10 * minute, minute],
     ] as const)
       scenario(`DNS serves no stale answer from ${view} view if the ACL token ${what}`, { token: {} }, async (cluster) => {
-        assert.equal(await cluster.ask("web.service"), fresh);
+        assert.equal(await cluster.lookUp("web.service"), fresh);
         await sleep(cluster.world, idle);
         await revoke(cluster);
         await sleep(cluster.world, noticed);
         await cluster.killServer();
-        assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+        assert.equal(await cluster.lookUp("web.service"), "SERVFAIL");
       });
 
   scenario(
     "DNS serves no stale answer after ACLs filtered the service out of a query with a tag",
     { token: {} },
     async (cluster) => {
-      await cluster.ask("one.web.service");
+      await cluster.lookUp("one.web.service");
       await sleep(cluster.world, 10 * minute + 5000);
       await cluster.allow("db");
-      assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN");
+      assert.equal(await cluster.lookUp("one.web.service"), "NXDOMAIN");
       await cluster.killServer();
-      assert.deepEqual([await cluster.ask("one.web.service"), await cluster.ask("web.service")], ["SERVFAIL", "SERVFAIL"]);
+      assert.deepEqual([await cluster.lookUp("one.web.service"), await cluster.lookUp("web.service")], ["SERVFAIL", "SERVFAIL"]);
     },
   );
 
@@ -470,12 +470,12 @@ describe("a stale DNS answer under ACLs", () => {
     "DNS serves no stale answer after a server rejected the ACL token in a query for another name",
     { token: {} },
     async (cluster) => {
-      await cluster.ask("web.service");
+      await cluster.lookUp("web.service");
       await sleep(cluster.world, 10 * minute + 5000);
       await deleteToken(cluster);
-      assert.equal(await cluster.ask("n1.node"), "SERVFAIL");
+      assert.equal(await cluster.lookUp("n1.node"), "SERVFAIL");
       await cluster.killServer();
-      assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+      assert.equal(await cluster.lookUp("web.service"), "SERVFAIL");
     },
   );
 });

@@ -35,7 +35,7 @@ storageContract("sim", async () => {
  * Writes three batches, and a fourth that is under way when the power fails. Returns what a restart
  * finds.
  */
-async function afterPowerFailure(seed: number, hurt: (storage: Storage, files: SimFiles) => void = () => {}): Promise<string> {
+async function afterPowerFailure(seed: number, corrupt: (storage: Storage, files: SimFiles) => void = () => {}): Promise<string> {
   const world = new World(seed);
   const host = world.host("a");
   return world.run(
@@ -43,7 +43,7 @@ async function afterPowerFailure(seed: number, hurt: (storage: Storage, files: S
       const storage = await host.disk.open();
       await storage.raft.load();
       for (const index of [1, 2, 3]) await storage.raft.write({ entries: [entry(index, 1, "x".repeat(200))] });
-      hurt(storage, host.disk.log);
+      corrupt(storage, host.disk.log);
       void storage.raft.write({ entries: [entry(4, 1, "y".repeat(200))] });
       await Promise.resolve();
       host.crash("power");
@@ -120,7 +120,7 @@ describe("a file on a simulated disk", () => {
         [128, "2".repeat(64)],
         [192, "3".repeat(64)],
       ] as const) {
-        if (at === 128) files.leadAstray(how);
+        if (at === 128) files.misdirectNextWrite(how);
         write(files, at, text);
         files.perform({ kind: "sync", name });
       }

@@ -15,7 +15,7 @@ import { check, Violation } from "../simulator/checkers/violation.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { checkDefinition } from "../../core/config/definitions/defaults.ts";
 import { pauseAwareClock } from "../../core/ports/clock.ts";
-import { below, randomBetween, type Random } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -86,7 +86,7 @@ class Scenario {
     for (let before = 0; this.#isOverloaded && host.up; ) {
       host.pause();
       await this.sleep(this.pattern.paused);
-      if (below(this.random, 5) === 0) host.wallOffset = (below(this.random, 7) - 3) * 3_600_000;
+      if (randomBelow(this.random, 5) === 0) host.wallOffset = (randomBelow(this.random, 7) - 3) * 3_600_000;
       host.resume();
       for (const share of [0, 1]) {
         await this.sleep(share * this.pattern.running);
@@ -128,7 +128,7 @@ async function acquire(machine: Machine, session: string): Promise<boolean> {
 }
 
 async function hasSession({ agent }: Machine, id: string): Promise<boolean> {
-  return (await agent.store.read<"session">({ kind: "session", id }, { consistency: "stale" })).answer !== undefined;
+  return (await agent.store.read<"session">({ kind: "session", id }, { consistency: "stale" })).result !== undefined;
 }
 
 const pass = (machine: Machine): Promise<void> => request(machine, ({ local }) => local.updateTtl("ttl", "passing", ""));
@@ -236,8 +236,8 @@ export function runTimeoutSwarm(seed: number): Promise<void> {
     }
     await pauseEndsNoTtl(scenario);
     await scenario.overloaded(async () => {
-      await ttlsEnd(scenario, scenario.machines[below(random, 4)] as Machine);
-      await lockDelayLasts(scenario, scenario.machines[below(random, 4)] as Machine);
+      await ttlsEnd(scenario, scenario.machines[randomBelow(random, 4)] as Machine);
+      await lockDelayLasts(scenario, scenario.machines[randomBelow(random, 4)] as Machine);
       await leaderIsReplaced(scenario);
       await leaderIsForgotten(scenario);
     });

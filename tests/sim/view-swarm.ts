@@ -10,10 +10,10 @@ import { hashSecret } from "../../core/acl/secrets.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import { type Consistency, type ReadMeta, viewStalenessMax } from "../../core/api/store.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
-import type { CheckedInstance } from "../../core/catalog/model/records.ts";
+import type { CheckServiceNode } from "../../core/catalog/model/records.ts";
 import type { Plugin } from "../../core/plugin/plugin.ts";
 import type { ServerContext } from "../../core/plugin/rpc.ts";
-import { below, randomBetween, type Random } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
 import type { LogIndex, Millis } from "../../core/types/ids.ts";
@@ -37,8 +37,8 @@ class Violation extends Error {
 }
 
 /** Outputs may be long, so only their beginning and their length count. */
-function summaryOf(instances: readonly CheckedInstance[]): string {
-  const checksOf = ({ checks }: CheckedInstance) => checks.map(({ output }) => `${output.slice(0, 8)}:${output.length}`);
+function summaryOf(instances: readonly CheckServiceNode[]): string {
+  const checksOf = ({ checks }: CheckServiceNode) => checks.map(({ output }) => `${output.slice(0, 8)}:${output.length}`);
   return instances.map((one) => `${one.node.node}/${one.service.id}@${one.node.address}[${checksOf(one)}]`).join(" ");
 }
 
@@ -125,9 +125,9 @@ export class ViewCluster {
     server.context = context;
     catalog.apply = (index, ...rest) => {
       const result = apply(index, ...rest);
-      const hidden = catalog.evaluate<"aclPolicy">({ kind: "aclPolicy", by: "id", value: policyId }).answer?.description;
-      const { answer } = catalog.evaluate<"checkedInstances">(query);
-      this.#states.set(index, { instances: answer, hidden: this.#hasAcls ? hidden : undefined });
+      const hidden = catalog.evaluate<"aclPolicy">({ kind: "aclPolicy", by: "id", value: policyId }).result?.description;
+      const { result: response } = catalog.evaluate<"checkedInstances">(query);
+      this.#states.set(index, { instances: response, hidden: this.#hasAcls ? hidden : undefined });
       server.applied = index;
       return result;
     };
@@ -138,7 +138,7 @@ export class ViewCluster {
     act: (server: { readonly agent: Agent; readonly context: ServerContext }) => Promise<Result>,
   ): Promise<Result> {
     return eventually(this.world, async () => {
-      const server = this.servers[below(this.world.random, 3)];
+      const server = this.servers[randomBelow(this.world.random, 3)];
       if (server === undefined) throw new Error("this server is down");
       const done = act(server).then(async (result) => {
         await server.context.store.fresh("consistent");
@@ -167,7 +167,7 @@ export class ViewCluster {
     { minIndex = 0, wait = 600_000, cancel = new CancelSource(), keepsView = false },
   ): Promise<{ readonly meta: ReadMeta; readonly summary: string }> {
     const begun = this.world.now;
-    const render = (instances: readonly CheckedInstance[]) => ({ summary: summaryOf(instances) });
+    const render = (instances: readonly CheckServiceNode[]) => ({ summary: summaryOf(instances) });
     const request = { key: `${consistency} ${keepsView}`, query, options: { consistency, token }, render };
     const { store } = this.client;
     const { meta, rendered } =
@@ -204,7 +204,7 @@ export class ViewCluster {
 }
 
 interface State {
-  readonly instances: readonly CheckedInstance[];
+  readonly instances: readonly CheckServiceNode[];
   /** The node that the token may not read. */
   readonly hidden: string | undefined;
   summary?: string;
@@ -234,13 +234,17 @@ class Operator {
 
   async act(): Promise<void> {
     const [cluster, random] = [this.#cluster, this.#random];
-    const [node, id, choice] = [nodes[below(random, nodes.length)] as string, `web${below(random, 4)}`, below(random, 16)];
+    const [node, id, choice] = [
+      nodes[randomBelow(random, nodes.length)] as string,
+      `web${randomBelow(random, 4)}`,
+      randomBelow(random, 16),
+    ];
     if (choice === 0) return cluster.hide(node);
     if (choice < 3) return this.#saveOrRestore();
     if (choice < 6) return cluster.write({ kind: "deregister", node, serviceId: choice === 3 ? "" : id, checkId: "", now: 0 });
     // A new address changes all instances of the node. Long ones take several replies.
-    const output = `${++this.#serial} `.padEnd(below(random, 2) === 0 ? 8 : 17_000);
-    return cluster.write(registerChecked(node, id, output, `10.9.0.${1 + below(random, 2)}`));
+    const output = `${++this.#serial} `.padEnd(randomBelow(random, 2) === 0 ? 8 : 17_000);
+    return cluster.write(registerChecked(node, id, output, `10.9.0.${1 + randomBelow(random, 2)}`));
   }
 
   async #saveOrRestore(): Promise<void> {
@@ -267,7 +271,7 @@ class Readers {
     this.#cluster = cluster;
     const pause = (max: Millis) => () => sleep(cluster.world, randomBetween(random, 0, max));
     // A read with the default consistency ends a view that is behind, which could hide an error.
-    const hasDefaultReads = below(random, 2) === 0;
+    const hasDefaultReads = randomBelow(random, 2) === 0;
     this.#running = Promise.all([
       this.#repeat("stale", pause(pauseMax), { watcher: 0 }),
       this.#repeat("stale", pause(3000), { keepsView: true }),
@@ -302,13 +306,13 @@ class Readers {
 /** One fault, which lasts until the returned function is called. */
 function breakSomething(cluster: ViewCluster, random: Random): () => Promise<void> {
   const { faults } = cluster.world.network;
-  const at = below(random, 3);
+  const at = randomBelow(random, 3);
   const host = cluster.hosts[at] as SimHost;
   const isServer = (address: string): boolean => cluster.hosts.some((server) => server.address === address);
-  const choice = below(random, 6);
+  const choice = randomBelow(random, 6);
   if (choice === 0) {
     cluster.servers[at] = undefined;
-    host.crash(below(random, 2) === 0 ? "power" : "process");
+    host.crash(randomBelow(random, 2) === 0 ? "power" : "process");
     return () => {
       host.restart();
       return cluster.startServer(at);
@@ -334,8 +338,8 @@ export async function runViewSwarm(seed: number): Promise<number> {
   const { world } = cluster;
   const random = world.random.fork("views");
   const operator = new Operator(cluster, random);
-  world.network.faults.delayMax = 1 + below(random, 20);
-  for (const host of cluster.hosts) host.disk.faults.latencyMax = 1 + below(random, 40);
+  world.network.faults.delayMax = 1 + randomBelow(random, 20);
+  for (const host of cluster.hosts) host.disk.faults.latencyMax = 1 + randomBelow(random, 40);
   const run = async (): Promise<number> => {
     await cluster.start();
     for (let count = 0; count < 8; count++) await operator.act();

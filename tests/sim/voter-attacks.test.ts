@@ -8,7 +8,7 @@ import type { Member } from "../../core/api/cluster.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { ByteStream, Streams } from "../../core/ports/streams.ts";
-import { consulVersion } from "../../core/serf/config.ts";
+import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
@@ -44,7 +44,9 @@ async function forgerFor(datacenter: Datacenter, targets: readonly Machine[]) {
     alive({ name, address, tags }: Pick<Member, "name" | "address" | "tags">): void {
       incarnation += 10;
       const at = { address: (parseIp(address) as Bytes).slice(-4), port: 8301 };
-      send(encodeMessage({ kind: "alive", node: name, incarnation, ...at, meta: encodeTags(tags), version: consulVersion }));
+      send(
+        encodeMessage({ kind: "alive", node: name, incarnation, ...at, meta: encodeTags(tags), version: consulProtocolVersions }),
+      );
     },
   };
 }

@@ -2,7 +2,7 @@
 import type { World } from "../simulator/world.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { Change } from "../../core/catalog/model/changes.ts";
-import { below, randomBetween } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { text } from "../../core/types/bytes.ts";
 
@@ -29,7 +29,7 @@ export class WanderingReader {
     const random = this.#world.random.fork("reader");
     while (goesOn()) {
       const signal = new CancelSource();
-      const agent = this.#agents[below(random, this.#agents.length)];
+      const agent = this.#agents[randomBelow(random, this.#agents.length)];
       if (agent !== undefined) this.#collect(agent, signal).catch(() => undefined); // the next agent may answer
       await new Promise<void>((resolve) => this.#world.at(randomBetween(random, 1, 3000), resolve));
       signal.abort();

@@ -1,4 +1,4 @@
-import { below, randomBetween, type Random } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -120,15 +120,15 @@ export class SimDisk {
 
   #pace(): DiskPace {
     const host = this.#host;
-    const { life } = host;
+    const { bootId } = host;
     return {
       get alive() {
-        return host.up && host.life === life;
+        return host.up && host.bootId === bootId;
       },
       sync: (act) =>
         new Promise((resolve, reject) => {
           const { errors } = this.faults;
-          const fails = errors > 0 && below(this.#random, 1000) < errors;
+          const fails = errors > 0 && randomBelow(this.#random, 1000) < errors;
           // The disk works on while the process is paused.
           host.plan(this.#latency(), () => {
             if (!fails) act();
@@ -140,7 +140,7 @@ export class SimDisk {
 
   #latency(): Millis {
     const { latencyMin, latencyMax, stalls, stalledUntil } = this.faults;
-    const stalled = stalls > 0 && below(this.#random, 1000) < stalls;
+    const stalled = stalls > 0 && randomBelow(this.#random, 1000) < stalls;
     const latency = stalled
       ? randomBetween(this.#random, stallMin, stallMax)
       : randomBetween(this.#random, latencyMin, latencyMax);

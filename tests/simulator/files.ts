@@ -13,7 +13,7 @@
  * Besides, a disk may lie: `damage.ts` has it lose a write that it confirmed, put one somewhere
  * else, or turn a bit.
  */
-import { below, type Random } from "../../core/ports/random.ts";
+import { randomBelow, type Random } from "../../core/ports/random.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError, assert, unreachable } from "../../core/types/errors.ts";
 import type { FileStep } from "../../adapters/shared/wal-log.ts";
@@ -42,7 +42,7 @@ interface NameChange {
 }
 
 /** A confirmed write that is not where it belongs. */
-interface Astray extends Write {
+interface MisdirectedWrite extends Write {
   readonly file: SimFile;
 }
 
@@ -56,7 +56,7 @@ export class SimFiles {
   #changes: NameChange[] = [];
   /** How the next synced record gets lost. */
   #next: "lost" | "misdirected" | undefined;
-  #astray: Astray | undefined;
+  #misdirected: MisdirectedWrite | undefined;
   /** The last record of a log that was synced, in which file. */
   #lastRecord: { readonly file: SimFile; readonly at: number; readonly end: number } | undefined;
   #files = 0;
@@ -128,7 +128,7 @@ export class SimFiles {
     const before = this.#lastRecord;
     if (record !== undefined) {
       // A later record is durable: from now on whoever reads the log can tell that one is missing.
-      this.#astray = undefined;
+      this.#misdirected = undefined;
       this.#lastRecord = { file, at: record.at, end: record.at + record.bytes.length };
     }
     for (const write of writes) {
@@ -156,28 +156,28 @@ export class SimFiles {
 
   powerFailure(): void {
     const random = this.#random;
-    const mode = below(random, 3);
+    const mode = randomBelow(random, 3);
     // Nobody can tell a record that is missing at the very end from one that was never written. So
     // this one was written in time.
-    if (this.#astray !== undefined) this.#astray.file.durable.write(this.#astray.at, this.#astray.bytes);
-    this.#astray = undefined;
+    if (this.#misdirected !== undefined) this.#misdirected.file.durable.write(this.#misdirected.at, this.#misdirected.bytes);
+    this.#misdirected = undefined;
     this.#next = undefined;
     const files = new Set([...this.#durableNames.values(), ...this.#names.values()]);
     for (const file of files) {
-      const kept = mode === 0 ? 0 : mode === 1 ? below(random, file.unsynced.length + 1) : file.unsynced.length;
+      const kept = mode === 0 ? 0 : mode === 1 ? randomBelow(random, file.unsynced.length + 1) : file.unsynced.length;
       for (const write of file.unsynced.slice(0, kept))
         if (mode === 1) file.durable.write(write.at, write.bytes);
         else this.#tear(file, write);
       file.unsynced = [];
     }
-    this.#settle(mode === 0 ? 0 : below(random, this.#changes.length + 1));
+    this.#settle(mode === 0 ? 0 : randomBelow(random, this.#changes.length + 1));
     this.#changes = [];
     this.#names = new Map(this.#durableNames);
     for (const file of this.#names.values()) file.seen.become(file.durable);
   }
 
   /** The next record is confirmed, and not where it belongs. */
-  leadAstray(how: "lost" | "misdirected"): void {
+  misdirectNextWrite(how: "lost" | "misdirected"): void {
     this.#next = how;
   }
 
@@ -192,13 +192,13 @@ export class SimFiles {
     const names = [...this.#durableNames.keys()].sort();
     const files = names.map((name) => this.#durableNames.get(name) as SimFile);
     const old = files.filter((file) => last === undefined || file.number <= last.file.number);
-    const file = old[below(random, Math.max(old.length, 1))];
+    const file = old[randomBelow(random, Math.max(old.length, 1))];
     const length = file?.durable.length ?? 0;
     if (file === undefined || length === 0) return false;
     // Most of the file that is written is zeros. Records are what is worth hurting.
     const used = file === last?.file ? last.end : length;
-    const at = below(random, below(random, 4) === 0 ? length : used);
-    const bit = 1 << below(random, 8);
+    const at = randomBelow(random, randomBelow(random, 4) === 0 ? length : used);
+    const bit = 1 << randomBelow(random, 8);
     file.durable.flip(at, bit);
     if (at < file.seen.length) file.seen.flip(at, bit);
     return true;
@@ -208,29 +208,29 @@ export class SimFiles {
   #lead(file: SimFile, write: Write, fate: "lost" | "misdirected", before: number | undefined): void {
     this.#next = undefined;
     if (fate === "lost") {
-      this.#astray = { file, ...write };
+      this.#misdirected = { file, ...write };
       return;
     }
     const random = this.#random;
-    if (before !== undefined && below(random, 3) === 0) {
+    if (before !== undefined && randomBelow(random, 3) === 0) {
       // As if it had been given the place of the write before it.
       file.durable.write(before, write.bytes);
       return;
     }
     const victims = [...this.#durableNames.values()];
-    const victim = below(random, 2) === 0 ? file : (victims[below(random, victims.length)] ?? file);
+    const victim = randomBelow(random, 2) === 0 ? file : (victims[randomBelow(random, victims.length)] ?? file);
     // Elsewhere in its own file it can be found; in another one its absence shows only behind it.
-    if (victim !== file) this.#astray = { file, ...write };
+    if (victim !== file) this.#misdirected = { file, ...write };
     // Whole sectors go astray: what begins within one does so there, too.
     const end = victim === file ? write.at : victim.durable.length;
     const sectors = Math.max(1, Math.floor(end / sectorBytes));
-    victim.durable.write(sectorBytes * below(random, sectors) + (write.at % sectorBytes), write.bytes);
+    victim.durable.write(sectorBytes * randomBelow(random, sectors) + (write.at % sectorBytes), write.bytes);
   }
 
   #tear(file: SimFile, { at, bytes }: Write): void {
-    const whole = below(this.#random, 3) === 0;
+    const whole = randomBelow(this.#random, 3) === 0;
     for (let from = 0, to = sectorBytes - (at % sectorBytes); from < bytes.length; from = to, to += sectorBytes)
-      if (whole || below(this.#random, 2) === 0) file.durable.write(at + from, bytes.subarray(from, to));
+      if (whole || randomBelow(this.#random, 2) === 0) file.durable.write(at + from, bytes.subarray(from, to));
   }
 
   #change(name: string, file: SimFile | undefined): void {

@@ -44,7 +44,7 @@ export class SimHost implements Machine {
   readonly #world: SimContext;
   readonly #network: Network;
   readonly #options: HostOptions;
-  #lives = 1;
+  #bootId = 1;
   #up = true;
   #runtime: SimRuntime;
   /** The timers that have become due during a pause. Undefined while the process runs. */
@@ -72,8 +72,8 @@ export class SimHost implements Machine {
     return this.#up;
   }
 
-  get life(): number {
-    return this.#lives;
+  get bootId(): number {
+    return this.#bootId;
   }
 
   get now(): Millis {
@@ -85,9 +85,9 @@ export class SimHost implements Machine {
   }
 
   plan(delay: Millis, act: () => void): Timer {
-    const life = this.#lives;
+    const bootId = this.#bootId;
     const event = this.#world.at(delay, () => {
-      if (this.#up && this.#lives === life) act();
+      if (this.#up && this.#bootId === bootId) act();
     });
     return {
       cancel: () => {
@@ -137,13 +137,13 @@ export class SimHost implements Machine {
   restart(): SimRuntime {
     assert(!this.#up, "what restarts is down");
     this.#up = true;
-    this.#lives++;
+    this.#bootId++;
     this.#runtime = this.#boot();
     return this.#runtime;
   }
 
   #boot(): SimRuntime {
-    const label = `host ${this.name} life ${this.#lives}`;
+    const label = `host ${this.name} life ${this.#bootId}`;
     const clock = this.#clock();
     const streams = this.#network.streams(this);
     const { logger, metrics } = createTelemetry({ clock, level: "info", json: false, sink: this.#options.logSink ?? (() => {}) });

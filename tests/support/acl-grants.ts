@@ -1,7 +1,7 @@
 /** Grants and callers for tests, without a catalog. */
 import { webCrypto } from "../../adapters/web/crypto.ts";
 import type { Caller } from "../../core/acl/acl.ts";
-import { accessOf } from "../../core/acl/compile.ts";
+import { compileAuthorizer } from "../../core/acl/compile.ts";
 import { rulesOf } from "../../core/acl/grants.ts";
 import type { AclFields, Grants } from "../../core/catalog/model/acl-records.ts";
 import { finish } from "../../core/types/steps.ts";
@@ -32,6 +32,6 @@ export function callerWith(grants: Grants, defaultPolicy: "allow" | "deny" = "de
   return {
     accessor: grants.token.id,
     grants,
-    authorizer: finish(accessOf(webCrypto, finish(rulesOf(grants, "dc1")), defaultPolicy)),
+    authorizer: finish(compileAuthorizer(webCrypto, finish(rulesOf(grants, "dc1")), defaultPolicy)),
   };
 }

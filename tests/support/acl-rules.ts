@@ -65,8 +65,8 @@ const insertion = fc.constantFrom(
 
 /** A text of which a piece was replaced. */
 export function damaged(texts: fc.Arbitrary<string>): fc.Arbitrary<string> {
-  return fc.tuple(texts, fc.nat(), fc.nat(6), insertion).map(([text, place, cut, put]) => {
-    const at = place % (text.length + 1);
+  return fc.tuple(texts, fc.nat(), fc.nat(6), insertion).map(([text, position, cut, put]) => {
+    const at = position % (text.length + 1);
     return text.slice(0, at) + put + text.slice(at + cut);
   });
 }

@@ -1,7 +1,7 @@
 /** Certificates for tests, as `consul tls` makes them. */
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { certificates } from "../../adapters/shared/certificates.ts";
-import { validFor } from "../../core/connect/connect.ts";
+import { validityForDays } from "../../core/connect/connect.ts";
 import type { Credential } from "../../core/ports/certificates.ts";
 import { createAgentAuthority, issueForRole, type RoleFields } from "../../plugins/cli/certificate-files.ts";
 
@@ -15,7 +15,7 @@ export interface TestAuthority {
 }
 
 export async function testAuthority(): Promise<TestAuthority> {
-  const lasting = (days: number) => ({ ...validFor({ now: Date.now(), days }), notBefore: Date.UTC(2020, 0) });
+  const lasting = (days: number) => ({ ...validityForDays({ now: Date.now(), days }), notBefore: Date.UTC(2020, 0) });
   const authority = await createAgentAuthority({ certificates, crypto: createCrypto() }, lasting(1825));
   return {
     ca: authority.cert,

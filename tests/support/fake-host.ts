@@ -131,24 +131,24 @@ export type Scripted =
  */
 export class ScriptedHttpClient implements HttpClient {
   readonly requests: HttpClientRequest[] = [];
-  readonly #answers: readonly Scripted[];
+  readonly #responses: readonly Scripted[];
 
-  constructor(answers: readonly Scripted[]) {
-    this.#answers = answers;
+  constructor(responses: readonly Scripted[]) {
+    this.#responses = responses;
   }
 
   async request(request: HttpClientRequest): Promise<HttpClientResponse> {
-    const answer = this.#answers[this.requests.length];
+    const response = this.#responses[this.requests.length];
     this.requests.push(request);
-    if (answer === undefined) throw new Error(`request ${request.method} ${request.url} is not in the script`);
-    if ("error" in answer) throw new AgentError("connection-refused", { message: answer.error });
-    const body = utf8(answer.body);
-    const streamed = request.receive !== undefined && answer.status < 300;
+    if (response === undefined) throw new Error(`request ${request.method} ${request.url} is not in the script`);
+    if ("error" in response) throw new AgentError("connection-refused", { message: response.error });
+    const body = utf8(response.body);
+    const streamed = request.receive !== undefined && response.status < 300;
     if (streamed) for (let at = 0; at < body.length; at += 7) request.receive?.(body.slice(at, at + 7));
     return {
-      status: answer.status,
+      status: response.status,
       statusText: "",
-      headers: answer.headers ?? {},
+      headers: response.headers ?? {},
       body: streamed ? new Uint8Array(0) : body,
       truncated: false,
     };

@@ -64,16 +64,16 @@ export class FullDisk {
    * From now on, nothing on this disk can grow. If the disk is not mounted, this is true for the
    * process `pid` only. A disk can become read-only only while no file is open for writing.
    */
-  async fill(pid: number, shortage: "space" | "inodes" | "read-only" = "space"): Promise<void> {
+  async fill(pid: number, exhaustion: "space" | "inodes" | "read-only" = "space"): Promise<void> {
     if (!this.#mounted) {
       const limited = await run("prlimit", [`--pid=${pid}`, "--fsize=1048576:"]);
       if (limited.code !== 0) throw new Error(`neither a small disk nor a limit of file sizes can be had: ${limited.stderr}`);
       return;
     }
-    if (shortage === "read-only") return this.#remount("ro");
+    if (exhaustion === "read-only") return this.#remount("ro");
     const folder = join(this.folder, ballast);
     mkdirSync(folder, { recursive: true });
-    if (shortage === "inodes") {
+    if (exhaustion === "inodes") {
       for (let left = statfsSync(folder).ffree; left > 0; left--) writeFileSync(join(folder, `empty-${left}`), "");
       return;
     }

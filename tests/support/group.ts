@@ -14,7 +14,7 @@
  */
 import { join } from "node:path";
 import { assert } from "./harness.ts";
-import { insist, waitLimit } from "./wait-limit.ts";
+import { waitFor, waitLimit } from "./wait-limit.ts";
 import { freePorts, type Ports, type Response, RunningAgent, request, temporaryFolder } from "./program.ts";
 
 /**
@@ -27,13 +27,13 @@ const looksMax = 20;
  * Settles as the promise does. If that takes far longer than a slow machine needs, rejects with the
  * text of `tell`.
  */
-export async function patiently<Value>(promise: Promise<Value>, tell: () => string): Promise<Value> {
+export async function withWaitLimit<Value>(promise: Promise<Value>, tell: () => string): Promise<Value> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
+  const timeout = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(tell())), waitLimit);
   });
   try {
-    return await Promise.race([promise, late]);
+    return await Promise.race([promise, timeout]);
   } finally {
     clearTimeout(timer);
   }
@@ -139,7 +139,7 @@ export class Group {
 
   /** The leader, on which all running servers agree. */
   async leader(): Promise<Server> {
-    const told = await insist(
+    const told = await waitFor(
       async () => {
         await this.fresh();
         return Promise.all(this.running.map(async ({ agent }) => (await agent.json("/v1/status/leader")) as string));
@@ -162,7 +162,7 @@ export class Group {
    * when it was asked.
    */
   async fresh(servers: readonly Server[] = this.running): Promise<void> {
-    await Promise.all(servers.map(({ ports }) => answered(ports.http, "/v1/kv/none", ({ status }) => status === 404)));
+    await Promise.all(servers.map(({ ports }) => waitForResponse(ports.http, "/v1/kv/none", ({ status }) => status === 404)));
   }
 
   /** Ends a server as a power failure would, without a chance to tell anybody. */
@@ -213,7 +213,7 @@ export class Group {
    */
   async said(pattern: RegExp, servers: readonly Server[] = this.running, from = 0): Promise<void> {
     const said = Promise.race(servers.map(({ agent }) => agent.said(pattern, from)));
-    await patiently(
+    await withWaitLimit(
       said,
       () => `nobody says ${pattern}: ${servers.map(({ agent }) => agent.output.slice(-2000)).join("\n---\n")}`,
     );
@@ -239,9 +239,9 @@ export class Group {
       await this.fresh();
       const held = await Promise.all(
         this.servers.map(async ({ ports, name }) => {
-          const answer = await request(ports.http, "GET", "/v1/kv/?recurse&stale");
-          assert.equal(answer.status, 200, `${name}: ${answer.body}`);
-          return { index: String(answer.headers["x-consul-index"]), entries: JSON.parse(answer.body) as Held[] };
+          const response = await request(ports.http, "GET", "/v1/kv/?recurse&stale");
+          assert.equal(response.status, 200, `${name}: ${response.body}`);
+          return { index: String(response.headers["x-consul-index"]), entries: JSON.parse(response.body) as Held[] };
         }),
       );
       const indexes = held.map(({ index }) => index);
@@ -272,23 +272,27 @@ export async function portsFor(count: number): Promise<Ports[]> {
  * Repeats a request until `holds` accepts the answer. The server holds each request while it knows
  * no leader, or until the watched data changes.
  */
-export async function answered(port: number, path: string, holds: (answer: Response) => boolean): Promise<Response> {
+export async function waitForResponse(port: number, path: string, holds: (response: Response) => boolean): Promise<Response> {
   const separator = path.includes("?") ? "&" : "?";
   let index = "0";
-  return insist(
+  return waitFor(
     async () => {
-      const answer = await request(port, "GET", index === "0" ? path : `${path}${separator}index=${index}&wait=30s`);
-      index = answer.status === 500 ? "0" : String(answer.headers["x-consul-index"] ?? "0");
-      return answer;
+      const response = await request(port, "GET", index === "0" ? path : `${path}${separator}index=${index}&wait=30s`);
+      index = response.status === 500 ? "0" : String(response.headers["x-consul-index"] ?? "0");
+      return response;
     },
     holds,
     ({ status, body }) => `${path}: ${status} ${body.slice(0, 200)}`,
   );
 }
 
-/** Like {@link answered}, for a JSON body with status 200. */
+/** Like {@link waitForResponse}, for a JSON body with status 200. */
 export async function until<Body>(port: number, path: string, holds: (body: Body) => boolean): Promise<Body> {
-  const { body } = await answered(port, path, (answer) => answer.status === 200 && holds(JSON.parse(answer.body) as Body));
+  const { body } = await waitForResponse(
+    port,
+    path,
+    (response) => response.status === 200 && holds(JSON.parse(response.body) as Body),
+  );
   return JSON.parse(body) as Body;
 }
 
@@ -297,7 +301,7 @@ export async function until<Body>(port: number, path: string, holds: (body: Body
  * no leader to ask, as during an election, or lost it while asking.
  */
 export function read(port: number, path: string, host?: string): Promise<Response> {
-  return insist(
+  return waitFor(
     () => request(port, "GET", path, undefined, {}, host),
     ({ status }) => status !== 500,
   );
@@ -315,7 +319,7 @@ export async function readJson<Body>(port: number, path: string): Promise<Body> 
  * errors may occur before that.
  */
 export async function write(port: number, key: string, value: string): Promise<void> {
-  await insist(
+  await waitFor(
     () => request(port, "PUT", `/v1/kv/${key}`, value),
     ({ status, body }) => {
       if (status === 200 && body.trim() === "true") return true;

@@ -95,7 +95,7 @@ export class GrpcClient {
 
   /** Resolves with the code and the text, such as "0 ". */
   async status(id: number): Promise<string> {
-    const { headers } = await this.peer.answer(id);
+    const { headers } = await this.peer.response(id);
     return `${headers["grpc-status"]} ${decodeURIComponent(headers["grpc-message"] ?? "")}`;
   }
 

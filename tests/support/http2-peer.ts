@@ -82,17 +82,17 @@ export class Http2Peer {
   }
 
   /** Resolves with a stream that the server has ended or reset. */
-  async answer(id: number): Promise<ReturnType<Http2Peer["stream"]>> {
+  async response(id: number): Promise<ReturnType<Http2Peer["stream"]>> {
     await this.until(() => this.stream(id).hasEnded || this.stream(id).reset !== undefined);
     return this.stream(id);
   }
 
   /** Resolves when the server has read all that was sent before. */
   async ping(): Promise<void> {
-    const answers = (): number => this.frames.filter(({ type }) => type === frameType.ping).length;
-    const before = answers();
+    const pingCount = (): number => this.frames.filter(({ type }) => type === frameType.ping).length;
+    const before = pingCount();
     this.send(frame(frameType.ping, 0, 0, Buffer.alloc(8)));
-    await this.until(() => answers() > before);
+    await this.until(() => pingCount() > before);
   }
 
   /** Asks `holds` whenever something has arrived. Rejects if it is still false at the end. */

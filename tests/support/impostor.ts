@@ -80,18 +80,18 @@ export async function poseAsServer(stream: ByteStream, disguise: Disguise): Prom
   const [hello, ownRandom, exchange] = [await nextRecord(stream, handshake), randomBytes(32), createECDH("prime256v1")];
   const randoms = joined(hello.subarray(6, 38), ownRandom);
   const share = joined(shareHead, exchange.generateKeys());
-  const flight = joined(
+  const messages = joined(
     message(2, joined([3, 3], ownRandom, [0], suite, [0], sized(renegotiation))),
     shown(disguise),
     message(12, joined(share, signed(disguise, joined(randoms, share)))),
     helloDone,
   );
-  stream.write(record(handshake, flight));
+  stream.write(record(handshake, messages));
 
-  const answer = await nextRecord(stream, handshake);
-  const { finished, sealed } = sessionOf("server", exchange.computeSecret(answer.subarray(5)), randoms);
-  const heard = joined(hello, flight, answer);
-  const last = finished("server", joined(heard, finished("client", heard)));
+  const response = await nextRecord(stream, handshake);
+  const { finished, sealed } = sessionOf("server", exchange.computeSecret(response.subarray(5)), randoms);
+  const transcript = joined(hello, messages, response);
+  const last = finished("server", joined(transcript, finished("client", transcript)));
   stream.write(joined(record(changeCipherSpec, [1]), sealed(handshake, last)));
   await nextRecord(stream, applicationData);
 }
@@ -101,16 +101,17 @@ export async function poseAsClient(stream: ByteStream, disguise: Disguise, reque
   const [ownRandom, exchange] = [randomBytes(32), createECDH("prime256v1")];
   const hello = message(1, joined([3, 3], ownRandom, [0], sized(suite), [1, 0], sized(joined(abilities, renegotiation))));
   stream.write(record(handshake, hello));
-  let flight = joined();
-  while (!flight.subarray(-helloDone.length).equals(helloDone)) flight = joined(flight, await nextRecord(stream, handshake));
+  let messages = joined();
+  while (!messages.subarray(-helloDone.length).equals(helloDone))
+    messages = joined(messages, await nextRecord(stream, handshake));
 
   const claim = joined(shown(disguise), message(16, joined([65], exchange.generateKeys())));
-  const answer = joined(claim, message(15, signed(disguise, joined(hello, flight, claim))));
-  const share = flight.subarray(flight.indexOf(joined(shareHead)) + shareHead.length).subarray(0, 65);
-  const { finished, sealed } = sessionOf("client", exchange.computeSecret(share), joined(ownRandom, flight.subarray(6, 38)));
-  const last = sealed(handshake, finished("client", joined(hello, flight, answer)));
+  const response = joined(claim, message(15, signed(disguise, joined(hello, messages, claim))));
+  const share = messages.subarray(messages.indexOf(joined(shareHead)) + shareHead.length).subarray(0, 65);
+  const { finished, sealed } = sessionOf("client", exchange.computeSecret(share), joined(ownRandom, messages.subarray(6, 38)));
+  const last = sealed(handshake, finished("client", joined(hello, messages, response)));
   stream.write(
-    joined(record(handshake, answer), record(changeCipherSpec, [1]), last, sealed(applicationData, Buffer.from(request))),
+    joined(record(handshake, response), record(changeCipherSpec, [1]), last, sealed(applicationData, Buffer.from(request))),
   );
   await nextRecord(stream, applicationData);
 }
@@ -122,8 +123,8 @@ function sessionOf(own: Side, secret: Uint8Array, randoms: Buffer) {
   const [keyAt, saltAt] = own === "client" ? [0, 32] : [16, 36];
   let count = 0;
   return {
-    finished: (side: Side, heard: Uint8Array) =>
-      message(20, expand(master, `${side} finished`, createHash("sha256").update(heard).digest()).subarray(0, 12)),
+    finished: (side: Side, transcript: Uint8Array) =>
+      message(20, expand(master, `${side} finished`, createHash("sha256").update(transcript).digest()).subarray(0, 12)),
     sealed(type: number, content: Uint8Array) {
       const sequence = joined(new Uint8Array(7), [count++]);
       const nonce = joined(keys.subarray(saltAt, saltAt + 4), sequence);

@@ -44,7 +44,7 @@ export function createLeader({ clock, catalog, write, members = () => [], announ
     currentConfig: () => ({ autopilot: settings, retention: defaultRetention }),
     raft: { write, lastTerm: 1 },
     members: { members, announceLeader, announceRestore: () => {} },
-    identities: { objection: () => undefined, isServer: () => true },
+    identities: { memberRejectReason: () => undefined, isServer: () => true },
   };
   const sessions = new Sessions(given);
   return {

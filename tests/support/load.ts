@@ -14,8 +14,8 @@ import http from "node:http";
 import { performance } from "node:perf_hooks";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import { describeOperation, History, type KeyInput, type KeyOutput } from "../simulator/checkers/history.ts";
-import { below, type Random } from "../../core/ports/random.ts";
-import { type Group, patiently, type Server } from "./group.ts";
+import { randomBelow, type Random } from "../../core/ports/random.ts";
+import { type Group, withWaitLimit, type Server } from "./group.ts";
 import { assert } from "./harness.ts";
 
 const clientsDefault = 6;
@@ -27,7 +27,7 @@ const operationsPerKey = 80;
  * How long a client waits for an answer, in milliseconds. Its request may then have been carried
  * out or not.
  */
-const answerTimeout = 4000;
+const responseTimeout = 4000;
 /**
  * The error of an operation that was certainly not carried out, because there was no leader. After
  * any other error it may have been.
@@ -44,8 +44,8 @@ export function seededRandom(title: string): Random {
   return createRandom(seedOf(seed)).fork(title);
 }
 
-type Answer =
-  | { readonly kind: "answer"; readonly status: number; readonly body: string }
+type Reply =
+  | { readonly kind: "response"; readonly status: number; readonly body: string }
   /** The request was never sent. */
   | { readonly kind: "unsent" }
   | { readonly kind: "lost"; readonly why: string };
@@ -98,7 +98,7 @@ export class Load {
   /** Resolves when `count` more writes were acknowledged. */
   acknowledged(count: number): Promise<void> {
     const done = new Promise<void>((resolve) => this.#waiting.push({ at: this.#acknowledged + count, resolve }));
-    return patiently(done, () => `${count} writes are not acknowledged: ${this.#told()}`);
+    return withWaitLimit(done, () => `${count} writes are not acknowledged: ${this.#told()}`);
   }
 
   /** The longest time, in milliseconds, without an acknowledged write since this was last asked. */
@@ -172,12 +172,12 @@ export class Load {
     let seen: Seen | undefined;
     while (!this.#stopping) {
       const { running } = this.#group;
-      const server = running[below(random, running.length)];
+      const server = running[randomBelow(random, running.length)];
       if (server === undefined) {
         await new Promise(setImmediate); // all are down: wait until one is started
         continue;
       }
-      const draw = below(random, 100);
+      const draw = randomBelow(random, 100);
       if (draw < 15) {
         const key = `${this.#name}/kept/${client}/${this.#history.count}`;
         const value = this.#value();
@@ -200,7 +200,7 @@ export class Load {
   }
 
   #key(random: Random): string {
-    const at = below(random, keys);
+    const at = randomBelow(random, keys);
     const slot = this.#slots[at] as { generation: number; operations: number };
     if (++slot.operations > operationsPerKey) {
       slot.operations = 1;
@@ -220,18 +220,18 @@ export class Load {
     key: string,
     mode: "" | "consistent",
     agent: http.Agent | undefined,
-    timeout: number = answerTimeout,
+    timeout: number = responseTimeout,
   ): Promise<Seen | undefined> {
-    const asked = server.agent;
+    const target = server.agent;
     const call = performance.now();
-    const answer = await ask(server, "GET", `/v1/kv/${key}${mode === "" ? "" : "?consistent"}`, undefined, agent, timeout);
-    if (answer.kind !== "answer" || (answer.status !== 200 && answer.status !== 404)) {
-      this.#note(answer);
-      if (answer.kind === "answer" && server.state === "running" && server.agent === asked) this.#failedReads++;
+    const response = await send(server, "GET", `/v1/kv/${key}${mode === "" ? "" : "?consistent"}`, undefined, agent, timeout);
+    if (response.kind !== "response" || (response.status !== 200 && response.status !== 404)) {
+      this.#note(response);
+      if (response.kind === "response" && server.state === "running" && server.agent === target) this.#failedReads++;
       return undefined;
     }
     const entry =
-      answer.status === 404 ? undefined : (JSON.parse(answer.body) as { Value: string | null; ModifyIndex: number }[])[0];
+      response.status === 404 ? undefined : (JSON.parse(response.body) as { Value: string | null; ModifyIndex: number }[])[0];
     const value = entry === undefined ? undefined : Buffer.from(entry.Value ?? "", "base64").toString();
     this.#history.called(client, [key], { kind: "get" }, call)({ kind: "value", value, holder: undefined }, performance.now());
     return { key, value, index: entry?.ModifyIndex ?? 0 };
@@ -247,11 +247,11 @@ export class Load {
   ): Promise<KeyOutput | undefined> {
     const method = input.kind === "delete" ? "DELETE" : "PUT";
     const call = performance.now();
-    const answer = await ask(server, method, `/v1/kv/${key}${query}`, input.value, agent, answerTimeout);
-    if (answer.kind === "unsent") return undefined;
+    const response = await send(server, method, `/v1/kv/${key}${query}`, input.value, agent, responseTimeout);
+    if (response.kind === "unsent") return undefined;
     const returned = this.#history.called(client, [key], input, call);
-    if (answer.kind === "answer" && answer.status === 200) {
-      const effect = answer.body.trim() === "true";
+    if (response.kind === "response" && response.status === 200) {
+      const effect = response.body.trim() === "true";
       const now = performance.now();
       returned({ kind: "took", effect }, now);
       this.#longestGap = Math.max(this.#longestGap, now - this.#lastAcknowledged);
@@ -264,8 +264,8 @@ export class Load {
       });
       return { kind: "took", effect };
     }
-    this.#note(answer);
-    if (answer.kind === "answer" && notCarriedOut.test(answer.body)) {
+    this.#note(response);
+    if (response.kind === "response" && notCarriedOut.test(response.body)) {
       this.#refused++;
       returned({ kind: "rejected" }, performance.now());
       return { kind: "rejected" };
@@ -274,37 +274,40 @@ export class Load {
     return undefined;
   }
 
-  #note(answer: Answer): void {
-    if (answer.kind === "unsent") return;
-    const text = answer.kind === "lost" ? answer.why : `${answer.status} ${answer.body}`;
+  #note(response: Reply): void {
+    if (response.kind === "unsent") return;
+    const text = response.kind === "lost" ? response.why : `${response.status} ${response.body}`;
     this.#errors.set(text, (this.#errors.get(text) ?? 0) + 1);
-    if (answer.kind === "answer") assert.ok([500, 429].includes(answer.status), text);
+    if (response.kind === "response") assert.ok([500, 429].includes(response.status), text);
   }
 }
 
-function ask(
+function send(
   { ports }: Server,
   method: string,
   path: string,
   body: string | undefined,
   agent: http.Agent | undefined,
   timeout: number,
-): Promise<Answer> {
+): Promise<Reply> {
   return new Promise((resolve) => {
     const headers = body === undefined ? {} : { "content-length": Buffer.byteLength(body) };
-    const sent = http.request({ host: "127.0.0.1", port: ports.http, method, path, headers, agent: agent ?? false }, (answer) => {
-      let text = "";
-      answer.on("data", (chunk) => (text += chunk));
-      answer.on("end", () => end({ kind: "answer", status: answer.statusCode as number, body: text }));
-      answer.on("error", (error) => end({ kind: "lost", why: error.message }));
-    });
+    const sent = http.request(
+      { host: "127.0.0.1", port: ports.http, method, path, headers, agent: agent ?? false },
+      (response) => {
+        let text = "";
+        response.on("data", (chunk) => (text += chunk));
+        response.on("end", () => end({ kind: "response", status: response.statusCode as number, body: text }));
+        response.on("error", (error) => end({ kind: "lost", why: error.message }));
+      },
+    );
     const timer =
       timeout === Number.POSITIVE_INFINITY
         ? undefined
         : setTimeout(() => sent.destroy(new Error(`no answer in ${timeout} ms`)), timeout);
-    const end = (answer: Answer): void => {
+    const end = (response: Reply): void => {
       clearTimeout(timer);
-      resolve(answer);
+      resolve(response);
     };
     sent.on("error", (error: Error & { code?: string }) =>
       end(error.code === "ECONNREFUSED" ? { kind: "unsent" } : { kind: "lost", why: error.message }),

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { assert } from "./harness.ts";
 import { consulPath, type RunningAgent } from "./program.ts";
-import { insist } from "./wait-limit.ts";
+import { waitFor } from "./wait-limit.ts";
 
 /** A child whose work is done by a further process, which ignores SIGTERM. */
 export const stubborn = `sh -c 'trap "" TERM; echo "pid $$ fence $CONSUL_LOCK_FENCE."; exec sleep 300' && echo finished`;
@@ -19,7 +19,7 @@ export function startLock(agent: RunningAgent, args: readonly string[], program 
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (output += chunk));
   const printed = async (pattern: RegExp) =>
     pattern.exec(
-      await insist(
+      await waitFor(
         async () => output,
         (all) => pattern.test(all),
       ),

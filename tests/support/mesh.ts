@@ -95,11 +95,11 @@ async function disguisesOf(mesh: TestMesh, service: string): Promise<Record<stri
   const other = await issue({ commonName: "other", uris: [otherUri] });
   // Signs with the name and the key of `other`, which is no CA.
   const twin = await certificates.createAuthority({ commonName: "other", ...validity }, keys);
-  const stranger = await certificates.createAuthority({ commonName: "stranger", ...validity });
+  const untrustedCa = await certificates.createAuthority({ commonName: "outsider", ...validity });
   return {
     ...forgeriesOf(await issue({}), thief.privateKey),
     expired: showing(await issue({ notAfter: Date.now() - hour })),
-    "signed by a stranger": showing(await issue({}, stranger), stranger),
+    "signed by an unknown CA": showing(await issue({}, untrustedCa), untrustedCa),
     "signed by another service": showing(await issue({}, twin), other),
     "another service": showing(other),
     "another spelling": await named(serviceUri({ ...id, service: service.toUpperCase() })),

@@ -1,6 +1,6 @@
 import { rmSync } from "node:fs";
 import koffi from "koffi";
-import { insist } from "./wait-limit.ts";
+import { waitFor } from "./wait-limit.ts";
 
 const system = koffi.load(null);
 const socket = system.func("int socket(int, int, int)");
@@ -32,7 +32,7 @@ export class NotifySocket {
   }
 
   async next(): Promise<string> {
-    const message = await insist(
+    const message = await waitFor(
       async () => this.take(),
       (found) => found !== undefined,
       () => "without a message",

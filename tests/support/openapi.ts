@@ -5,7 +5,7 @@ import { Ajv2020 } from "ajv/dist/2020.js";
 import type { Fetch } from "./acl.ts";
 import { createAgent } from "./embedded.ts";
 import { testIssuer } from "./jwt.ts";
-import { insist } from "./wait-limit.ts";
+import { waitFor } from "./wait-limit.ts";
 
 type Content = Readonly<Record<string, { readonly schema: object }>>;
 type Reference = { readonly $ref: string };
@@ -32,7 +32,7 @@ export type Document = {
   };
 };
 
-export interface Answer {
+export interface Reply {
   readonly status: number;
   /** The names are in lower case. */
   readonly headers: ReadonlyMap<string, string>;
@@ -85,7 +85,7 @@ export class Contract {
     return matching.sort((left, right) => fixed(right) - fixed(left) || left.length - right.length)[0];
   }
 
-  answerFlaws(key: string, { status, headers, body }: Answer): readonly string[] {
+  responseFlaws(key: string, { status, headers, body }: Reply): readonly string[] {
     const operation = this.operations.get(key) as Operation;
     const type = headers.get("content-type")?.split(";")[0] ?? "";
     const response = operation.responses[status];
@@ -122,10 +122,10 @@ export class Contract {
       .filter((one) => one.in === "query");
   }
 
-  #jsonFlaws(key: string, place: string, body: string): readonly string[] {
+  #jsonFlaws(key: string, pointer: string, body: string): readonly string[] {
     const [method = "", path = ""] = key.split(" ");
     const escaped = encodeURIComponent(path.replaceAll("/", "~1"));
-    const schema = `api#/paths/${escaped}/${method.toLowerCase()}/${place}/content/application~1json/schema`;
+    const schema = `api#/paths/${escaped}/${method.toLowerCase()}/${pointer}/content/application~1json/schema`;
     if (this.#ajv.validate(schema, JSON.parse(body))) return [];
     return (this.#ajv.errors ?? []).map(
       ({ instancePath, message, params }) => `${instancePath} ${message} ${JSON.stringify(params)}`,
@@ -172,20 +172,20 @@ export async function tourFlaws(contract: Contract, fetch: Fetch, steps: readonl
     const key = contract.find(method, target);
     if (key === undefined) throw new Error(`${method} ${target} is not described`);
     const headers = { "X-Consul-Token": values[target === "/v1/acl/logout" ? "SECRET" : "ROOT"] ?? "" };
-    const answer = await insist(
-      async () => answerOf(await fetch(target, { method, headers, body: body || null }), /stream$|monitor/.test(target)),
+    const response = await waitFor(
+      async () => replyOf(await fetch(target, { method, headers, body: body || null }), /stream$|monitor/.test(target)),
       (found) => found.status === status && (found.body ?? "").includes(until),
       (found) => `${found.status} ${found.body} for ${method} ${target}, after\n${flaws.join("\n")}`,
     );
-    const found = [...contract.requestFlaws(key, target, body), ...contract.answerFlaws(key, answer)];
+    const found = [...contract.requestFlaws(key, target, body), ...contract.responseFlaws(key, response)];
     if (
       status === 200 &&
       contract.queryParameters(key).some(({ name }) => name === "index") &&
-      !answer.headers.has("x-consul-index")
+      !response.headers.has("x-consul-index")
     )
       found.push("a blocking query has no index");
     flaws.push(...found.map((flaw) => `${method} ${target}: ${flaw}`));
-    if (method !== "GET") remember(values, answer.body ?? "");
+    if (method !== "GET") remember(values, response.body ?? "");
   }
   return flaws;
 }
@@ -196,7 +196,7 @@ function remember(values: Record<string, string>, body: string): void {
   Object.assign(values, id && { ID: id }, secret && { SECRET: secret, ROOT: values["ROOT"] ?? secret });
 }
 
-async function answerOf(response: globalThis.Response, isStream: boolean): Promise<Answer> {
+async function replyOf(response: globalThis.Response, isStream: boolean): Promise<Reply> {
   if (isStream) await response.body?.cancel();
   return { status: response.status, headers: new Map(response.headers), body: isStream ? undefined : await response.text() };
 }

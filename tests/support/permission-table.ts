@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Fetch, managementSecret, tokenWith } from "./acl.ts";
-import { insist } from "./wait-limit.ts";
+import { waitFor } from "./wait-limit.ts";
 
 export interface Row {
   readonly request: string;
@@ -66,7 +66,7 @@ export class Subject {
 
   async prepare(): Promise<void> {
     const shows = (path: string, text: string) =>
-      insist(
+      waitFor(
         () => this.#send(`GET ${path}`, managementSecret),
         ({ body }) => body.includes(text),
       );

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { freePorts } from "./free-ports.ts";
-import { insist } from "./wait-limit.ts";
+import { waitFor } from "./wait-limit.ts";
 import { type Finished, missingProgram, root, run, temporaryFolder } from "./system.ts";
 
 export { freePorts };
@@ -196,8 +196,8 @@ export class RunningAgent {
    * Like {@link consul}, but repeated until it succeeds. In a group with quick elections, there may
    * be one at any time.
    */
-  insist(args: readonly string[]): Promise<Finished> {
-    return insist(
+  retryConsul(args: readonly string[]): Promise<Finished> {
+    return waitFor(
       () => this.consul(args),
       ({ code }) => code === 0,
       ({ stdout, stderr }) => `${args.join(" ")}: ${stdout}${stderr}\n${this.#output.slice(-4000)}`,
@@ -237,11 +237,11 @@ export function request(
         headers: { ...headers, ...(body === undefined ? {} : { "content-length": Buffer.byteLength(body) }) },
         agent: false,
       },
-      (answer) => {
+      (response) => {
         let text = "";
-        answer.on("data", (chunk) => (text += chunk));
-        answer.on("end", () => resolve({ status: answer.statusCode as number, headers: answer.headers, body: text }));
-        answer.on("error", reject);
+        response.on("data", (chunk) => (text += chunk));
+        response.on("end", () => resolve({ status: response.statusCode as number, headers: response.headers, body: text }));
+        response.on("error", reject);
       },
     );
     sent.on("error", reject);

@@ -5,7 +5,7 @@
  */
 import fc from "fast-check";
 
-const asked = process.env["PROPERTY_SEED"] ?? "20261120";
-if (asked !== "random") fc.configureGlobal({ ...fc.readConfigureGlobal(), seed: Number(asked) });
+const requested = process.env["PROPERTY_SEED"] ?? "20261120";
+if (requested !== "random") fc.configureGlobal({ ...fc.readConfigureGlobal(), seed: Number(requested) });
 
 export { fc };

@@ -7,7 +7,7 @@
  * was ever committed, all servers apply the same sequence, nothing acknowledged is lost, terms and
  * votes survive restarts, and each machine's own invariants hold.
  */
-import { below, randomBetween, type Random } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
 import type { HardState, LogEntry } from "../../core/ports/storage.ts";
 import {
   type Configuration,
@@ -45,25 +45,25 @@ export interface Faults {
 }
 
 export function drawFaults(random: Random): Faults {
-  const maybe = (value: number) => (below(random, 3) === 0 ? 0 : value);
-  const small = below(random, 2) === 0;
+  const maybe = (value: number) => (randomBelow(random, 3) === 0 ? 0 : value);
+  const small = randomBelow(random, 2) === 0;
   return {
-    loss: maybe(below(random, 200)),
-    duplication: maybe(below(random, 100)),
-    delayMax: 1 + below(random, below(random, 2) === 0 ? 10 : 80),
-    diskMax: 1 + below(random, below(random, 2) === 0 ? 5 : 60),
-    stall: maybe(below(random, 20)),
-    crashEvery: maybe(300 + below(random, 3000)),
-    partitionEvery: maybe(300 + below(random, 3000)),
-    changeEvery: maybe(500 + below(random, 3000)),
-    transferEvery: maybe(500 + below(random, 3000)),
+    loss: maybe(randomBelow(random, 200)),
+    duplication: maybe(randomBelow(random, 100)),
+    delayMax: 1 + randomBelow(random, randomBelow(random, 2) === 0 ? 10 : 80),
+    diskMax: 1 + randomBelow(random, randomBelow(random, 2) === 0 ? 5 : 60),
+    stall: maybe(randomBelow(random, 20)),
+    crashEvery: maybe(300 + randomBelow(random, 3000)),
+    partitionEvery: maybe(300 + randomBelow(random, 3000)),
+    changeEvery: maybe(500 + randomBelow(random, 3000)),
+    transferEvery: maybe(500 + randomBelow(random, 3000)),
     copyEvery: 0,
-    proposeEvery: 2 + below(random, 30),
+    proposeEvery: 2 + randomBelow(random, 30),
     limits: {
-      appendEntriesMax: small ? 1 + below(random, 2) : 64,
-      inflightMessagesMax: 1 + below(random, 8),
-      snapshotThreshold: below(random, 2) === 0 ? 10 + below(random, 40) : defaultLimits.snapshotThreshold,
-      trailingEntries: below(random, 20),
+      appendEntriesMax: small ? 1 + randomBelow(random, 2) : 64,
+      inflightMessagesMax: 1 + randomBelow(random, 8),
+      snapshotThreshold: randomBelow(random, 2) === 0 ? 10 + randomBelow(random, 40) : defaultLimits.snapshotThreshold,
+      trailingEntries: randomBelow(random, 20),
       writeBytesMax: small ? 40 : defaultLimits.writeBytesMax,
     },
   };
@@ -89,7 +89,7 @@ class Server {
   /** The state machine: a list of the commands that it was given. */
   state: string[] = [];
   /** Grows with each start. Events from before the last start are ignored. */
-  life = 0;
+  bootId = 0;
   busy = false;
   wakeAt = Number.POSITIVE_INFINITY;
 
@@ -187,17 +187,17 @@ export class Cluster {
   propose(): void {
     // Clients do not know which server leads, so a deposed leader gets proposals, too.
     const leaders = [...this.servers.values()].filter(({ machine }) => machine?.role === "leader");
-    const server = leaders[below(this.random, leaders.length)];
+    const server = leaders[randomBelow(this.random, leaders.length)];
     // Clients wait for answers. So the backlog is bounded, even if the drawn limits are very small.
     if (server?.machine === undefined || server.machine.lastIndex - server.machine.commitIndex > 60) return;
-    const count = 1 + below(this.random, 3);
+    const count = 1 + randomBelow(this.random, 3);
     const entries = Array.from({ length: count }, () => ({ type: entryCommand, data: utf8(`c${++this.#proposals}`) }));
     this.feed(server, { kind: "propose", id: this.#proposals, entries });
   }
 
   read(): void {
     const leaders = [...this.servers.values()].filter(({ machine }) => machine?.role === "leader");
-    const server = leaders[below(this.random, leaders.length)];
+    const server = leaders[randomBelow(this.random, leaders.length)];
     if (server?.machine === undefined) return;
     // A lease read is answered at once, so it must see everything that was acknowledged anywhere.
     if (server.machine.leaseValid(this.now, this.now))
@@ -206,7 +206,7 @@ export class Cluster {
         `stale lease read on ${server.id}: ${server.machine.commitIndex} < ${this.#floor}`,
       );
     const id = ++this.#proposals;
-    this.#pendingReads.set(`${server.address}/${server.life}/${id}`, { floor: this.#floor });
+    this.#pendingReads.set(`${server.address}/${server.bootId}/${id}`, { floor: this.#floor });
     this.feed(server, { kind: "read", id });
   }
 
@@ -219,7 +219,7 @@ export class Cluster {
 
   start(server: Server): void {
     const { disk } = server;
-    server.life++;
+    server.bootId++;
     server.busy = false;
     server.wakeAt = Number.POSITIVE_INFINITY;
     const voted = this.#votes.get(server.address);
@@ -234,7 +234,7 @@ export class Cluster {
     server.machine = new RaftMachine({
       id: server.id,
       address: server.address,
-      random: this.random.fork(`${server.address}/${server.life}`),
+      random: this.random.fork(`${server.address}/${server.bootId}`),
       timing,
       limits: this.faults.limits,
       restored: { hardState: disk.hardState, entries: disk.entries, snapshot: disk.snapshot?.point },
@@ -246,7 +246,7 @@ export class Cluster {
 
   crash(server: Server): void {
     server.machine = undefined;
-    server.life++;
+    server.bootId++;
   }
 
   #turn(server: Server): void {
@@ -259,7 +259,7 @@ export class Cluster {
           if (event.role === "leader") this.#elected(server, event.term);
           break;
         case "readReady": {
-          const key = `${server.address}/${server.life}/${event.id}`;
+          const key = `${server.address}/${server.bootId}/${event.id}`;
           const read = this.#pendingReads.get(key);
           this.#pendingReads.delete(key);
           assert(read !== undefined && event.index >= read.floor, `stale read on ${server.id}: ${event.index} < ${read?.floor}`);
@@ -283,7 +283,7 @@ export class Cluster {
     const at = Math.max(this.now, server.machine?.wakeAt ?? Number.POSITIVE_INFINITY);
     if (at >= server.wakeAt || at === Number.POSITIVE_INFINITY) return;
     server.wakeAt = at;
-    this.#atLife(server, at - this.now, () => {
+    this.#scheduleInBoot(server, at - this.now, () => {
       server.wakeAt = Number.POSITIVE_INFINITY;
       this.feed(server, { kind: "wake" });
     });
@@ -294,13 +294,13 @@ export class Cluster {
     const taken = server.machine.takeWrite(this.now);
     if (taken === undefined) return;
     server.busy = true;
-    const stalled = !this.#healed && below(this.random, 1000) < this.faults.stall;
+    const stalled = !this.#healed && randomBelow(this.random, 1000) < this.faults.stall;
     const delay = stalled
       ? randomBetween(this.random, 100, 1500)
       : randomBetween(this.random, 0, this.#healed ? 2 : this.faults.diskMax);
     const { write, compactTo, ticket } = taken;
     const { disk } = server;
-    this.#atLife(server, delay * 0.8, () => {
+    this.#scheduleInBoot(server, delay * 0.8, () => {
       const { truncateFrom } = write;
       if (truncateFrom !== undefined) disk.entries = disk.entries.filter(({ index }) => index < truncateFrom);
       disk.entries.push(...write.entries);
@@ -310,7 +310,7 @@ export class Cluster {
       }
     });
     // A crash may come between the write and the compaction that follows it.
-    this.#atLife(server, delay, () => {
+    this.#scheduleInBoot(server, delay, () => {
       if (compactTo !== undefined) disk.entries = disk.entries.filter(({ index }) => index > compactTo);
       server.busy = false;
       this.feed(server, { kind: "written", ticket });
@@ -342,7 +342,7 @@ export class Cluster {
     if (machine.role === "leader") this.#floor = Math.max(this.#floor, last.index);
     assert(last.index <= before, "only committed entries are applied");
     machine.step(this.now, { kind: "applied", index: last.index });
-    this.#atLife(server, 0, () => this.#turn(server));
+    this.#scheduleInBoot(server, 0, () => this.#turn(server));
   }
 
   #elected(server: Server, term: number): void {
@@ -361,8 +361,8 @@ export class Cluster {
     const to = sender.addressOf(message.to);
     if (message.kind === "voteReply" && message.granted) this.#votes.set(address, { term: message.term, votedFor: message.to });
     if (this.#cut.has(`${address}>${to}`)) return;
-    if (!this.#healed && below(this.random, 1000) < this.faults.loss) return;
-    const copies = !this.#healed && below(this.random, 1000) < this.faults.duplication ? 2 : 1;
+    if (!this.#healed && randomBelow(this.random, 1000) < this.faults.loss) return;
+    const copies = !this.#healed && randomBelow(this.random, 1000) < this.faults.duplication ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
       const delay = randomBetween(this.random, 0, this.#healed ? 2 : this.faults.delayMax);
       this.#at(delay, () => {
@@ -376,8 +376,8 @@ export class Cluster {
     const machine = server.machine as RaftMachine;
     const point = machine.snapshotPoint();
     const state = server.state.slice();
-    this.#atLife(server, randomBetween(this.random, 0, 50), () => {
-      if (below(this.random, 10) === 0) {
+    this.#scheduleInBoot(server, randomBetween(this.random, 0, 50), () => {
+      if (randomBelow(this.random, 10) === 0) {
         this.feed(server, { kind: "snapshotFailed" });
         return;
       }
@@ -393,7 +393,7 @@ export class Cluster {
     const ok =
       snapshot !== undefined &&
       !this.#cut.has(`${server.address}>${address}`) &&
-      (this.#healed || below(this.random, 1000) >= this.faults.loss * 2);
+      (this.#healed || randomBelow(this.random, 1000) >= this.faults.loss * 2);
     this.#at(randomBetween(this.random, 1, 60), () => {
       const receiver = this.servers.get(address);
       const machine = receiver?.machine;
@@ -418,7 +418,7 @@ export class Cluster {
   #installSnapshot(server: Server, from: { from: string; term: number; point: SnapshotPoint; state: readonly string[] }): void {
     const { point, state } = from;
     if (point.index > (server.disk.snapshot?.point.index ?? 0)) server.disk.snapshot = { point, state };
-    this.#atLife(server, randomBetween(this.random, 0, 20), () => {
+    this.#scheduleInBoot(server, randomBetween(this.random, 0, 20), () => {
       if (server.machine === undefined || point.index <= server.machine.appliedIndex) return;
       server.state = [...state];
       this.feed(server, { kind: "snapshotInstalled", from: from.from, term: from.term, point });
@@ -433,13 +433,13 @@ export class Cluster {
 
   #crashSome(): void {
     const running = [...this.servers.values()].filter(({ machine }) => machine !== undefined);
-    const victim = running[below(this.random, running.length)];
+    const victim = running[randomBelow(this.random, running.length)];
     if (victim === undefined) return;
     const peers = running.filter((server) => server !== victim);
     this.crash(victim);
     // Connections to the crashed server are refused now. Servers that notice this may campaign
     // early.
-    if (below(this.random, 2) === 0)
+    if (randomBelow(this.random, 2) === 0)
       for (const peer of peers)
         this.#at(
           randomBetween(this.random, 1, 20),
@@ -461,7 +461,7 @@ export class Cluster {
 
   /** Any server may take any copy for the original. A leader also writes that to the log. */
   #relink(): void {
-    const server = [...this.servers.values()][below(this.random, this.servers.size)] as Server;
+    const server = [...this.servers.values()][randomBelow(this.random, this.servers.size)] as Server;
     this.#link(server, this.#anyWithCopiedId().address);
     for (const leader of this.servers.values()) {
       const known = leader.machine?.configuration.servers.find(({ id }) => id === copiedId);
@@ -479,14 +479,14 @@ export class Cluster {
 
   #anyWithCopiedId(): Server {
     const processes = [...this.servers.values()].filter(({ id }) => id === copiedId);
-    return processes[below(this.random, processes.length)] as Server;
+    return processes[randomBelow(this.random, processes.length)] as Server;
   }
 
   #partition(): void {
     this.#cut.clear();
-    if (below(this.random, 3) === 0) return;
-    const oneWay = below(this.random, 3) === 0;
-    const inside = new Set([...this.servers.keys()].filter(() => below(this.random, 2) === 0));
+    if (randomBelow(this.random, 3) === 0) return;
+    const oneWay = randomBelow(this.random, 3) === 0;
+    const inside = new Set([...this.servers.keys()].filter(() => randomBelow(this.random, 2) === 0));
     for (const from of this.servers.keys())
       for (const to of this.servers.keys()) {
         if (inside.has(from) === inside.has(to)) continue;
@@ -498,11 +498,11 @@ export class Cluster {
     const leader = this.#leader();
     if (leader?.machine === undefined) return;
     const ids = [...new Set([...this.servers.values()].map(({ id }) => id))];
-    const id = ids[below(this.random, ids.length)] as string;
+    const id = ids[randomBelow(this.random, ids.length)] as string;
     const { servers } = leader.machine.configuration;
     const known = servers.find((server) => server.id === id);
     const voters = servers.filter(({ voter }) => voter).length;
-    const draw = below(this.random, 3);
+    const draw = randomBelow(this.random, 3);
     // As autopilot does. Only copies make it necessary.
     const isStaging = this.faults.copyEvery > 0 && voters === 2;
     const add = (server: RaftServer) => this.feed(leader, { kind: "change", id: 0, change: { kind: "add", server } });
@@ -525,9 +525,9 @@ export class Cluster {
     this.#at(randomBetween(this.random, 0, 2 * mean), again);
   }
 
-  #atLife(server: Server, delay: number, act: () => void): void {
-    const { life } = server;
-    this.#at(delay, () => server.life === life && act());
+  #scheduleInBoot(server: Server, delay: number, act: () => void): void {
+    const { bootId } = server;
+    this.#at(delay, () => server.bootId === bootId && act());
   }
 
   #at(delay: number, act: () => void): void {

@@ -16,11 +16,11 @@ import { join } from "node:path";
 import { decodeAll, type Encodable, encode, Malformed, type Value, isMap } from "../../core/codec/msgpack.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
-import { packed } from "../../core/rpc/packed.ts";
+import { packValues } from "../../core/rpc/packed.ts";
 import type { Fetch } from "./acl.ts";
 import { createAgent } from "./embedded.ts";
 import { assert } from "./harness.ts";
-import { Likeness, type Mismatch, withoutEmpty } from "./likeness.ts";
+import { ResponseDiff, type Mismatch, withoutEmpty } from "./response-diff.ts";
 import { root } from "./system.ts";
 
 export interface Exchange {
@@ -95,7 +95,7 @@ const varyingHeaders = /^x-consul-(?:index|lastcontact|contenthash)$|^age$/;
  */
 export class Replay {
   readonly #intended: Readonly<Record<string, string>>;
-  readonly #likeness = new Likeness();
+  readonly #diff = new ResponseDiff();
   readonly #found: Mismatch[] = [];
   /** The last indexes of each read. */
   readonly #reads = new Map<string, { readonly recorded: number; readonly live: number }>();
@@ -109,8 +109,8 @@ export class Replay {
   async http(fetch: Fetch, exchanges: readonly Exchange[]): Promise<void> {
     for (const exchange of exchanges) {
       const { method, path, token, body } = exchange.request;
-      const live = (text: string): string => this.#likeness.withLiveIds(text);
-      const target = live(path).replace(/(?<=[?&](?:cas|index)=)\d+/g, (index) => `${this.#likeness.liveIndex(Number(index))}`);
+      const live = (text: string): string => this.#diff.withLiveIds(text);
+      const target = live(path).replace(/(?<=[?&](?:cas|index)=)\d+/g, (index) => `${this.#diff.liveIndex(Number(index))}`);
       const sent = body instanceof Uint8Array ? body : live(typeof body === "string" ? body : (JSON.stringify(body) ?? ""));
       const response = await fetch(target, {
         method,
@@ -149,7 +149,7 @@ export class Replay {
 
   /** Compares JSON that the test has fetched by itself. */
   compare(step: string, recorded: unknown, live: unknown): void {
-    this.#found.push(...this.#likeness.compare(`${step}: body`, recorded, live));
+    this.#found.push(...this.#diff.compare(`${step}: body`, recorded, live));
   }
 
   /** Fails for each difference that is not listed, and for each listed one that did not occur. */
@@ -159,7 +159,7 @@ export class Replay {
       return { name, covers: new RegExp(`^${pattern}(?:$|[.:])`) };
     });
     const shown = (value: unknown): string => JSON.stringify(value)?.slice(0, 300) ?? "nothing";
-    const faults = [
+    const mismatches = [
       ...this.#found
         .filter(({ path }) => !patterns.some(({ covers }) => covers.test(path)))
         .map(({ path, recorded, live }) => `${path}: Consul has ${shown(recorded)}, we have ${shown(live)}`),
@@ -167,7 +167,7 @@ export class Replay {
         .filter(({ covers }) => !this.#found.some(({ path }) => covers.test(path)))
         .map(({ name }) => `${name}: is listed as a difference, but did not occur`),
     ];
-    assert.ok(faults.length === 0, `${faults.length} faults:\n${faults.join("\n")}`);
+    assert.ok(mismatches.length === 0, `${mismatches.length} faults:\n${mismatches.join("\n")}`);
   }
 
   #compareHttp(exchange: Exchange, response: Response, text: string): void {
@@ -212,24 +212,24 @@ export class Replay {
     if (last !== undefined && Math.sign(recorded - last.recorded) !== Math.sign(live - last.live))
       this.#found.push({ path: `${step}: index`, recorded: [last.recorded, recorded], live: [last.live, live] });
     this.#reads.set(read, { recorded, live });
-    this.#likeness.learnIndex(recorded, live, { isWeak: true });
+    this.#diff.learnIndex(recorded, live, { isWeak: true });
   }
 
   /** The recorded bytes with live IDs. They are encoded anew only if an index has to change. */
   #liveRequest({ request }: RecordedCall, read: string): Uint8Array {
-    const bytes = Buffer.from(this.#likeness.withLiveIds(Buffer.from(request.hex, "hex").toString("latin1")), "latin1");
+    const bytes = Buffer.from(this.#diff.withLiveIds(Buffer.from(request.hex, "hex").toString("latin1")), "latin1");
     const last = this.#reads.get(read);
     let hasChanged = false;
     const mapped = (value: Value, field = ""): Encodable => {
       if (isMap(value)) return new Map([...value].map(([name, inner]) => [name, mapped(inner, name)]));
       if (Array.isArray(value)) return value.map((inner) => mapped(inner));
       if (typeof value !== "number" || !/^(?:MinQuery|Modify)Index$/.test(field)) return value;
-      const index = field === "MinQueryIndex" && last?.recorded === value ? last.live : this.#likeness.liveIndex(value);
+      const index = field === "MinQueryIndex" && last?.recorded === value ? last.live : this.#diff.liveIndex(value);
       hasChanged ||= index !== value;
       return index;
     };
     const [header = null, args = null] = decodeAll(bytes);
-    const live = args instanceof Uint8Array ? packed(...decodeAll(args).map((inner) => mapped(inner))) : mapped(args);
+    const live = args instanceof Uint8Array ? packValues(...decodeAll(args).map((inner) => mapped(inner))) : mapped(args);
     return hasChanged ? Buffer.concat([encode(header), encode(live)]) : bytes;
   }
 }

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { assert } from "./harness.ts";
-import { insist } from "./wait-limit.ts";
+import { waitFor } from "./wait-limit.ts";
 import { consulPath } from "./program.ts";
 
 export interface RendezvousHost {
@@ -20,7 +20,7 @@ export async function startRendezvous(directory: string, flags: readonly string[
   const ended = once(child, "close");
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (output += chunk));
-  const url = await insist(
+  const url = await waitFor(
     async () => / is at (\S+) /.exec(output)?.[1],
     (found) => found !== undefined || child.exitCode !== null,
   );

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { assert } from "./harness.ts";
 import { claimPortRange } from "./port-range.ts";
-import { insist } from "./wait-limit.ts";
+import { waitFor } from "./wait-limit.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "./program.ts";
 
 /** Starts the servers s1, s2, … on their own loopback addresses. All agents end with the test. */
@@ -37,14 +37,14 @@ export async function secureCluster(test: TestContext, serverCount: number) {
   const servers = await Promise.all(hosts.map((host) => start(host, join(folder, `s${host}`), ["-config-dir=."])));
 
   /** Repeats a request with the management token until it succeeds, and returns its JSON. */
-  const manage = async <Answer>(
+  const manage = async <Result>(
     method: string,
     path: string,
     body?: string,
     at = servers[0] as RunningAgent,
-  ): Promise<Answer> => {
-    const ask = () => at.request(method, path, body, { "X-Consul-Token": management });
-    return JSON.parse((await insist(ask, ({ status }) => status === 200)).body);
+  ): Promise<Result> => {
+    const send = () => at.request(method, path, body, { "X-Consul-Token": management });
+    return JSON.parse((await waitFor(send, ({ status }) => status === 200)).body);
   };
   const invite = async (): Promise<string> =>
     `-join-code=${(await manage<{ Code: string }>("PUT", "/v1/operator/invites")).Code}`;

@@ -8,7 +8,7 @@ import { constants } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import type { FileSystem } from "../../adapters/node-api/file-system.ts";
 import { type SimFile, SimFiles } from "../simulator/files.ts";
-import { below, type Random } from "../../core/ports/random.ts";
+import { randomBelow, type Random } from "../../core/ports/random.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 
 export class SimulatedFileSystem {
@@ -27,7 +27,7 @@ export class SimulatedFileSystem {
   /** Returns false if no call is under way. */
   step(): boolean {
     if (this.#steps.length === 0) return false;
-    this.#steps.splice(below(this.#random, this.#steps.length), 1)[0]?.();
+    this.#steps.splice(randomBelow(this.#random, this.#steps.length), 1)[0]?.();
     return true;
   }
 
@@ -44,7 +44,7 @@ export class SimulatedFileSystem {
   }
 
   readonly calls = {
-    // It never fails with EIO, because `makeMissing` would then look at the real disk.
+    // It never fails with EIO, because `makeMissingDirectories` would then look at the real disk.
     mkdir: (path: string) =>
       this.#call(() => {
         this.#filesIn(dirname(path));
@@ -102,7 +102,7 @@ export class SimulatedFileSystem {
   }
 
   #change<Result>(act: () => Result): Promise<Result> {
-    return this.#call(() => (below(this.#random, 100) < this.failurePercent ? fail("EIO") : act()));
+    return this.#call(() => (randomBelow(this.#random, 100) < this.failurePercent ? fail("EIO") : act()));
   }
 
   async #call<Result>(act: () => Result): Promise<Result> {

@@ -52,9 +52,9 @@ const changedTexts: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Takes an answer as text, with or without its headers. */
-export function withoutChangesSince18(answer: string): string {
+export function withoutChangesSince18(response: string): string {
   const without = (text: string): string => text.replace(changedMembers, "");
-  const asIn18 = changedTexts.reduce((text, [later, earlier]) => text.replace(later, earlier), answer);
+  const asIn18 = changedTexts.reduce((text, [later, earlier]) => text.replace(later, earlier), response);
   return without(without(without(asIn18)))
     .replace(changedHeaders, "")
     .replace(changedCells, "")

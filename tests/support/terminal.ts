@@ -9,7 +9,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { isOutputOf, type Listing, stepsOf } from "./listings.ts";
 import { missingProgram, root, temporaryFolder } from "./program.ts";
-import { insist } from "./wait-limit.ts";
+import { waitFor } from "./wait-limit.ts";
 
 const asRoot = process.getuid?.() === 0 ? [] : ["--map-root-user"];
 const isolated = [...asRoot, "--net", "--pid", "--mount-proc", "--kill-child"];
@@ -45,7 +45,7 @@ export async function openTerminal(test: TestContext) {
     if (listing.language !== "console") throw new Error(`no test runs this listing:\n${listing.code}`);
     // A reader types slowly enough for agents to start and to agree. The test repeats the command.
     for (const step of stepsOf(listing))
-      await insist(
+      await waitFor(
         () => type(step.command),
         ({ code, printed }) => code === 0 && isOutputOf(step, printed),
         (outcome) => `${JSON.stringify(outcome)} after\n$ ${step.command}\n${step.output}`,

@@ -6,14 +6,14 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { insist } from "./wait-limit.ts";
+import { waitFor } from "./wait-limit.ts";
 import { missingProgram, root, run, temporaryFolder } from "./program.ts";
 
 export interface ThrowawaySystem {
   /** Runs lines of bash as root, and returns their trimmed output. Rejects if a command fails. */
   type(lines: string): Promise<string>;
   /** Runs the lines until they succeed. */
-  insist(lines: string): Promise<string>;
+  retry(lines: string): Promise<string>;
   end(): Promise<void>;
 }
 
@@ -40,7 +40,7 @@ export async function bootSystem(shared: string): Promise<ThrowawaySystem> {
   });
   const parent = String(await Promise.race([once(supervisor.stdout, "data"), ended])).trim();
   // Before the mark is there, the process still has the host's files, and nothing may run in it.
-  const init = await insist(
+  const init = await waitFor(
     async () => (await run("ps", ["-o", "pid=", "--ppid", parent])).stdout.trim(),
     (pid) => existsSync(`/proc/${pid}/root/run/throwaway`),
     () => `without a booted system: ${complaints}`,
@@ -57,9 +57,9 @@ export async function bootSystem(shared: string): Promise<ThrowawaySystem> {
       if (code === 0) return stdout.trim();
       throw new Error(`${lines}\nended with ${code}: ${stdout}${stderr}${(await attempt("journalctl -n 20")).stdout}`);
     },
-    insist: async (lines) =>
+    retry: async (lines) =>
       (
-        await insist(
+        await waitFor(
           () => attempt(lines),
           ({ code }) => code === 0,
         )
@@ -69,6 +69,6 @@ export async function bootSystem(shared: string): Promise<ThrowawaySystem> {
       await ended;
     },
   };
-  await system.insist("systemctl is-active multi-user.target");
+  await system.retry("systemctl is-active multi-user.target");
   return system;
 }

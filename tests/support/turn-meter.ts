@@ -60,14 +60,14 @@ export class TurnMeter {
 
   /** The longest turn during `act`, and all its turns together, in milliseconds. */
   async measure(act: () => Promise<void>): Promise<{ readonly longest: number; readonly total: number }> {
-    await this.#ask("/begin");
+    await this.#request("/begin");
     try {
       await act();
     } catch (error) {
-      await this.#ask("/end");
+      await this.#request("/end");
       throw error;
     }
-    return JSON.parse(await this.#ask("/end"));
+    return JSON.parse(await this.#request("/end"));
   }
 
   /** The longest turn during `act`, in milliseconds. */
@@ -75,7 +75,7 @@ export class TurnMeter {
     return (await this.measure(act)).longest;
   }
 
-  #ask(path: string): Promise<string> {
+  #request(path: string): Promise<string> {
     return new Promise((resolve, reject) => {
       const request = http.get({ host: "127.0.0.1", port: this.#port, path, agent: false }, (response) => {
         let text = "";

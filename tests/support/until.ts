@@ -1,7 +1,7 @@
 /**
  * Waits until a cluster has done something by itself, through Consul's own means: blocking queries.
  */
-import { insist } from "./wait-limit.ts";
+import { waitFor } from "./wait-limit.ts";
 import type { RunningAgent } from "./program.ts";
 
 /**
@@ -11,11 +11,11 @@ import type { RunningAgent } from "./program.ts";
 export async function until<Body>(agent: RunningAgent, path: string, holds: (body: Body) => boolean): Promise<Body> {
   const separator = path.includes("?") ? "&" : "?";
   let index = "0";
-  const { body } = await insist(
+  const { body } = await waitFor(
     async () => {
-      const answer = await agent.request("GET", `${path}${separator}index=${index}&wait=2s`);
-      index = String(answer.headers["x-consul-index"] ?? "0");
-      return answer;
+      const response = await agent.request("GET", `${path}${separator}index=${index}&wait=2s`);
+      index = String(response.headers["x-consul-index"] ?? "0");
+      return response;
     },
     ({ status, body }) => status === 200 && holds(JSON.parse(body) as Body),
     ({ status, body }) => `${path}: ${status} ${body}\n${agent.output}`,

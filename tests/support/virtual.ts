@@ -103,7 +103,7 @@ export class VirtualWorld {
   datagrams(): Datagrams {
     return {
       bind: async (at, receive) => {
-        const local = this.#place(at, "udp", this.#sockets);
+        const local = this.#allocateAddress(at, "udp", this.#sockets);
         const key = formatAddress(local);
         this.#sockets.set(key, receive);
         return {
@@ -125,7 +125,7 @@ export class VirtualWorld {
     return {
       connect: (to, options) => this.#connect(host, to, options),
       listen: async (at, accept) => {
-        const local = this.#place(at, "tcp", this.#listeners);
+        const local = this.#allocateAddress(at, "tcp", this.#listeners);
         const accepted = new Set<ByteStream>();
         this.#listeners.set(formatAddress(local), (stream) => {
           accepted.add(stream);
@@ -167,7 +167,7 @@ export class VirtualWorld {
     });
   }
 
-  #place(at: Address, protocol: string, taken: ReadonlyMap<string, unknown>): Address {
+  #allocateAddress(at: Address, protocol: string, taken: ReadonlyMap<string, unknown>): Address {
     const local = at.port === 0 ? { host: at.host, port: this.#port++ } : at;
     if (taken.has(formatAddress(local))) {
       throw new AgentError("address-in-use", {

@@ -11,18 +11,18 @@ const breath = 50;
  * Repeats `act` until `holds` accepts the outcome, and returns that. If that never happens, rejects
  * with the text of `describe` for the last outcome.
  */
-export async function insist<Outcome>(
+export async function waitFor<Outcome>(
   act: () => Promise<Outcome>,
   holds: (outcome: Outcome) => boolean,
   describe: (outcome: Outcome) => string = (outcome) => JSON.stringify(outcome),
 ): Promise<Outcome> {
   const deadline = performance.now() + waitLimit;
   for (;;) {
-    const asked = performance.now();
+    const attemptedAt = performance.now();
     const outcome = await act();
     if (holds(outcome)) return outcome;
     const now = performance.now();
     if (now > deadline) throw new Error(`it stayed ${describe(outcome)}`);
-    if (now - asked < breath) await new Promise((resolve) => setTimeout(resolve, breath));
+    if (now - attemptedAt < breath) await new Promise((resolve) => setTimeout(resolve, breath));
   }
 }

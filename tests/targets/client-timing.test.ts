@@ -14,7 +14,7 @@ const built = readFileSync(join(root, "dist/client.mjs"), "utf8");
 const { code } = transformSync(built, { format: "iife", globalName: "library" });
 const load = compileFunction(`${code}; return library`, ["setTimeout", "clearTimeout", "performance", "globalThis"]);
 const silence = new Promise<never>(() => {});
-const answer = (body: unknown, index = 1): Response => Response.json(body, { headers: { "X-Consul-Index": `${index}` } });
+const respond = (body: unknown, index = 1): Response => Response.json(body, { headers: { "X-Consul-Index": `${index}` } });
 const status = (status: number): Response => new Response("no", { status });
 
 type Script = (url: URL, init: RequestInit) => Response | Promise<Response>;
@@ -22,22 +22,22 @@ type Script = (url: URL, init: RequestInit) => Response | Promise<Response>;
 function stage(script: Script, options: ClientOptions = {}, env = {}) {
   const clock = new VirtualClock();
   /** Time that has passed without any timer firing. */
-  const standstill = { millis: 0 };
+  const pause = { millis: 0 };
   const consul: Client = load(
     (fire: () => void, delay: number) => clock.after(delay, fire),
     (timer?: Timer) => timer?.cancel(),
-    { now: () => clock.monotonic() + standstill.millis },
+    { now: () => clock.monotonic() + pause.millis },
     { process: { env } },
   ).createClient({ onError() {}, ...options, fetch: async (url: string, init: RequestInit) => script(new URL(url), init) });
-  return { consul, clock, standstill, pass: (time: number) => settle().then(() => clock.advance(time)) };
+  return { consul, clock, pause, pass: (time: number) => settle().then(() => clock.advance(time)) };
 }
 
 /** An agent that grants the lock, never reports a change, and leaves renewals to `renew`. */
 function granting(renew: Script): Script {
   return (url, init) => {
     if (url.pathname.includes("/renew/")) return renew(url, init);
-    if (init.method === "PUT") return answer({ ID: "mine" });
-    return url.searchParams.has("index") ? silence : answer([{ Session: "mine", ModifyIndex: 7 }]);
+    if (init.method === "PUT") return respond({ ID: "mine" });
+    return url.searchParams.has("index") ? silence : respond([{ Session: "mine", ModifyIndex: 7 }]);
   };
 }
 
@@ -51,7 +51,7 @@ describe("the built client", () => {
   it("proconsul/client gets its token per request and sends CONSUL_HTTP_TOKEN only to CONSUL_HTTP_ADDR", async () => {
     const seen: string[] = [];
     const script: Script = ({ origin }, { headers }) =>
-      answer(seen.push(`${origin} ${new Headers(headers).get("X-Consul-Token")}`));
+      respond(seen.push(`${origin} ${new Headers(headers).get("X-Consul-Token")}`));
     const env = { CONSUL_HTTP_ADDR: "home", CONSUL_HTTP_SSL: "true", CONSUL_HTTP_TOKEN: "secret" };
     await stage(script, {}, env).consul.request("/");
     await stage(script, { address: "other" }, env).consul.request("/");
@@ -63,7 +63,7 @@ describe("the built client", () => {
 
   it("client.watch retries when the token callback hangs or fails", async () => {
     const tokens = [() => silence, () => Promise.reject(new Error("sealed")), () => "good"];
-    const { consul, pass } = stage(() => answer("state"), { token: () => tokens.shift()!() });
+    const { consul, pass } = stage(() => respond("state"), { token: () => tokens.shift()!() });
     const [{ value }] = await Promise.all([consul.watch("/").next(), pass(11_000)]);
     assert.equal(value, "state");
   });
@@ -76,7 +76,7 @@ describe("the built client", () => {
   it("proconsul/client sends a write only once, to an agent that has a leader", async () => {
     const written: string[] = [];
     const script: Script = ({ host }, { method }) => {
-      if (method === "GET") return answer(host === "a" ? "" : "leader");
+      if (method === "GET") return respond(host === "a" ? "" : "leader");
       written.push(host);
       return status(500);
     };
@@ -91,16 +91,16 @@ describe("the built client", () => {
 describe("client.watch", () => {
   it("client.watch follows Consul's rules for blocking query indexes and yields no duplicate results", async () => {
     const steps = [
-      ["a null", answer("one", 0)],
-      ["a 1", answer("one", 9)],
-      ["a 9", answer("restored", 4)],
-      ["a null", answer("restored", 4)],
+      ["a null", respond("one", 0)],
+      ["a 1", respond("one", 9)],
+      ["a 9", respond("restored", 4)],
+      ["a null", respond("restored", 4)],
       ["a 4", silence],
-      ["b null", answer("last", 2)],
+      ["b null", respond("last", 2)],
       ["b 2", status(403)],
     ] as const;
-    const asked: string[] = [];
-    const script: Script = ({ host, searchParams }) => steps[asked.push(`${host} ${searchParams.get("index")}`) - 1]![1];
+    const requests: string[] = [];
+    const script: Script = ({ host, searchParams }) => steps[requests.push(`${host} ${searchParams.get("index")}`) - 1]![1];
     const { consul, clock, pass } = stage(script, { address: ["a", "b"] });
     const states: unknown[] = [];
     const read = async () => {
@@ -108,7 +108,7 @@ describe("client.watch", () => {
     };
     await Promise.all([assert.rejects(read, { status: 403 }), pass(43_000)]);
     assert.deepEqual(
-      asked,
+      requests,
       steps.map(([query]) => query),
     );
     assert.deepEqual([states, clock.pending], [["one", "restored", "last"], 0]);
@@ -116,7 +116,7 @@ describe("client.watch", () => {
 
   for (const [agent, reply, queriesMax] of [
     ["fails", () => status(500), 11],
-    ["never blocks", () => answer(0), 201],
+    ["never blocks", () => respond(0), 201],
   ] as const)
     it(`client.watch rate-limits queries to an agent that ${agent}, and ends when aborted`, async () => {
       let queries = 0;
@@ -131,7 +131,7 @@ describe("client.watch", () => {
 describe("client.lock", () => {
   it("client.lock is held for many TTLs when only one of three agents responds to renewals", async () => {
     const { consul, clock, pass } = stage(
-      granting(({ host }) => (host === "c" ? answer([]) : silence)),
+      granting(({ host }) => (host === "c" ? respond([]) : silence)),
       { address: ["a", "b", "c"] },
     );
     assert.equal(await consul.lock("k", (_, fence) => pass(100_000).then(() => fence)), 7);
@@ -139,7 +139,7 @@ describe("client.lock", () => {
   });
 
   it("client.lock counts its lease from when a renewal is sent, not from the response", async () => {
-    const slowly = () => new Promise<Response>((resolve) => clock.after(2000, () => resolve(answer([]))));
+    const slowly = () => new Promise<Response>((resolve) => clock.after(2000, () => resolve(respond([]))));
     const { consul, clock, pass } = stage(granting((): Promise<Response> => (clock.monotonic() === 3000 ? slowly() : silence)));
     let lostAt = 0;
     const work = (signal: AbortSignal) => {
@@ -152,7 +152,7 @@ describe("client.lock", () => {
 
   it("client.lock rejects a key that holds data, unless a previous lock holder left it", async () => {
     const lockOver = (Flags: number) => {
-      const before = [answer([{ Value: btoa("data"), Flags }])];
+      const before = [respond([{ Value: btoa("data"), Flags }])];
       const agent = granting(() => silence);
       return stage((url, init) => (init.method === "GET" && before.pop()) || agent(url, init)).consul.lock("k", () => "held");
     };
@@ -169,9 +169,9 @@ describe("client.lock", () => {
   });
 
   it("client.lock reports the lock as lost if the callback blocks the event loop beyond the lease", async () => {
-    const { consul, standstill } = stage(granting(() => answer([])));
+    const { consul, pause } = stage(granting(() => respond([])));
     await assert.rejects(
-      consul.lock("k", () => (standstill.millis = 12_000)),
+      consul.lock("k", () => (pause.millis = 12_000)),
       { code: "lock-lost" },
     );
   });
@@ -180,7 +180,7 @@ describe("client.lock", () => {
     const sessions = ["ended", "mine"];
     const agent = granting(() => status(404));
     const { consul, pass } = stage((url, init) =>
-      url.pathname.endsWith("/create") ? answer({ ID: sessions.shift() }) : agent(url, init),
+      url.pathname.endsWith("/create") ? respond({ ID: sessions.shift() }) : agent(url, init),
     );
     const [fence] = await Promise.all([consul.lock("k", (_, fence) => fence), pass(3000)]);
     assert.deepEqual([fence, sessions], [7, []]);
@@ -189,12 +189,12 @@ describe("client.lock", () => {
 
 describe("client.register", () => {
   it("deregister() of client.register rejects on failure, can be retried, and is a no-op after success", async () => {
-    const answers = [answer(null), status(500), answer(null)];
-    const { deregister } = await stage(() => answers.shift() ?? status(400)).consul.register({ name: "web" });
+    const responses = [respond(null), status(500), respond(null)];
+    const { deregister } = await stage(() => responses.shift() ?? status(400)).consul.register({ name: "web" });
     await Promise.all([assert.rejects(deregister), assert.rejects(deregister)]);
     await deregister();
     await deregister();
-    assert.equal(answers.length, 0);
+    assert.equal(responses.length, 0);
   });
 
   it("client.register stays with one agent and deregisters only after a pending re-registration", async () => {
@@ -204,7 +204,7 @@ describe("client.register", () => {
       const isLate = act === "register" && arrived.length > 0;
       if (isLate) await new Promise<void>((resolve) => clock.after(1000, resolve));
       arrived.push(`${host} ${act}`);
-      return act === "update" || isLate ? status(500) : answer(null);
+      return act === "update" || isLate ? status(500) : respond(null);
     };
     const { consul, clock, pass } = stage(script, { address: ["a", "b"] });
     const { deregister } = await consul.register({ name: "web" });

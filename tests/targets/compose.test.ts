@@ -6,7 +6,7 @@ import { Container, missingForContainers } from "../support/container.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { type Machine, Network } from "../support/network.ts";
 import { root, temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 interface Service {
   readonly "<<"?: Service;
@@ -39,9 +39,9 @@ describe("the compose file", { skip: missingForContainers() }, () => {
 
     const containers = await up();
     const client = containers.at(-1) as Container;
-    await client.insist(["kv", "put", "motto", "kept"]);
+    await client.retryConsul(["kv", "put", "motto", "kept"]);
     const voters = async () => (await client.consul(["operator", "raft", "list-peers"])).stdout.match(/^server\d .* true /gm);
-    await insist(voters, (found) => found?.length === 3);
+    await waitFor(voters, (found) => found?.length === 3);
     assert.match((await client.request("GET", "/ui/")).body, /<title>Proconsul/);
 
     // Compose stops a service before those that it depends on.
@@ -50,6 +50,6 @@ describe("the compose file", { skip: missingForContainers() }, () => {
       await container.ended();
     }
     const again = (await up()).at(-1) as Container;
-    assert.equal((await again.insist(["kv", "get", "motto"])).stdout, "kept\n");
+    assert.equal((await again.retryConsul(["kv", "get", "motto"])).stdout, "kept\n");
   });
 });

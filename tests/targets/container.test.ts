@@ -6,7 +6,7 @@ import { Container, missingForContainers, runContainer } from "../support/contai
 import { assert, describe, it } from "../support/harness.ts";
 import { type Machine, Network } from "../support/network.ts";
 import { missingProgram, temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 interface Self {
   readonly Config: { readonly Datacenter: string };
@@ -141,7 +141,7 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
     const container = await Container.run(test, { machine, command, volumes: [`${config}:/consul/config`] });
     writeFileSync(join(config, "web.hcl"), 'service { name = "web" }', { mode: 0o644 });
     container.signal("SIGHUP");
-    await insist(
+    await waitFor(
       () => container.request("GET", "/v1/agent/service/web"),
       ({ status }) => status === 200,
     );

@@ -47,13 +47,13 @@ describe("scripts/executable", () => {
   });
 
   it("scripts/executable rejects an unsupported runtime or target and lists the choices", async () => {
-    for (const [words, refusal] of [
+    for (const [words, rejection] of [
       ["go", /"go" is no runtime; choose bun, node, deno or all/],
       ["bun --target amiga", /"amiga" is no target; choose linux-x64, /],
       ["node --target windows-x64", /node builds only for this machine .*use bun for windows-x64/],
     ] as const) {
       const { code, stderr } = await run(join(root, "scripts/executable"), words.split(" "));
-      assert.match(stderr, refusal);
+      assert.match(stderr, rejection);
       assert.equal(code, 1);
     }
   });

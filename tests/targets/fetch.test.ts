@@ -11,7 +11,7 @@ import { createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { root, temporaryFolder } from "../support/program.ts";
-import { insist, waitLimit } from "../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { startWorkerd } from "../support/workerd.ts";
 
 const config = `using Workerd = import "/workerd/workerd.capnp";
@@ -30,7 +30,7 @@ async function startWorker(source: string) {
   for (const [file, text] of Object.entries(files)) writeFileSync(join(cwd, file), text);
   const workerd = await startWorkerd(cwd);
   return {
-    ask: async (path: string) => (await fetch(`${workerd.url}/${path}`)).text(),
+    send: async (path: string) => (await fetch(`${workerd.url}/${path}`)).text(),
     [Symbol.asyncDispose]: async () => void (await workerd.kill()),
   };
 }
@@ -54,13 +54,13 @@ describe("the built proconsul/fetch", () => {
     dead.kill();
     await using workerd = await startWorker(`const consul = createClient("${agent.url}");
 export default { fetch: ({ url }) => consul.fetch("http:/" + new URL(url).pathname).catch(({ code }) => new Response(code)) };`);
-    const { ask } = workerd;
-    assert.deepEqual(new Set(await Promise.all(Array.from({ length: 20 }, () => ask("origin")))), new Set(["first"]));
-    assert.equal(await ask("localhost"), "unknown-service");
+    const { send } = workerd;
+    assert.deepEqual(new Set(await Promise.all(Array.from({ length: 20 }, () => send("origin")))), new Set(["first"]));
+    assert.equal(await send("localhost"), "unknown-service");
     await site.start("origin", "second");
     first.kill();
-    await insist(
-      () => ask("origin"),
+    await waitFor(
+      () => send("origin"),
       (text) => text === "second",
     );
   });
@@ -73,30 +73,30 @@ export default { async fetch({ url }) {
   while (answers.length < 100) answers.push(await consul.fetch("http:/" + new URL(url).pathname).then((one) => one.text(), String));
   return Response.json(answers);
 } };`);
-    return { ...workerd, call: async (name: string): Promise<string[]> => JSON.parse(await workerd.ask(name)) };
+    return { ...workerd, call: async (name: string): Promise<string[]> => JSON.parse(await workerd.send(name)) };
   }
 
   it("proconsul/fetch in a Worker loses none of 10,000 calls while instances are killed and redeployed", async () => {
     using site = createSite(agent.url!);
     const running = await Promise.all(["i0", "i1", "i2"].map((id) => site.start("fleet", id)));
     await using worker = await startCaller();
-    const answers: string[] = [];
-    for (let round = 3; answers.length < 10_000; round++) {
+    const responses: string[] = [];
+    for (let round = 3; responses.length < 10_000; round++) {
       const calls = Promise.all(Array.from({ length: 10 }, () => worker.call("fleet")));
       const replacement = await site.start("fleet", `i${round}`);
       const victim = running.shift()!;
       victim.kill();
       running.push(replacement);
       // The dead instance stays listed as healthy for the rest of the round.
-      answers.push(...(await calls).flat());
+      responses.push(...(await calls).flat());
       await site.put("/v1/catalog/deregister", { Node: victim.id });
-      await insist(
+      await waitFor(
         () => worker.call("fleet"),
-        (more) => answers.push(...more) > 0 && more.includes(replacement.id),
+        (more) => responses.push(...more) > 0 && more.includes(replacement.id),
       );
     }
     assert.deepEqual(
-      answers.filter((answer) => !/^i\d+$/.test(answer)),
+      responses.filter((response) => !/^i\d+$/.test(response)),
       [],
     );
   });
@@ -109,8 +109,8 @@ export default { async fetch({ url }) {
     }
     await site.configure("service-splitter", "stable", { Splits: [{ Weight: 90 }, { Weight: 10, Service: "canary" }] });
     await using worker = await startCaller();
-    const answers = [...(await worker.call("stable")), ...(await worker.call("stable")), ...(await worker.call("stable"))];
-    const [stable = 0, canary = 0] = ["stable", "canary"].map((name) => answers.filter((one) => one === name).length);
+    const responses = [...(await worker.call("stable")), ...(await worker.call("stable")), ...(await worker.call("stable"))];
+    const [stable = 0, canary = 0] = ["stable", "canary"].map((name) => responses.filter((one) => one === name).length);
     assert.ok(Math.abs(canary / 3 - 10) <= 2 && stable + canary === 300, `${stable} to ${canary}`);
   });
 
@@ -130,7 +130,7 @@ const consul = createClient({ address: "${agent.url}", timeout: ${waitLimit}, fe
 const call = () => consul.fetch("http://${name}/").catch((error) => new Response(error.code ?? error.stack));
 const leave = () => new Promise((resolve) => { reached = () => resolve(new Response("left")); call(); });
 export default { fetch: ({ url }) => (url.endsWith("/leave") ? leave() : call()) };`);
-      assert.deepEqual([await workerd.ask("leave"), await workerd.ask("stay")], ["left", expected]);
+      assert.deepEqual([await workerd.send("leave"), await workerd.send("stay")], ["left", expected]);
     });
 
   it("proconsul/fetch fails over after ConnectTimeout when an instance drops packets, with or without TLS", async () => {
@@ -166,7 +166,7 @@ server.listen({ port: 0, host: "127.0.0.1", backlog: 1 }, () => {
   it("proconsul/fetch does not keep the process alive after a mesh call", async () => {
     using site = createSite(agent.url!);
     await using _server = await serve("safe", () => new Response("safe"), { consul: agent.url!, address: "127.0.0.1" });
-    await insist(
+    await waitFor(
       () => site.consul.service("safe").healthy(),
       ({ length }) => length > 0,
     );

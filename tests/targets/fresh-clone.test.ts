@@ -86,10 +86,10 @@ describe("scripts/test", () => {
   for (const runtime of ["node", "bun", "deno"])
     it(`scripts/test on ${runtime} passes only files whose tests all ran and passed, without building dist`, async () => {
       const env = { PATH: `${shellWith(runtime)["PATH"]}:${process.env["PATH"]}`, CONSUL_RUNTIME: runtime, CI: "" };
-      const stranger = temporaryFolder();
-      plantIn(stranger);
-      const { code, stdout } = await run(join(cwd, "scripts/test"), ["planted-"], { cwd: stranger, env });
-      assert.ok(!existsSync(join(stranger, "ran")), "no code of the current folder runs");
+      const otherFolder = temporaryFolder();
+      plantIn(otherFolder);
+      const { code, stdout } = await run(join(cwd, "scripts/test"), ["planted-"], { cwd: otherFolder, env });
+      assert.ok(!existsSync(join(otherFolder, "ran")), "no code of the current folder runs");
       const verdicts = [...stdout.matchAll(/ s {2}(\w+) +core\/planted-(\w+)/g)].map(([, verdict, name]) => [name, verdict]);
       assert.deepEqual(Object.fromEntries(verdicts), { passes: "passed", fails: "failed", exits: "failed", skips: "skipped" });
       assert.equal(code, 1);

@@ -8,7 +8,7 @@ import type { Page } from "playwright-core";
 import { accessible, closeBrowser, needsChromium, sees, tabTo, visit } from "../console/support/browser.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { root, run } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { printFigures } from "./browser/figures.ts";
 
 const file = join(root, ".build/playground.html");
@@ -22,7 +22,7 @@ const connection = (page: Page) => page.getByRole("banner").getByRole("status");
 
 /** The name and the term of the leader, as soon as there is exactly one. */
 async function leader(page: Page): Promise<{ name: string; term: number }> {
-  const [text = ""] = await insist(
+  const [text = ""] = await waitFor(
     () => page.locator("[data-role=Leader]").allTextContents(),
     ({ length }) => length === 1,
   );
@@ -42,12 +42,12 @@ async function output(page: Page): Promise<string> {
     .trim();
 }
 
-const answer = (page: Page, line: string) => enter(page, line).then(() => output(page));
+const outputOf = (page: Page, line: string) => enter(page, line).then(() => output(page));
 const lesson = (page: Page, command: string) => click(page, command).then(() => output(page));
 
 /** Repeats a command, because a change takes a moment to reach every agent. */
 const lessonUntil = (page: Page, command: string, expected: RegExp) =>
-  insist(
+  waitFor(
     () => lesson(page, command),
     (text) => expected.test(text),
   );
@@ -55,7 +55,7 @@ const lessonUntil = (page: Page, command: string, expected: RegExp) =>
 async function discoverServices(page: Page): Promise<void> {
   assert.equal(await consoleOf(page).locator(".steps").count(), 0, "the web UI shows a second tour");
   assert.match(await lesson(page, "cat web.hcl"), /ttl/);
-  assert.equal(await answer(page, "consul validate agent.hcl web.hcl"), "Configuration is valid!");
+  assert.equal(await outputOf(page, "consul validate agent.hcl web.hcl"), "Configuration is valid!");
   assert.match(await lesson(page, "services register web.hcl"), /Registered service: web/);
   assert.match(await lesson(page, "client-2:8500 web.hcl"), /Registered service: web/);
   await sees(consoleOf(page), /^web$/);
@@ -83,7 +83,7 @@ async function shareKeys(page: Page): Promise<void> {
   await sees(consoleOf(page), "jobs/report");
   await page.keyboard.press("Control+c");
   await output(page);
-  assert.equal(await answer(page, "curl localhost:8500/v1/session/list"), "[]");
+  assert.equal(await outputOf(page, "curl localhost:8500/v1/session/list"), "[]");
 }
 
 async function killLeader(page: Page): Promise<void> {
@@ -136,7 +136,7 @@ async function restoreSnapshot(page: Page): Promise<void> {
   assert.match(await lesson(page, "snapshot save"), /^Saved and verified/);
   assert.match(await lesson(page, "kv delete"), /^Success/);
   assert.match(await lesson(page, "snapshot restore"), /^Restored/);
-  assert.equal(await answer(page, "consul kv get limit"), "100");
+  assert.equal(await outputOf(page, "consul kv get limit"), "100");
   await click(page, "Finish");
 }
 
@@ -173,7 +173,7 @@ describe("the playground", () => {
       await measure(page);
       for (const part of [discoverServices, shareKeys, killLeader, loseMajority, partitionAndHeal, restoreSnapshot])
         await part(page);
-      assert.match(await answer(page, "cat LICENSE"), /^MIT.*# buffer .*# ieee754 .*# preact .*Permission is hereby/s);
+      assert.match(await outputOf(page, "cat LICENSE"), /^MIT.*# buffer .*# ieee754 .*# preact .*Permission is hereby/s);
     }),
   );
 
@@ -183,19 +183,19 @@ describe("the playground", () => {
       await links.first().waitFor();
       const addresses = await links.evaluateAll((all) => all.map((link) => link.getAttribute("href")));
       const current = (address: unknown) => consoleOf(page).locator(`.side [aria-current][href="${address}"]`).waitFor();
-      for (const [place, address] of addresses.entries()) {
-        await links.nth(place).click();
+      for (const [index, address] of addresses.entries()) {
+        await links.nth(index).click();
         await current(address);
         await consoleOf(page).locator("main h1").first().waitFor({ state: "attached" });
       }
       await page.evaluate(() => history.back());
       await current(addresses.at(-2));
       await links.getByText("Intentions").click();
-      await answer(page, "consul intention create -deny web api");
+      await outputOf(page, "consul intention create -deny web api");
       await sees(consoleOf(page).getByRole("table"), "Deny");
       await Promise.all([links.getByText("Agent").click(), consoleOf(page).getByRole("log").waitFor()]);
-      await insist(
-        () => answer(page, "consul join 127.83.0.1").then(() => consoleOf(page).getByRole("log").innerText()),
+      await waitFor(
+        () => outputOf(page, "consul join 127.83.0.1").then(() => consoleOf(page).getByRole("log").innerText()),
         (log) => /joined/.test(log),
       );
     }),
@@ -203,7 +203,7 @@ describe("the playground", () => {
 
   it("the playground kills, restarts, partitions, heals and selects agents by keyboard", needsChromium, () =>
     visit(url, { theme: "dark" }, async (page) => {
-      await answer(page, "consul kv put kept yes");
+      await outputOf(page, "consul kv put kept yes");
       await consoleOf(page).getByRole("navigation").getByRole("link", { name: "Nodes" }).click();
       await page.getByRole("button", { name: "Hide tour" }).focus();
       await press(page, "Kill client-1");
@@ -217,16 +217,16 @@ describe("the playground", () => {
       await sees(consoleOf(page).locator(".foot"), "No server answers");
       await accessible(page);
       await page.keyboard.press("Enter");
-      await insist(
-        () => answer(page, "consul kv get kept"),
+      await waitFor(
+        () => outputOf(page, "consul kv get kept"),
         (text) => text === "yes",
       );
       await page.getByRole("radio", { name: "client-1" }).press("ArrowLeft");
       await sees(consoleOf(page).locator(".foot"), "server-3");
       await sees(consoleOf(page).locator("[aria-current]"), "Nodes");
-      assert.match(await answer(page, "curl localhost:8500/v1/agent/self"), /"NodeName":"server-3"/);
+      assert.match(await outputOf(page, "curl localhost:8500/v1/agent/self"), /"NodeName":"server-3"/);
       await Promise.all([page.waitForEvent("load"), click(page, "Start over")]);
-      assert.match(await answer(page, "consul kv get kept"), /No key exists/);
+      assert.match(await outputOf(page, "consul kv get kept"), /No key exists/);
     }),
   );
 
@@ -237,7 +237,7 @@ describe("the playground", () => {
       await page.evaluate(() => {
         for (const end = performance.now() + 2500; performance.now() < end; );
       });
-      assert.match(await answer(page, "sleep 1; consul kv put after pause"), /^Success/);
+      assert.match(await outputOf(page, "sleep 1; consul kv put after pause"), /^Success/);
       assert.deepEqual(await leader(page), before);
       assert.deepEqual(await page.locator("[data-kind=event]").allTextContents(), []);
     }),
@@ -255,7 +255,7 @@ describe("the playground", () => {
       await page.keyboard.press("ArrowUp");
       await page.keyboard.press("ArrowUp");
       assert.equal(await prompt(page).inputValue(), "consul members ");
-      assert.match(await answer(page, "echo '<img src=x>'; nonsense"), /^<img src=x>\nnonsense: command not found/);
+      assert.match(await outputOf(page, "echo '<img src=x>'; nonsense"), /^<img src=x>\nnonsense: command not found/);
       await accessible(page);
       await click(page, "Agents");
       await click(page, "Kill server-1");

@@ -25,7 +25,7 @@ async function buildPackages(folder: string, revision: number): Promise<string[]
 describe("the server packages", { skip }, () => {
   let system: ThrowawaySystem;
   const unit = (property: string) => system.type(`systemctl show consul --value --property=${property}`);
-  const failsWith = (result: string) => system.insist(`journalctl | grep "consul.service: Failed with result '${result}'"`);
+  const failsWith = (result: string) => system.retry(`journalctl | grep "consul.service: Failed with result '${result}'"`);
   const configure = (name: string, text: string) => system.type(`echo '${text}' >/etc/consul.d/${name}.hcl`);
 
   before(async () => {
@@ -97,7 +97,7 @@ describe("the server packages", { skip }, () => {
 
   it("the systemd service logs how to fix a config file that only root can read", async () => {
     await system.type("chmod 600 /etc/consul.d/server.hcl; systemctl start --no-block consul");
-    await system.insist("journalctl | grep 'server.hcl: permission denied.*chown -R'");
+    await system.retry("journalctl | grep 'server.hcl: permission denied.*chown -R'");
     await system.type("systemctl stop consul; chown -R root:consul /etc/consul.d; chmod -R u=rwX,g=rX,o= /etc/consul.d");
   });
 
@@ -110,7 +110,7 @@ describe("the server packages", { skip }, () => {
     const [user, kibibytes] = (await system.type(`ps -o user=,rss= ${await unit("MainPID")}`)).split(/ +/);
     console.log(`MEASURED: the unit takes a write ${took} ms after its start, with ${megabytes(Number(kibibytes) * 1024)}`);
     assert.equal(user, "consul");
-    await system.insist("grep INFO /var/log/consul/consul-*.log");
+    await system.retry("grep INFO /var/log/consul/consul-*.log");
   });
 
   it("`systemctl reload consul` rejects invalid config and loads a script check that runs sandboxed", async () => {
@@ -119,7 +119,7 @@ describe("the server packages", { skip }, () => {
     await assert.rejects(system.type("systemctl reload consul"));
     await configure("check", 'check { name = "c", interval = "1s", args = ["sh", "-c", "touch /var/$GREETING"] }');
     await system.type("systemctl reload consul");
-    await system.insist("consul watch -type=checks | grep '/var/hello.*Read-only file system'");
+    await system.retry("consul watch -type=checks | grep '/var/hello.*Read-only file system'");
     assert.equal(await unit("MainPID"), pid);
   });
 
@@ -147,11 +147,11 @@ describe("the server packages", { skip }, () => {
     await system.type(`mkdir ${folder}; printf '[Service]\\nWatchdogSec=2\\nRestartSec=0\\n' >${folder}/quick.conf
       systemctl daemon-reload; systemctl start consul`);
     const fed = await unit("WatchdogTimestampMonotonic");
-    await system.insist(`[ $(systemctl show consul --value --property=WatchdogTimestampMonotonic) -gt ${fed} ]`);
-    await system.insist("systemctl kill --signal=STOP consul");
+    await system.retry(`[ $(systemctl show consul --value --property=WatchdogTimestampMonotonic) -gt ${fed} ]`);
+    await system.retry("systemctl kill --signal=STOP consul");
     await failsWith("watchdog");
     await system.type(`rm -r ${folder}; systemctl daemon-reload`);
-    assert.equal(await system.insist("consul kv get motto"), "kept");
+    assert.equal(await system.retry("consul kv get motto"), "kept");
   });
 
   it("removing the Debian package stops the agent, and purging it leaves only the data", async () => {

@@ -2,7 +2,7 @@
 import { parseCode } from "../../core/acl/join-code.ts";
 import { createKeyPair } from "../../core/acl/join-code-exchange.ts";
 import { FrameReader } from "../../core/peers/frames.ts";
-import { greet } from "../../core/peers/handshake.ts";
+import { exchangeHello } from "../../core/peers/handshake.ts";
 import type { Credential } from "../../core/ports/certificates.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { callOnce } from "../../core/rpc/client.ts";
@@ -41,7 +41,7 @@ async function speakRaft({ server }: Cluster, opening: Promise<ByteStream>): Pro
   const stream = await opening;
   const ends = { from: "eeeeeeee-0000-0000-0000-000000000001" as NodeId, to: server.nodeId as NodeId };
   const hello = helloOf(ends);
-  await greet(stream, new FrameReader(stream), hello).finally(() => stream.abort(new Error("done")));
+  await exchangeHello(stream, new FrameReader(stream), hello).finally(() => stream.abort(new Error("done")));
 }
 
 async function assertIsOnlyClient(cluster: Cluster, shown: Credential): Promise<void> {
@@ -60,7 +60,7 @@ it("an RPC caller without a trusted certificate reaches only AutoEncrypt.Sign an
   const ways = [() => runtime.streams.connect(cluster.address, limits), () => dial(cluster), () => dial(cluster, foreign)];
   const before = cluster.rows();
   const refused = fc.asyncProperty(fc.constantFrom(...ways), fc.constantFrom(...cluster.methods), async (open, method) => {
-    for (const asked of [method, "Status.Ping"]) await assert.rejects(call(open(), asked));
+    for (const name of [method, "Status.Ping"]) await assert.rejects(call(open(), name));
     await assert.rejects(speakRaft(cluster, open()));
   });
   await fc.assert(refused, { numRuns: 20 });

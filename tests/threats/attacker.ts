@@ -22,7 +22,7 @@ export interface Attacker {
   readonly writesWith: readonly string[];
 }
 
-interface Answer {
+interface Reply {
   readonly isOk: boolean;
   readonly text: string;
 }
@@ -45,7 +45,7 @@ async function begin(test: Cleanup, attacker: Attacker) {
     ...(attacker.readsCatalog ? [] : [marks.catalog, "PRIVATE KEY"]),
   ];
 
-  async function exchange({ operation, to, target = "", body }: Request): Promise<Answer> {
+  async function exchange({ operation, to, target = "", body }: Request): Promise<Reply> {
     if (to !== "rpc") {
       const init = { method: operation.split(" ")[0]!, headers: { "X-Consul-Token": token }, body: body as string };
       const response = await cluster[to].fetch(target, init);
@@ -66,11 +66,11 @@ async function begin(test: Cleanup, attacker: Attacker) {
     unreadable: attacker.readsCatalog ? [hidden] : [hidden, catalog],
     operations: attacker.uses.flatMap((way) => (way === "rpc" ? cluster.methods : [...cluster.contract.operations.keys()])),
     requests: requestsFor(cluster, { ...catalog.ids, ...hidden.ids }),
-    async send(request: Request): Promise<Answer> {
-      const answer = await exchange(request);
-      const leaked = secrets.filter((secret) => answer.text.includes(secret));
-      assert.deepEqual(leaked, [], `${JSON.stringify(request)} shows ${leaked}: ${answer.text}`);
-      return answer;
+    async send(request: Request): Promise<Reply> {
+      const response = await exchange(request);
+      const leaked = secrets.filter((secret) => response.text.includes(secret));
+      assert.deepEqual(leaked, [], `${JSON.stringify(request)} shows ${leaked}: ${response.text}`);
+      return response;
     },
   };
 }
@@ -149,18 +149,18 @@ const ownDenials = /acl.(?:suggest|denials)/i;
 export async function learnsNothingHidden(test: Cleanup, attacker: Attacker): Promise<void> {
   const { operations, requests, send, unreadable } = await begin(test, attacker);
   const reads = operations.filter((operation) => !writes.test(operation) && !ownDenials.test(operation));
-  const asked = fc.sample(requests(reads), 8).flat();
-  const answers: Answer[] = [];
-  for (const request of asked) answers.push(await send(request));
+  const requested = fc.sample(requests(reads), 8).flat();
+  const responses: Reply[] = [];
+  for (const request of requested) responses.push(await send(request));
   for (const rows of unreadable) await rows.remove();
-  for (const [at, request] of asked.entries()) {
-    const [present, absent] = [comparable(request, answers[at]!), comparable(request, await send(request))];
+  for (const [at, request] of requested.entries()) {
+    const [present, absent] = [comparable(request, responses[at]!), comparable(request, await send(request))];
     assert.equal(present, absent, `${JSON.stringify(request)} gave\n${present}\nand without the hidden rows\n${absent}`);
   }
-  const answered = new Set(asked.filter((_, at) => answers[at]!.isOk).map(({ operation }) => operation));
-  assert.ok(answered.size > reads.length / 4, `only ${answered.size} of ${reads.length} operations have succeeded`);
+  const succeeded = new Set(requested.filter((_, at) => responses[at]!.isOk).map(({ operation }) => operation));
+  assert.ok(succeeded.size > reads.length / 4, `only ${succeeded.size} of ${reads.length} operations have succeeded`);
   assert.equal(
-    answers.some(({ text }) => text.includes(marks.catalog)),
+    responses.some(({ text }) => text.includes(marks.catalog)),
     attacker.readsCatalog,
   );
 }
@@ -175,7 +175,7 @@ const tellExistence = [
 ];
 
 /** Leaves out what the threat model lists under "What every caller can learn". */
-function comparable({ operation }: Request, { text }: Answer): string {
+function comparable({ operation }: Request, { text }: Reply): string {
   if (tellExistence.includes(operation) && /^40[34] /.test(text)) return "refused";
   // A transaction with a write is denied for the owner of the row, if there is one.
   if (operation === "Txn.Read" && text.includes("Permission denied")) return "refused";

@@ -17,7 +17,7 @@ import { assert, type Cleanup } from "../support/harness.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
 import { Contract } from "../support/openapi.ts";
 import { createRuntime } from "../support/this-runtime.ts";
-import { insist, waitLimit } from "../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { inspector } from "./rows.ts";
 
 export const runtime = createRuntime({ logSink: () => {} });
@@ -50,7 +50,7 @@ export async function startCluster(test: Cleanup) {
   });
   test.after(client.stop);
   const registrations = async () => rows().filter((row) => row.checkId === "serfHealth" || row.table === "nodes");
-  await insist(registrations, (found) => found.length === 4);
+  await waitFor(registrations, (found) => found.length === 4);
   const address = context().server!.members.serverAddress();
   const { handlers } = context().rpc as ServerRpc;
   const subscriptions = subscribeHandlers({ ...context().server, clock: runtime.clock } as never);

@@ -6,7 +6,7 @@ import { parseService } from "../../adapters/compose/given-definitions.ts";
 import { World } from "../simulator/world.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { consulVersion } from "../../core/serf/config.ts";
+import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeSerf, encodeTags } from "../../core/serf/wire.ts";
 import { Keyring } from "../../core/swim/keyring.ts";
 import { openPacket, packPacket } from "../../core/swim/packets.ts";
@@ -96,7 +96,7 @@ function messagesOf(
       { node, incarnation: time },
       { address, port: 8301 },
     ];
-    if (claim === "alive") return encodeMessage({ kind: "alive", ...about, ...from, meta, version: consulVersion });
+    if (claim === "alive") return encodeMessage({ kind: "alive", ...about, ...from, meta, version: consulProtocolVersions });
     if (claim === "pruned")
       return encodeMessage({ kind: "user", payload: encodeSerf({ kind: "leave", time, node, prune: true }) });
     if (claim !== "query")
@@ -151,7 +151,7 @@ function attack(told: readonly Lie[], keys: readonly Bytes[]) {
     await observe(10_000, 2000);
     if (changes.length > 0) await observe(recoveryMax, 5000);
     const messages = packets.flatMap((packet) => openPacket(packet, { sealer, verifyIncoming: false }).messages);
-    return { planted, changes, last: before, heard: Buffer.concat(messages.map(encodeMessage)).toString("latin1") };
+    return { planted, changes, last: before, received: Buffer.concat(messages.map(encodeMessage)).toString("latin1") };
   }
   return world.run(run());
 }
@@ -177,9 +177,9 @@ it("an attacker without the gossip key can neither forge nor read gossip", () =>
   fc.assert(
     fc.asyncProperty(lies, async (told) => {
       for (const keys of [[], [new Uint8Array(32)]]) {
-        const { changes, heard } = await attack(told, keys);
+        const { changes, received } = await attack(told, keys);
         assert.deepEqual(changes, []);
-        assert.ok(!heard.includes(client));
+        assert.ok(!received.includes(client));
       }
     }),
     { numRuns: 1, endOnFailure: true },
@@ -188,7 +188,7 @@ it("an attacker without the gossip key can neither forge nor read gossip", () =>
 it("an attacker with the gossip key cannot redirect servers or services, or read cluster state", async () => {
   let hasJoined = false;
   const holds = fc.asyncProperty(lies, async (told) => {
-    const { planted, changes, last, heard } = await attack(told, [gossipKey]);
+    const { planted, changes, last, received } = await attack(told, [gossipKey]);
     assert.deepEqual(
       changes.filter((change) => !keyMayMake(change, planted)),
       [],
@@ -199,7 +199,7 @@ it("an attacker with the gossip key cannot redirect servers or services, or read
       "rows that stay lost",
     );
     assert.deepEqual(
-      [client, mark, managementSecret].filter((text) => heard.includes(text)),
+      [client, mark, managementSecret].filter((text) => received.includes(text)),
       [client],
     );
     hasJoined ||= changes.some(({ node }) => isAmong(node, "free"));

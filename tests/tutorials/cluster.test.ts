@@ -8,7 +8,7 @@ import { after, before } from "node:test";
 import { lookUp } from "../support/dns.ts";
 import { Group, read, type Server, write } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/wait-limit.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 
@@ -18,9 +18,9 @@ describe("three servers and a client", () => {
 
   /** Waits until DNS at the client gives this answer for the service. */
   const webResolvesTo = (expected: readonly string[] | string): Promise<unknown> =>
-    insist(
+    waitFor(
       () => lookUp(client, "web.service.consul"),
-      (answer) => String(answer) === String(expected),
+      (response) => String(response) === String(expected),
     );
 
   before(async () => {
@@ -51,22 +51,22 @@ describe("three servers and a client", () => {
 
   it("keys, locks and services survive a leader failure, and the old leader catches up after a restart", async () => {
     const put = async (path: string, body: string): Promise<string> => {
-      const answer = await insist(
+      const response = await waitFor(
         () => client.request("PUT", path, body),
         ({ status }) => status === 200,
       );
-      return answer.body.trim();
+      return response.body.trim();
     };
     const createSession = async (): Promise<string> => JSON.parse(await put("/v1/session/create", '{"NodeChecks": []}')).ID;
-    const [holder, rival] = [await createSession(), await createSession()];
+    const [holder, contender] = [await createSession(), await createSession()];
     assert.equal(await put(`/v1/kv/lock?acquire=${holder}`, "holder"), "true");
-    await client.insist(["kv", "put", "before", "1"]);
+    await client.retryConsul(["kv", "put", "before", "1"]);
 
     const leader = await group.leader();
     await group.kill(leader);
     assert.notEqual(await group.leader(), leader);
-    await client.insist(["kv", "put", "after", "2"]);
-    assert.equal(await put(`/v1/kv/lock?acquire=${rival}`, "rival"), "false");
+    await client.retryConsul(["kv", "put", "after", "2"]);
+    assert.equal(await put(`/v1/kv/lock?acquire=${contender}`, "rival"), "false");
     await webResolvesTo(["127.0.0.1"]);
 
     await group.restart(leader);

@@ -22,7 +22,7 @@ export class Endpoint {
   /** Of the round robin. It begins at random, so that clients begin with different ones. */
   credit = Math.random();
   ejectedUntil = 0;
-  answeredAt = -Infinity;
+  respondedAt = -Infinity;
   probing: Promise<unknown> | undefined;
   #failures = 0;
   #ejections = 0;
@@ -50,7 +50,7 @@ export class Endpoint {
 }
 
 /** `endpoints` must not be empty. `key` is that of `hashKeyOf`. */
-export function pick(endpoints: readonly Endpoint[], policy: string | undefined, key: string | undefined): Endpoint {
+export function pickEndpoint(endpoints: readonly Endpoint[], policy: string | undefined, key: string | undefined): Endpoint {
   if (!policy || policy === "round_robin") return nextInTurn(endpoints);
   // Weighted rendezvous hashing: a key moves only if its instance leaves or a new one wins it.
   let best = endpoints[0]!;

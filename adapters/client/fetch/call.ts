@@ -1,9 +1,9 @@
 /** One call by service name, with all its attempts. */
 import { ConsulError, isTemporary } from "../errors.ts";
 import { abortable, pause } from "../waiting.ts";
-import { type Endpoint, hashKeyOf, pick } from "./balancer.ts";
+import { type Endpoint, hashKeyOf, pickEndpoint } from "./balancer.ts";
 import type { Discovery, Instances } from "./discovery.ts";
-import { changeHeaders, type Plan, type Target } from "./routing.ts";
+import { changeHeaders, type RoutePlan, type Target } from "./routing.ts";
 import { fetchOnce, initOf, isConnectFailure, isReplayable, type MeshSender, type Probe } from "./sending.ts";
 
 const retriesDefault = 3;
@@ -25,7 +25,7 @@ interface Caller {
 interface Call {
   readonly url: URL;
   readonly method: string;
-  readonly plan: Plan;
+  readonly plan: RoutePlan;
   readonly init: RequestInit;
   readonly tried: Endpoint[];
 }
@@ -36,7 +36,7 @@ interface Choice {
   readonly mesh: MeshSender | undefined;
 }
 
-export async function call(caller: Caller, input: string | URL | Request, given: RequestInit = {}): Promise<Response> {
+export async function fetchService(caller: Caller, input: string | URL | Request, given: RequestInit = {}): Promise<Response> {
   const url = urlOf(input instanceof Request ? input.url : input);
   if (given.redirect && given.redirect !== "manual")
     throw new ConsulError("invalid", 'A call by service name follows no redirect. Leave out "redirect", or make it "manual"');
@@ -96,15 +96,15 @@ async function attempts(caller: Caller, call: Call): Promise<Response> {
     const request = secure && new Request(`https://${url.hostname}${path}`, init);
     endpoint.active++;
     try {
-      if (!secure && caller.probe && performance.now() - endpoint.answeredAt > quietMax)
+      if (!secure && caller.probe && performance.now() - endpoint.respondedAt > quietMax)
         endpoint.probing ??= caller.probe(endpoint, plan.connectTimeout).finally(() => (endpoint.probing = undefined));
       if (endpoint.probing) await unlessAborted(endpoint.probing, signal);
       const plainUrl = `http://${endpoint.host}${path}`;
       const response = await (request ? secure(service, endpoint, request, plan.connectTimeout) : plain(plainUrl, init));
-      endpoint.answeredAt = performance.now();
+      endpoint.respondedAt = performance.now();
       if (response.status >= 500) endpoint.fail();
       else endpoint.succeed();
-      if (isLast || !isIdempotent || !asksForRetry(plan, response.status)) return response;
+      if (isLast || !isIdempotent || !isRetryableStatus(plan, response.status)) return response;
       response.body?.cancel().catch(() => {});
     } catch (cause) {
       if (signal?.aborted) {
@@ -126,7 +126,7 @@ async function attempts(caller: Caller, call: Call): Promise<Response> {
   }
 }
 
-function asksForRetry({ destination }: Plan, status: number): boolean {
+function isRetryableStatus({ destination }: RoutePlan, status: number): boolean {
   if (!destination) return false;
   const { RetryOn: conditions = [], RetryOnStatusCodes: statuses = [] } = destination;
   return (
@@ -160,14 +160,14 @@ async function choose(caller: Caller, { url, plan, init, tried }: Call): Promise
     const { healthy } = instances;
     const untried = tried.length === 0 ? healthy : healthy.filter((endpoint) => !tried.includes(endpoint));
     const usable = untried.filter(({ ejectedUntil }) => ejectedUntil <= now);
-    if (usable.length > 0) return { service, mesh, endpoint: pick(usable, plan.balancer?.Policy, key) };
+    if (usable.length > 0) return { service, mesh, endpoint: pickEndpoint(usable, plan.balancer?.Policy, key) };
     const isTried = untried.length === 0;
     if (healthy.length > 0 && (!fallback || (fallback.isTried && !isTried)))
       fallback = { service, mesh, isTried, endpoints: isTried ? healthy : untried };
     explain ??= () => caller.discovery.explain(target, instances, mesh ? "connect" : "service");
   }
   if (!fallback) throw await explain?.();
-  return { ...fallback, endpoint: pick(fallback.endpoints, plan.balancer?.Policy, key) };
+  return { ...fallback, endpoint: pickEndpoint(fallback.endpoints, plan.balancer?.Policy, key) };
 }
 
 async function instancesOf({ discovery }: Caller, target: Target, url: URL, mesh: MeshSender | undefined): Promise<Instances> {
@@ -176,8 +176,8 @@ async function instancesOf({ discovery }: Caller, target: Target, url: URL, mesh
   if (mesh) return discovery.instances(target, "connect");
   const advice = 'Give createClient the option "as", on Node, Bun or Deno';
   if (url.protocol === "https:") throw new ConsulError("invalid", `"https://${url.hostname}" needs mutual TLS. ${advice}`);
-  const answers = [discovery.instances(target, "service"), discovery.isInMesh(target)] as const;
-  const [instances, isInMesh] = answers.some((answer) => answer instanceof Promise) ? await Promise.all(answers) : answers;
+  const lookups = [discovery.instances(target, "service"), discovery.isInMesh(target)] as const;
+  const [instances, isInMesh] = lookups.some((lookup) => lookup instanceof Promise) ? await Promise.all(lookups) : lookups;
   if (!isInMesh) return instances;
   throw new ConsulError("invalid", `"${Service}" is in the mesh. ${advice}, and do not list the service in "plaintext"`);
 }

@@ -2,7 +2,7 @@
 import { createClient, type RegistrationOptions } from "../client.ts";
 import { ConsulError } from "../errors.ts";
 import { createTransport } from "../transport.ts";
-import { call } from "./call.ts";
+import { fetchService } from "./call.ts";
 import { Discovery } from "./discovery.ts";
 import type { MeshSender, Probe } from "./sending.ts";
 import { registerServer } from "./servers.ts";
@@ -34,7 +34,7 @@ export function createFetchClient(
   const close = (): void => watches.stop();
   return {
     ...client,
-    fetch: (input, init) => call(caller, input, init),
+    fetch: (input, init) => fetchService(caller, input, init),
     register: (first: HttpServer | RegistrationOptions, second?: ServerRegistrationOptions) =>
       second || "fetch" in first || !("name" in first)
         ? registerServer(transport, first as HttpServer, second)

@@ -2,7 +2,7 @@
 import type { DiscoveryChain } from "../../../core/connect/discovery-chain.ts";
 import { ConsulError } from "../errors.ts";
 import { pathTo, type Transport } from "../transport.ts";
-import { within } from "../waiting.ts";
+import { waitAtMost } from "../waiting.ts";
 import { Endpoint } from "./balancer.ts";
 import { compileChain, defaultRouter, type Router, type Target } from "./routing.ts";
 import type { Watches } from "./watches.ts";
@@ -74,8 +74,8 @@ export class Discovery {
     if (instances.count > 0) return new ConsulError("no-instance", `The service "${target.Service}" has no healthy instance`);
     // In a Worker, the promise of a request that has ended never settles, or workerd rejects it.
     const isRecent = last && performance.now() - last.at < explanationAgeMax;
-    const shared = isRecent && (await within(last.error, explanationAgeMax).catch((error: unknown) => error));
-    if (shared instanceof ConsulError) return shared;
+    const recentError = isRecent && (await waitAtMost(last.error, explanationAgeMax).catch((error: unknown) => error));
+    if (recentError instanceof ConsulError) return recentError;
     instances.explanation = { at: performance.now(), error: this.#explainEmpty(target, list) };
     return instances.explanation.error;
   }

@@ -1,5 +1,5 @@
 /** Follows a compiled discovery chain for one request: router, splitter, resolver. */
-import type { HeaderChanges, HttpMatch, LoadBalancer, Route } from "../../../core/connect/config-entries.ts";
+import type { HeaderModifiers, HttpMatch, LoadBalancer, Route } from "../../../core/connect/config-entries.ts";
 import type { ChainNode, ChainTarget, DiscoveryChain } from "../../../core/connect/discovery-chain.ts";
 import { parseDuration } from "../../../core/go/duration.ts";
 import { compileRegex } from "../../../core/go/regexp.ts";
@@ -11,14 +11,14 @@ const goldenRatio = (Math.sqrt(5) - 1) / 2;
 const connectTimeoutDefault = 5000;
 
 interface Changes {
-  readonly RequestHeaders?: HeaderChanges;
-  readonly ResponseHeaders?: HeaderChanges;
+  readonly RequestHeaders?: HeaderModifiers;
+  readonly ResponseHeaders?: HeaderModifiers;
 }
 
 export type Target = Pick<ChainTarget, "ID" | "Service" | "Datacenter" | "Peer" | "Subset">;
 
 /** Where a request goes, and how. */
-export interface Plan {
+export interface RoutePlan {
   /** The first, and then those to fail over to. */
   readonly targets: readonly Target[];
   readonly balancer?: LoadBalancer | undefined;
@@ -32,13 +32,13 @@ export interface Plan {
   readonly changes: readonly Changes[];
 }
 
-interface Asked {
+interface RoutedRequest {
   readonly url: URL;
   readonly method: string;
   readonly headers: HeadersInit | undefined;
 }
 
-export type Router = (request: Asked) => Plan;
+export type Router = (request: RoutedRequest) => RoutePlan;
 
 type ValueMatch = Partial<Record<"Name" | "Exact" | "Prefix" | "Suffix" | "Regex", string> & Record<"Invert", boolean>>;
 type Match = HttpMatch & { readonly CaseInsensitive?: boolean };
@@ -123,7 +123,7 @@ export function changeHeaders(given: HeadersInit | undefined, changes: readonly 
   return headers;
 }
 
-function compileMatch(match: Match): (request: Asked) => boolean {
+function compileMatch(match: Match): (request: RoutedRequest) => boolean {
   const { PathExact = "", PathPrefix = "", PathRegex = "", CaseInsensitive, Methods, Header, QueryParam } = match;
   const fold = (text: string): string => (CaseInsensitive && !PathRegex ? text.toLowerCase() : text);
   const path = compileValue({ Exact: fold(PathExact), Prefix: fold(PathPrefix), Regex: PathRegex });
@@ -141,7 +141,7 @@ function compileMatch(match: Match): (request: Asked) => boolean {
 }
 
 /** Routes may name the pseudo-headers of HTTP/2, which `Headers` refuses. */
-function headerOf({ url, method, headers }: Asked, name: string): string | null {
+function headerOf({ url, method, headers }: RoutedRequest, name: string): string | null {
   if (name[0] !== ":") return new Headers(headers).get(name);
   const scheme = url.protocol.slice(0, -1);
   return { ":method": method, ":authority": url.host, ":path": url.pathname + url.search, ":scheme": scheme }[name] ?? null;
@@ -155,7 +155,7 @@ function compileValue({ Exact, Prefix, Suffix, Regex, Invert = false }: ValueMat
   else if (Suffix) test = (value) => value.endsWith(Suffix);
   else if (Regex) {
     const compiled = compileRegex(`^(?:${Regex})$`);
-    if ("fault" in compiled) throw new ConsulError("invalid", `A service-router has a bad expression: ${compiled.fault}`);
+    if ("error" in compiled) throw new ConsulError("invalid", `A service-router has a bad expression: ${compiled.error}`);
     test = (value) => compiled.regex.test(value);
   } else return (value) => (value !== null) !== Invert;
   return (value) => value !== null && test(value) !== Invert;

@@ -2,7 +2,7 @@
 import { ConsulError } from "../errors.ts";
 import { register, type Registration } from "../register.ts";
 import type { Transport } from "../transport.ts";
-import { within } from "../waiting.ts";
+import { waitAtMost } from "../waiting.ts";
 import type { HttpServer, ServerRegistrationOptions } from "./types.ts";
 
 /** After a signal, the agent gets this long, and then running requests do. */
@@ -75,7 +75,7 @@ export async function registerServer(
 
 /** Leaves out the address of a server that listens on all, so that the agent's applies. */
 async function boundOf(server: AnyServer, timeout: number): Promise<{ readonly address?: string; readonly port: number }> {
-  if (server.listening === false) await within(new Promise((wake) => server.once?.("listening", wake)), timeout);
+  if (server.listening === false) await waitAtMost(new Promise((wake) => server.once?.("listening", wake)), timeout);
   const bound = server.addr ?? (typeof server.address === "function" ? server.address() : server.address);
   if (typeof bound !== "object" || !bound?.port)
     throw new ConsulError("invalid", "The server does not listen on a TCP port. Call listen() before register()");
@@ -101,8 +101,8 @@ async function onSignal(name: string): Promise<void> {
   const leaving = [...members];
   // Other listeners may follow the same rule, as signal-exit does. Then none would end the process.
   if (!isOnlyListener) leaving.forEach(dismiss);
-  await within(Promise.all(leaving.map(({ leave }) => leave())), drainTimeMax);
+  await waitAtMost(Promise.all(leaving.map(({ leave }) => leave())), drainTimeMax);
   if (!isOnlyListener) return;
-  await within(Promise.allSettled(leaving.map(({ drain }) => drain())), drainTimeMax);
+  await waitAtMost(Promise.allSettled(leaving.map(({ drain }) => drain())), drainTimeMax);
   process.exit(signals[name as keyof typeof signals]);
 }

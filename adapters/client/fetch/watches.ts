@@ -1,7 +1,7 @@
 /** The last answers of blocking queries, which run for as long as calls use them. */
 import { ConsulError, isTemporary } from "../errors.ts";
 import type { RequestOptions, Transport } from "../transport.ts";
-import { pause, within } from "../waiting.ts";
+import { pause, waitAtMost } from "../waiting.ts";
 import { watch } from "../watch.ts";
 
 /** Each watch has a connection, and by default an agent accepts 200 from one address. */
@@ -17,7 +17,7 @@ const silenceMax = 2000;
 /** A call waits this long for a restarted watch, and then uses the last answer. */
 const refreshWaitMax = 1000;
 
-export interface Source<Body, State> {
+export interface WatchSource<Body, State> {
   readonly path: string;
   readonly query?: RequestOptions["query"];
   shape(body: Body, previous: State | undefined): State;
@@ -26,10 +26,10 @@ export interface Source<Body, State> {
 }
 
 interface Run {
-  readonly ending: AbortController;
+  readonly controller: AbortController;
   readonly startedAt: number;
   /** Resolves at the first answer or failure. */
-  readonly heard: Promise<void>;
+  readonly firstResponse: Promise<void>;
   hasHeard: boolean;
   tickedAt: number;
 }
@@ -60,16 +60,17 @@ export class Watches {
    * Returns a promise only if it has to wait. That rejects if the token is refused, or if no agent
    * has ever answered.
    */
-  latest<Body, State>(key: string, source: () => Source<Body, State>): State | Promise<State> {
+  latest<Body, State>(key: string, source: () => WatchSource<Body, State>): State | Promise<State> {
     const entry = this.#entries.get(key) ?? this.#add(key);
     entry.usedAt = performance.now();
     const isCurrent = entry.state !== undefined && entry.run?.hasHeard && entry.usedAt - entry.run.tickedAt < silenceMax;
     return isCurrent ? (entry.state as State) : this.#refreshed(entry, source);
   }
 
-  async #refreshed<Body, State>(entry: Entry, source: () => Source<Body, State>): Promise<State> {
+  async #refreshed<Body, State>(entry: Entry, source: () => WatchSource<Body, State>): Promise<State> {
     const began = entry.usedAt;
-    // There may be no room for a run yet. One may fall silent, and workerd then rejects `heard`.
+    // There may be no room for a run yet. One may fall silent, and workerd then rejects
+    // `firstResponse`.
     for (let run: Run | undefined; !run?.hasHeard; ) {
       run = isAlive(entry.run) ? entry.run : this.#start(entry, source());
       if (run?.hasHeard) break;
@@ -78,7 +79,7 @@ export class Watches {
       const left = Math.min(began, run?.startedAt ?? began) + waitMax - performance.now();
       if (left <= 0) break;
       await (run
-        ? within(run.heard, Math.min(left, tickInterval)).catch(() => (run!.tickedAt = -Infinity))
+        ? waitAtMost(run.firstResponse, Math.min(left, tickInterval)).catch(() => (run!.tickedAt = -Infinity))
         : pause(tickInterval));
     }
     if (entry.state !== undefined) return entry.state as State;
@@ -110,14 +111,14 @@ export class Watches {
     entry.run = undefined;
     this.#running.delete(entry);
     try {
-      run?.ending.abort();
+      run?.controller.abort();
     } catch {
       // workerd lets only the request that made a controller abort it. The watch ends with it.
     }
   }
 
   /** Starts nothing while all watches wait for their first answer, because calls wait for them. */
-  #start<Body, State>(entry: Entry, source: Source<Body, State>): Run | undefined {
+  #start<Body, State>(entry: Entry, source: WatchSource<Body, State>): Run | undefined {
     this.#end(entry);
     if (this.#running.size >= runningMax) {
       const spare = [...this.#running].filter(({ run }) => run?.hasHeard || !isAlive(run));
@@ -126,17 +127,17 @@ export class Watches {
     }
     this.#running.add(entry);
     let resolve!: () => void;
-    const heard = new Promise<void>((settle) => (resolve = settle));
+    const firstResponse = new Promise<void>((settle) => (resolve = settle));
     const run: Run = {
-      ending: new AbortController(),
+      controller: new AbortController(),
       startedAt: performance.now(),
       tickedAt: performance.now(),
-      heard,
+      firstResponse,
       hasHeard: false,
     };
     entry.run = run;
     void this.#tick(entry, run);
-    void this.#follow(entry, run.ending.signal, source, () => {
+    void this.#follow(entry, run.controller.signal, source, () => {
       run.hasHeard = true;
       resolve();
     });
@@ -147,12 +148,17 @@ export class Watches {
     while (entry.run === run) {
       run.tickedAt = performance.now();
       if (run.hasHeard && run.tickedAt - entry.usedAt >= this.#idleTimeout) this.#end(entry);
-      else await pause(tickInterval, run.ending.signal);
+      else await pause(tickInterval, run.controller.signal);
     }
     this.checkIdle();
   }
 
-  async #follow<Body, State>(entry: Entry, signal: AbortSignal, source: Source<Body, State>, hear: () => void): Promise<void> {
+  async #follow<Body, State>(
+    entry: Entry,
+    signal: AbortSignal,
+    source: WatchSource<Body, State>,
+    hear: () => void,
+  ): Promise<void> {
     const report = (error: unknown): void => {
       const recovered = source.recover?.(error);
       if (recovered !== undefined) entry.state = recovered;

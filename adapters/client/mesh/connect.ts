@@ -8,10 +8,10 @@ import { formatAddress, type HttpClient, type HttpClientRequest, type HttpClient
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { ConsulError } from "../errors.ts";
-import { abortable, scope } from "../waiting.ts";
+import { abortable, linkedAbortController } from "../waiting.ts";
 import { createHttpClient } from "../../shared/http-client.ts";
 import { ConnectionPool } from "../../shared/http-pool.ts";
-import { failure, join, type Joined } from "./join.ts";
+import { toConsulError, joinMesh, type MeshMembership } from "./join.ts";
 import type { ConnectOptions, Upstream } from "./types.ts";
 
 export const idlePerInstanceMax = 64;
@@ -21,7 +21,7 @@ const statusesWithoutBody = [204, 205, 304];
 
 export async function openUpstream(name: string, options: ConnectOptions): Promise<Upstream> {
   // A caller without types may leave the options out.
-  const joined = await join(options?.as, { ...options });
+  const joined = await joinMesh(options?.as, { ...options });
   const destination: Destination = {
     kind: options.query ? "prepared_query" : "service",
     name,
@@ -39,7 +39,7 @@ export async function openUpstream(name: string, options: ConnectOptions): Promi
   return { fetch, close, [Symbol.asyncDispose]: close };
 }
 
-interface Way extends Joined {
+interface Way extends MeshMembership {
   readonly pool: ConnectionPool;
   readonly name: string;
   readonly connectTimeout?: number;
@@ -52,14 +52,14 @@ interface Way extends Joined {
 
 export async function send(way: Way, request: Request): Promise<Response> {
   const { leaving, name } = way;
-  const ending = scope(request.signal);
-  const { signal: cancel } = ending;
-  const abort = abortWith(leaving, ending);
+  const controller = linkedAbortController(request.signal);
+  const { signal: cancel } = controller;
+  const abort = abortWith(leaving, controller);
   const end = (): void => {
     abort();
     way.onEnd?.();
   };
-  const explain = (error: unknown): unknown => request.signal.reason ?? failure(`The call of "${name}" failed`, error);
+  const explain = (error: unknown): unknown => request.signal.reason ?? toConsulError(`The call of "${name}" failed`, error);
   try {
     const { host, pathname, search } = new URL(request.url);
     // Bun forgets the Content-Type of a form if its body is read first.

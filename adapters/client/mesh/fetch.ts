@@ -1,6 +1,6 @@
 /** `proconsul/fetch` on Node, Bun and Deno: adapters/client/fetch, with mutual TLS. */
 import { connect } from "node:net";
-import { within } from "../waiting.ts";
+import { waitAtMost } from "../waiting.ts";
 import { createFetchClient } from "../fetch/client.ts";
 import type { MeshSender, Probe } from "../fetch/sending.ts";
 import type { FetchClient, FetchClientOptions } from "../fetch/types.ts";
@@ -15,8 +15,8 @@ export function createClient(options: FetchClientOptions | string = {}): FetchCl
 
 const probe: Probe = async ({ address: host, port }, timeout) => {
   const socket = connect({ host, port });
-  const heard = new Promise((resolve) => socket.on("connect", () => resolve(true)).on("error", resolve));
-  if (await within(heard, timeout).finally(() => socket.destroy())) return;
+  const settled = new Promise((resolve) => socket.on("connect", () => resolve(true)).on("error", resolve));
+  if (await waitAtMost(settled, timeout).finally(() => socket.destroy())) return;
   throw Object.assign(new Error(`no connection within the ConnectTimeout of ${timeout} ms`), { syscall: "connect" });
 };
 

@@ -12,7 +12,7 @@ import type { FullRuntime } from "../../node-api/runtime.ts";
 import { createRuntime as onNode } from "../../node/runtime.ts";
 import type { AgentOption } from "./types.ts";
 
-export interface Joined {
+export interface MeshMembership {
   readonly mesh: Mesh;
   readonly runtime: FullRuntime;
   readonly transport: Transport;
@@ -20,7 +20,7 @@ export interface Joined {
   readonly leaving: CancelSource;
 }
 
-export async function join(service: string, { consul = {} }: AgentOption): Promise<Joined> {
+export async function joinMesh(service: string, { consul = {} }: AgentOption): Promise<MeshMembership> {
   if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
   const transport = createTransport(typeof consul === "string" ? { address: consul } : consul);
   // Bun differs from Node only in ports that are not used here.
@@ -30,17 +30,17 @@ export async function join(service: string, { consul = {} }: AgentOption): Promi
   const leaving = new CancelSource();
   try {
     // A watch would outlive a wrong address or token, and the caller would not learn the reason.
-    await link.ask({ method: "GET", path: leafPath(service) });
+    await link.send({ method: "GET", path: leafPath(service) });
     const mesh = await withTimeout(runtime.clock, transport.timeout, Mesh.join({ ...runtime, link }, service, leaving));
     return { mesh, runtime, transport, leaving };
   } catch (error) {
     leaving.abort();
-    throw failure(`Cannot get the certificates of "${service}"`, error);
+    throw toConsulError(`Cannot get the certificates of "${service}"`, error);
   }
 }
 
 /** Users of the client meet only one class of errors. */
-export function failure(attempt: string, cause: unknown): ConsulError {
+export function toConsulError(attempt: string, cause: unknown): ConsulError {
   return cause instanceof ConsulError ? cause : new ConsulError("unavailable", `${attempt}: ${messageOf(cause)}`, { cause });
 }
 
@@ -48,7 +48,7 @@ function linkOver(transport: Transport): AgentLink {
   const encoded = (path: string): string => pathTo("", path);
   return {
     report: transport.report,
-    ask: async ({ path, ...rest }) => transport.send(encoded(path), { ...rest, repeatable: true }),
+    send: async ({ path, ...rest }) => transport.send(encoded(path), { ...rest, repeatable: true }),
     async *watch(path, cancel) {
       const watching = new AbortController();
       const end = abortWith(cancel, watching);

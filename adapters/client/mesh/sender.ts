@@ -2,11 +2,11 @@
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { ClientOptions } from "../client.ts";
 import { isTemporary } from "../errors.ts";
-import { within } from "../waiting.ts";
+import { waitAtMost } from "../waiting.ts";
 import type { MeshSender } from "../fetch/sending.ts";
 import { ConnectionPool } from "../../shared/http-pool.ts";
 import { idlePerInstanceMax, send } from "./connect.ts";
-import { join, type Joined } from "./join.ts";
+import { joinMesh, type MeshMembership } from "./join.ts";
 
 const poolsMax = 256;
 /** After a rest, a call waits this long for new certificates, and then uses the last ones. */
@@ -18,12 +18,12 @@ export function createMeshSender(as: string, consul: ClientOptions): MeshSender 
   const pools = new Map<string, ConnectionPool>();
   /** Requests outlive the watches of the certificates. */
   const leaving = new CancelSource();
-  let joining: Promise<Joined> | undefined;
-  let ready: Promise<Joined> | undefined;
-  let last: Joined | undefined;
+  let joining: Promise<MeshMembership> | undefined;
+  let ready: Promise<MeshMembership> | undefined;
+  let last: MeshMembership | undefined;
 
-  function rejoin(): Promise<Joined> {
-    const attempt = join(as, { consul });
+  function rejoin(): Promise<MeshMembership> {
+    const attempt = joinMesh(as, { consul });
     joining = attempt;
     const outcome = attempt.then(
       // After `rest`, nothing renews these certificates, so they must not replace newer ones.
@@ -36,13 +36,13 @@ export function createMeshSender(as: string, consul: ClientOptions): MeshSender 
       },
     );
     const previous = last;
-    return previous ? within(outcome, refreshWaitMax).then((joined) => joined ?? previous) : outcome;
+    return previous ? waitAtMost(outcome, refreshWaitMax).then((joined) => joined ?? previous) : outcome;
   }
   function clearPools(): void {
     for (const pool of pools.values()) pool.clear();
     pools.clear();
   }
-  function poolOf(identity: string, { runtime }: Joined): ConnectionPool {
+  function poolOf(identity: string, { runtime }: MeshMembership): ConnectionPool {
     if (!pools.has(identity)) {
       if (pools.size >= poolsMax) clearPools();
       pools.set(identity, new ConnectionPool(runtime.clock, idlePerInstanceMax));

@@ -7,7 +7,7 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { ConsulError } from "../errors.ts";
 import { register } from "../register.ts";
 import type { Transport } from "../transport.ts";
-import { failure, join, type Joined } from "./join.ts";
+import { toConsulError, joinMesh, type MeshMembership } from "./join.ts";
 import type { Caller, Handler, ServeOptions, Server } from "./types.ts";
 
 const closeTimeMax: Millis = 5_000;
@@ -15,7 +15,7 @@ const limits = { headerBytesMax: 64 * 1024, connectionsPerClientMax: () => 4096 
 
 export async function openServer(name: string, handler: Handler, options: ServeOptions): Promise<Server> {
   const { address, bind = address ?? "0.0.0.0", bodyBytesMax } = options;
-  const joined = await join(name, options);
+  const joined = await joinMesh(name, options);
   let listener: HttpListener | undefined;
   const stop = async (): Promise<void> => {
     joined.leaving.abort();
@@ -35,7 +35,7 @@ export async function openServer(name: string, handler: Handler, options: ServeO
     return { id: registration.id, port, close, [Symbol.asyncDispose]: close };
   } catch (error) {
     await stop();
-    throw failure(`Cannot serve "${name}"`, error);
+    throw toConsulError(`Cannot serve "${name}"`, error);
   }
 }
 
@@ -43,14 +43,14 @@ export async function openServer(name: string, handler: Handler, options: ServeO
  * Authorizes each request, so that a kept connection does not outlive a denial. That comes before
  * the body, so that a denied caller cannot fill the memory.
  */
-function guarded({ mesh, transport }: Joined, handler: Handler): Pick<HttpServeOptions, "refusal" | "fetch"> {
+function guarded({ mesh, transport }: MeshMembership, handler: Handler): Pick<HttpServeOptions, "checkPeer" | "fetch"> {
   const allowed = new WeakMap<PeerCertificate, Caller>();
   const fail = (error: unknown, status: number, text: string, headers = {}): Response => {
     transport.report(error);
     return new Response(text, { status, headers });
   };
   return {
-    async refusal(peer) {
+    async checkPeer(peer) {
       try {
         const { caller, isAllowed } = await mesh.authorize(peer);
         const { service, datacenter } = caller;

@@ -64,7 +64,7 @@ export interface ClusterHandle {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-interface Shared {
+interface ClusterContext {
   readonly preset: Preset;
   readonly options: CreateClusterOptions;
   readonly clock: Clock;
@@ -83,7 +83,7 @@ export async function createEmbeddedCluster(preset: Preset, options: CreateClust
     throw new AgentError("config-invalid", { message });
   }
   const { clock } = preset.createRuntime({ logSink() {}, logLevel: "error" });
-  const shared: Shared = {
+  const context: ClusterContext = {
     preset,
     options,
     clock,
@@ -92,25 +92,25 @@ export async function createEmbeddedCluster(preset: Preset, options: CreateClust
     running: new Set(),
     isStopped: false,
   };
-  const all = async (act: (member: ClusterMember) => Promise<void>) => void (await Promise.all(shared.members.map(act)));
+  const all = async (act: (member: ClusterMember) => Promise<void>) => void (await Promise.all(context.members.map(act)));
   const stop = (): Promise<void> => {
-    shared.isStopped = true;
-    shared.network.healAll(); // an agent that stops waits for its calls
-    return all((member) => member.stop()).finally(() => shared.network.close());
+    context.isStopped = true;
+    context.network.healAll(); // an agent that stops waits for its calls
+    return all((member) => member.stop()).finally(() => context.network.close());
   };
   try {
-    for (let number = 1; number <= servers; number++) await addMember(shared, `server-${number}`, { bootstrap_expect: servers });
-    await leaderOf(shared);
-    for (let number = 1; number <= clients; number++) await addMember(shared, `client-${number}`, { server: false });
+    for (let number = 1; number <= servers; number++) await addMember(context, `server-${number}`, { bootstrap_expect: servers });
+    await leaderOf(context);
+    for (let number = 1; number <= clients; number++) await addMember(context, `client-${number}`, { server: false });
     await all((member) => member.ready());
   } catch (error) {
     await stop().catch(() => undefined); // the first error says more
     throw error;
   }
   return {
-    servers: shared.members.slice(0, servers),
-    clients: shared.members.slice(servers),
-    leader: () => leaderOf(shared),
+    servers: context.members.slice(0, servers),
+    clients: context.members.slice(servers),
+    leader: () => leaderOf(context),
     heal: () => all((member) => member.heal()),
     stop,
     [Symbol.asyncDispose]: stop,
@@ -119,8 +119,8 @@ export async function createEmbeddedCluster(preset: Preset, options: CreateClust
 
 const addressOf = (member: ClusterMember): string => member.config.advertiseAddr;
 
-async function addMember(shared: Shared, name: string, role: object): Promise<void> {
-  const { preset, options, network, running } = shared;
+async function addMember(context: ClusterContext, name: string, role: object): Promise<void> {
+  const { preset, options, network, running } = context;
   const machine = network.add(name);
   const { address } = machine;
   const { config = {}, plugins = [], log } = options;
@@ -149,7 +149,7 @@ async function addMember(shared: Shared, name: string, role: object): Promise<vo
     return end();
   });
   const restart = async (): Promise<void> => {
-    if (shared.isStopped)
+    if (context.isStopped)
       throw new AgentError("bad-request", { message: `${name} cannot restart, because its cluster has stopped` });
     await kill();
     network.restart(machine);
@@ -178,7 +178,7 @@ async function addMember(shared: Shared, name: string, role: object): Promise<vo
     },
   };
   const member: ClusterMember = Object.assign(copyFields({}, agent), own);
-  shared.members.push(member);
+  context.members.push(member);
   running.add(member);
 }
 
@@ -200,18 +200,18 @@ const copyFields = (target: object, agent: AgentHandle): AgentHandle =>
   Object.defineProperties(target, Object.getOwnPropertyDescriptors(agent)) as AgentHandle;
 
 /** A leader that was cut off still believes in itself for a while, so a write has to prove it. */
-async function leaderOf({ clock, running }: Shared): Promise<ClusterMember> {
+async function leaderOf({ clock, running }: ClusterContext): Promise<ClusterMember> {
   const deadline = clock.monotonic() + leaderWaitMax;
-  const asked = new Set<ClusterMember>();
+  const pending = new Set<ClusterMember>();
   let proven: ClusterMember | undefined;
-  const ask = async (member: ClusterMember): Promise<void> => {
-    asked.add(member);
+  const probe = async (member: ClusterMember): Promise<void> => {
+    pending.add(member);
     const [{ status }] = await Promise.allSettled([member.store.write({ kind: "barrier" })]);
     if (status === "fulfilled" && member.cluster.isLeader()) proven = member;
-    asked.delete(member);
+    pending.delete(member);
   };
   while (running.size > 0 && clock.monotonic() < deadline) {
-    for (const member of running) if (member.cluster.isLeader() && !asked.has(member)) void ask(member);
+    for (const member of running) if (member.cluster.isLeader() && !pending.has(member)) void probe(member);
     await new Promise<void>((resolve) => void clock.after(leaderLookInterval, resolve));
     if (proven !== undefined) return proven;
   }

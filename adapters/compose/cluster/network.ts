@@ -40,7 +40,7 @@ export class MemoryNetwork {
       name,
       address: `127.83.0.${this.#hosts.length + 1}`,
       up: true,
-      life: 1,
+      bootId: 1,
       get now() {
         return clock.monotonic();
       },

@@ -16,29 +16,29 @@ const errorLengthMax = 1000;
 /** After this many failures of one kind, only the 16th, the 32nd and so on are logged. */
 const reportsInFull = 8;
 
-/** `problem` continues the sentence "Plugin …". */
-export type Report = (plugin: string, problem: string, error: unknown) => void;
+/** `reason` continues the sentence "Plugin …". */
+export type ErrorReporter = (plugin: string, reason: string, error: unknown) => void;
 
-export function reporter(logger: Logger): Report {
+export function createErrorReporter(logger: Logger): ErrorReporter {
   const counts = new Map<string, number>();
-  return (plugin, problem, error) => {
-    const times = (counts.get(plugin + problem) ?? 0) + 1;
-    counts.set(plugin + problem, times);
+  return (plugin, reason, error) => {
+    const times = (counts.get(plugin + reason) ?? 0) + 1;
+    counts.set(plugin + reason, times);
     if (times > reportsInFull && !Number.isInteger(Math.log2(times))) return;
-    logger.log("error", `Plugin ${problem}`, { plugin, error: describe(error), ...(times > 1 ? { times } : {}) });
+    logger.log("error", `Plugin ${reason}`, { plugin, error: describeThrown(error), ...(times > 1 ? { times } : {}) });
   };
 }
 
 /** Returns a plugin whose setup, start and stop always succeed in time. `config` is its section. */
-export function guarded(plugin: AnyPlugin, config: unknown, report: Report): AnyPlugin {
+export function guardPlugin(plugin: AnyPlugin, config: unknown, report: ErrorReporter): AnyPlugin {
   const { name } = plugin;
   return {
     name,
     setup(context) {
-      const attempt = (problem: string, limit: Millis, work: () => Promise<unknown>): Promise<void> =>
+      const attempt = (reason: string, limit: Millis, work: () => Promise<unknown>): Promise<void> =>
         withTimeout(context.runtime.clock, limit, work()).then(
           () => {},
-          (error: unknown) => report(name, problem, error),
+          (error: unknown) => report(name, reason, error),
         );
       try {
         // The leader reconciles no members while it waits for a routine.
@@ -53,10 +53,10 @@ export function guarded(plugin: AnyPlugin, config: unknown, report: Report): Any
           point.name === leaderRoutines.name
             ? context.extend(leaderRoutines, bounded(extension as LeaderRoutine))
             : context.extend(point, extension);
-        const life = setUp(plugin, { ...context, config, extend }, report);
+        const lifecycle = setUp(plugin, { ...context, config, extend }, report);
         return {
-          start: () => attempt("failed to start", startTimeMax, async () => life?.start?.()),
-          stop: (deadline) => attempt("failed to stop", deadline + stopGrace, async () => life?.stop?.(deadline)),
+          start: () => attempt("failed to start", startTimeMax, async () => lifecycle?.start?.()),
+          stop: (deadline) => attempt("failed to stop", deadline + stopGrace, async () => lifecycle?.stop?.(deadline)),
         };
       } catch (error) {
         return report(name, "failed in setup, and is left out", error);
@@ -66,10 +66,10 @@ export function guarded(plugin: AnyPlugin, config: unknown, report: Report): Any
 }
 
 /** Holds all registrations back until `setup` has returned, so that a failure leaves none. */
-function setUp(plugin: AnyPlugin, context: PluginContext<unknown>, report: Report): Lifecycle | undefined {
+function setUp(plugin: AnyPlugin, context: PluginContext<unknown>, report: ErrorReporter): Lifecycle | undefined {
   let held: (() => void)[] | undefined = [];
   const register = (act: () => void): void => void (held === undefined ? act() : held.push(act));
-  const life = setUpAtOnce(plugin, {
+  const lifecycle = setUpSync(plugin, {
     ...context,
     hooks: guardedHooks(plugin.name, context.hooks, register, report),
     extend(point, extension) {
@@ -79,20 +79,20 @@ function setUp(plugin: AnyPlugin, context: PluginContext<unknown>, report: Repor
   });
   for (const act of held) act();
   held = undefined;
-  return life;
+  return lifecycle;
 }
 
 /** Calls `setup`, and throws if that is async. */
-export function setUpAtOnce(plugin: AnyPlugin, context: PluginContext<unknown>): Lifecycle | undefined {
-  const life = plugin.setup(context);
-  if (life instanceof Promise) {
-    life.catch(() => {}); // the error below says more
+export function setUpSync(plugin: AnyPlugin, context: PluginContext<unknown>): Lifecycle | undefined {
+  const lifecycle = plugin.setup(context);
+  if (lifecycle instanceof Promise) {
+    lifecycle.catch(() => {}); // the error below says more
     throw new Error("setup must not be async. Return { async start() {…} } for work that waits");
   }
-  return life ?? undefined;
+  return lifecycle ?? undefined;
 }
 
-function guardedHooks(plugin: string, hooks: Hooks, register: (act: () => void) => void, report: Report): Hooks {
+function guardedHooks(plugin: string, hooks: Hooks, register: (act: () => void) => void, report: ErrorReporter): Hooks {
   return {
     ...hooks,
     onNotify: (hook, listener) =>
@@ -123,7 +123,7 @@ function guardedHooks(plugin: string, hooks: Hooks, register: (act: () => void) 
 }
 
 /** One bounded line for any value that was thrown. */
-export function describe(error: unknown): string {
+export function describeThrown(error: unknown): string {
   try {
     return oneLine(messageOf(error), errorLengthMax);
   } catch {

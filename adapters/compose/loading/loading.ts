@@ -18,7 +18,7 @@ import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { asPlugin } from "./forms.ts";
-import { describe, guarded, reporter } from "./guard.ts";
+import { describeThrown, guardPlugin, createErrorReporter } from "./guard.ts";
 import { findModule, importDefault } from "./modules.ts";
 import { catchUncaught } from "./uncaught.ts";
 import { trustedPath } from "./trust.ts";
@@ -52,7 +52,7 @@ export async function loadForAgent(
   options: Loading & { readonly ownsProcess: boolean },
 ): Promise<readonly AnyPlugin[]> {
   const logger = options.runtime.logger.child("agent");
-  const report = reporter(logger);
+  const report = createErrorReporter(logger);
   const found = await findAll(entries);
   const names = new Map(found.map(({ file }) => [file, file]));
   if (options.ownsProcess) catchUncaught(names, report);
@@ -61,7 +61,7 @@ export async function loadForAgent(
     names.set(file, plugin.name);
     logger.log("info", "Loaded plugin", { plugin: plugin.name, file });
   }
-  return [...options.others, ...[...loaded.values()].map(({ plugin, config }) => guarded(plugin, config, report))];
+  return [...options.others, ...[...loaded.values()].map(({ plugin, config }) => guardPlugin(plugin, config, report))];
 }
 
 /** Rejects with `config-invalid` for a mistake in a plugin's code, too: a person sees it. */
@@ -99,7 +99,7 @@ async function importAll(
     try {
       plugin = asPlugin(await withTimeout(runtime.clock, importTimeMax, importDefault(file)));
       requireCapabilities(plugin, runtime);
-      requirePlace(plugin, names);
+      requireLoadOrder(plugin, names);
     } catch (error) {
       onFailure(file, error);
       continue;
@@ -110,7 +110,7 @@ async function importAll(
   return loaded;
 }
 
-function requirePlace({ name, after = [] }: AnyPlugin, earlier: ReadonlySet<string>): void {
+function requireLoadOrder({ name, after = [] }: AnyPlugin, earlier: ReadonlySet<string>): void {
   if (earlier.has(name)) throw new Error(`another plugin is named "${name}". Give this one another name`);
   const missing = after.find((other) => !earlier.has(other));
   if (missing !== undefined) throw new Error(`it must start after "${missing}". Load that plugin first`);
@@ -128,5 +128,5 @@ function readSection({ name, config }: AnyPlugin, section: Found["section"]): un
 }
 
 function refuse(plugin: string, cause: unknown): never {
-  throw new AgentError("config-invalid", { message: `plugin ${plugin}: ${describe(cause)}`, cause });
+  throw new AgentError("config-invalid", { message: `plugin ${plugin}: ${describeThrown(cause)}`, cause });
 }

@@ -3,7 +3,7 @@ import { lstat, readFile, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { PluginEntry } from "../../../core/config/plugins.ts";
-import { filesOf } from "./uncaught.ts";
+import { stackFilesOf } from "./uncaught.ts";
 import { trustedPath } from "./trust.ts";
 
 /** Gives an absolute path. A name without "./" is a file or, failing that, a package. */
@@ -17,23 +17,23 @@ export async function findModule({ module, namedIn }: PluginEntry): Promise<stri
   const isPath = module.startsWith(".") || isAbsolute(module);
   const main = isPath && !found?.isDirectory() ? undefined : (await import("./compiler.ts")).findPackage(module, folder);
   if (main !== undefined) {
-    await requireTrustedLookup(isPath ? [path, join(path, "package.json")] : placesOfPackage(module, folder));
+    await requireTrustedLookup(isPath ? [path, join(path, "package.json")] : lookupPathsOf(module, folder));
     return main;
   }
   throw new Error(`there is no file ${path}${isPath ? "" : `, and no such package is installed in ${folder} or above it`}`);
 }
 
 /** The entries that decide which file the name of a package stands for. */
-function placesOfPackage(module: string, folder: string): readonly string[] {
+function lookupPathsOf(module: string, folder: string): readonly string[] {
   const name = /^(?:@[^/]*\/)?[^/]*/.exec(module)?.[0] ?? module;
   const installed = join(folder, "node_modules", name);
   const here = [join(folder, "package.json"), join(folder, "node_modules"), installed, join(installed, "package.json")];
-  return dirname(folder) === folder ? here : [...here, ...placesOfPackage(module, dirname(folder))];
+  return dirname(folder) === folder ? here : [...here, ...lookupPathsOf(module, dirname(folder))];
 }
 
 /** Another user's link or package.json, as in /tmp/node_modules, could name a script of root's. */
-async function requireTrustedLookup(places: readonly string[]): Promise<void> {
-  for (const place of places) if (await lstat(place).catch(() => undefined)) await trustedPath(place);
+async function requireTrustedLookup(paths: readonly string[]): Promise<void> {
+  for (const path of paths) if (await lstat(path).catch(() => undefined)) await trustedPath(path);
 }
 
 const importsMoreThanBuiltIns = /\b(?:from|import)[\s(]*["'](?!node:)/;
@@ -45,7 +45,7 @@ export async function importDefault(file: string): Promise<unknown> {
   const isPlain = file.endsWith(".mjs") && !importsMoreThanBuiltIns.test(source);
   // A single executable of Node cannot import files, and each version says so in other words. The
   // compiler also names the line of a syntax error. A module that has run must not run again.
-  const retried = (error: unknown) => (filesOf(error).includes(file) ? Promise.reject(error) : compiled());
+  const retried = (error: unknown) => (stackFilesOf(error).includes(file) ? Promise.reject(error) : compiled());
   const exported = await (isPlain ? import(pathToFileURL(file).href).catch(retried) : compiled());
   return exported?.default ?? exported;
 }

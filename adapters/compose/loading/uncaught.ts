@@ -7,13 +7,13 @@
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { AgentError } from "../../../core/types/errors.ts";
-import type { Report } from "./guard.ts";
+import type { ErrorReporter } from "./guard.ts";
 
 /** `names` has the name of each plugin by its file. It is read at each error. */
-export function catchUncaught(names: ReadonlyMap<string, string>, report: Report): void {
-  const ourFolder = dirname(filesOf(new Error("here"))[0] ?? "");
+export function catchUncaught(names: ReadonlyMap<string, string>, report: ErrorReporter): void {
+  const ourFolder = dirname(stackFilesOf(new Error("here"))[0] ?? "");
   const caught = (error: unknown): void => {
-    const files = filesOf(error);
+    const files = stackFilesOf(error);
     const name = files.map((file) => names.get(file)).find(Boolean);
     // An AgentError is an expected answer to a call, which a plugin may have forgotten to await.
     if (name === undefined && files[0] !== undefined && dirname(files[0]) === ourFolder && !(error instanceof AgentError)) {
@@ -27,7 +27,7 @@ export function catchUncaught(names: ReadonlyMap<string, string>, report: Report
 }
 
 /** The files in the stack, innermost first, without the runtime's own. */
-export function filesOf(error: unknown): readonly string[] {
+export function stackFilesOf(error: unknown): readonly string[] {
   try {
     return [...((error as Error).stack ?? "").matchAll(/^\s+at (?:async )?(?:.*? \()?(.+?):\d+(?::\d+)?\)?$/gm)]
       .map(([, file = ""]) => (file.startsWith("file:") ? fileURLToPath(file) : file))

@@ -6,7 +6,7 @@ import { GrowingBytes } from "./growing-bytes.ts";
 import type { RequestHead } from "./head.ts";
 
 /** Most bytes of a body that are read before the handler asks for the body. */
-const unaskedBytesMax = 65_536;
+const readAheadBytesMax = 65_536;
 /**
  * Most bytes of a body that are read and dropped after the answer, so that the connection can go
  * on. The same as in Go.
@@ -50,7 +50,7 @@ export class RequestBody {
   /** Bytes still to come, if the body has a length. Otherwise 0. */
   #left: number;
   #awaitsContinue: boolean;
-  #state: "unasked" | "asked" | "dropped" = "unasked";
+  #state: "unrequested" | "requested" | "dropped" = "unrequested";
   #bytesMax = 0;
   #failure: AgentError | undefined;
   #waiter: { readonly resolve: (body: Bytes) => void; readonly reject: (error: Error) => void } | undefined;
@@ -69,7 +69,7 @@ export class RequestBody {
 
   /** True while the client must wait, because the handler has not asked for the body yet. */
   get isFull(): boolean {
-    return this.#state === "unasked" && this.#bytes.length >= unaskedBytesMax;
+    return this.#state === "unrequested" && this.#bytes.length >= readAheadBytesMax;
   }
 
   /** True if reading the rest costs less than a new connection. */
@@ -95,8 +95,8 @@ export class RequestBody {
    */
   read(bytesMax: number): Promise<Bytes> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    if (this.#bytes.length + this.#left > bytesMax) return Promise.reject(tooLarge(bytesMax));
-    this.#state = "asked";
+    if (this.#bytes.length + this.#left > bytesMax) return Promise.reject(bodyTooLargeError(bytesMax));
+    this.#state = "requested";
     this.#bytesMax = bytesMax;
     if (this.#awaitsContinue) {
       this.#awaitsContinue = false;
@@ -130,7 +130,8 @@ export class RequestBody {
 
   readonly #take = (data: Bytes): void => {
     if (this.#state === "dropped") return;
-    if (this.#state === "asked" && this.#bytes.length + data.length > this.#bytesMax) this.#fail(tooLarge(this.#bytesMax));
+    if (this.#state === "requested" && this.#bytes.length + data.length > this.#bytesMax)
+      this.#fail(bodyTooLargeError(this.#bytesMax));
     else this.#bytes.add(data, this.#left >= data.length ? this.#bytes.length + this.#left : undefined);
   };
 
@@ -153,6 +154,6 @@ export class RequestBody {
   }
 }
 
-export function tooLarge(bytesMax: number): AgentError {
+export function bodyTooLargeError(bytesMax: number): AgentError {
   return new AgentError("too-large", { message: `Request body too large, max allowed is ${bytesMax} bytes` });
 }

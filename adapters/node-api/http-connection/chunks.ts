@@ -11,7 +11,7 @@ const sizeDigitsMax = 13;
 
 const [tab, lineFeed, carriageReturn, space, semicolon] = [9, 10, 13, 32, 59];
 
-type Place =
+type ParserState =
   | "size"
   /** Blanks between the size and a semicolon. */
   | "blank"
@@ -35,13 +35,13 @@ type Place =
  * not, which would let a client hide a request in an extension.
  */
 export class ChunkReader {
-  #place: Place = "size";
+  #state: ParserState = "size";
   #size = 0;
   #digits = 0;
   #asideBytes = 0;
 
   get ended(): boolean {
-    return this.#place === "ended";
+    return this.#state === "ended";
   }
 
   /**
@@ -50,15 +50,15 @@ export class ChunkReader {
    */
   read(bytes: Bytes, take: (data: Bytes) => void): number {
     let at = 0;
-    while (at < bytes.length && this.#place !== "ended") {
-      if (this.#place === "data") {
+    while (at < bytes.length && this.#state !== "ended") {
+      if (this.#state === "data") {
         const data = bytes.subarray(at, at + this.#size);
         take(data);
         this.#size -= data.length;
         at += data.length;
-        if (this.#size === 0) this.#place = "data-end";
+        if (this.#size === 0) this.#state = "data-end";
       } else {
-        this.#place = this.#after(bytes[at] as number);
+        this.#state = this.#after(bytes[at] as number);
         at++;
       }
     }
@@ -66,8 +66,8 @@ export class ChunkReader {
   }
 
   /** Where the reader is after this byte. */
-  #after(byte: number): Place {
-    switch (this.#place) {
+  #after(byte: number): ParserState {
+    switch (this.#state) {
       case "size":
         return this.#afterSize(byte);
       case "blank":
@@ -93,7 +93,7 @@ export class ChunkReader {
     }
   }
 
-  #afterSize(byte: number): Place {
+  #afterSize(byte: number): ParserState {
     const digit = digitOf(byte);
     if (digit !== undefined) {
       this.#size = this.#size * 16 + digit;
@@ -109,20 +109,20 @@ export class ChunkReader {
   }
 
   /** A text that means nothing here goes on up to CR. */
-  #afterText(byte: number, here: Place, end: Place): Place {
+  #afterText(byte: number, here: ParserState, end: ParserState): ParserState {
     if (byte === carriageReturn) return end;
     if ((byte < space && byte !== tab) || byte === 127) throw malformed();
     return this.#aside(here);
   }
 
-  #aside(here: Place): Place {
+  #aside(here: ParserState): ParserState {
     this.#asideBytes++;
     if (this.#asideBytes > asideBytesMax) throw malformed();
     return here;
   }
 }
 
-function expect(byte: number, expected: number, next: Place): Place {
+function expect(byte: number, expected: number, next: ParserState): ParserState {
   if (byte !== expected) throw malformed();
   return next;
 }

@@ -10,7 +10,7 @@ import type { Client } from "./http-connection.ts";
  */
 const requestBytesMax = 268_435_456;
 /** HTTP needs no credentials to connect, so it leaves the rest of the slots to other ports. */
-const placesShareMax = 31 / 32;
+const slotsShareMax = 31 / 32;
 
 /**
  * Most memory for the answers that one client has not read from its streams of HTTP/2. In HTTP/1.1,
@@ -19,7 +19,7 @@ const placesShareMax = 31 / 32;
 const unsentBytesMax = 134_217_728;
 
 /** Counts each body once, because the readers of one query share it. */
-class UnsentAnswers {
+class UnsentResponses {
   readonly #readers = new Map<Bytes, number>();
   #bytes = 0;
 
@@ -41,20 +41,20 @@ class UnsentAnswers {
 
 /** A connection's part in what its client has. */
 export interface AdmittedClient extends Client {
-  readonly unsent: UnsentAnswers;
+  readonly unsent: UnsentResponses;
   /** Must be called once, when the connection has ended. */
   left(): void;
 }
 
 /** The slots that connections at all ports share. */
 interface SharedSlots extends Pick<FairSemaphore, "take" | "leave"> {
-  readonly placesMax: number;
+  readonly slotsMax: number;
 }
 
 interface Usage {
   connections: number;
   readonly allowance: ByteAllowance;
-  readonly unsent: UnsentAnswers;
+  readonly unsent: UnsentResponses;
 }
 
 /**
@@ -78,8 +78,8 @@ export class Clients {
    */
   admit(address: Address, connectionsMax: number): AdmittedClient | undefined {
     const { host } = address;
-    const usage = this.#usages.get(host) ?? { connections: 0, allowance: this.#budget.share(), unsent: new UnsentAnswers() };
-    const isFull = this.#connections >= placesShareMax * this.#admission.placesMax;
+    const usage = this.#usages.get(host) ?? { connections: 0, allowance: this.#budget.share(), unsent: new UnsentResponses() };
+    const isFull = this.#connections >= slotsShareMax * this.#admission.slotsMax;
     if (isFull || (host !== "" && usage.connections >= connectionsMax) || !this.#admission.take(host)) return undefined;
     usage.connections++;
     this.#connections++;

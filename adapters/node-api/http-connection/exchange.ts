@@ -12,19 +12,26 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { isBodiless } from "../../shared/http-status.ts";
 import { type BodySource, type Framing, RequestBody } from "./body.ts";
 import type { AdmittedClient } from "./clients.ts";
-import type { FetchAnswer, PiecesReader } from "./fetch.ts";
-import { type ParseFailure, readHead, refusal } from "./grammar.ts";
+import type { FetchResponse, BodyStreamReader } from "./fetch.ts";
+import { type ParseFailure, readHead, parseFailure } from "./grammar.ts";
 import { headerIn, type RequestHead } from "./head.ts";
-import { answerOfServer, type ConnectionOwner, internalError, plainText, refusalFor, type Timed } from "./http-connection.ts";
+import {
+  serverWideResponse,
+  type ConnectionOwner,
+  internalError,
+  plainTextHeaders,
+  parseFailureOf,
+  type TimeoutTarget,
+} from "./http-connection.ts";
 import { IncomingRequest } from "./request.ts";
 
 /** These are about a connection of HTTP/1.1, and must not be sent in HTTP/2. */
 const hopByHop: ReadonlySet<string> = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
 
-const tooMuchUnread = refusal(429, "this client has not read its earlier responses");
+const tooMuchUnread = parseFailure(429, "this client has not read its earlier responses");
 
 /** One request and its answer. */
-export class Exchange implements BodySource, Timed {
+export class Exchange implements BodySource, TimeoutTarget {
   since: Millis;
   /** The handler has asked for "Connection: close". */
   closesConnection = false;
@@ -34,7 +41,7 @@ export class Exchange implements BodySource, Timed {
   /** The body while it is arriving. */
   #body: RequestBody | undefined;
   #whenWanted: (() => void) | undefined;
-  #isAnswering = false;
+  #isResponding = false;
   #isWriting = false;
 
   constructor(owner: ConnectionOwner, stream: Http2ServerStream, client: AdmittedClient) {
@@ -44,8 +51,8 @@ export class Exchange implements BodySource, Timed {
     this.since = owner.now();
   }
 
-  get waitsFor(): Timed["waitsFor"] {
-    return this.#isWriting ? "write" : this.#body === undefined ? "answer" : "body";
+  get waitsFor(): TimeoutTarget["waitsFor"] {
+    return this.#isWriting ? "write" : this.#body === undefined ? "response" : "body";
   }
 
   destroy(): void {
@@ -66,15 +73,15 @@ export class Exchange implements BodySource, Timed {
     const head = headOf(this.#stream.headers, this.#owner.headerBytesMax);
     if ("reason" in head) return this.refuse(head);
     // A few compressed bytes can stand for long headers.
-    if (!allowance.take(head.length)) return this.refuse(refusal(429, "too many concurrent requests from this client"));
+    if (!allowance.take(head.length)) return this.refuse(parseFailure(429, "too many concurrent requests from this client"));
     const request = new IncomingRequest(head, this.#client.address, this.#bodyOf(head));
     this.#stream.cancel.addEventListener("abort", () => request.clientGone());
     try {
-      const answer = await this.#ask(head, request).catch((error: unknown) => this.#failure(error));
-      const whole = answer.body instanceof Uint8Array ? answer.body : undefined;
-      if (whole === undefined) await this.#send(answer, head.method === "HEAD");
+      const response = await this.#dispatch(head, request).catch((error: unknown) => this.#failure(error));
+      const whole = response.body instanceof Uint8Array ? response.body : undefined;
+      if (whole === undefined) await this.#send(response, head.method === "HEAD");
       else if (!this.#client.unsent.hold(whole)) await this.refuse(tooMuchUnread);
-      else await this.#send(answer, head.method === "HEAD").finally(() => this.#client.unsent.release(whole));
+      else await this.#send(response, head.method === "HEAD").finally(() => this.#client.unsent.release(whole));
     } catch (error) {
       this.#failure(error);
     } finally {
@@ -84,11 +91,11 @@ export class Exchange implements BodySource, Timed {
   }
 
   refuse({ status, body }: Omit<ParseFailure, "reason">): Promise<void> {
-    return this.#send({ status, headers: plainText, body: utf8(body) }, false);
+    return this.#send({ status, headers: plainTextHeaders, body: utf8(body) }, false);
   }
 
-  async #ask(head: RequestHead, request: IncomingRequest): Promise<FetchAnswer> {
-    const direct = await (answerOfServer(head) ?? this.#owner.direct(request));
+  async #dispatch(head: RequestHead, request: IncomingRequest): Promise<FetchResponse> {
+    const direct = await (serverWideResponse(head) ?? this.#owner.direct(request));
     if (direct === undefined) return this.#owner.fetch(request);
     return direct.stream === undefined ? direct : { ...direct, body: direct.stream.getReader() };
   }
@@ -105,7 +112,7 @@ export class Exchange implements BodySource, Timed {
     this.#body = body;
     // A refusal ends the stream, and that ends the handler.
     this.#receive(body, framing, head)
-      .catch((error: unknown) => (this.#stream.cancel.aborted ? undefined : this.refuse(refusalFor(error))))
+      .catch((error: unknown) => (this.#stream.cancel.aborted ? undefined : this.refuse(parseFailureOf(error))))
       .catch(() => this.destroy());
     return body;
   }
@@ -129,14 +136,14 @@ export class Exchange implements BodySource, Timed {
     this.#body = undefined;
   }
 
-  async #send({ status, headers, body, closes }: FetchAnswer, isHead: boolean): Promise<void> {
+  async #send({ status, headers, body, closes }: FetchResponse, isHead: boolean): Promise<void> {
     const stream = this.#stream;
     const isWhole = body instanceof Uint8Array;
-    const isFirst = !this.#isAnswering;
+    const isFirst = !this.#isResponding;
     const hasBody = isFirst && !isHead && !isBodiless(status) && !(isWhole && body.length === 0);
     if (!isWhole && !hasBody) await body.cancel();
     if (!isFirst) return;
-    this.#isAnswering = true;
+    this.#isResponding = true;
     this.closesConnection = closes === true;
     const length = isWhole && !isBodiless(status) ? ["content-length", String(body.length)] : [];
     stream.respond([":status", String(status), ...endToEnd(headers), ...length], hasBody ? "body" : "nothing");
@@ -144,7 +151,7 @@ export class Exchange implements BodySource, Timed {
     await this.#written(stream.end());
   }
 
-  async #sendPieces(body: PiecesReader): Promise<void> {
+  async #sendPieces(body: BodyStreamReader): Promise<void> {
     const stream = this.#stream;
     const { unsent } = this.#client;
     try {
@@ -186,16 +193,16 @@ function headOf(headers: Http2Headers, bytesMax: number): RequestHead | ParseFai
   let lines = "";
   for (let at = 0; at < headers.length; at += 2) {
     const [name, value] = [headers[at] as string, headers[at + 1] as string];
-    if (/[\r\n]/.test(value) || !/^:?[^\r\n:]+$/.test(name) || hopByHop.has(name)) return refusal(400, "invalid header");
+    if (/[\r\n]/.test(value) || !/^:?[^\r\n:]+$/.test(name) || hopByHop.has(name)) return parseFailure(400, "invalid header");
     if (name.startsWith(":")) pseudo.set(name, value);
     else if (name !== "host" || !pseudo.has(":authority")) lines += `${name}: ${value}\r\n`;
-    if (lines.length > bytesMax) return refusal(431);
+    if (lines.length > bytesMax) return parseFailure(431);
   }
   const authority = pseudo.get(":authority");
   const first = `${pseudo.get(":method") ?? ""} ${pseudo.get(":path") ?? authority ?? ""} HTTP/1.1\r\n`;
   const host = authority === undefined ? "" : `host: ${authority}\r\n`;
   const head = readHead(Buffer.from(`${first}${host}${lines}\r\n`, "latin1"), 0, bytesMax);
-  return head === "incomplete" ? refusal(400) : head;
+  return head === "incomplete" ? parseFailure(400) : head;
 }
 
 function endToEnd(headers: readonly string[]): string[] {

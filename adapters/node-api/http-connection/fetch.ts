@@ -3,7 +3,7 @@ import type { PeerCertificate } from "../../../core/ports/streams.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { type Bytes, concat, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { valueIn } from "./head.ts";
+import { trimmedSlice } from "./head.ts";
 import type { IncomingRequest } from "./request.ts";
 
 const bodyBytesMaxDefault = 16_777_216;
@@ -15,27 +15,27 @@ const earlyPiecesMax = 256;
  * An answer of `fetch`. The body is in one piece if it was complete at once; otherwise it is read
  * piece by piece.
  */
-export interface FetchAnswer {
+export interface FetchResponse {
   readonly status: number;
   readonly headers: readonly string[];
-  readonly body: Bytes | PiecesReader;
+  readonly body: Bytes | BodyStreamReader;
   /** The handler has asked for "Connection: close". */
   readonly closes?: boolean;
 }
 
-export type PiecesReader = ReturnType<BodyStream["getReader"]>;
+export type BodyStreamReader = ReturnType<BodyStream["getReader"]>;
 
 /** Calls a web-standard handler with the platform's own Request, and converts its Response. */
-export async function answerByFetch(
-  { fetch, refusal, limits }: HttpServeOptions,
+export async function callFetchHandler(
+  { fetch, checkPeer, limits }: HttpServeOptions,
   scheme: "http" | "https",
   request: IncomingRequest,
   peer?: PeerCertificate,
-): Promise<FetchAnswer> {
+): Promise<FetchResponse> {
   const controller = new AbortController();
   abortWith(request.cancel, { abort: () => controller.abort(request.cancel.reason) });
-  const refused = refusal && (await refusal(peer));
-  if (refused) return answerOf(refused as Response);
+  const refused = checkPeer && (await checkPeer(peer));
+  if (refused) return convertResponse(refused as Response);
   const takesBody = request.method !== "GET" && request.method !== "HEAD";
   const { bodyBytesMax = bodyBytesMaxDefault } = limits;
   let body: Bytes | undefined;
@@ -51,10 +51,10 @@ export async function answerByFetch(
     signal: controller.signal,
     ...(body && { body: body as Uint8Array<ArrayBuffer> }),
   });
-  return answerOf((await fetch(webRequest, request.from, peer)) as Response);
+  return convertResponse((await fetch(webRequest, request.from, peer)) as Response);
 }
 
-async function answerOf(response: Response): Promise<FetchAnswer> {
+async function convertResponse(response: Response): Promise<FetchResponse> {
   const headers: string[] = [];
   response.headers.forEach((value, name) => {
     // These headers are added later, because they depend on whether the body comes whole or in
@@ -70,7 +70,7 @@ async function answerOf(response: Response): Promise<FetchAnswer> {
  * Returns the whole body if it ends early, before the next turn of the event loop. Otherwise
  * returns a reader for its pieces.
  */
-async function bodyOf(stream: ReadableStream<Uint8Array>): Promise<Bytes | PiecesReader> {
+async function bodyOf(stream: ReadableStream<Uint8Array>): Promise<Bytes | BodyStreamReader> {
   const reader = stream.getReader();
   const nextTurn = new Promise<"later">((resolve) => setImmediate(() => resolve("later")));
   const early: Bytes[] = [];
@@ -87,7 +87,7 @@ async function bodyOf(stream: ReadableStream<Uint8Array>): Promise<Bytes | Piece
 
 type Reading = ReturnType<ReadableStreamDefaultReader<Uint8Array>["read"]>;
 
-function piecesOf(early: Bytes[], reading: Reading, reader: ReadableStreamDefaultReader<Uint8Array>): PiecesReader {
+function piecesOf(early: Bytes[], reading: Reading, reader: ReadableStreamDefaultReader<Uint8Array>): BodyStreamReader {
   let pending: Reading | undefined = reading;
   // `read` reports this error, but it may be called much later or never. Until then the error must
   // not count as unhandled.
@@ -110,7 +110,7 @@ function headersOf(lines: string): [string, string][] {
     .slice(0, -1)
     .map((line) => {
       const colon = line.indexOf(":");
-      return [line.slice(0, colon), valueIn(line, colon + 1, line.length)];
+      return [line.slice(0, colon), trimmedSlice(line, colon + 1, line.length)];
     });
 }
 

@@ -14,7 +14,7 @@
  */
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { reasonOf } from "../../shared/http-status.ts";
-import { type RequestHead, valueIn } from "./head.ts";
+import { type RequestHead, trimmedSlice } from "./head.ts";
 
 /** Why a request is not handled at all. The connection ends after this answer. */
 export interface ParseFailure {
@@ -25,15 +25,15 @@ export interface ParseFailure {
 }
 
 /** A refusal in Go's words, such as "400 Bad Request: missing required Host header". */
-export function refusal(status: number, detail = ""): ParseFailure {
+export function parseFailure(status: number, detail = ""): ParseFailure {
   const reason = detail === "" ? reasonOf(status) : `${reasonOf(status)}: ${detail}`;
   return { status, reason, body: `${status} ${reason}` };
 }
 
 const lineFeed = 10;
 const carriageReturn = 13;
-const malformed = refusal(400);
-const unsupportedEncoding: ParseFailure = { ...refusal(501), body: "Unsupported transfer encoding" };
+const malformed = parseFailure(400);
+const unsupportedEncoding: ParseFailure = { ...parseFailure(501), body: "Unsupported transfer encoding" };
 
 const token = /^[-!#$%&'*+.^_`|~0-9A-Za-z]+$/;
 /** The beginning of a request line: a method, or a part of one. */
@@ -53,7 +53,7 @@ const host = /^[-!$%&'()*+,.0-9:;=A-Z[\]_a-z~]*$/;
  */
 export function readHead(bytes: Bytes, searched: number, bytesMax: number): RequestHead | ParseFailure | "incomplete" {
   const end = endOfHead(bytes, searched);
-  if (end > bytesMax || (end < 0 && bytes.length > bytesMax)) return refusal(431);
+  if (end > bytesMax || (end < 0 && bytes.length > bytesMax)) return parseFailure(431);
   if (end >= 0) return parse(latin1(bytes, end));
   // A client that speaks TLS to this port, or sends nonsense, is told at once.
   const line = latin1(bytes, Math.min(bytes.length, 64));
@@ -94,7 +94,7 @@ function parse(text: string): RequestHead | ParseFailure {
     target === undefined
       ? malformed
       : (read.framingFlaw(isOld) ??
-        (major === "1" ? undefined : refusal(400, "unsupported protocol version")) ??
+        (major === "1" ? undefined : parseFailure(400, "unsupported protocol version")) ??
         read.hostFlaw(isOld) ??
         read.textFlaw ??
         read.expectationFlaw(isOld));
@@ -152,9 +152,9 @@ class Fields {
     const colon = line.indexOf(":");
     if (colon < 0 || line.startsWith(" ") || line.startsWith("\t")) return false;
     const name = line.slice(0, colon);
-    const value = valueIn(line, colon + 1, line.length);
-    if (!token.test(name)) this.textFlaw ??= refusal(400, "invalid header name");
-    if (!fieldValue.test(value)) this.textFlaw ??= refusal(400, "invalid header value");
+    const value = trimmedSlice(line, colon + 1, line.length);
+    if (!token.test(name)) this.textFlaw ??= parseFailure(400, "invalid header name");
+    if (!fieldValue.test(value)) this.textFlaw ??= parseFailure(400, "invalid header value");
     switch (name.toLowerCase()) {
       case "transfer-encoding":
         this.#repeatsEncoding = this.encoding !== undefined;
@@ -170,7 +170,7 @@ class Fields {
         break;
       case "connection":
         for (const part of value.toLowerCase().split(",")) {
-          const wish = valueIn(part, 0, part.length);
+          const wish = trimmedSlice(part, 0, part.length);
           this.wishesClose ||= wish === "close";
           this.wishesKeepAlive ||= wish === "keep-alive";
         }
@@ -198,12 +198,12 @@ class Fields {
 
   /** With two hosts, a proxy might have believed the other one. */
   hostFlaw(isOld: boolean): ParseFailure | undefined {
-    if (this.#host === undefined) return isOld ? undefined : refusal(400, "missing required Host header");
-    if (this.#repeatsHost) return refusal(400, "too many Host headers");
-    return host.test(this.#host) ? undefined : refusal(400, "malformed Host header");
+    if (this.#host === undefined) return isOld ? undefined : parseFailure(400, "missing required Host header");
+    if (this.#repeatsHost) return parseFailure(400, "too many Host headers");
+    return host.test(this.#host) ? undefined : parseFailure(400, "malformed Host header");
   }
 
   expectationFlaw(isOld: boolean): ParseFailure | undefined {
-    return isOld || this.expectation === "" || this.expectation === "100-continue" ? undefined : refusal(417);
+    return isOld || this.expectation === "" || this.expectation === "100-continue" ? undefined : parseFailure(417);
   }
 }

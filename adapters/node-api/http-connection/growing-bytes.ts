@@ -1,4 +1,4 @@
-import { type ByteAllowance, HeldBytes } from "../../../core/codec/byte-budget.ts";
+import { type ByteAllowance, ByteReservation } from "../../../core/codec/byte-budget.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 
@@ -9,12 +9,12 @@ const firstBytes = 1024;
  * would otherwise be copied for each of them. It counts against the allowance of the client.
  */
 export class GrowingBytes {
-  readonly #held: HeldBytes;
+  readonly #held: ByteReservation;
   #buffer: Bytes = emptyBytes;
   #length = 0;
 
   constructor(allowance: ByteAllowance) {
-    this.#held = new HeldBytes(allowance, tooMuchHeld);
+    this.#held = new ByteReservation(allowance, tooMuchHeld);
   }
 
   get length(): number {

@@ -29,7 +29,8 @@ export function headerIn(lines: string, name: string): string | undefined {
   for (let at = 0; at < lines.length; ) {
     const end = lines.indexOf("\r", at);
     const colon = at + name.length;
-    if (colon < end && lines.charCodeAt(colon) === colonCode && nameIs(lines, at, name)) return valueIn(lines, colon + 1, end);
+    if (colon < end && lines.charCodeAt(colon) === colonCode && nameIs(lines, at, name))
+      return trimmedSlice(lines, colon + 1, end);
     at = end + 2;
   }
   return undefined;
@@ -39,7 +40,7 @@ export function headerIn(lines: string, name: string): string | undefined {
  * The part of `text` between two positions, without the blanks around it. Only spaces and tabs are
  * blanks in HTTP, whereas `trim` removes much else.
  */
-export function valueIn(text: string, from: number, to: number): string {
+export function trimmedSlice(text: string, from: number, to: number): string {
   let first = from;
   let last = to;
   while (first < last && isBlank(text.charCodeAt(first))) first++;

@@ -8,12 +8,12 @@ import type { SharedTurns } from "../../../core/time/turns.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Batches, BatchMember } from "../../shared/batches.ts";
 import { type BodySource, RequestBody } from "./body.ts";
-import type { FetchAnswer, PiecesReader } from "./fetch.ts";
-import { type ParseFailure, readHead, refusal } from "./grammar.ts";
+import type { FetchResponse, BodyStreamReader } from "./fetch.ts";
+import { type ParseFailure, readHead, parseFailure } from "./grammar.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 import type { RequestHead } from "./head.ts";
 import { IncomingRequest } from "./request.ts";
-import { continueLine, encodeChunk, encodeChunkedHead, encodeRefusal, encodeResponse, lastChunk } from "./response.ts";
+import { continueLine, encodeChunk, encodeChunkedHead, encodeRejection, encodeResponse, lastChunk } from "./response.ts";
 
 /**
  * How much a client may send ahead while its request is being answered. Beyond that, the socket is
@@ -27,7 +27,7 @@ const batchedBytesMax = 4096;
 export interface ConnectionOwner {
   readonly direct: (request: DirectRequest) => DirectResponse | Promise<DirectResponse> | undefined;
   /** Answers requests that `direct` has declined. */
-  readonly fetch: (request: IncomingRequest) => Promise<FetchAnswer>;
+  readonly fetch: (request: IncomingRequest) => Promise<FetchResponse>;
   readonly headerBytesMax: number;
   /** Reports an error that `direct` or `fetch` threw, which they should not do. */
   failed(error: unknown): void;
@@ -37,12 +37,12 @@ export interface ConnectionOwner {
 }
 
 /** A connection or a stream, as the server sees it when it checks the time limits. */
-export interface Timed {
+export interface TimeoutTarget {
   /**
    * Each state has its own time limit. "head" and "body": the rest of a request that has begun.
    * "write": the client must read. "end": everything has been said, and the client must close.
    */
-  readonly waitsFor: "request" | "head" | "body" | "answer" | "write" | "end";
+  readonly waitsFor: "request" | "head" | "body" | "response" | "write" | "end";
   /** When that began. */
   since: Millis;
   /** Accepts no further requests after the current ones. */
@@ -73,7 +73,7 @@ export interface Client {
  *   head.ts      a head and its headers    response.ts          the bytes of answers
  *   fetch.ts     web-standard handlers     exchange.ts          the same for a stream of HTTP/2
  */
-export class HttpConnection implements BodySource, BatchMember, Timed {
+export class HttpConnection implements BodySource, BatchMember, TimeoutTarget {
   readonly #owner: ConnectionOwner;
   readonly #socket: Socket;
   readonly #client: Client;
@@ -114,12 +114,12 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
     socket.on("drain", this.#onDrain);
   }
 
-  get waitsFor(): Timed["waitsFor"] {
+  get waitsFor(): TimeoutTarget["waitsFor"] {
     if (this.#blocked) return "write";
     // The last answer may take as long to be read as any other.
     if (this.#closing && this.#request === undefined) return this.#flushed ? "end" : "write";
     if (this.#body !== undefined) return "body";
-    if (this.#request !== undefined || this.#waitsForTurn) return "answer";
+    if (this.#request !== undefined || this.#waitsForTurn) return "response";
     return this.#unread.length > 0 ? "head" : "request";
   }
 
@@ -155,7 +155,7 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
       const rest = this.#body === undefined ? chunk : this.#takeBody(this.#body, chunk);
       if (rest.length > 0) this.#append(rest);
     } catch (error) {
-      this.#refuse(refusalFor(error));
+      this.#refuse(parseFailureOf(error));
       return;
     }
     if (!this.#isIdle()) this.flowChanged();
@@ -228,7 +228,7 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
       const head = this.#readHead();
       if (head === "incomplete") break;
       if ("reason" in head) this.#refuse(head);
-      else this.#ask(head);
+      else this.#dispatch(head);
       this.#giveWay();
     }
     // Nothing completes a request that has only begun, if the client has closed its side.
@@ -259,22 +259,22 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
     return head;
   }
 
-  #ask(head: RequestHead): void {
+  #dispatch(head: RequestHead): void {
     let body: Bytes | RequestBody;
     try {
       body = this.#bodyOf(head);
     } catch (error) {
-      this.#refuse(refusalFor(error));
+      this.#refuse(parseFailureOf(error));
       return;
     }
     const request = new IncomingRequest(head, this.#client.address, body);
     this.#request = request;
     if (this.#ended) request.clientGone();
     try {
-      const answer = answerOfServer(head) ?? this.#owner.direct(request);
-      if (answer === undefined) void this.#answerByFetch(request, this.#owner.fetch(request));
-      else if (answer instanceof Promise || answer.stream !== undefined) void this.#answerLater(request, answer);
-      else this.#answer(request, answer);
+      const response = serverWideResponse(head) ?? this.#owner.direct(request);
+      if (response === undefined) void this.#respondByFetch(request, this.#owner.fetch(request));
+      else if (response instanceof Promise || response.stream !== undefined) void this.#respondLater(request, response);
+      else this.#respond(request, response);
     } catch (error) {
       this.#fail(request, error);
     }
@@ -302,11 +302,11 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
     return body;
   }
 
-  async #answerLater(request: IncomingRequest, answer: DirectResponse | Promise<DirectResponse>): Promise<void> {
+  async #respondLater(request: IncomingRequest, result: DirectResponse | Promise<DirectResponse>): Promise<void> {
     try {
-      const response = await answer;
-      if (response.stream === undefined) this.#answer(request, response);
-      else await this.#answerInPieces(request, response, response.stream.getReader());
+      const response = await result;
+      if (response.stream === undefined) this.#respond(request, response);
+      else await this.#respondStreaming(request, response, response.stream.getReader());
     } catch (error) {
       this.#fail(request, error);
     }
@@ -315,12 +315,12 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
     this.#advance();
   }
 
-  async #answerByFetch(request: IncomingRequest, promised: Promise<FetchAnswer>): Promise<void> {
+  async #respondByFetch(request: IncomingRequest, promised: Promise<FetchResponse>): Promise<void> {
     try {
-      const answer = await promised;
-      if (answer.closes === true) this.#closing = true;
-      if (answer.body instanceof Uint8Array) this.#answer(request, { ...answer, body: answer.body });
-      else await this.#answerInPieces(request, answer, answer.body);
+      const response = await promised;
+      if (response.closes === true) this.#closing = true;
+      if (response.body instanceof Uint8Array) this.#respond(request, { ...response, body: response.body });
+      else await this.#respondStreaming(request, response, response.body);
     } catch (error) {
       this.#fail(request, error);
     }
@@ -329,11 +329,15 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
     this.#advance();
   }
 
-  async #answerInPieces(request: IncomingRequest, answer: Omit<FetchAnswer, "body">, body: PiecesReader): Promise<void> {
+  async #respondStreaming(
+    request: IncomingRequest,
+    response: Omit<FetchResponse, "body">,
+    body: BodyStreamReader,
+  ): Promise<void> {
     // A client of HTTP/1.0 knows no chunks. To it, the body ends with the connection.
     const close = this.#mustClose(request) || request.isOld;
     try {
-      await this.#sendPieces(request, encodeChunkedHead(answer, { close, isOld: request.isOld }), body);
+      await this.#sendPieces(request, encodeChunkedHead(response, { close, isOld: request.isOld }), body);
     } catch (error) {
       // The head has been sent already, so the error can only be shown by cutting the answer short.
       this.#owner.failed(error);
@@ -349,7 +353,7 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
    * Sends a body of unknown length in chunks. Never holds more of it in memory than the socket
    * accepts.
    */
-  async #sendPieces(request: IncomingRequest, head: Bytes, body: PiecesReader): Promise<void> {
+  async #sendPieces(request: IncomingRequest, head: Bytes, body: BodyStreamReader): Promise<void> {
     const wanted = (): boolean => this.#request === request && request.method !== "HEAD";
     if (this.#request === request) this.#socket.write(head);
     this.#isStreaming = true;
@@ -375,7 +379,7 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
     });
   }
 
-  #answer(request: IncomingRequest, response: DirectResponse): void {
+  #respond(request: IncomingRequest, response: DirectResponse): void {
     if (this.#request !== request) return;
     const saysClose = response.status === 400 && response.headers.includes("Connection");
     const close = saysClose || this.#mustClose(request);
@@ -418,7 +422,7 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
     request?.clientGone();
     // Within another answer, the client would take this one for a part of it.
     if (this.#isStreaming) this.#socket.destroy();
-    else this.#socket.write(encodeRefusal(status, reason, body));
+    else this.#socket.write(encodeRejection(status, reason, body));
     this.#end();
   }
 
@@ -431,7 +435,7 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
       return;
     }
     this.#owner.failed(error);
-    this.#answer(request, internalError);
+    this.#respond(request, internalError);
   }
 
   sayContinue(): void {
@@ -494,22 +498,22 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
 }
 
 /** The answer to a request that is about the server itself, and not about one of its paths. */
-export function answerOfServer({ target }: RequestHead): DirectResponse | undefined {
+export function serverWideResponse({ target }: RequestHead): DirectResponse | undefined {
   if (target.startsWith("/")) return undefined;
   return target === "*" ? { status: 200, headers: [], body: emptyBytes } : notAProxy;
 }
 
 /** Why the rest of a request cannot be read. */
-export function refusalFor(error: unknown): ParseFailure {
+export function parseFailureOf(error: unknown): ParseFailure {
   if (!(error instanceof AgentError)) throw error;
-  return error.code === "rate-limited" ? refusal(429, error.message) : refusal(400, error.message);
+  return error.code === "rate-limited" ? parseFailure(429, error.message) : parseFailure(400, error.message);
 }
 
-export const plainText: readonly string[] = ["Content-Type", "text/plain; charset=utf-8"];
+export const plainTextHeaders: readonly string[] = ["Content-Type", "text/plain; charset=utf-8"];
 /** Consul's answer to CONNECT. */
 const notAProxy: DirectResponse = {
   status: 404,
-  headers: [...plainText, "X-Content-Type-Options", "nosniff"],
+  headers: [...plainTextHeaders, "X-Content-Type-Options", "nosniff"],
   body: utf8("404 page not found\n"),
 };
-export const internalError: DirectResponse = { status: 500, headers: plainText, body: utf8("Internal Server Error") };
+export const internalError: DirectResponse = { status: 500, headers: plainTextHeaders, body: utf8("Internal Server Error") };

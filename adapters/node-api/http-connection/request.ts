@@ -4,8 +4,8 @@ import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { type RequestBody, tooLarge } from "./body.ts";
-import { headerIn, type RequestHead, valueIn } from "./head.ts";
+import { type RequestBody, bodyTooLargeError } from "./body.ts";
+import { headerIn, type RequestHead, trimmedSlice } from "./head.ts";
 
 /** Most bytes that a body may keep in memory besides itself. That is enough for a usual head. */
 const keptAlongMax = 1024;
@@ -49,14 +49,14 @@ export class IncomingRequest implements DirectRequest {
   *headers(): Iterable<[string, string]> {
     for (const line of this.lines.split("\r\n")) {
       const colon = line.indexOf(":");
-      if (colon > 0) yield [line.slice(0, colon).toLowerCase(), valueIn(line, colon + 1, line.length)];
+      if (colon > 0) yield [line.slice(0, colon).toLowerCase(), trimmedSlice(line, colon + 1, line.length)];
     }
   }
 
   body(bytesMax: number): Promise<Bytes> {
     const body = this.#body;
     if (!(body instanceof Uint8Array)) return body.read(bytesMax);
-    return body.length > bytesMax ? Promise.reject(tooLarge(bytesMax)) : Promise.resolve(alone(body));
+    return body.length > bytesMax ? Promise.reject(bodyTooLargeError(bytesMax)) : Promise.resolve(alone(body));
   }
 
   /** Gives back what the body holds. Called when the handler has ended, whatever the outcome. */

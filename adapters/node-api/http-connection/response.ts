@@ -48,7 +48,7 @@ export function encodeChunkedHead(
 }
 
 /** Encodes the answer to a request that is not handled. The connection ends after it. */
-export function encodeRefusal(status: number, reason: string, body: string): Bytes {
+export function encodeRejection(status: number, reason: string, body: string): Bytes {
   const headers = "Content-Type: text/plain; charset=utf-8\r\nConnection: close\r\n";
   return Buffer.from(`HTTP/1.1 ${status} ${reason}\r\n${headers}\r\n${body}`, "latin1");
 }

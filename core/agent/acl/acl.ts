@@ -1,9 +1,9 @@
 /** The two forms of `AclApi`: for callers on the server port, and for those of the agent itself. */
 import type { Rule } from "../../acl/authorizer.ts";
 import type { Caller } from "../../acl/acl.ts";
-import { accessOf } from "../../acl/compile.ts";
-import { denial } from "../../acl/denial.ts";
-import type { Denials } from "../../acl/denials.ts";
+import { compileAuthorizer } from "../../acl/compile.ts";
+import { permissionDeniedError } from "../../acl/denial.ts";
+import type { DenialLog } from "../../acl/denials.ts";
 import type { AclApi, AgentTokensApi } from "../../api/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
@@ -16,7 +16,7 @@ import { isSameSecret } from "./secret-map.ts";
 const recoveryCheckPeriod: Millis = 1000;
 
 /** A caller without a secret is anonymous, whatever tokens the agent has. */
-export function roleAcl(resolver: Resolver, denials: Denials): AclApi {
+export function aclFromResolver(resolver: Resolver, denials: DenialLog): AclApi {
   return {
     resolve: (secret, cancel) => resolver.resolve(secretOrAnonymous(secret), cancel),
     resolveNow: (secret) => resolver.resolveNow(secretOrAnonymous(secret)),
@@ -25,9 +25,9 @@ export function roleAcl(resolver: Resolver, denials: Denials): AclApi {
     demand({ authorizer, accessor }, permission) {
       const { resource, action, name, isStored } = permission;
       if (authorizer.decide(permission).isAllowed) return;
-      if (isStored && !authorizer.allows(resource, "read", name)) throw denial(accessor, { resource, action });
+      if (isStored && !authorizer.allows(resource, "read", name)) throw permissionDeniedError(accessor, { resource, action });
       denials.note(accessor, permission);
-      throw denial(accessor, permission);
+      throw permissionDeniedError(accessor, permission);
     },
   };
 }
@@ -40,29 +40,29 @@ export interface AgentAclOptions {
 }
 
 /** Adds the agent's default token and its recovery token to the `AclApi` of its role. */
-export function agentAcl(acl: AclApi, { clock, crypto, config, tokens }: AgentAclOptions): AclApi {
+export function withDefaultAndRecoveryTokens(acl: AclApi, { clock, crypto, config, tokens }: AgentAclOptions): AclApi {
   const rules: readonly Rule[] = [
     { resource: "agent", name: config.nodeName, isPrefix: false, level: "write" },
     { resource: "node", name: "", isPrefix: true, level: "read" },
   ];
-  const authorizer = finish(accessOf(crypto, rules, "deny"));
+  const authorizer = finish(compileAuthorizer(crypto, rules, "deny"));
   const recovery: Caller = { accessor: `agent-recovery:${config.nodeName}`, authorizer, grants: undefined };
   return {
     demand: acl.demand,
     denied: acl.denied,
     resolve(given, cancel) {
       const secret = given || tokens.get("default");
-      return isRecovery(tokens, secret) ? Promise.resolve(recovery) : acl.resolve(secret, cancel);
+      return isRecoveryToken(tokens, secret) ? Promise.resolve(recovery) : acl.resolve(secret, cancel);
     },
     resolveNow(given) {
       const secret = given || tokens.get("default");
-      return isRecovery(tokens, secret) ? recovery : acl.resolveNow(secret);
+      return isRecoveryToken(tokens, secret) ? recovery : acl.resolveNow(secret);
     },
     watch(caller, onChange) {
       if (caller !== recovery) return acl.watch(caller, onChange);
       const secret = tokens.get("recovery");
       const check = (): void => {
-        if (isRecovery(tokens, secret)) timer = clock.after(recoveryCheckPeriod, check);
+        if (isRecoveryToken(tokens, secret)) timer = clock.after(recoveryCheckPeriod, check);
         else onChange();
       };
       let timer = clock.after(recoveryCheckPeriod, check);
@@ -71,6 +71,6 @@ export function agentAcl(acl: AclApi, { clock, crypto, config, tokens }: AgentAc
   };
 }
 
-export function isRecovery(tokens: Pick<AgentTokensApi, "get">, secret: string): boolean {
+export function isRecoveryToken(tokens: Pick<AgentTokensApi, "get">, secret: string): boolean {
   return secret !== "" && isSameSecret(secret, tokens.get("recovery"));
 }

@@ -1,39 +1,39 @@
 /** Makes callers of grants. Tokens with the same rule sources share one compiled `Authorizer`. */
 import type { Authorizer } from "../../acl/authorizer.ts";
-import { anonymous, type Caller } from "../../acl/acl.ts";
-import { accessOf } from "../../acl/compile.ts";
-import { ownRulesOf, rulesOf } from "../../acl/grants.ts";
+import { anonymousToken, type Caller } from "../../acl/acl.ts";
+import { compileAuthorizer } from "../../acl/compile.ts";
+import { embeddedRulesOf, rulesOf } from "../../acl/grants.ts";
 import type { Grants, PolicyRecord, TokenRecord } from "../../catalog/model/acl-records.ts";
 import type { AclConfig } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
-import { Lane } from "../../time/turns.ts";
+import { SerialQueue } from "../../time/turns.ts";
 import { AgentError } from "../../types/errors.ts";
 import { finish, type Steps } from "../../types/steps.ts";
 import { compilationsMax, identityCharacters, shortRulesCharactersMax, tokenCharactersMax } from "../../types/work-limits.ts";
 
 const compiledMax = 4096;
 
-export interface CallersOptions {
+export interface CallerFactoryOptions {
   readonly clock: Clock;
   readonly crypto: Crypto;
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
 }
 
-export class Callers {
-  readonly #options: CallersOptions;
+export class CallerFactory {
+  readonly #options: CallerFactoryOptions;
   readonly #compiled = new BoundedMap<string, Authorizer>(compiledMax);
   readonly #compiling = new Map<string, Promise<Authorizer>>();
   /** One compilation at a time, so that a policy of many tokens is parsed once. */
-  readonly #lane: Lane;
+  readonly #lane: SerialQueue;
   /** Records are immutable, so a number stands for the rules of one, even across a restore. */
   readonly #serials = new WeakMap<PolicyRecord, number>();
   #serial = 0;
 
-  constructor(options: CallersOptions) {
+  constructor(options: CallerFactoryOptions) {
     this.#options = options;
-    this.#lane = new Lane(options.clock, compilationsMax);
+    this.#lane = new SerialQueue(options.clock, compilationsMax);
   }
 
   /** Undefined if the rules are long and not compiled yet. Use `of` then. */
@@ -71,12 +71,16 @@ export class Callers {
 
   /** An anonymous caller without rules, for whom `policy` decides everything. */
   withoutRules(policy: AclConfig["defaultPolicy"]): Caller {
-    return { accessor: anonymous.accessor, authorizer: finish(accessOf(this.#options.crypto, [], policy)), grants: undefined };
+    return {
+      accessor: anonymousToken.accessor,
+      authorizer: finish(compileAuthorizer(this.#options.crypto, [], policy)),
+      grants: undefined,
+    };
   }
 
   *#compile(grants: Grants): Steps<Authorizer> {
     const { crypto, config } = this.#options;
-    return yield* accessOf(crypto, yield* rulesOf(grants, config.datacenter), config.acl.defaultPolicy);
+    return yield* compileAuthorizer(crypto, yield* rulesOf(grants, config.datacenter), config.acl.defaultPolicy);
   }
 
   #remember(key: string, grants: Grants, authorizer: Authorizer): Caller {
@@ -88,7 +92,7 @@ export class Callers {
     return JSON.stringify([
       grants.policies.map((policy) => this.#serialOf(policy)),
       identityLists(grants),
-      ownRulesOf(grants.token),
+      embeddedRulesOf(grants.token),
     ]);
   }
 
@@ -107,7 +111,7 @@ function charactersOf(grants: Grants): number {
   const identities = identityLists(grants).reduce((sum, { length }) => sum + length, 0);
   return grants.policies.reduce(
     (sum, { rules }) => sum + rules.length,
-    identities * identityCharacters + ownRulesOf(grants.token).length,
+    identities * identityCharacters + embeddedRulesOf(grants.token).length,
   );
 }
 

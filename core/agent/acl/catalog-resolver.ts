@@ -1,38 +1,38 @@
 /** Resolves secrets from a server's own catalog. A change of a token or a policy holds at once. */
-import { anonymous, type Caller } from "../../acl/acl.ts";
+import { anonymousToken, type Caller } from "../../acl/acl.ts";
 import { notBootstrapped, unknownToken } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { Consistency } from "../../api/store.ts";
 import type { Grants } from "../../catalog/model/acl-records.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { type Subscription, topics } from "../../catalog/tables/watch.ts";
-import { isPrimary } from "../../config/acl.ts";
+import { isPrimaryDatacenter } from "../../config/acl.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import { CallerWatches } from "./caller-watches.ts";
-import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
-import { attemptsMax, type Resolver, permissionsKeepChanging } from "./resolver.ts";
+import { CallerFactory, type CallerFactoryOptions, hasExpired } from "./callers.ts";
+import { attemptsMax, type Resolver, unstablePermissionsError } from "./resolver.ts";
 import { SecretMap } from "./secret-map.ts";
 
 const knownMax = 16_384;
 const grantTopics = [topics.acl("tokens"), topics.acl("roles"), topics.acl("policies")];
 
 /** Says whether a server's catalog is fresh enough for a consistency, and waits until it is. */
-export interface FreshCatalog {
+export interface CatalogFreshness {
   isFresh(consistency: Consistency): boolean;
   /** Rejects with `no-leader` or `cancelled`. */
   fresh(consistency: Consistency, cancel?: Cancel): Promise<void>;
   hasLeader(): boolean;
 }
 
-export interface CatalogResolverOptions extends CallersOptions {
+export interface CatalogResolverOptions extends CallerFactoryOptions {
   readonly catalog: Pick<Catalog, "evaluate" | "watches">;
-  readonly store: FreshCatalog;
+  readonly store: CatalogFreshness;
 }
 
 export class CatalogResolver implements Resolver {
   readonly #options: CatalogResolverOptions;
-  readonly #callers: Callers;
+  readonly #callers: CallerFactory;
   /** Holds only valid secrets, so guesses push nothing out. */
   readonly #known: SecretMap<Caller>;
   readonly #watches: CallerWatches;
@@ -42,7 +42,7 @@ export class CatalogResolver implements Resolver {
   constructor(options: CatalogResolverOptions) {
     const { clock, crypto, catalog } = options;
     this.#options = options;
-    this.#callers = new Callers(options);
+    this.#callers = new CallerFactory(options);
     this.#known = new SecretMap(crypto, knownMax);
     this.#watches = new CallerWatches({ clock, holds: (caller) => this.#holds(caller) });
     this.#subscription = catalog.watches.follow(grantTopics);
@@ -88,7 +88,7 @@ export class CatalogResolver implements Resolver {
   }
 
   #holds({ accessor, authorizer, grants }: Caller): boolean {
-    const current = this.#find(grants?.token.secret ?? anonymous.secret);
+    const current = this.#find(grants?.token.secret ?? anonymousToken.secret);
     return current?.accessor === accessor && current.authorizer.id === authorizer.id;
   }
 
@@ -102,12 +102,12 @@ export class CatalogResolver implements Resolver {
       if (grants === undefined || hasExpired(grants.token, this.#options.clock)) throw unknownToken();
       await this.#callers.of(grants);
     }
-    throw permissionsKeepChanging();
+    throw unstablePermissionsError();
   }
 
   #awaitsBootstrap(): boolean {
     const { catalog, config } = this.#options;
-    return isPrimary(config) && catalog.evaluate({ kind: "aclResetIndex" }).answer === 0;
+    return isPrimaryDatacenter(config) && catalog.evaluate({ kind: "aclResetIndex" }).result === 0;
   }
 
   /** Also undefined while long rules are not compiled. */
@@ -124,14 +124,14 @@ export class CatalogResolver implements Resolver {
   #grantsOf(secret: string): Grants | undefined {
     const { catalog, crypto } = this.#options;
     if (secret === hiddenSecret) return undefined;
-    return catalog.evaluate({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) }).answer;
+    return catalog.evaluate({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) }).result;
   }
 
   #load(secret: string): Caller | undefined {
     const { config } = this.#options;
     const grants = this.#grantsOf(secret);
     // The anonymous token is missing until the first leader has made it.
-    if (grants === undefined && secret !== anonymous.secret) return undefined;
+    if (grants === undefined && secret !== anonymousToken.secret) return undefined;
     const caller = grants === undefined ? this.#callers.withoutRules(config.acl.defaultPolicy) : this.#callers.now(grants);
     if (caller !== undefined) this.#known.set(secret, caller);
     return caller;

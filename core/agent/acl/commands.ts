@@ -4,14 +4,14 @@
  */
 import type { Authorizer, Permission } from "../../acl/authorizer.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import { reservedFor } from "../../catalog/model/check-ids.ts";
+import { maintenanceTargetOf } from "../../catalog/model/check-ids.ts";
 import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
 import { sameCheck, sameNode } from "../../catalog/model/equal.ts";
 import { nodeOf } from "../../catalog/apply/nodes.ts";
 import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/model/records.ts";
-import { nonExistent } from "../../catalog/model/command-rejected.ts";
+import { nonExistentMessage } from "../../catalog/model/command-rejected.ts";
 import { isNamed, type ConnectCommand } from "../../catalog/model/connect-records.ts";
-import type { Rows } from "../../catalog/model/rows.ts";
+import type { RowLookup } from "../../catalog/model/rows.ts";
 import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import { type EntryKind, runsCodeInEnvoy, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
@@ -26,10 +26,10 @@ const meshWrite: Permission = { resource: "mesh", action: "write" };
  * Returns the needs of a command, or its result if it must not be written. Throws
  * `permission-denied` for the commands of servers.
  */
-export function needsOfCommand(
+export function permissionsForCommand(
   command: Exclude<Command, { readonly kind: "txn" }>,
   catalog: CatalogReader,
-  rows: Rows,
+  rows: RowLookup,
   authorizer: Authorizer,
 ): readonly Permission[] | CommandResult {
   switch (command.kind) {
@@ -46,11 +46,11 @@ export function needsOfCommand(
     case "sessionCreate":
       return [toWrite("session", command.session.node)];
     case "sessionDestroy":
-      return needsOfSession(command.id, catalog) ?? { kind: "done" };
+      return permissionsForSession(command.id, catalog) ?? { kind: "done" };
     case "coordinates":
       return command.updates.map(({ node }) => toWrite("node", node));
     case "barrier":
-      if (command.leadership !== undefined) throw onlyForServers(command.kind);
+      if (command.leadership !== undefined) throw serverOnlyError(command.kind);
       return [];
     case "aclPut":
     case "aclDelete":
@@ -65,25 +65,25 @@ export function needsOfCommand(
     case "restoreDiscard":
     case "lockDelaysEnd":
     case "tombstonesReap":
-      throw onlyForServers(command.kind);
+      throw serverOnlyError(command.kind);
     default:
       return needsOfConnect(command, rows);
   }
 }
 
 /** A command for an unknown ID is not logged, because an earlier entry may create the row. */
-function needsOfConnect(command: ConnectCommand, rows: Rows): readonly Permission[] | CommandResult {
+function needsOfConnect(command: ConnectCommand, rows: RowLookup): readonly Permission[] | CommandResult {
   switch (command.kind) {
     case "preparedQueryPut": {
       const { query, mode } = command;
       const replaced = mode === "create" ? [] : onPreparedQuery(query.id, rows);
-      if (replaced === undefined) return { kind: "rejected", message: nonExistent("prepared query", query.id) };
+      if (replaced === undefined) return { kind: "rejected", message: nonExistentMessage("prepared query", query.id) };
       return isNamed(query) ? [toWrite("query", query.name), ...replaced] : replaced;
     }
     case "preparedQueryDelete":
       return onPreparedQuery(command.id, rows) ?? { kind: "took", effect: false };
     case "configEntryPut": {
-      if (command.isCopy) throw onlyForServers("copying a config entry");
+      if (command.isCopy) throw serverOnlyError("copying a config entry");
       const named = servicesNamedBy(command.entry).map((name): Permission => ({ resource: "service", action: "read", name }));
       return [
         ...onConfigEntry(command.entry.Kind, command.entry.Name),
@@ -92,13 +92,13 @@ function needsOfConnect(command: ConnectCommand, rows: Rows): readonly Permissio
       ];
     }
     case "configEntryDelete":
-      if (command.isCopy) throw onlyForServers("copying a config entry");
+      if (command.isCopy) throw serverOnlyError("copying a config entry");
       return onConfigEntry(command.entryKind, command.name);
     case "intentionPut": {
       const { intention, mode } = command;
-      if (mode === "copy") throw onlyForServers("copying an intention");
+      if (mode === "copy") throw serverOnlyError("copying an intention");
       const replaced = mode === "update" ? onIntention(intention.id, rows) : [];
-      if (replaced === undefined) return { kind: "rejected", message: nonExistent("intention", intention.id) };
+      if (replaced === undefined) return { kind: "rejected", message: nonExistentMessage("intention", intention.id) };
       return [toWrite("intention", intention.destination.name), ...replaced];
     }
     case "intentionDeleteBetween":
@@ -107,13 +107,13 @@ function needsOfConnect(command: ConnectCommand, rows: Rows): readonly Permissio
       return onIntention(command.id, rows) ?? { kind: "took", effect: false };
     case "caCreate":
     case "caReplace":
-      throw onlyForServers(command.kind);
+      throw serverOnlyError(command.kind);
     default:
       return unreachable(command);
   }
 }
 
-function onPreparedQuery(id: string, rows: Rows): readonly Permission[] | undefined {
+function onPreparedQuery(id: string, rows: RowLookup): readonly Permission[] | undefined {
   const query = rows.preparedQuery(id);
   return query && (isNamed(query) ? stored("query", query.name) : []);
 }
@@ -124,28 +124,28 @@ function onConfigEntry(kind: EntryKind, name: string): readonly Permission[] {
   return [toWrite("service", name)];
 }
 
-function onIntention(id: string, rows: Rows): readonly Permission[] | undefined {
+function onIntention(id: string, rows: RowLookup): readonly Permission[] | undefined {
   const intention = rows.intention(id);
   return intention && stored("intention", intention.destination.name);
 }
 
-export function onlyForServers(kind: string): AgentError {
+export function serverOnlyError(kind: string): AgentError {
   return new AgentError("permission-denied", {
     message: `Permission denied: no token allows ${kind}, which is internal to servers`,
   });
 }
 
 /** Undefined if there is no such session. Throws `rejected` for an invalid ID. */
-export function needsOfSession(id: string, catalog: CatalogReader): readonly Permission[] | undefined {
-  const { answer } = catalog.evaluate({ kind: "session", id });
-  return answer && stored("session", answer.node);
+export function permissionsForSession(id: string, catalog: CatalogReader): readonly Permission[] | undefined {
+  const { result } = catalog.evaluate({ kind: "session", id });
+  return result && stored("session", result.node);
 }
 
 /**
  * The needs of each operation. An operation that gets needs nothing, because its results are
  * filtered. A row that an earlier operation writes is covered by the needs of that one.
  */
-export function needsOfOps(ops: readonly TxnOp[], rows: Rows): readonly (readonly Permission[])[] {
+export function permissionsForTxnOps(ops: readonly TxnOp[], rows: RowLookup): readonly (readonly Permission[])[] {
   const written = new Set<string>();
   return ops.map((op) => {
     if (op.verb === "get") return [];
@@ -178,7 +178,7 @@ function needsOfKvOp({ verb, key }: Extract<TxnOp, { readonly on: "kv" }>): read
  * Whether the caller may write the node and the service of a registration, and each check belongs
  * to one of the two. Under the precondition "own", the registration then needs nothing else.
  */
-export function ownsNames({ node, service, checks }: RegisterCommand, authorizer: Authorizer): boolean {
+export function mayWriteNodeAndService({ node, service, checks }: RegisterCommand, authorizer: Authorizer): boolean {
   if (!authorizer.allows("node", "write", node) || (service && !mayWrite(authorizer, permissionsForService(service))))
     return false;
   return checks.every(({ serviceId }) => serviceId === "" || serviceId === (service?.id || service?.service));
@@ -188,14 +188,21 @@ export function ownsNames({ node, service, checks }: RegisterCommand, authorizer
  * A registration needs no permission to a node that it repeats. The node may change before the
  * command is applied, and a caller without that permission must not change it back.
  */
-export function sparingNode(command: RegisterCommand, rows: Rows, authorizer: Authorizer): RegisterCommand {
+export function skipUnauthorizedNodeUpdate(command: RegisterCommand, rows: RowLookup, authorizer: Authorizer): RegisterCommand {
   if (command.skipNodeUpdate || authorizer.allows("node", "write", command.node)) return command;
   const known = rows.node(command.node);
   return known && sameNode(known, nodeOf(command)) ? { ...command, skipNodeUpdate: true } : command;
 }
 
-/** Takes the result of {@link sparingNode}. A command without needs stays out of the log. */
-function needsOfRegister(command: RegisterCommand, rows: Rows, authorizer: Authorizer): readonly Permission[] | CommandResult {
+/**
+ * Takes the result of {@link skipUnauthorizedNodeUpdate}. A command without needs stays out of the
+ * log.
+ */
+function needsOfRegister(
+  command: RegisterCommand,
+  rows: RowLookup,
+  authorizer: Authorizer,
+): readonly Permission[] | CommandResult {
   const { node, service } = command;
   const keepsNode = command.skipNodeUpdate && rows.node(node) !== undefined;
   const needs = [...(service ? needsOfService(node, service, rows) : []), ...(keepsNode ? [] : needsOfNode(command, rows))];
@@ -215,7 +222,7 @@ function needsOfRegister(command: RegisterCommand, rows: Rows, authorizer: Autho
  * Whether a check changes nothing but its output and its status, and that not for the better. The
  * permission to write the node is enough for this, since it would allow removing the whole service.
  */
-function reportsFailure(node: string, check: CheckFields, rows: Rows): boolean {
+function reportsFailure(node: string, check: CheckFields, rows: RowLookup): boolean {
   if (check.status !== "critical" && check.status !== "warning") return false;
   const known = rows.check(node, check.checkId);
   if (known === undefined || (known.status === "critical" && check.status === "warning")) return false;
@@ -225,7 +232,7 @@ function reportsFailure(node: string, check: CheckFields, rows: Rows): boolean {
 /** The permission to write a node is enough to remove anything on it. */
 function needsOfDeregister(
   command: DeregisterCommand,
-  rows: Rows,
+  rows: RowLookup,
   authorizer: Authorizer,
 ): readonly Permission[] | CommandResult {
   const { node, serviceId, checkId } = command;
@@ -241,13 +248,13 @@ function needsOfDeregister(
 }
 
 /** A known ID under a new name removes the node that had it. */
-function needsOfNode({ node, id }: { readonly node: string; readonly id: string }, rows: Rows): readonly Permission[] {
+function needsOfNode({ node, id }: { readonly node: string; readonly id: string }, rows: RowLookup): readonly Permission[] {
   const needs = [toWrite("node", node)];
   const owner = rows.nodeById(id)?.node ?? node;
   return owner === node ? needs : [...needs, ...stored("node", owner)];
 }
 
-function needsOfService(node: string, service: ServiceFields, rows: Rows): readonly Permission[] {
+function needsOfService(node: string, service: ServiceFields, rows: RowLookup): readonly Permission[] {
   const needs = permissionsForService(service);
   const replaced = rows.service(node, service.id || service.service)?.service;
   return replaced === service.service ? needs : [...needs, ...stored("service", replaced)];
@@ -257,7 +264,7 @@ function needsOfService(node: string, service: ServiceFields, rows: Rows): reado
 function needsOfCheck(
   node: string,
   check: CheckFields,
-  rows: Rows,
+  rows: RowLookup,
   written: ReadonlySet<string>,
 ): readonly Permission[] | undefined {
   const id = check.checkId || check.name;
@@ -266,12 +273,12 @@ function needsOfCheck(
   if (check.serviceId === "") return [toWrite("node", node), ...needs];
   const service = rows.service(node, check.serviceId);
   if (service === undefined && !written.has(caseInsensitiveKey(node, check.serviceId))) return undefined;
-  const isForeignId = !sameName(reservedFor(id) ?? check.serviceId, check.serviceId);
+  const isForeignId = !sameName(maintenanceTargetOf(id) ?? check.serviceId, check.serviceId);
   return [...stored("service", service?.service), ...needs, ...(isForeignId ? [toWrite("node", node)] : [])];
 }
 
 /** The check's own copy of the service's name may be out of date. */
-function ownerOf({ serviceId, serviceName }: CheckRecord, node: string, rows: Rows): readonly Permission[] {
+function ownerOf({ serviceId, serviceName }: CheckRecord, node: string, rows: RowLookup): readonly Permission[] {
   return serviceId === "" ? [toWrite("node", node)] : stored("service", rows.service(node, serviceId)?.service ?? serviceName);
 }
 

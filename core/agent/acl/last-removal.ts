@@ -19,13 +19,13 @@ const kindsOf = {
 } as const;
 
 /** Returns at least `min`. May count a visible row that the answer never had, but no hidden one. */
-export function lastRemoval(departures: RemovalLog, query: Query, visibility: Visibility, min: LogIndex): LogIndex {
+export function lastRemovalIndex(removalLog: RemovalLog, query: Query, visibility: Visibility, min: LogIndex): LogIndex {
   const { rows, prefix = "", about } = requiredPermissions(query, false);
   // A node may be asked for by its ID, and a proxy by its destination.
   const isIndirect = query.kind === "nodeServices" || ("through" in query && query.through !== undefined);
-  const asked = about === undefined || isIndirect ? undefined : about[1];
+  const queriedName = about === undefined || isIndirect ? undefined : about[1];
   const shows = (subject: "node" | "service" | "session", name: string): boolean =>
-    (asked === undefined || about?.[0] !== subject || sameName(name, asked)) && visibility.shows(subject, name);
+    (queriedName === undefined || about?.[0] !== subject || sameName(name, queriedName)) && visibility.shows(subject, name);
 
   function counts(kind: RemovalKind, name: string, service: string): boolean {
     switch (kind) {
@@ -48,5 +48,5 @@ export function lastRemoval(departures: RemovalLog, query: Query, visibility: Vi
 
   return rows
     .flatMap((subject) => kindsOf[subject])
-    .reduce((latest, kind) => departures.latest(kind, latest, (name, service) => counts(kind, name, service)), min);
+    .reduce((latest, kind) => removalLog.latest(kind, latest, (name, service) => counts(kind, name, service)), min);
 }

@@ -2,8 +2,8 @@
 import type { Authorizer, Permission } from "../../acl/authorizer.ts";
 import type { Query, QueryOf } from "../../catalog/model/queries.ts";
 import type { ConnectQuery } from "../../catalog/model/connect-records.ts";
-import { type Subject, subjectOfKind } from "../../catalog/model/result-filter.ts";
-import { underlying } from "../../catalog/query/since.ts";
+import { type FilteredResource, resourceOfEntryKind } from "../../catalog/model/result-filter.ts";
+import { underlyingQuery } from "../../catalog/query/since.ts";
 import { unreachable } from "../../types/errors.ts";
 
 export interface RequiredPermissions {
@@ -14,13 +14,13 @@ export interface RequiredPermissions {
   /** Replaces `demands` in a query about several names. */
   readonly demandsEach?: readonly Permission[];
   /** The answer is filtered unless the reader may read all of these. "secret" always filters. */
-  readonly rows: readonly (Subject | "secret")[];
+  readonly rows: readonly (FilteredResource | "secret")[];
   /** All keys of the answer begin with this. */
   readonly prefix?: string;
   /** The answer shows only keys that the reader may list, and the one that is the prefix. */
   readonly listsKeys?: boolean;
   /** The one thing that the query is about. */
-  readonly about?: readonly [subject: Subject, name: string];
+  readonly about?: readonly [subject: FilteredResource, name: string];
 }
 
 const none = [] as const;
@@ -68,7 +68,7 @@ export function requiredPermissions(query: Query, demandsKeyList: boolean): Requ
     case "nodeInfo":
       return { rows: ofCatalog, about: ["node", query.node], ...("mergesDefaults" in query && { lacksRemovals: true }) };
     case "checksSince":
-      return requiredPermissions(underlying(query), demandsKeyList);
+      return requiredPermissions(underlyingQuery(query), demandsKeyList);
     case "session":
     case "sessions":
       return { rows: ofSessions };
@@ -109,7 +109,7 @@ function connectPermissions(query: ConnectQuery): RequiredPermissions {
     case "preparedInstances":
       return { rows: ofCatalog, about: ["service", query.service] };
     case "configEntry": {
-      const subject = subjectOfKind(query.entryKind);
+      const subject = resourceOfEntryKind(query.entryKind);
       if (subject === undefined) return { rows: none };
       if (subject === "jwt-provider") return { rows: [subject] };
       return { demands: { resource: subject, action: "read", name: query.name }, rows: [subject] };
@@ -119,7 +119,7 @@ function connectPermissions(query: ConnectQuery): RequiredPermissions {
     case "discoveryChain":
       return { demands: { resource: "service", action: "read", name: query.service }, rows: none };
     case "configEntries":
-      return { rows: [...new Set(query.entryKinds.flatMap((kind) => subjectOfKind(kind) ?? []))] };
+      return { rows: [...new Set(query.entryKinds.flatMap((kind) => resourceOfEntryKind(kind) ?? []))] };
     case "intention":
     case "intentions":
       return { rows: ["intention"] };
@@ -146,21 +146,22 @@ function ofInstances(query: QueryOf<"serviceInstances" | "checkedInstances" | "s
 }
 
 function listing(prefix: string, demandsKeyList: boolean): RequiredPermissions {
-  const terms = { rows: ["key"], prefix } as const;
-  return demandsKeyList ? { ...terms, demands: { resource: "key", action: "list", name: prefix } } : terms;
+  const permissions = { rows: ["key"], prefix } as const;
+  return demandsKeyList ? { ...permissions, demands: { resource: "key", action: "list", name: prefix } } : permissions;
 }
 
-export function mayAsk(authorizer: Authorizer, { demands, demandsEach }: RequiredPermissions): boolean {
+export function mayQuery(authorizer: Authorizer, { demands, demandsEach }: RequiredPermissions): boolean {
   if (demandsEach !== undefined) return demandsEach.every((permission) => authorizer.decide(permission).isAllowed);
   return demands === undefined || (demands !== "server" && authorizer.allows(demands.resource, demands.action, demands.name));
 }
 
 /** True if nothing can be hidden, so that the reader shares the answer of an agent without ACLs. */
-export function seesAll(authorizer: Authorizer, { rows, prefix, listsKeys }: RequiredPermissions): boolean {
+export function mayReadAllRows(authorizer: Authorizer, { rows, prefix, listsKeys }: RequiredPermissions): boolean {
   if (listsKeys && !authorizer.allowsAll("key", "list")) return false;
   for (const subject of rows) {
     if (subject === "secret") return false;
-    if (subject === "jwt-provider" ? !readsProviders(authorizer) : !authorizer.allowsAll(subject, "read", prefix)) return false;
+    if (subject === "jwt-provider" ? !mayReadJwtProviders(authorizer) : !authorizer.allowsAll(subject, "read", prefix))
+      return false;
     // Prepared queries hold secrets.
     if (subject === "query" && !authorizer.allows("acl", "write")) return false;
   }
@@ -168,7 +169,7 @@ export function seesAll(authorizer: Authorizer, { rows, prefix, listsKeys }: Req
 }
 
 /** Every proxy needs the JWT providers, so the permission to write any service is enough. */
-export function readsProviders(authorizer: Authorizer): boolean {
+export function mayReadJwtProviders(authorizer: Authorizer): boolean {
   // No rule names a service that is called NUL, so the default decides about it.
   return (
     authorizer.allows("mesh", "read") ||

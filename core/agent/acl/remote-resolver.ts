@@ -7,7 +7,7 @@
  *   deny                           denied                    denied
  *   allow                          all but "acl"             all but "acl"
  */
-import { anonymous, type Caller } from "../../acl/acl.ts";
+import { anonymousToken, type Caller } from "../../acl/acl.ts";
 import { unknownToken } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { Grants, PolicyRecord } from "../../catalog/model/acl-records.ts";
@@ -18,7 +18,7 @@ import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
 import { CallerWatches } from "./caller-watches.ts";
-import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
+import { CallerFactory, type CallerFactoryOptions, hasExpired } from "./callers.ts";
 import type { Resolver } from "./resolver.ts";
 import { SecretMap, secretCharactersMax } from "./secret-map.ts";
 
@@ -33,7 +33,7 @@ const lookupsMax = 512;
 const lookupTimeout: Millis = 10_000;
 const watchPeriod: Millis = 1000;
 
-export interface RemoteResolverOptions extends CallersOptions {
+export interface RemoteResolverOptions extends CallerFactoryOptions {
   /** Resolves with undefined if the secret belongs to no token that is valid in this datacenter. */
   readonly fetch: (secret: string) => Promise<Grants | undefined>;
 }
@@ -48,7 +48,7 @@ interface Entry {
 
 export class RemoteResolver implements Resolver {
   readonly #options: RemoteResolverOptions;
-  readonly #callers: Callers;
+  readonly #callers: CallerFactory;
   readonly #watches: CallerWatches;
   readonly #known: SecretMap<Entry | undefined>;
   /** The time until which a secret counts as unknown. This map and the next are keyed by hash. */
@@ -59,7 +59,7 @@ export class RemoteResolver implements Resolver {
 
   constructor(options: RemoteResolverOptions) {
     this.#options = options;
-    this.#callers = new Callers(options);
+    this.#callers = new CallerFactory(options);
     this.#known = new SecretMap(options.crypto, knownMax);
     this.#watches = new CallerWatches({ clock: options.clock, holds: (caller) => this.#holds(caller) });
   }
@@ -114,15 +114,15 @@ export class RemoteResolver implements Resolver {
     if (this.#lookups.size >= lookupsMax && this.#known.get(secret) === undefined) {
       throw new AgentError("rate-limited", { message: "Too many new tokens wait to be checked. Try again shortly" });
     }
-    const lookup = this.#ask(secret, hash).finally(() => this.#lookups.delete(hash));
+    const lookup = this.#fetchCaller(secret, hash).finally(() => this.#lookups.delete(hash));
     this.#lookups.set(hash, lookup);
     return lookup;
   }
 
-  async #ask(secret: string, hash: string): Promise<Caller> {
+  async #fetchCaller(secret: string, hash: string): Promise<Caller> {
     const { clock, config, fetch } = this.#options;
     const { tokenTtl, policyTtl, roleTtl } = config.acl;
-    const asked = clock.monotonic();
+    const requestedAt = clock.monotonic();
     let grants: Grants | undefined;
     try {
       grants = await withTimeout(clock, lookupTimeout, fetch(secret));
@@ -131,17 +131,17 @@ export class RemoteResolver implements Resolver {
     }
     if (grants === undefined) {
       this.#forget(secret);
-      this.#unknown.set(hash, asked + Math.min(tokenTtl, unknownTtlMax));
+      this.#unknown.set(hash, requestedAt + Math.min(tokenTtl, unknownTtlMax));
       return this.#withoutToken(secret);
     }
     const { token, roles, policies } = grants;
-    const shared = { token, roles, policies: policies.map((policy) => this.#shared(policy)) };
-    const compiled = this.#callers.now(shared);
+    const interned = { token, roles, policies: policies.map((policy) => this.#intern(policy)) };
+    const compiled = this.#callers.now(interned);
     // The old permissions must not go on while the new ones are compiled, or if that fails.
     if (compiled === undefined) this.#forget(secret);
-    const caller = compiled ?? (await this.#callers.of(shared));
+    const caller = compiled ?? (await this.#callers.of(interned));
     const ttl = Math.min(tokenTtl, policies.length > 0 ? policyTtl : tokenTtl, roles.length > 0 ? roleTtl : tokenTtl);
-    this.#replace(token.secret, { caller, ttl, freshUntil: asked + ttl });
+    this.#replace(token.secret, { caller, ttl, freshUntil: requestedAt + ttl });
     return caller;
   }
 
@@ -153,22 +153,22 @@ export class RemoteResolver implements Resolver {
     const entry = this.#known.get(secret);
     // Callers can cause a shortage themselves. It gives them no permissions, and prolongs theirs
     // only once.
-    const isShortage = code === "rate-limited" || code === "exhausted";
+    const isOverloaded = code === "rate-limited" || code === "exhausted";
     const isExtending = downPolicy === "extend-cache" || downPolicy === "async-cache";
-    if (isOutage && isExtending && entry !== undefined && !(isShortage && entry.wasCrowdedOut)) {
-      entry.wasCrowdedOut = isShortage;
+    if (isOutage && isExtending && entry !== undefined && !(isOverloaded && entry.wasCrowdedOut)) {
+      entry.wasCrowdedOut = isOverloaded;
       entry.freshUntil = clock.monotonic() + entry.ttl;
       return entry.caller;
     }
     this.#forget(secret);
-    if (isOutage && downPolicy === "allow" && !isShortage) return this.#callers.withoutRules("allow");
+    if (isOutage && downPolicy === "allow" && !isOverloaded) return this.#callers.withoutRules("allow");
     const message = `Permission denied: cannot check the token (${messageOf(cause)}). Only acl.tokens.agent_recovery works without servers`;
     throw new AgentError("permission-denied", { message, cause });
   }
 
   /** The anonymous token is missing until the first leader has made it. */
   #withoutToken(secret: string): Caller {
-    if (secret !== anonymous.secret) throw unknownToken();
+    if (secret !== anonymousToken.secret) throw unknownToken();
     return this.#callers.withoutRules(this.#options.config.acl.defaultPolicy);
   }
 
@@ -183,11 +183,11 @@ export class RemoteResolver implements Resolver {
   }
 
   /** Keeps one object for each version of a policy, because parsed rules hang on the object. */
-  #shared(policy: PolicyRecord): PolicyRecord {
+  #intern(policy: PolicyRecord): PolicyRecord {
     const known = this.#policies.get(policy.id);
-    const shared = known !== undefined && deepEqual(known, policy) ? known : policy;
-    this.#policies.set(policy.id, shared);
-    return shared;
+    const interned = known !== undefined && deepEqual(known, policy) ? known : policy;
+    this.#policies.set(policy.id, interned);
+    return interned;
   }
 
   #entryOf(secret: string): Entry | undefined {

@@ -1,5 +1,5 @@
 /** Finds the caller behind a secret. */
-import { anonymous, type Caller } from "../../acl/acl.ts";
+import { anonymousToken, type Caller } from "../../acl/acl.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { Consistency } from "../../api/store.ts";
 import type { Cancel } from "../../types/cancel.ts";
@@ -18,12 +18,12 @@ export interface Resolver {
 }
 
 export function secretOrAnonymous(secret: string | undefined): string {
-  return secret === undefined || secret === "" ? anonymous.secret : secret;
+  return secret === undefined || secret === "" ? anonymousToken.secret : secret;
 }
 
 /** How often work is done again because the caller's permissions have changed meanwhile. */
 export const attemptsMax = 8;
 
-export function permissionsKeepChanging(): AgentError {
+export function unstablePermissionsError(): AgentError {
   return new AgentError("rate-limited", { message: "Cannot answer: the permissions of the token keep changing. Try again" });
 }

@@ -2,9 +2,9 @@
  * Resolves secrets on a server outside the primary datacenter. It asks the primary until its own
  * catalog has a copy of the tokens, which without `enable_token_replication` is never.
  */
-import { anonymous, type Caller } from "../../acl/acl.ts";
+import { anonymousToken, type Caller } from "../../acl/acl.ts";
 import type { Consistency } from "../../api/store.ts";
-import { isPrimary } from "../../config/acl.ts";
+import { isPrimaryDatacenter } from "../../config/acl.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { CatalogResolver, type CatalogResolverOptions } from "./catalog-resolver.ts";
 import { RemoteResolver, type RemoteResolverOptions } from "./remote-resolver.ts";
@@ -14,7 +14,7 @@ type Options = CatalogResolverOptions & RemoteResolverOptions;
 
 /** The resolver that fits a server's datacenter. `fetch` asks the primary. */
 export function serverResolver(options: Options): Resolver {
-  return isPrimary(options.config) ? new CatalogResolver(options) : new SecondaryResolver(options);
+  return isPrimaryDatacenter(options.config) ? new CatalogResolver(options) : new SecondaryResolver(options);
 }
 
 class SecondaryResolver implements Resolver {
@@ -49,7 +49,7 @@ class SecondaryResolver implements Resolver {
   #current(): Resolver {
     const { config, catalog } = this.#options;
     this.#hadCopy ||=
-      config.acl.replicatesTokens && catalog.evaluate({ kind: "aclToken", id: anonymous.accessor }).answer !== undefined;
+      config.acl.replicatesTokens && catalog.evaluate({ kind: "aclToken", id: anonymousToken.accessor }).result !== undefined;
     return this.#hadCopy ? this.#own : this.#primary;
   }
 }

@@ -18,36 +18,36 @@
  *   writes.ts                   the checks of commands
  *   gets.ts                     hidden rows in transactions
  *   last-removal.ts             the index of a filtered answer
- *   shared-renderings.ts        one rendering for equal filtered answers
+ *   shared-responses.ts        one rendering for equal filtered answers
  *   acl.ts                      the agent's own tokens
  */
 import type { Caller } from "../../acl/acl.ts";
-import { denial } from "../../acl/denial.ts";
+import { permissionDeniedError } from "../../acl/denial.ts";
 import type {
-  Blocking,
-  CatalogView,
+  BlockingOptions,
+  FilteredCatalog,
   Consistency,
   ReadMeta,
   ReadOptions,
-  Shared,
+  CachedResult,
   SharedRead,
   StoreApi,
   WriteOptions,
 } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
-import type { Answers, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
-import { unlessHidden } from "../../catalog/model/connect-records.ts";
+import type { QueryResults, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
+import { requireVisible } from "../../catalog/model/connect-records.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { FreshCatalog } from "./catalog-resolver.ts";
-import { onlyForServers } from "./commands.ts";
-import { directed, tokenForRemote } from "../../api/remote-datacenter.ts";
-import { mayAsk, seesAll, type RequiredPermissions, requiredPermissions } from "./queries.ts";
-import { attemptsMax, type Resolver, permissionsKeepChanging, secretOrAnonymous } from "./resolver.ts";
-import { SharedRenderings } from "./shared-renderings.ts";
-import { Views, type ViewsOptions } from "./view.ts";
+import type { CatalogFreshness } from "./catalog-resolver.ts";
+import { serverOnlyError } from "./commands.ts";
+import { routeGlobalWrite, tokenForRemote } from "../../api/remote-datacenter.ts";
+import { mayQuery, mayReadAllRows, type RequiredPermissions, requiredPermissions } from "./queries.ts";
+import { attemptsMax, type Resolver, unstablePermissionsError, secretOrAnonymous } from "./resolver.ts";
+import { SharedResponses } from "./shared-responses.ts";
+import { FilteredCatalogs, type FilteredCatalogsOptions } from "./view.ts";
 import { AclWrites, type AclWritesOptions } from "./writes.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 
@@ -58,34 +58,34 @@ const keyLengthMax = 512;
 /** How often a command is decided, if its preconditions change each time before it is applied. */
 const decisionsMax = 16;
 
-type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer: Answers[Kind] };
+type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly result: QueryResults[Kind] };
 
 /** A server's own store, which asks for no token. */
-export interface OpenStore extends StoreApi, FreshCatalog {
-  read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions, view?: CatalogView): Promise<Found<Kind>>;
+export interface UnauthenticatedStore extends StoreApi, CatalogFreshness {
+  read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions, view?: FilteredCatalog): Promise<Found<Kind>>;
   meta(index: LogIndex): ReadMeta;
 }
 
-export interface AclStoreOptions extends ViewsOptions, Pick<AclWritesOptions, "acl"> {
-  readonly store: OpenStore;
+export interface AclStoreOptions extends FilteredCatalogsOptions, Pick<AclWritesOptions, "acl"> {
+  readonly store: UnauthenticatedStore;
   readonly resolver: Resolver;
 }
 
 /** A request without a token is anonymous. */
 export class AclStore implements StoreApi {
   readonly #options: AclStoreOptions;
-  readonly #store: OpenStore;
+  readonly #store: UnauthenticatedStore;
   readonly #resolver: Resolver;
-  readonly #views: Views;
+  readonly #views: FilteredCatalogs;
   readonly #authorizedReads = new AuthorizedReads();
-  readonly #renderings = new SharedRenderings();
+  readonly #sharedResponses = new SharedResponses();
   readonly #writes: AclWrites;
 
   constructor(options: AclStoreOptions) {
     this.#options = options;
     this.#store = options.store;
     this.#resolver = options.resolver;
-    this.#views = new Views(options);
+    this.#views = new FilteredCatalogs(options);
     this.#writes = new AclWrites({ ...options, views: this.#views });
   }
 
@@ -97,30 +97,32 @@ export class AclStore implements StoreApi {
     if (this.#isRemote(options)) return this.#store.read<Kind>(query, await this.#leaving(options));
     return this.#checked(query, options, options.cancel, async (caller, view) => {
       const found = this.#deniedTxn<Kind>(caller, query) ?? (await this.#store.read<Kind>(query, options, view));
-      unlessHidden(found.answer);
+      requireVisible(found.result);
       return found;
     });
   }
 
   readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
-    blocking?: Blocking,
-  ): Promise<Shared<Rendered>> {
+    blocking?: BlockingOptions,
+  ): Promise<CachedResult<Rendered>> {
     const { query, options } = request;
     if (this.#isRemote(options))
       return this.#leaving(options).then((leaving) => this.#store.readShared({ ...request, options: leaving }, blocking));
     return this.#checked(query, options, blocking?.cancel, (caller, view, isFirst) => {
       const denied = this.#deniedTxn<Kind>(caller, query);
       if (denied !== undefined)
-        return Promise.resolve({ meta: denied.meta, rendered: request.render(denied.answer, denied.meta) });
+        return Promise.resolve({ meta: denied.meta, rendered: request.render(denied.result, denied.meta) });
       const key = this.#authorizedReads.add(this.#views.of(caller), request.key, view === undefined);
-      const asked = view === undefined ? request : { ...this.#renderings.around(request), key, view };
-      if (blocking === undefined || blocking.minIndex <= 0) return this.#store.readShared(asked, blocking);
-      return isFirst ? this.#wait(caller, asked, blocking) : this.#store.readShared(asked, { ...blocking, minIndex: 0 });
+      const filteredRequest = view === undefined ? request : { ...this.#sharedResponses.around(request), key, view };
+      if (blocking === undefined || blocking.minIndex <= 0) return this.#store.readShared(filteredRequest, blocking);
+      return isFirst
+        ? this.#wait(caller, filteredRequest, blocking)
+        : this.#store.readShared(filteredRequest, { ...blocking, minIndex: 0 });
     });
   }
 
-  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
+  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): CachedResult<Rendered> | undefined {
     // The store answers only if its catalog has the consistency, which then holds for the token.
     const caller = this.#resolver.resolveNow(secretOrAnonymous(token), "stale");
     const storeKey = caller && this.#authorizedReads.storeKey(this.#views.of(caller), key);
@@ -128,7 +130,7 @@ export class AclStore implements StoreApi {
   }
 
   write(command: Command, given: WriteOptions = {}): Promise<CommandResult> {
-    const options = directed(command, given, this.#options.config);
+    const options = routeGlobalWrite(command, given, this.#options.config);
     if (this.#isRemote(options)) return this.#leaving(options).then((leaving) => this.#store.write(command, leaving));
     return this.#decideAndWrite(command, options, decisionsMax);
   }
@@ -167,41 +169,41 @@ export class AclStore implements StoreApi {
    * Makes an answer until the caller's permissions are the same before and after. The read brings
    * the catalog up to date, so a follower need not ask the leader a second time for the token.
    */
-  async #checked<Answer>(
+  async #checked<Result>(
     query: Query,
     { token, consistency }: ReadOptions,
     cancel: Cancel | undefined,
-    answer: (caller: Caller, view: CatalogView | undefined, isFirst: boolean) => Promise<Answer | undefined>,
-  ): Promise<Answer> {
+    read: (caller: Caller, view: FilteredCatalog | undefined, isFirst: boolean) => Promise<Result | undefined>,
+  ): Promise<Result> {
     const secret = secretOrAnonymous(token);
-    const terms = this.#termsOf(query);
+    const required = this.#permissionsOf(query);
     let caller = this.#resolver.resolveNow(secret, "stale");
     // A denial reads nothing, so it must come from fresh permissions.
-    if (caller === undefined || !mayAsk(caller.authorizer, terms) || query.kind === "txnRead")
+    if (caller === undefined || !mayQuery(caller.authorizer, required) || query.kind === "txnRead")
       caller = await this.#resolver.resolve(secret, cancel, consistency);
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      if (terms.demands === "server") throw onlyForServers(query.kind);
-      if (terms.demands !== undefined) this.#options.acl.demand(caller, terms.demands);
-      for (const permission of terms.demandsEach ?? []) this.#options.acl.demand(caller, permission);
-      let made: Answer | undefined;
+      if (required.demands === "server") throw serverOnlyError(query.kind);
+      if (required.demands !== undefined) this.#options.acl.demand(caller, required.demands);
+      for (const permission of required.demandsEach ?? []) this.#options.acl.demand(caller, permission);
+      let made: Result | undefined;
       try {
-        made = await answer(caller, this.#viewFor(caller, terms), attempt === 0);
+        made = await read(caller, this.#viewFor(caller, required), attempt === 0);
       } catch (error) {
-        throw withAccessor(error, caller, terms);
+        throw withAccessor(error, caller, required);
       }
       const permissions = caller.authorizer.id;
       caller = this.#resolver.resolveNow(secret, "stale") ?? (await this.#resolver.resolve(secret, cancel, "stale"));
       if (made !== undefined && caller.authorizer.id === permissions) return made;
     }
-    throw permissionsKeepChanging();
+    throw unstablePermissionsError();
   }
 
   /** Resolves with undefined as soon as the caller's permissions change. */
   async #wait<Kind extends QueryKind, Rendered extends object>(
     caller: Caller,
     request: SharedRead<Kind, Rendered>,
-    { minIndex, wait, cancel: given }: Blocking,
-  ): Promise<Shared<Rendered> | undefined> {
+    { minIndex, wait, cancel: given }: BlockingOptions,
+  ): Promise<CachedResult<Rendered> | undefined> {
     const cancel = new CancelSource();
     const end = abortWith(given, cancel);
     const unwatch = this.#resolver.watch(caller, end);
@@ -219,19 +221,19 @@ export class AclStore implements StoreApi {
   /** A transaction reports denials in its answer. */
   #deniedTxn<Kind extends QueryKind>(caller: Caller, query: Query): Found<Kind> | undefined {
     if (query.kind !== "txnRead") return undefined;
-    const answer: Answers["txnRead"] = {
+    const result: QueryResults["txnRead"] = {
       results: [],
       errors: this.#writes.denialsOf(caller, query.ops, this.#options.catalog.rows),
     };
-    return answer.errors.length === 0 ? undefined : { meta: this.#store.meta(1), answer: answer as Answers[Kind] };
+    return result.errors.length === 0 ? undefined : { meta: this.#store.meta(1), result: result as QueryResults[Kind] };
   }
 
-  #termsOf(query: Query): RequiredPermissions {
+  #permissionsOf(query: Query): RequiredPermissions {
     return requiredPermissions(query, this.#options.config.acl.demandsKeyList);
   }
 
-  #viewFor(caller: Caller, terms: RequiredPermissions): CatalogView | undefined {
-    return seesAll(caller.authorizer, terms) ? undefined : this.#views.of(caller);
+  #viewFor(caller: Caller, permissions: RequiredPermissions): FilteredCatalog | undefined {
+    return mayReadAllRows(caller.authorizer, permissions) ? undefined : this.#views.of(caller);
   }
 
   #writerNow({ token }: WriteOptions): Caller | undefined {
@@ -257,7 +259,7 @@ export class AclStore implements StoreApi {
 /** Readers with equal permissions share the error for a hidden row, so each gets its own denial. */
 function withAccessor(error: unknown, { accessor }: Caller, { rows: [resource] }: RequiredPermissions): unknown {
   if (!(error instanceof AgentError) || error.cause !== "hidden" || resource === undefined || resource === "secret") return error;
-  return denial(accessor, { resource: resource === "jwt-provider" ? "mesh" : resource, action: "read" });
+  return permissionDeniedError(accessor, { resource: resource === "jwt-provider" ? "mesh" : resource, action: "read" });
 }
 
 /**
@@ -269,15 +271,15 @@ class AuthorizedReads {
   /** By the view's prefix and the key of the read. */
   readonly #storeKeys = new BoundedMap<string, string>(authorizedReadsMax);
 
-  storeKey(view: CatalogView, key: string): string | undefined {
+  storeKey(view: FilteredCatalog, key: string): string | undefined {
     return this.#storeKeys.get(view.keyPrefix + key);
   }
 
   /** Returns the store's key. A whole answer is shared with all who may see all of it. */
-  add(view: CatalogView, key: string, isWhole: boolean): string {
-    const ofView = view.keyPrefix + key;
-    const storeKey = isWhole ? key : ofView;
-    if (key.length <= keyLengthMax) this.#storeKeys.set(ofView, storeKey);
+  add(view: FilteredCatalog, key: string, isWhole: boolean): string {
+    const viewKey = view.keyPrefix + key;
+    const storeKey = isWhole ? key : viewKey;
+    if (key.length <= keyLengthMax) this.#storeKeys.set(viewKey, storeKey);
     return storeKey;
   }
 }

@@ -5,13 +5,13 @@
  * those rows stay the same. So a change of hidden rows wakes nobody, and shows in no answer.
  */
 import type { Authorizer } from "../../acl/authorizer.ts";
-import { anonymous, type Caller } from "../../acl/acl.ts";
+import { anonymousToken, type Caller } from "../../acl/acl.ts";
 import { readKey } from "../../api/read-key.ts";
-import type { CatalogView } from "../../api/store.ts";
+import type { FilteredCatalog } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { TxnOp, TxnResult } from "../../catalog/model/commands.ts";
-import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
-import { ResultFilter, type Subject, type Visibility } from "../../catalog/model/result-filter.ts";
+import type { QueryResults, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
+import { ResultFilter, type FilteredResource, type Visibility } from "../../catalog/model/result-filter.ts";
 import { isTreeRead } from "../../catalog/apply/txn.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
@@ -19,9 +19,9 @@ import { BoundedMap } from "../../types/bounded-map.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { hiddenSecret } from "../../acl/secrets.ts";
-import { lastRemoval } from "./last-removal.ts";
-import { isOmitted, hidden } from "./gets.ts";
-import { readsProviders, requiredPermissions } from "./queries.ts";
+import { lastRemovalIndex } from "./last-removal.ts";
+import { isOmitted, markIfHidden } from "./gets.ts";
+import { mayReadJwtProviders, requiredPermissions } from "./queries.ts";
 import type { AuthMethodRecord, Grants, TokenRecord } from "../../catalog/model/acl-records.ts";
 import { hasExpired } from "./callers.ts";
 
@@ -33,7 +33,7 @@ const keyLengthMax = 256;
 
 const blind: Visibility = { shows: () => false, showsKeysBelow: () => false, secretMask: hiddenSecret };
 
-export interface ViewsOptions {
+export interface FilteredCatalogsOptions {
   readonly catalog: Catalog;
   readonly clock: Clock;
   readonly crypto: Crypto;
@@ -43,7 +43,7 @@ export interface ViewsOptions {
 /** The memory of all views, by permissions and query. */
 interface Shown {
   /** The index of the last answer, the catalog's index at that time, and the answer's digest. */
-  readonly answers: BoundedMap<string, readonly number[]>;
+  readonly results: BoundedMap<string, readonly number[]>;
   /** An answer's index is not held below these, until the answer has been made again. */
   readonly floors: BoundedMap<string, LogIndex>;
 }
@@ -54,39 +54,40 @@ interface Moment {
   departed(): LogIndex | undefined;
 }
 
-export class Views {
-  readonly #options: ViewsOptions;
-  readonly #views = new BoundedMap<string, View>(viewsMax);
-  readonly #ofCaller = new WeakMap<Caller, View>();
+export class FilteredCatalogs {
+  readonly #options: FilteredCatalogsOptions;
+  readonly #views = new BoundedMap<string, AclFilteredCatalog>(viewsMax);
+  readonly #ofCaller = new WeakMap<Caller, AclFilteredCatalog>();
   readonly #shown: Shown;
   #serial = 0;
 
-  constructor(options: ViewsOptions) {
+  constructor(options: FilteredCatalogsOptions) {
     this.#options = options;
-    this.#shown = { answers: new BoundedMap(shownMax), floors: new BoundedMap(shownMax) };
+    this.#shown = { results: new BoundedMap(shownMax), floors: new BoundedMap(shownMax) };
   }
 
-  of(caller: Caller): View {
+  of(caller: Caller): AclFilteredCatalog {
     const known = this.#ofCaller.get(caller);
     if (known !== undefined) return known;
     const permissions = permissionsKey(caller);
-    const view = this.#views.get(permissions) ?? new View(`#${++this.#serial}:`, caller, this.#shown, this.#options);
+    const view =
+      this.#views.get(permissions) ?? new AclFilteredCatalog(`#${++this.#serial}:`, caller, this.#shown, this.#options);
     this.#views.set(permissions, view);
     this.#ofCaller.set(caller, view);
     return view;
   }
 }
 
-export class View implements CatalogView, Visibility {
+export class AclFilteredCatalog implements FilteredCatalog, Visibility {
   readonly keyPrefix: string;
   readonly secretMask: string | undefined;
   /** Any one of the view's readers. */
   readonly #caller: Caller;
   readonly #authorizer: Authorizer;
   readonly #shown: Shown;
-  readonly #options: ViewsOptions;
+  readonly #options: FilteredCatalogsOptions;
 
-  constructor(keyPrefix: string, caller: Caller, shown: Shown, options: ViewsOptions) {
+  constructor(keyPrefix: string, caller: Caller, shown: Shown, options: FilteredCatalogsOptions) {
     this.keyPrefix = keyPrefix;
     this.secretMask = caller.authorizer.allows("acl", "write") ? undefined : hiddenSecret;
     this.#caller = caller;
@@ -95,8 +96,8 @@ export class View implements CatalogView, Visibility {
     this.#options = options;
   }
 
-  shows(subject: Subject, name: string): boolean {
-    return subject === "jwt-provider" ? readsProviders(this.#authorizer) : this.#authorizer.allows(subject, "read", name);
+  shows(subject: FilteredResource, name: string): boolean {
+    return subject === "jwt-provider" ? mayReadJwtProviders(this.#authorizer) : this.#authorizer.allows(subject, "read", name);
   }
 
   showsKeysBelow(prefix: string): boolean {
@@ -108,17 +109,17 @@ export class View implements CatalogView, Visibility {
     return this.#authorizer.hasRuleBelow("key", "read", prefix);
   }
 
-  evaluate<Kind extends QueryKind>(asked: QueryOf<Kind>): Evaluation<Answers[Kind]> {
-    const query: Query = asked;
+  evaluate<Kind extends QueryKind>(requested: QueryOf<Kind>): Evaluation<QueryResults[Kind]> {
+    const query: Query = requested;
     const resultFilter = this.#resultFilterFor(query);
     const found = this.#options.catalog.evaluate<QueryKind>(this.#withoutHiddenGets(query), resultFilter);
-    const answer = this.#filtered(query, found.answer, resultFilter) as Answers[Kind];
+    const result = this.#filtered(query, found.result, resultFilter) as QueryResults[Kind];
     const { lastIndex } = this.#options.catalog;
     const index = this.#indexOf(query, resultFilter, found.index, {
       lastIndex,
       departed: () => this.#departed(query, resultFilter),
     });
-    return { ...found, answer, index, isFiltered: this.#isFiltered(query, resultFilter) };
+    return { ...found, result, index, isFiltered: this.#isFiltered(query, resultFilter) };
   }
 
   isLong(query: Query): boolean {
@@ -152,13 +153,13 @@ export class View implements CatalogView, Visibility {
     return new ResultFilter("through" in query && query.through !== undefined && this.#isAboutHidden(query) ? blind : this);
   }
 
-  /** Changes would list the keys of a reader who may only get them by name, as `asked` does. */
-  #listable(asked = ""): Visibility {
+  /** Changes would list the keys of a reader who may only get them by name, as `requested` does. */
+  #listable(requested = ""): Visibility {
     const mayList = (key: string): boolean => this.#authorizer.allows("key", "list", key);
     return {
-      shows: (subject, name) => (subject === "key" && name !== asked ? mayList(name) : this.shows(subject, name)),
+      shows: (subject, name) => (subject === "key" && name !== requested ? mayList(name) : this.shows(subject, name)),
       showsKeysBelow: (prefix) =>
-        asked.startsWith(prefix) ? this.showsKeysBelow(prefix) : mayList(`${prefix}\0`) || this.#hasRuleBelow(prefix),
+        requested.startsWith(prefix) ? this.showsKeysBelow(prefix) : mayList(`${prefix}\0`) || this.#hasRuleBelow(prefix),
       secretMask: this.secretMask,
     };
   }
@@ -169,21 +170,24 @@ export class View implements CatalogView, Visibility {
 
   #withoutHiddenGets(query: Query): Query {
     if (query.kind !== "txnRead") return query;
-    return { ...query, ops: query.ops.flatMap((op) => (this.#hidesGet(op) ? [] : hidden(op, this.#options.catalog.rows, this))) };
+    return {
+      ...query,
+      ops: query.ops.flatMap((op) => (this.#hidesGet(op) ? [] : markIfHidden(op, this.#options.catalog.rows, this))),
+    };
   }
 
   /** The catalog has filtered all answers but those of transactions and of ACLs. */
-  #filtered(query: Query, answer: unknown, resultFilter: ResultFilter): unknown {
+  #filtered(query: Query, result: unknown, resultFilter: ResultFilter): unknown {
     if (query.kind === "txnRead") {
-      const { results, errors } = answer as Answers["txnRead"];
-      const places = query.ops.flatMap((op, at) => (this.#hidesGet(op) ? [] : [at]));
+      const { results, errors } = result as QueryResults["txnRead"];
+      const opIndexes = query.ops.flatMap((op, at) => (this.#hidesGet(op) ? [] : [at]));
       return {
         results: results.filter((result) => resultFilter.result(result)),
-        errors: errors.map(({ opIndex, what }) => ({ opIndex: places[opIndex], what })),
+        errors: errors.map(({ opIndex, what }) => ({ opIndex: opIndexes[opIndex], what })),
       };
     }
-    if (!hasSecrets(query)) return answer;
-    return Array.isArray(answer) ? answer.flatMap((item) => this.#redacted(item) ?? []) : this.#redacted(answer);
+    if (!hasSecrets(query)) return result;
+    return Array.isArray(result) ? result.flatMap((item) => this.#redacted(item) ?? []) : this.#redacted(result);
   }
 
   *#items(query: Query, long: LongEvaluation, resultFilter: ResultFilter, moment: Moment): Generator<unknown, LogIndex> {
@@ -206,11 +210,11 @@ export class View implements CatalogView, Visibility {
   #indexOf(query: Query, resultFilter: ResultFilter, whole: LogIndex, { lastIndex, departed }: Moment): LogIndex {
     if (query.kind === "changes" || query.kind === "txnRead" || hasSecrets(query)) return whole;
     const key = this.#keyOf(query);
-    const { answers, floors } = this.#shown;
+    const { results, floors } = this.#shown;
     const { digest } = resultFilter;
     const floor = floors.get(key) ?? 0;
     if (floor <= lastIndex) floors.delete(key);
-    const [held = -1, heldAt = 0, ...heldDigest] = answers.get(key) ?? [];
+    const [held = -1, heldAt = 0, ...heldDigest] = results.get(key) ?? [];
     const isHeld = held >= floor;
     if (isHeld && digest.every((number, at) => Object.is(number, heldDigest[at]))) return held;
     const own = Math.max(resultFilter.latest, resultFilter.indexMin, departed() ?? whole);
@@ -218,15 +222,15 @@ export class View implements CatalogView, Visibility {
     if (heldAt > lastIndex) return own;
     // A hidden node can change an answer, by making the beginning of a visible ID ambiguous.
     const index = isHeld && own <= held ? Math.max(held, whole) : own;
-    answers.set(key, [index, lastIndex, ...digest]);
+    results.set(key, [index, lastIndex, ...digest]);
     return index;
   }
 
   /** Undefined if only the table knows the index. Coordinates have none of their own. */
   #departed(query: Query, { visibility, latest }: ResultFilter): LogIndex | undefined {
-    const { departures } = this.#options.catalog;
-    if (departures === undefined || query.kind === "coordinates" || query.kind === "coordinate") return undefined;
-    return requiredPermissions(query, false).lacksRemovals ? undefined : lastRemoval(departures, query, visibility, latest);
+    const { removalLog } = this.#options.catalog;
+    if (removalLog === undefined || query.kind === "coordinates" || query.kind === "coordinate") return undefined;
+    return requiredPermissions(query, false).lacksRemovals ? undefined : lastRemovalIndex(removalLog, query, visibility, latest);
   }
 
   /**
@@ -234,7 +238,7 @@ export class View implements CatalogView, Visibility {
    * their names with ever longer prefixes. Anonymous readers are never told.
    */
   #isFiltered(query: Query, resultFilter: ResultFilter): boolean {
-    if (this.#caller.accessor === anonymous.accessor || query.kind === "changes") return false;
+    if (this.#caller.accessor === anonymousToken.accessor || query.kind === "changes") return false;
     const hidesBelow = (prefix: string) => !this.#authorizer.allowsAll("key", "read", prefix);
     const { prefix } = requiredPermissions(query, false);
     if (prefix !== undefined) return hidesBelow(prefix);
@@ -255,7 +259,7 @@ export class View implements CatalogView, Visibility {
 }
 
 function permissionsKey({ authorizer, accessor }: Caller): string {
-  return `${authorizer.id} ${accessor === anonymous.accessor}`;
+  return `${authorizer.id} ${accessor === anonymousToken.accessor}`;
 }
 
 function hasSecrets(query: Query): boolean {

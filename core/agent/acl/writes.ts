@@ -9,14 +9,20 @@ import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
 import { RecordingRows } from "../../catalog/apply/preconditions.ts";
-import type { Rows } from "../../catalog/model/rows.ts";
+import type { RowLookup } from "../../catalog/model/rows.ts";
 import { ResultFilter } from "../../catalog/model/result-filter.ts";
 import type { TxnError } from "../../catalog/apply/txn.ts";
 import { messageOf } from "../../types/errors.ts";
-import { extended } from "../../types/extended.ts";
-import { needsOfCommand, needsOfOps, needsOfSession, ownsNames, sparingNode } from "./commands.ts";
-import { needsOfGet, hidden } from "./gets.ts";
-import type { Views } from "./view.ts";
+import { withFields } from "../../types/extended.ts";
+import {
+  permissionsForCommand,
+  permissionsForTxnOps,
+  permissionsForSession,
+  mayWriteNodeAndService,
+  skipUnauthorizedNodeUpdate,
+} from "./commands.ts";
+import { permissionsForGet, markIfHidden } from "./gets.ts";
+import type { FilteredCatalogs } from "./view.ts";
 
 /** Each write carries its author through the log. */
 const authorLengthMax = 128;
@@ -27,7 +33,7 @@ export interface AclWritesOptions {
   readonly acl: Pick<AclApi, "demand">;
   readonly catalog: Catalog;
   readonly store: Pick<StoreApi, "write" | "renewSession">;
-  readonly views: Views;
+  readonly views: FilteredCatalogs;
 }
 
 export class AclWrites {
@@ -51,31 +57,36 @@ export class AclWrites {
       const signed = { kind: command.kind, op: command.op, now: command.now, author: authorOf(caller) };
       return this.check(caller, command) ?? store.write(signed, options);
     }
-    if (command.kind === "register" && isFirst && ownsNames(command, caller.authorizer))
+    if (command.kind === "register" && isFirst && mayWriteNodeAndService(command, caller.authorizer))
       return store.write(withOwnPrecondition(command), options);
     const rows = this.#rowsFor(caller);
-    const spared = command.kind === "register" ? sparingNode(command, rows, caller.authorizer) : command;
+    const spared = command.kind === "register" ? skipUnauthorizedNodeUpdate(command, rows, caller.authorizer) : command;
     return this.check(caller, spared, rows) ?? store.write(withPreconditions(spared, rows), options);
   }
 
   /** Throws `permission-denied`. Returns a result if the command must not be written. */
   check(caller: Caller, command: Exclude<Command, Txn>, rows = this.#options.catalog.rows): CommandResult | undefined {
-    const needs = needsOfCommand(command, this.#options.catalog, rows, caller.authorizer);
+    const needs = permissionsForCommand(command, this.#options.catalog, rows, caller.authorizer);
     if ("kind" in needs) return needs;
     this.#demand(caller, needs);
     return undefined;
   }
 
   async renewSession(caller: Caller, id: string, options: WriteOptions): Promise<boolean> {
-    const needs = needsOfSession(id, this.#options.catalog);
+    const needs = permissionsForSession(id, this.#options.catalog);
     if (needs === undefined) return false;
     this.#demand(caller, needs);
     return this.#options.store.renewSession(id, options);
   }
 
   /** `more` gives further needs of an operation. */
-  denialsOf(caller: Caller, ops: readonly TxnOp[], rows: Rows, more?: (op: TxnOp) => readonly Permission[]): readonly TxnError[] {
-    return needsOfOps(ops, rows).flatMap((needs, opIndex) => {
+  denialsOf(
+    caller: Caller,
+    ops: readonly TxnOp[],
+    rows: RowLookup,
+    more?: (op: TxnOp) => readonly Permission[],
+  ): readonly TxnError[] {
+    return permissionsForTxnOps(ops, rows).flatMap((needs, opIndex) => {
       try {
         this.#demand(caller, more === undefined ? needs : [...needs, ...more(ops[opIndex] as TxnOp)]);
         return [];
@@ -88,19 +99,19 @@ export class AclWrites {
   /** A get is a condition of the writes beside it, so a hidden one cannot just be left out. */
   async #transact(caller: Caller, command: Txn, options: WriteOptions): Promise<CommandResult> {
     const rows = this.#rowsFor(caller);
-    const errors = this.denialsOf(caller, command.ops, rows, needsOfGet);
+    const errors = this.denialsOf(caller, command.ops, rows, permissionsForGet);
     if (errors.length > 0) return { kind: "txn", results: [], errors };
     const view = this.#options.views.of(caller);
-    const ops = command.ops.map((op) => hidden(op, rows, view));
+    const ops = command.ops.map((op) => markIfHidden(op, rows, view));
     const result = await this.#options.store.write(
-      withPreconditions(extended(command, { ops, author: authorOf(caller) }), rows),
+      withPreconditions(withFields(command, { ops, author: authorOf(caller) }), rows),
       options,
     );
     const resultFilter = new ResultFilter(view);
     return result.kind === "txn" ? { ...result, results: result.results.filter((found) => resultFilter.result(found)) } : result;
   }
 
-  #rowsFor(caller: Caller): Rows {
+  #rowsFor(caller: Caller): RowLookup {
     const { rows } = this.#options.catalog;
     // A manager of ACLs could give itself any permission, so its commands need no preconditions.
     return caller.authorizer.allows("acl", "write") ? rows : new RecordingRows(rows);
@@ -132,9 +143,9 @@ function withOwnPrecondition(command: RegisterCommand): Required<RegisterCommand
   };
 }
 
-function withPreconditions(command: Command, rows: Rows): Command {
+function withPreconditions(command: Command, rows: RowLookup): Command {
   return rows instanceof RecordingRows && rows.preconditions.length > 0
-    ? extended(command, { preconditions: rows.preconditions })
+    ? withFields(command, { preconditions: rows.preconditions })
     : command;
 }
 

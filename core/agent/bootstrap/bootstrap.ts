@@ -52,20 +52,20 @@ import { randomBetween, type Random } from "../../ports/random.ts";
 import type { RaftServer } from "../../raft/messages.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
-import { answerClaim, answerBootstrap, enrolledIn } from "./member.ts";
+import { handleClaim, handleBootstrapMessage, enrolmentIn } from "./member.ts";
 import {
   type Ballot,
   type Attempt,
   compareBallots,
-  type BootstrapAnswer,
+  type BootstrapResponse,
   type BootstrapMessage,
-  othersMax,
-  readBootstrapAnswer,
+  otherServersMax,
+  readBootstrapResponse,
   readBootstrapMessage,
   sameServers,
 } from "./messages.ts";
-import { type AskBootstrap, type Conclusion, Proposal, type BootstrapNack } from "./proposal.ts";
-import { emptyRecord, type Enrolment, type BootstrapRecord, bootstrapRecords, type RecordStore } from "./record.ts";
+import { type SendBootstrapMessage, type ProposalResult, Proposal, type BootstrapNack } from "./proposal.ts";
+import { emptyRecord, type Enrolment, type BootstrapRecord, createRecordStore, type RecordStore } from "./record.ts";
 import { decideBootstrap, type BootstrapDecision } from "./set.ts";
 import type { Members } from "../members/members.ts";
 import { potentialVoters } from "../members/servers.ts";
@@ -75,7 +75,7 @@ const againAfter: Millis = 100;
 /** The first request precedes the connections, so its retry delay begins short, and doubles. */
 const againAfterMin: Millis = 5;
 /** How long an answer counts. Meanwhile the request is repeated (proposal.ts). */
-const answerTimeout: Millis = 30_000;
+const responseTimeout: Millis = 30_000;
 /**
  * If a bootstrap attempt is silent for this long, up to twice as long, another server of its set
  * settles it. With a slow disk it is this many writes, because the others may be writing.
@@ -110,9 +110,9 @@ export interface BootstrapOptions {
     /** Writes the first configuration, and campaigns. Does nothing if there is a log. */
     bootstrap(servers: readonly RaftServer[]): void;
   };
-  /** Sends a message to another server, whose {@link Bootstrap.answer} replies. */
+  /** Sends a message to another server, whose {@link Bootstrap.handleRequest} replies. */
   readonly requests: {
-    ask(to: NodeId, request: { readonly kind: "bootstrap"; readonly message: unknown }, timeout: Millis): Promise<unknown>;
+    send(to: NodeId, request: { readonly kind: "bootstrap"; readonly message: unknown }, timeout: Millis): Promise<unknown>;
   };
 }
 
@@ -126,7 +126,7 @@ export class Bootstrap {
   /** True while this server may bootstrap a cluster. */
   #mayBootstrap = false;
   /** True while this server asks others. It runs one exchange at a time. */
-  #asking = false;
+  #isExchanging = false;
   #timer: Timer | undefined;
   /** The last change of the record. The next one waits for it. */
   #changes: Promise<unknown> = Promise.resolve();
@@ -144,7 +144,7 @@ export class Bootstrap {
   #roundHeard = 0;
   #numberHeard = 0;
   /** How many bootstrap attempts in a row were refused. */
-  #refusals = 0;
+  #rejections = 0;
   /** The last one, and when its servers may be asked again. */
   #refused: { readonly servers: readonly RaftServer[]; readonly until: Millis } = { servers: [], until: 0 };
   /** The subject of the last message to the log, so that no message repeats itself. */
@@ -152,7 +152,7 @@ export class Bootstrap {
 
   constructor(options: BootstrapOptions) {
     this.#options = options;
-    this.#records = bootstrapRecords(options.files);
+    this.#records = createRecordStore(options.files);
   }
 
   /** Reads what this server has promised. Comes before the first answer. */
@@ -194,7 +194,7 @@ export class Bootstrap {
 
   /** Decides what to do next. Call it when members have changed. */
   look(): void {
-    if (this.#state !== "running" || this.#asking) return;
+    if (this.#state !== "running" || this.#isExchanging) return;
     if (this.#options.raft.hasData) {
       this.#mayBootstrap = false;
       this.#timer?.cancel();
@@ -205,7 +205,7 @@ export class Bootstrap {
     if (enrolment === undefined) {
       if (!this.#mayBootstrap || this.#record.claimed.length > 0) return;
       const pause = this.#refused.until - this.#options.clock.monotonic();
-      if (decision.kind !== "ask") this.#arm(lookInterval);
+      if (decision.kind !== "propose") this.#arm(lookInterval);
       else if (pause > 0 && sameServers(decision.servers, this.#refused.servers)) this.#arm(pause);
       else void this.#converse(() => this.#begin(decision.servers)); // writes errors to the log
       return;
@@ -221,7 +221,7 @@ export class Bootstrap {
    * Answers a message of another server of a set. Rejects with `bad-request` if that server may not
    * send it, and with the disk's error if the answer could not be stored.
    */
-  async answer(from: NodeId, raw: unknown): Promise<BootstrapAnswer> {
+  async handleRequest(from: NodeId, raw: unknown): Promise<BootstrapResponse> {
     const message = readBootstrapMessage(raw);
     if (message === undefined) throw new AgentError("bad-request", { message: "not a bootstrap message" });
     const { attempt } = message;
@@ -229,12 +229,12 @@ export class Bootstrap {
     const isOf = (id: NodeId): boolean => attempt.servers.some((server) => server.id === id);
     if (!speaks || !isOf(from) || !isOf(this.#options.nodeId))
       throw new AgentError("bad-request", { message: `${from} may not send this server the bootstrap request ${message.kind}` });
-    return this.#answer(message);
+    return this.#handleMessage(message);
   }
 
-  /** Binds this server to a cluster whose leader wants to add it: {@link answerClaim}. */
+  /** Binds this server to a cluster whose leader wants to add it: {@link handleClaim}. */
   claim(servers: readonly NodeId[]): Promise<readonly NodeId[]> {
-    return this.#change((record) => answerClaim(record, servers));
+    return this.#change((record) => handleClaim(record, servers));
   }
 
   stop(): void {
@@ -251,19 +251,19 @@ export class Bootstrap {
       datacenter: config.datacenter,
       members: members.members("lan"),
     });
-    if (decision.kind === "wait" && decision.problem !== undefined)
-      this.#say(decision.problem.member, "error", decision.problem.message, { member: decision.problem.member });
+    if (decision.kind === "wait" && decision.error !== undefined)
+      this.#say(decision.error.member, "error", decision.error.message, { member: decision.error.member });
     return decision;
   }
 
   /** True for our own bootstrap attempt if its set is still the servers that we see. */
   #leads(enrolment: Enrolment, decision: BootstrapDecision): boolean {
-    return this.#isOurs(enrolment) && decision.kind === "ask" && sameServers(decision.servers, enrolment.attempt.servers);
+    return this.#isOurs(enrolment) && decision.kind === "propose" && sameServers(decision.servers, enrolment.attempt.servers);
   }
 
   /** True for our own bootstrap attempt if we now see other servers than its set. */
   #isOutdated(enrolment: Enrolment, decision: BootstrapDecision): boolean {
-    return this.#isOurs(enrolment) && (decision.kind === "ask" || decision.kind === "follow");
+    return this.#isOurs(enrolment) && (decision.kind === "propose" || decision.kind === "follow");
   }
 
   /** True if this server is the initiator, and no other has taken over. */
@@ -280,14 +280,14 @@ export class Bootstrap {
   }
 
   async #converse(talk: () => Promise<Millis>): Promise<void> {
-    this.#asking = true;
+    this.#isExchanging = true;
     let pause = lookInterval;
     try {
       pause = await talk();
     } catch (error) {
       this.#options.logger.log("error", "failed to persist the bootstrap state", { error: messageOf(error) });
     }
-    this.#asking = false;
+    this.#isExchanging = false;
     if (this.#state !== "running") return;
     if (pause === 0) this.look();
     else this.#arm(pause);
@@ -296,7 +296,7 @@ export class Bootstrap {
   async #begin(servers: readonly RaftServer[]): Promise<Millis> {
     const number = Math.max(this.#record.highest, this.#numberHeard) + 1;
     // This server enrols first, durably. So no number is ever used for two sets.
-    const { kind } = await this.#answer({ kind: "enrol", attempt: { number, by: this.#options.nodeId, servers } });
+    const { kind } = await this.#handleMessage({ kind: "enrol", attempt: { number, by: this.#options.nodeId, servers } });
     return kind === "enrolled" ? 0 : againAfter;
   }
 
@@ -310,7 +310,7 @@ export class Bootstrap {
     if (!this.#isSettling(enrolment)) {
       const ballot: Ballot = { round: Math.max(promised.round, this.#roundHeard) + 1, by: this.#options.nodeId };
       // This server promises first, durably. So no ballot is ever used twice.
-      await this.#answer({ kind: "prepare", attempt, ballot });
+      await this.#handleMessage({ kind: "prepare", attempt, ballot });
       this.#propose(attempt, ballot);
     }
     const conclusion = await this.#advance();
@@ -331,16 +331,16 @@ export class Bootstrap {
   }
 
   #propose(attempt: Attempt, ballot: Ballot): void {
-    this.#proposal = new Proposal({ clock: this.#options.clock, ask: this.#ask, attempt, ballot });
+    this.#proposal = new Proposal({ clock: this.#options.clock, send: this.#send, attempt, ballot });
   }
 
-  async #advance(): Promise<Conclusion> {
-    const conclusion: Conclusion = (await this.#proposal?.advance()) ?? { kind: "open", silent: [] };
+  async #advance(): Promise<ProposalResult> {
+    const conclusion: ProposalResult = (await this.#proposal?.advance()) ?? { kind: "open", silent: [] };
     if (conclusion.kind !== "open") this.#proposal = undefined;
     return conclusion;
   }
 
-  async #conclude(attempt: Attempt, conclusion: Conclusion): Promise<Millis> {
+  async #conclude(attempt: Attempt, conclusion: ProposalResult): Promise<Millis> {
     const { logger } = this.#options;
     if (conclusion.kind === "others") return againAfter;
     if (conclusion.kind === "open") {
@@ -354,8 +354,8 @@ export class Bootstrap {
       this.#settleAt = this.#options.clock.monotonic() + pause;
       return pause;
     }
-    if (conclusion.outcome === "void") return this.#voided(attempt, conclusion.refusal);
-    this.#refusals = 0;
+    if (conclusion.outcome === "void") return this.#voided(attempt, conclusion.nack);
+    this.#rejections = 0;
     if (this.#state !== "running" || this.#options.raft.hasData) return lookInterval;
     logger.log("info", "Found expected number of peers, attempting bootstrap", {
       peers: attempt.servers.map((server) => server.address).join(","),
@@ -365,18 +365,18 @@ export class Bootstrap {
   }
 
   /** Leaves a void attempt, and tells the others. Returns the delay before the next one. */
-  async #voided(attempt: Attempt, refusal: BootstrapNack | undefined): Promise<Millis> {
+  async #voided(attempt: Attempt, nack: BootstrapNack | undefined): Promise<Millis> {
     const { logger, nodeId } = this.#options;
     const message = { kind: "voided", attempt } as const;
-    await this.#answer(message);
-    for (const { id } of attempt.servers) if (id !== nodeId) void this.#ask(id, message); // never rejects
-    if (refusal === undefined) return againAfter;
-    this.#numberHeard = Math.max(this.#numberHeard, refusal.highest);
-    if (refusal.hasData && this.#mayBootstrap) {
+    await this.#handleMessage(message);
+    for (const { id } of attempt.servers) if (id !== nodeId) void this.#send(id, message); // never rejects
+    if (nack === undefined) return againAfter;
+    this.#numberHeard = Math.max(this.#numberHeard, nack.highest);
+    if (nack.hasData && this.#mayBootstrap) {
       this.#mayBootstrap = false;
-      logger.log("info", "Existing Raft peers reported by server, disabling bootstrap mode.", { server: refusal.by });
+      logger.log("info", "Existing Raft peers reported by server, disabling bootstrap mode.", { server: nack.by });
     }
-    const pause = Math.min(refusedPauseMax, this.#giveWay() * 2 ** this.#refusals++);
+    const pause = Math.min(refusedPauseMax, this.#giveWay() * 2 ** this.#rejections++);
     this.#refused = { servers: attempt.servers, until: this.#options.clock.monotonic() + pause };
     return pause;
   }
@@ -385,24 +385,24 @@ export class Bootstrap {
     return randomBetween(this.#options.random, giveWayMin, giveWayMax + giveWayWrites * this.#writeTime);
   }
 
-  readonly #ask: AskBootstrap = async (to, message) => {
+  readonly #send: SendBootstrapMessage = async (to, message) => {
     const { nodeId, requests, logger } = this.#options;
     try {
-      if (to === nodeId) return await this.#answer(message);
-      return readBootstrapAnswer(await requests.ask(to, { kind: "bootstrap", message }, answerTimeout));
+      if (to === nodeId) return await this.#handleMessage(message);
+      return readBootstrapResponse(await requests.send(to, { kind: "bootstrap", message }, responseTimeout));
     } catch (error) {
       logger.log("debug", "Failed to confirm peer status for server (will retry).", { server: to, error: messageOf(error) });
       return undefined;
     }
   };
 
-  #answer(message: BootstrapMessage): Promise<BootstrapAnswer> {
+  #handleMessage(message: BootstrapMessage): Promise<BootstrapResponse> {
     const { raft, clock } = this.#options;
     // Now, and not after the write that may be under way: the proposer lives.
     const isTimely = clock.monotonic() - this.#promisedAt < proposerTimeMax;
-    if (isTimely && enrolledIn(this.#record, message.attempt) !== undefined) this.#extendTimeout();
+    if (isTimely && enrolmentIn(this.#record, message.attempt) !== undefined) this.#extendTimeout();
     return this.#change((record) =>
-      answerBootstrap(record, message, {
+      handleBootstrapMessage(record, message, {
         hasData: raft.hasData,
         isReadReplica: this.#options.config.readReplica,
         othersThan: (attempt) => this.#othersThan(attempt),
@@ -413,13 +413,13 @@ export class Bootstrap {
   #othersThan({ servers }: Attempt): readonly NodeId[] {
     const { members, config } = this.#options;
     const alive = potentialVoters(members.members("lan"), config.datacenter);
-    return alive.flatMap(({ id }) => (servers.some((server) => server.id === id) ? [] : id)).slice(0, othersMax);
+    return alive.flatMap(({ id }) => (servers.some((server) => server.id === id) ? [] : id)).slice(0, otherServersMax);
   }
 
   /** Changes run one after the other. Each is durable before it is answered. */
-  #change<Answer>(
-    decide: (record: BootstrapRecord) => { readonly record: BootstrapRecord; readonly answer: Answer },
-  ): Promise<Answer> {
+  #change<Reply>(
+    decide: (record: BootstrapRecord) => { readonly record: BootstrapRecord; readonly response: Reply },
+  ): Promise<Reply> {
     if (this.#damage !== undefined) return Promise.reject(new AgentError("storage-failed", { message: messageOf(this.#damage) }));
     if (this.#changesWaiting >= changesMax)
       return Promise.reject(new AgentError("rate-limited", { message: `${changesMax} bootstrap requests are in progress` }));
@@ -427,11 +427,11 @@ export class Bootstrap {
     const change = this.#changes.then(async () => {
       try {
         const before = this.#record;
-        const { record, answer } = decide(before);
+        const { record, response } = decide(before);
         if (record !== before) await this.#save(record);
         this.#record = record;
         if (record.enrolment?.attempt !== before.enrolment?.attempt) this.#enrolmentChanged();
-        return answer;
+        return response;
       } finally {
         this.#changesWaiting--;
       }
@@ -452,7 +452,7 @@ export class Bootstrap {
     this.#roundHeard = 0;
     this.#extendTimeout();
     this.#onEnrolled();
-    if (!this.#asking) this.#arm(lookInterval);
+    if (!this.#isExchanging) this.#arm(lookInterval);
   }
 
   #extendTimeout(): void {

@@ -14,14 +14,14 @@ import { unreachable } from "../../types/errors.ts";
 import {
   compareBallots,
   type Attempt,
-  type BootstrapAnswer,
+  type BootstrapResponse,
   type BootstrapMessage,
   sameAttempt,
   sameServers,
 } from "./messages.ts";
 import type { Enrolment, BootstrapRecord } from "./record.ts";
 
-export interface MemberView {
+export interface MemberInput {
   readonly hasData: boolean;
   /** A read replica never enrols. It is asked only if its tags were forged or are outdated. */
   readonly isReadReplica?: boolean;
@@ -30,44 +30,44 @@ export interface MemberView {
 }
 
 /** If `record` is a new one, it must be durable before the answer is sent. */
-export interface Answered {
+export interface HandlerResult {
   readonly record: BootstrapRecord;
-  readonly answer: BootstrapAnswer;
+  readonly response: BootstrapResponse;
 }
 
 /**
  * A repeated request gets the same answer without another write. Otherwise a slow disk
  * would be late for each repetition.
  */
-export function answerBootstrap(record: BootstrapRecord, message: BootstrapMessage, view: MemberView): Answered {
+export function handleBootstrapMessage(record: BootstrapRecord, message: BootstrapMessage, view: MemberInput): HandlerResult {
   const { attempt } = message;
-  const enrolment = enrolledIn(record, attempt);
+  const enrolment = enrolmentIn(record, attempt);
   switch (message.kind) {
     case "enrol":
       return enrol(record, enrolment, attempt, view);
     case "prepare": {
       if (enrolment === undefined) return refuse(record, attempt, view);
       const { ballot } = message;
-      if (compareBallots(ballot, enrolment.promised) < 0) return { record, answer: behind(enrolment) };
+      if (compareBallots(ballot, enrolment.promised) < 0) return { record, response: behind(enrolment) };
       const { accepted, promised } = enrolment;
       return {
         record: compareBallots(ballot, promised) === 0 ? record : { ...record, enrolment: { ...enrolment, promised: ballot } },
-        answer: { kind: "promised", accepted },
+        response: { kind: "promised", accepted },
       };
     }
     case "accept": {
       if (enrolment === undefined) return refuse(record, attempt, view);
       const { ballot, outcome } = message;
-      if (compareBallots(ballot, enrolment.promised) < 0) return { record, answer: behind(enrolment) };
+      if (compareBallots(ballot, enrolment.promised) < 0) return { record, response: behind(enrolment) };
       const { accepted } = enrolment;
       const isStored = accepted !== undefined && compareBallots(accepted.ballot, ballot) === 0;
       return {
         record: isStored ? record : { ...record, enrolment: { ...enrolment, promised: ballot, accepted: { ballot, outcome } } },
-        answer: { kind: "accepted" },
+        response: { kind: "accepted" },
       };
     }
     case "voided":
-      return { record: enrolment === undefined ? record : { ...record, enrolment: undefined }, answer: { kind: "noted" } };
+      return { record: enrolment === undefined ? record : { ...record, enrolment: undefined }, response: { kind: "noted" } };
     default:
       return unreachable(message);
   }
@@ -79,44 +79,44 @@ export function answerBootstrap(record: BootstrapRecord, message: BootstrapMessa
  * cluster, the answer is the servers of that one. Otherwise the answer is empty, and this server is
  * bound to the cluster that asks.
  */
-export function answerClaim(
+export function handleClaim(
   record: BootstrapRecord,
   servers: readonly NodeId[],
-): { readonly record: BootstrapRecord; readonly answer: readonly NodeId[] } {
-  if (record.enrolment !== undefined) return { record, answer: record.enrolment.attempt.servers.map(({ id }) => id) };
+): { readonly record: BootstrapRecord; readonly response: readonly NodeId[] } {
+  if (record.enrolment !== undefined) return { record, response: record.enrolment.attempt.servers.map(({ id }) => id) };
   const { claimed } = record;
-  if (claimed.length > 0 && !servers.some((id) => claimed.includes(id))) return { record, answer: claimed };
+  if (claimed.length > 0 && !servers.some((id) => claimed.includes(id))) return { record, response: claimed };
   // The same cluster may have other servers by now.
   const same = servers.length === claimed.length && servers.every((id, at) => id === claimed[at]);
-  return { record: same ? record : { ...record, claimed: servers }, answer: [] };
+  return { record: same ? record : { ...record, claimed: servers }, response: [] };
 }
 
 /** Returns undefined if the server is not enrolled in `attempt`. */
-export function enrolledIn({ enrolment }: BootstrapRecord, attempt: Attempt): Enrolment | undefined {
+export function enrolmentIn({ enrolment }: BootstrapRecord, attempt: Attempt): Enrolment | undefined {
   if (enrolment === undefined || !sameAttempt(enrolment.attempt, attempt)) return undefined;
   return sameServers(enrolment.attempt.servers, attempt.servers) ? enrolment : undefined;
 }
 
-function enrol(record: BootstrapRecord, enrolment: Enrolment | undefined, attempt: Attempt, view: MemberView): Answered {
-  const answer: BootstrapAnswer = { kind: "enrolled", others: view.othersThan(attempt) };
-  if (enrolment !== undefined) return { record, answer };
+function enrol(record: BootstrapRecord, enrolment: Enrolment | undefined, attempt: Attempt, view: MemberInput): HandlerResult {
+  const response: BootstrapResponse = { kind: "enrolled", others: view.othersThan(attempt) };
+  if (enrolment !== undefined) return { record, response };
   const free = record.enrolment === undefined && record.claimed.length === 0 && !view.hasData;
   if (!free || view.isReadReplica === true || attempt.number <= record.highest) return refuse(record, attempt, view);
   const promised = { round: 0, by: attempt.by };
   return {
     record: { ...record, highest: attempt.number, enrolment: { attempt, promised, accepted: undefined } },
-    answer,
+    response,
   };
 }
 
-function refuse(record: BootstrapRecord, { number }: Attempt, view: MemberView): Answered {
+function refuse(record: BootstrapRecord, { number }: Attempt, view: MemberInput): HandlerResult {
   const highest = Math.max(record.highest, number);
   return {
     record: highest === record.highest ? record : { ...record, highest },
-    answer: { kind: "refused", highest, hasData: view.hasData || record.claimed.length > 0 },
+    response: { kind: "refused", highest, hasData: view.hasData || record.claimed.length > 0 },
   };
 }
 
-function behind({ promised }: Enrolment): BootstrapAnswer {
+function behind({ promised }: Enrolment): BootstrapResponse {
   return { kind: "behind", promised };
 }

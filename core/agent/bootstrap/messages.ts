@@ -35,7 +35,7 @@ export interface Ballot {
 /** "found" means that the attempt succeeded. It is sent and stored, so its spelling is fixed. */
 export type Outcome = "found" | "void";
 
-export interface Accepted {
+export interface AcceptedProposal {
   readonly ballot: Ballot;
   readonly outcome: Outcome;
 }
@@ -51,11 +51,11 @@ export type BootstrapMessage =
   | { readonly kind: "voided"; readonly attempt: Attempt };
 
 /** All of these are durable before they are sent. */
-export type BootstrapAnswer =
+export type BootstrapResponse =
   /** `others` are live servers of its pool that are not in the set. */
   | { readonly kind: "enrolled"; readonly others: readonly NodeId[] }
   /** `accepted` is the last outcome that it accepted. */
-  | { readonly kind: "promised"; readonly accepted: Accepted | undefined }
+  | { readonly kind: "promised"; readonly accepted: AcceptedProposal | undefined }
   | { readonly kind: "accepted" }
   /** The server has promised a higher ballot. */
   | { readonly kind: "behind"; readonly promised: Ballot }
@@ -68,7 +68,7 @@ export type BootstrapAnswer =
 const numberMax = 2 ** 40;
 const addressLengthMax = 256;
 /** How many others an answer names. A single one makes the initiator wait. */
-export const othersMax = 16;
+export const otherServersMax = 16;
 
 export function sameAttempt(left: Attempt, right: Attempt): boolean {
   return left.number === right.number && left.by === right.by;
@@ -102,15 +102,15 @@ export function readBootstrapMessage(value: unknown): BootstrapMessage | undefin
 }
 
 /** Returns undefined if `value` is no answer. */
-export function readBootstrapAnswer(value: unknown): BootstrapAnswer | undefined {
+export function readBootstrapResponse(value: unknown): BootstrapResponse | undefined {
   const { kind, others, accepted, promised, highest, hasData } = fieldsOf(value);
   switch (kind) {
     case "enrolled": {
-      const ids = checkedIds(others, othersMax);
+      const ids = checkedIds(others, otherServersMax);
       return ids === undefined ? undefined : { kind, others: ids };
     }
     case "promised": {
-      const read = readAccepted(accepted);
+      const read = readAcceptedProposal(accepted);
       return accepted !== undefined && read === undefined ? undefined : { kind, accepted: read };
     }
     case "accepted":
@@ -155,7 +155,7 @@ export function readBallot(value: unknown): Ballot | undefined {
   return round === undefined || !isNodeId(by) ? undefined : { round, by };
 }
 
-export function readAccepted(value: unknown): Accepted | undefined {
+export function readAcceptedProposal(value: unknown): AcceptedProposal | undefined {
   const { ballot: rawBallot, outcome } = fieldsOf(value);
   const ballot = readBallot(rawBallot);
   return ballot === undefined || !isOutcome(outcome) ? undefined : { ballot, outcome };

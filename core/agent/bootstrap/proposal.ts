@@ -12,11 +12,11 @@ import type { Clock } from "../../ports/clock.ts";
 import { majority } from "../../raft/quorum.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import {
-  type Accepted,
+  type AcceptedProposal,
   type Ballot,
   compareBallots,
   type Attempt,
-  type BootstrapAnswer,
+  type BootstrapResponse,
   type BootstrapMessage,
   type Outcome,
 } from "./messages.ts";
@@ -25,18 +25,18 @@ import {
 const roundTime: Millis = 2000;
 
 /** `to` may be this server itself. Resolves with undefined if there is no answer. Never rejects. */
-export type AskBootstrap = (to: NodeId, message: BootstrapMessage) => Promise<BootstrapAnswer | undefined>;
+export type SendBootstrapMessage = (to: NodeId, message: BootstrapMessage) => Promise<BootstrapResponse | undefined>;
 
 export interface ProposalOptions {
   readonly clock: Clock;
-  readonly ask: AskBootstrap;
+  readonly send: SendBootstrapMessage;
   readonly attempt: Attempt;
   /** Round 0 is the initiator's. Any other must be promised durably by this server itself. */
   readonly ballot: Ballot;
 }
 
-export type Conclusion =
-  | { readonly kind: "settled"; readonly outcome: Outcome; readonly refusal?: BootstrapNack }
+export type ProposalResult =
+  | { readonly kind: "settled"; readonly outcome: Outcome; readonly nack?: BootstrapNack }
   /** Another server proposes with a higher ballot. */
   | { readonly kind: "behind"; readonly promised: Ballot }
   /** A server of the set sees live servers that the initiator does not see. */
@@ -51,9 +51,9 @@ export interface BootstrapNack {
 }
 
 interface Round {
-  readonly answers: readonly (BootstrapAnswer | undefined)[];
+  readonly responses: readonly (BootstrapResponse | undefined)[];
   readonly silent: readonly NodeId[];
-  readonly refusal: BootstrapNack | undefined;
+  readonly nack: BootstrapNack | undefined;
   readonly behind: Ballot | undefined;
 }
 
@@ -77,7 +77,7 @@ export class Proposal {
   }
 
   /** Asks until there is a conclusion, or for one round. After "open" it may be called again. */
-  async advance(): Promise<Conclusion> {
+  async advance(): Promise<ProposalResult> {
     const { attempt, ballot } = this.#options;
     if (this.#outcome === undefined) {
       const round = await this.#inquiry.round();
@@ -91,48 +91,52 @@ export class Proposal {
 }
 
 /** The initiator may propose "found" when all servers are enrolled. */
-function enrolled(round: Round): Outcome | Conclusion {
-  if (round.refusal !== undefined) return voided(round.refusal);
+function enrolled(round: Round): Outcome | ProposalResult {
+  if (round.nack !== undefined) return voided(round.nack);
   if (round.silent.length > 0) return { kind: "open", silent: round.silent };
-  return round.answers.some((answer) => answer?.kind === "enrolled" && answer.others.length > 0) ? { kind: "others" } : "found";
+  return round.responses.some((response) => response?.kind === "enrolled" && response.others.length > 0)
+    ? { kind: "others" }
+    : "found";
 }
 
 /**
  * In the place of a silent initiator, a server completes an outcome that may have been accepted. If
  * there is none, the bootstrap attempt becomes void.
  */
-function promised(round: Round): Outcome | Conclusion {
-  const promises = round.answers.filter((answer) => answer?.kind === "promised");
-  if (round.refusal !== undefined) return voided(round.refusal);
-  if (promises.length < majority(round.answers.length)) return tooFew(round);
-  const known = promises.flatMap((answer): readonly Accepted[] => (answer.accepted === undefined ? [] : [answer.accepted]));
+function promised(round: Round): Outcome | ProposalResult {
+  const promises = round.responses.filter((response) => response?.kind === "promised");
+  if (round.nack !== undefined) return voided(round.nack);
+  if (promises.length < majority(round.responses.length)) return tooFew(round);
+  const known = promises.flatMap((response): readonly AcceptedProposal[] =>
+    response.accepted === undefined ? [] : [response.accepted],
+  );
   const newest = known.sort((left, right) => compareBallots(right.ballot, left.ballot))[0];
   return newest?.outcome ?? "void";
 }
 
-function accepted(round: Round, outcome: Outcome): Conclusion {
-  if (round.refusal !== undefined) return voided(round.refusal);
-  const acceptances = round.answers.filter((answer) => answer?.kind === "accepted").length;
-  return acceptances < majority(round.answers.length) ? tooFew(round) : { kind: "settled", outcome };
+function accepted(round: Round, outcome: Outcome): ProposalResult {
+  if (round.nack !== undefined) return voided(round.nack);
+  const acceptances = round.responses.filter((response) => response?.kind === "accepted").length;
+  return acceptances < majority(round.responses.length) ? tooFew(round) : { kind: "settled", outcome };
 }
 
-function voided(refusal: BootstrapNack): Conclusion {
-  return { kind: "settled", outcome: "void", refusal };
+function voided(nack: BootstrapNack): ProposalResult {
+  return { kind: "settled", outcome: "void", nack };
 }
 
-function tooFew({ behind, silent }: Round): Conclusion {
+function tooFew({ behind, silent }: Round): ProposalResult {
   return behind === undefined ? { kind: "open", silent } : { kind: "behind", promised: behind };
 }
 
-const answerTo = { enrol: "enrolled", prepare: "promised", accept: "accepted", voided: "noted" } as const;
+const responseKinds = { enrol: "enrolled", prepare: "promised", accept: "accepted", voided: "noted" } as const;
 
 /** One request to all servers of a set. */
 class QuorumRequest {
   readonly #options: ProposalOptions;
   readonly #message: BootstrapMessage;
   /** The last answer of each server. */
-  readonly #answers = new Map<NodeId, BootstrapAnswer>();
-  #onAnswer: () => void = () => {};
+  readonly #responses = new Map<NodeId, BootstrapResponse>();
+  #onResponse: () => void = () => {};
 
   constructor(options: ProposalOptions, message: BootstrapMessage) {
     this.#options = options;
@@ -141,40 +145,40 @@ class QuorumRequest {
 
   /** Asks all servers, unless late answers suffice. Ends when they do, or none is pending. */
   round(): Promise<Round> {
-    const { clock, ask, attempt } = this.#options;
+    const { clock, send, attempt } = this.#options;
     return new Promise((resolve) => {
       if (this.#isDecided()) return resolve(this.#result());
       let left = attempt.servers.length;
       const end = (): void => {
         timer.cancel();
-        this.#onAnswer = () => {};
+        this.#onResponse = () => {};
         resolve(this.#result());
       };
       const timer = clock.after(roundTime, end);
-      this.#onAnswer = () => this.#isDecided() && end();
+      this.#onResponse = () => this.#isDecided() && end();
       for (const { id } of attempt.servers)
-        void ask(id, this.#message).then((answer) => {
-          if (answer !== undefined && this.#isExpected(answer)) this.#answers.set(id, answer);
-          this.#onAnswer();
+        void send(id, this.#message).then((response) => {
+          if (response !== undefined && this.#isExpected(response)) this.#responses.set(id, response);
+          this.#onResponse();
           if (--left === 0) end();
         });
     });
   }
 
   /** An answer of any other kind counts as silence. */
-  #isExpected({ kind }: BootstrapAnswer): boolean {
-    return kind === answerTo[this.#message.kind] || kind === "refused" || kind === "behind";
+  #isExpected({ kind }: BootstrapResponse): boolean {
+    return kind === responseKinds[this.#message.kind] || kind === "refused" || kind === "behind";
   }
 
   /** True if further answers would change nothing. */
   #isDecided(): boolean {
     const { length } = this.#options.attempt.servers;
     // A server that has not heard of a bootstrap attempt yet must not hear first that it is void.
-    if (this.#message.kind === "enrol") return this.#answers.size === length;
+    if (this.#message.kind === "enrol") return this.#responses.size === length;
     let [wanted, behind] = [0, 0];
-    for (const { kind } of this.#answers.values()) {
+    for (const { kind } of this.#responses.values()) {
       if (kind === "refused") return true;
-      if (kind === answerTo[this.#message.kind]) wanted++;
+      if (kind === responseKinds[this.#message.kind]) wanted++;
       else if (kind === "behind") behind++;
     }
     return wanted >= majority(length) || length - behind < majority(length);
@@ -182,19 +186,19 @@ class QuorumRequest {
 
   #result(): Round {
     const { servers } = this.#options.attempt;
-    const answers = servers.map(({ id }) => this.#answers.get(id));
+    const responses = servers.map(({ id }) => this.#responses.get(id));
     const silent: NodeId[] = [];
-    let refusal: BootstrapNack | undefined;
+    let nack: BootstrapNack | undefined;
     let behind: Ballot | undefined;
-    for (const [at, answer] of answers.entries()) {
+    for (const [at, response] of responses.entries()) {
       const by = servers[at]?.id ?? "";
-      if (answer?.kind === "refused") {
+      if (response?.kind === "refused") {
         // A refusal because of data tells more than one because of another bootstrap attempt.
-        if (refusal?.hasData !== true) refusal = { by, highest: answer.highest, hasData: answer.hasData };
-      } else if (answer?.kind === "behind") {
-        if (behind === undefined || compareBallots(answer.promised, behind) > 0) behind = answer.promised;
-      } else if (answer === undefined) silent.push(by);
+        if (nack?.hasData !== true) nack = { by, highest: response.highest, hasData: response.hasData };
+      } else if (response?.kind === "behind") {
+        if (behind === undefined || compareBallots(response.promised, behind) > 0) behind = response.promised;
+      } else if (response === undefined) silent.push(by);
     }
-    return { answers, silent, refusal, behind };
+    return { responses, silent, nack, behind };
   }
 }

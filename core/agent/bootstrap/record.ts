@@ -15,11 +15,11 @@ import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import { checkedIds, type NodeId } from "../../types/ids.ts";
 import {
-  type Accepted,
+  type AcceptedProposal,
   type Ballot,
   fieldsOf,
   type Attempt,
-  readAccepted,
+  readAcceptedProposal,
   readBallot,
   readAttempt,
   readNumber,
@@ -30,7 +30,7 @@ export interface Enrolment {
   readonly attempt: Attempt;
   /** The server accepts no lower ballot. The first one is the initiator's, of round 0. */
   readonly promised: Ballot;
-  readonly accepted: Accepted | undefined;
+  readonly accepted: AcceptedProposal | undefined;
 }
 
 export interface BootstrapRecord {
@@ -51,7 +51,7 @@ export interface BootstrapRecord {
 export const emptyRecord: BootstrapRecord = { highest: 0, claimed: [], enrolment: undefined };
 
 /** Existing data directories have the record under this name. */
-export const recordName = "raft/bootstrap";
+export const recordFileName = "raft/bootstrap";
 const checksumBytes = 4;
 /** The longest record. 255 servers take about 80 kB. */
 const recordBytesMax = 1024 * 1024;
@@ -74,7 +74,7 @@ export function decodeRecord(file: Bytes): BootstrapRecord | undefined {
   if (highest === undefined || claimed === undefined) return undefined;
   if (rawEnrolment === undefined) return { highest, claimed, enrolment: undefined };
   const { attempt: rawAttempt, promised: rawPromised, accepted: rawAccepted } = fieldsOf(rawEnrolment);
-  const [attempt, promised, accepted] = [readAttempt(rawAttempt), readBallot(rawPromised), readAccepted(rawAccepted)];
+  const [attempt, promised, accepted] = [readAttempt(rawAttempt), readBallot(rawPromised), readAcceptedProposal(rawAccepted)];
   if (attempt === undefined || promised === undefined) return undefined;
   if (rawAccepted !== undefined && accepted === undefined) return undefined;
   return { highest, claimed, enrolment: { attempt, promised, accepted } };
@@ -87,17 +87,17 @@ export interface RecordStore {
   save(record: BootstrapRecord): Promise<void>;
 }
 
-export function bootstrapRecords(files: Pick<FileStore, "get" | "put">): RecordStore {
+export function createRecordStore(files: Pick<FileStore, "get" | "put">): RecordStore {
   return {
     async load() {
-      const file = await files.get(recordName);
+      const file = await files.get(recordFileName);
       if (file === undefined) return emptyRecord;
       const record = decodeRecord(file);
       if (record !== undefined) return record;
       throw new AgentError("storage-failed", {
-        message: `The file ${recordName} in the data directory is corrupt. It records which cluster this server promised to join: remove it only when no server of that cluster is left, or start with an empty data directory`,
+        message: `The file ${recordFileName} in the data directory is corrupt. It records which cluster this server promised to join: remove it only when no server of that cluster is left, or start with an empty data directory`,
       });
     },
-    save: (record) => files.put(recordName, encodeRecord(record)),
+    save: (record) => files.put(recordFileName, encodeRecord(record)),
   };
 }

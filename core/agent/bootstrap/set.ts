@@ -5,7 +5,7 @@ import type { RaftServer } from "../../raft/messages.ts";
 import type { NodeId } from "../../types/ids.ts";
 import { potentialVoters } from "../members/servers.ts";
 
-export interface BootstrapView {
+export interface BootstrapInput {
   readonly self: NodeId;
   /** `bootstrap_expect`, above 1. */
   readonly expect: number;
@@ -14,26 +14,26 @@ export interface BootstrapView {
 }
 
 export type BootstrapDecision =
-  /** `problem` is for the log. It is undefined if there are only too few servers. */
-  | { readonly kind: "wait"; readonly problem?: { readonly message: string; readonly member: string } }
+  /** `error` is for the log. It is undefined if there are only too few servers. */
+  | { readonly kind: "wait"; readonly error?: { readonly message: string; readonly member: string } }
   /** Another server initiates the bootstrap. */
   | { readonly kind: "follow" }
-  | { readonly kind: "ask"; readonly servers: readonly RaftServer[] };
+  | { readonly kind: "propose"; readonly servers: readonly RaftServer[] };
 
-export function decideBootstrap(view: BootstrapView): BootstrapDecision {
+export function decideBootstrap(view: BootstrapInput): BootstrapDecision {
   const servers = potentialVoters(view.members, view.datacenter);
   for (const { name, expect, bootstrap } of servers) {
-    if (bootstrap) return { kind: "wait", problem: { message: "Member has bootstrap mode. Expect disabled.", member: name } };
+    if (bootstrap) return { kind: "wait", error: { message: "Member has bootstrap mode. Expect disabled.", member: name } };
     if (expect !== 0 && expect !== view.expect) {
       const message = "Member has a conflicting expect value. All nodes should expect the same number.";
-      return { kind: "wait", problem: { message, member: name } };
+      return { kind: "wait", error: { message, member: name } };
     }
   }
   if (servers.length < view.expect) return { kind: "wait" };
   const proposer = servers.filter((server) => server.expect > 0).sort(byId)[0];
   if (proposer?.id !== view.self) return { kind: "follow" };
   return {
-    kind: "ask",
+    kind: "propose",
     servers: [...servers].sort(byId).map(({ id, address }) => ({ id, address: formatAddress(address), voter: true })),
   };
 }

@@ -12,20 +12,20 @@
  * does while no server answers. An unused cache has no timer and makes no call.
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
-import type { Answered, CacheApi, Cached, FetchOptions, CacheMeta } from "../../api/cache.ts";
+import type { ReadResult, CacheApi, AgentCacheResult, FetchOptions, CacheMeta } from "../../api/cache.ts";
 import { readKey } from "../../api/read-key.ts";
-import type { Blocking, ReadOptions, SharedRead } from "../../api/store.ts";
-import type { Answers, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
+import type { BlockingOptions, ReadOptions, SharedRead } from "../../api/store.ts";
+import type { QueryResults, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { Counter, Metrics } from "../../ports/telemetry.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import { secretOrAnonymous } from "../acl/resolver.ts";
-import { FetchedValues } from "./fetched.ts";
+import { FetchCache } from "./fetched.ts";
 import { watch } from "./watch.ts";
-import { type SizedRead, type WatchedOptions, WatchedReads } from "./watched.ts";
+import { type SizedRead, type WatchedReadsOptions, WatchedReads } from "./watched.ts";
 
-export interface AgentCacheOptions extends WatchedOptions {
+export interface AgentCacheOptions extends WatchedReadsOptions {
   readonly tokens: Pick<AgentTokensApi, "get">;
   readonly metrics: Metrics;
 }
@@ -33,7 +33,7 @@ export interface AgentCacheOptions extends WatchedOptions {
 export class AgentCache implements CacheApi {
   readonly #options: AgentCacheOptions;
   readonly #watched: WatchedReads;
-  readonly #fetched: FetchedValues;
+  readonly #fetched: FetchCache;
   readonly #stopping = new CancelSource();
   readonly #hits: Counter;
   readonly #misses: Counter;
@@ -41,7 +41,7 @@ export class AgentCache implements CacheApi {
   constructor(options: AgentCacheOptions) {
     this.#options = options;
     this.#watched = new WatchedReads(options);
-    this.#fetched = new FetchedValues(options.clock);
+    this.#fetched = new FetchCache(options.clock);
     this.#hits = options.metrics.counter("cache.hit");
     this.#misses = options.metrics.counter("cache.miss");
   }
@@ -49,42 +49,42 @@ export class AgentCache implements CacheApi {
   async read<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     options: ReadOptions,
-    blocking?: Blocking,
-  ): Promise<Answered<Kind> & CacheMeta> {
+    blocking?: BlockingOptions,
+  ): Promise<ReadResult<Kind> & CacheMeta> {
     const { cancel } = options;
     const blockingWait = { minIndex: 0, wait: 0, ...(cancel && { cancel }), ...blocking };
     const { rendered, ...found } = await this.readShared(plainRead<Kind>(query, options), blockingWait);
-    return { ...found, answer: rendered.answer };
+    return { ...found, result: rendered.result };
   }
 
   async readShared<Kind extends QueryKind, Rendered extends { readonly bytes: number }>(
     request: SharedRead<Kind, Rendered>,
-    blocking: Blocking = { minIndex: 0, wait: 0 },
-  ): Promise<Cached<Rendered>> {
+    blocking: BlockingOptions = { minIndex: 0, wait: 0 },
+  ): Promise<AgentCacheResult<Rendered>> {
     const { key, options } = request;
-    const kept = this.#kept(key, options.token) as Cached<Rendered> | undefined;
+    const kept = this.#kept(key, options.token) as AgentCacheResult<Rendered> | undefined;
     if (kept !== undefined && (blocking.minIndex <= 0 || kept.meta.index > blocking.minIndex)) return this.#counted(kept);
     const { server, datacenter } = this.#options.config();
     const isHere = server && (options.datacenter || datacenter) === datacenter;
     const secret = this.#secretOf(options.token);
     const isStale = isHere || this.#stopping.aborted;
     const isWatched = !isStale && key.length + secret.length <= cacheKeyLengthMax;
-    const asked = isStale ? { ...request, options: { ...options, consistency: "stale" as const } } : request;
-    const shared = await (isWatched
+    const effectiveRequest = isStale ? { ...request, options: { ...options, consistency: "stale" as const } } : request;
+    const cached = await (isWatched
       ? this.#watched.wait(secret, request as unknown as SizedRead, blocking)
-      : this.#options.store.readShared(asked, blocking));
-    return this.#counted({ meta: shared.meta, rendered: shared.rendered as Rendered, isHit: false, age: 0 });
+      : this.#options.store.readShared(effectiveRequest, blocking));
+    return this.#counted({ meta: cached.meta, rendered: cached.rendered as Rendered, isHit: false, age: 0 });
   }
 
-  sharedNow<Rendered extends object>(key: string, token?: string): Cached<Rendered> | undefined {
-    const kept = this.#kept(key, token) as Cached<Rendered> | undefined;
+  sharedNow<Rendered extends object>(key: string, token?: string): AgentCacheResult<Rendered> | undefined {
+    const kept = this.#kept(key, token) as AgentCacheResult<Rendered> | undefined;
     return kept && this.#counted(kept);
   }
 
   follow<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     options: ReadOptions,
-    onAnswer: (found: Answered<Kind>) => void,
+    onResult: (found: ReadResult<Kind>) => void,
     onError: (error: unknown) => void,
   ): () => void {
     const cancel = new CancelSource();
@@ -92,7 +92,7 @@ export class AgentCache implements CacheApi {
     // A follower keeps its answer itself, and the store merges the waits of equal followers.
     void watch(this.#options, plainRead<Kind>(query, options), {
       cancel,
-      onAnswer: ({ meta, rendered }) => onAnswer({ meta, answer: rendered.answer }),
+      onResult: ({ meta, rendered }) => onResult({ meta, result: rendered.result }),
       onError,
     });
     return end;
@@ -100,12 +100,12 @@ export class AgentCache implements CacheApi {
 
   async fetch<Value>(
     key: string,
-    terms: FetchOptions,
+    options: FetchOptions,
     load: () => Promise<Value>,
   ): Promise<{ readonly value: Value } & CacheMeta> {
     // No watch tells that the token has lost a permission, so each request looks.
-    const { authorizer } = await this.#options.acl.resolve(terms.token);
-    return this.#counted(await this.#fetched.fetch(this.#secretOf(terms.token), `${authorizer.id}\n${key}`, terms, load));
+    const { authorizer } = await this.#options.acl.resolve(options.token);
+    return this.#counted(await this.#fetched.fetch(this.#secretOf(options.token), `${authorizer.id}\n${key}`, options, load));
   }
 
   /** Ends all watches, and rejects waiting reads with `closed`. */
@@ -115,7 +115,7 @@ export class AgentCache implements CacheApi {
     this.#fetched.stop();
   }
 
-  #kept(key: string, token: string | undefined): Cached<object> | undefined {
+  #kept(key: string, token: string | undefined): AgentCacheResult<object> | undefined {
     const watched = this.#watched.now(this.#secretOf(token), key);
     if (watched !== undefined) return watched;
     const own = this.#options.store.sharedNow(key, "stale", token);
@@ -137,6 +137,6 @@ export class AgentCache implements CacheApi {
 function plainRead<Kind extends QueryKind>(
   query: QueryOf<Kind>,
   { cancel: _, ...options }: ReadOptions,
-): SharedRead<Kind, { readonly answer: Answers[Kind]; readonly bytes: number }> {
-  return { key: readKey(query, options, ["cache"]), query, options, render: (answer) => ({ answer, bytes: sizeOf(answer) }) };
+): SharedRead<Kind, { readonly result: QueryResults[Kind]; readonly bytes: number }> {
+  return { key: readKey(query, options, ["cache"]), query, options, render: (result) => ({ result, bytes: sizeOf(result) }) };
 }

@@ -16,7 +16,7 @@ interface Entry extends Named {
 
 type Fetched<Value> = { readonly value: Value } & CacheMeta;
 
-export class FetchedValues {
+export class FetchCache {
   readonly #clock: Clock;
   readonly #entries: CacheEntries<Entry>;
   #isStopped = false;
@@ -26,8 +26,8 @@ export class FetchedValues {
     this.#entries = new CacheEntries(clock);
   }
 
-  async fetch<Value>(secret: string, key: string, terms: FetchOptions, load: () => Promise<Value>): Promise<Fetched<Value>> {
-    const { maxAge = Number.POSITIVE_INFINITY, staleIfError = 0, waitMax } = terms;
+  async fetch<Value>(secret: string, key: string, options: FetchOptions, load: () => Promise<Value>): Promise<Fetched<Value>> {
+    const { maxAge = Number.POSITIVE_INFINITY, staleIfError = 0, waitMax } = options;
     const entry =
       this.#entries.get(secret, key) ??
       this.#entries.add({ secret, key, loaded: undefined, loading: undefined, wantedAt: undefined });

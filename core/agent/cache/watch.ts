@@ -1,5 +1,5 @@
 /** Follows one read of the store with blocking queries, through errors and restores. */
-import type { Shared, SharedRead, StoreApi } from "../../api/store.ts";
+import type { CachedResult, SharedRead, StoreApi } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { type Clock, pause } from "../../ports/clock.ts";
@@ -18,7 +18,7 @@ export interface CacheWatchOptions {
 
 export interface Watcher<Rendered extends object> {
   readonly cancel: Cancel;
-  readonly onAnswer: (shared: Shared<Rendered>) => void;
+  readonly onResult: (cached: CachedResult<Rendered>) => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -32,7 +32,7 @@ const roundMin: Millis = 1000;
 export async function watch<Kind extends QueryKind, Rendered extends object>(
   { store, clock, random, config }: CacheWatchOptions,
   request: SharedRead<Kind, Rendered>,
-  { cancel, onAnswer, onError }: Watcher<Rendered>,
+  { cancel, onResult, onError }: Watcher<Rendered>,
 ): Promise<void> {
   const limit = new RateLimit(config().cache.fetchMaxBurst, clock.monotonic());
   let seen: LogIndex = 0;
@@ -45,7 +45,7 @@ export async function watch<Kind extends QueryKind, Rendered extends object>(
       await pause(clock, Math.min(1000 / fetchRate, retryMax), cancel);
       continue;
     }
-    const shared = await store
+    const cached = await store
       .readShared(request, { minIndex, wait: 0, cancel })
       .then((found) => unlessBehind(found, seen))
       .catch((error: unknown) => {
@@ -53,9 +53,9 @@ export async function watch<Kind extends QueryKind, Rendered extends object>(
         return undefined;
       });
     if (cancel.aborted) return;
-    if (shared !== undefined) {
-      seen = shared.meta.index;
-      onAnswer(shared);
+    if (cached !== undefined) {
+      seen = cached.meta.index;
+      onResult(cached);
       if (minIndex === 0 || seen > minIndex || clock.monotonic() - begun >= roundMin) {
         if (minIndex > 0) retry = retryMin;
         minIndex = Math.max(1, seen);
@@ -70,7 +70,7 @@ export async function watch<Kind extends QueryKind, Rendered extends object>(
 }
 
 /** A lower index is news after a restore, but a server without a leader is merely behind. */
-function unlessBehind<Rendered extends object>(shared: Shared<Rendered>, seen: LogIndex): Shared<Rendered> {
-  if (shared.meta.index >= seen || shared.meta.knownLeader) return shared;
+function unlessBehind<Rendered extends object>(cached: CachedResult<Rendered>, seen: LogIndex): CachedResult<Rendered> {
+  if (cached.meta.index >= seen || cached.meta.knownLeader) return cached;
   throw noLeader();
 }

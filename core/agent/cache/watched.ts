@@ -5,8 +5,8 @@
  *                    └─ error, or nobody waits ──► gone ◄── a denial or an eviction, in any state
  */
 import type { AclApi } from "../../api/acl.ts";
-import type { Cached } from "../../api/cache.ts";
-import { type Blocking, type Shared, type SharedRead, waitOf } from "../../api/store.ts";
+import type { AgentCacheResult } from "../../api/cache.ts";
+import { type BlockingOptions, type CachedResult, type SharedRead, effectiveWait } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { type WaitOptions, type Waiter, Waiters } from "../../time/waiters.ts";
@@ -18,25 +18,25 @@ import { watch, type CacheWatchOptions } from "./watch.ts";
 type Sized = { readonly bytes: number };
 export type SizedRead = SharedRead<QueryKind, Sized>;
 
-export interface WatchedOptions extends CacheWatchOptions {
+export interface WatchedReadsOptions extends CacheWatchOptions {
   readonly acl: Pick<AclApi, "resolve">;
 }
 
 interface Entry extends Named {
   readonly request: SizedRead;
-  readonly waiters: Set<Waiter<Entry, WaitOptions, Shared<Sized>>>;
+  readonly waiters: Set<Waiter<Entry, WaitOptions, CachedResult<Sized>>>;
   readonly cancel: CancelSource;
-  hit: Cached<Sized> | undefined;
+  hit: AgentCacheResult<Sized> | undefined;
   /** When the watch began to fail. Undefined while it works. */
   failedAt: Millis | undefined;
 }
 
 export class WatchedReads {
-  readonly #options: WatchedOptions;
+  readonly #options: WatchedReadsOptions;
   readonly #entries: CacheEntries<Entry>;
-  readonly #waiters: Waiters<Entry, WaitOptions, Shared<Sized>>;
+  readonly #waiters: Waiters<Entry, WaitOptions, CachedResult<Sized>>;
 
-  constructor(options: WatchedOptions) {
+  constructor(options: WatchedReadsOptions) {
     this.#options = options;
     this.#entries = new CacheEntries(options.clock, (entry) => this.#onEvicted(entry));
     this.#waiters = new Waiters({
@@ -48,19 +48,19 @@ export class WatchedReads {
     });
   }
 
-  now(secret: string, key: string): Cached<Sized> | undefined {
+  now(secret: string, key: string): AgentCacheResult<Sized> | undefined {
     const entry = this.#entries.get(secret, key);
     if (entry?.hit === undefined || entry.failedAt === undefined) return entry?.hit;
     return { ...entry.hit, age: this.#options.clock.monotonic() - entry.failedAt };
   }
 
   /** Waits for the first answer or for a newer one. The caller has looked at {@link now} before. */
-  wait(secret: string, request: SizedRead, { minIndex, wait, cancel }: Blocking): Promise<Shared<Sized>> {
-    const refusal = this.#waiters.refusal(cancel);
-    if (refusal !== undefined) return Promise.reject(refusal);
+  wait(secret: string, request: SizedRead, { minIndex, wait, cancel }: BlockingOptions): Promise<CachedResult<Sized>> {
+    const rejection = this.#waiters.rejectReason(cancel);
+    if (rejection !== undefined) return Promise.reject(rejection);
     const { clock, config } = this.#options;
     const entry = this.#entries.get(secret, request.key) ?? this.#begin(secret, request);
-    return this.#waiters.add(entry, { minIndex, cancel, deadline: clock.monotonic() + waitOf(config(), wait) });
+    return this.#waiters.add(entry, { minIndex, cancel, deadline: clock.monotonic() + effectiveWait(config(), wait) });
   }
 
   stop(): void {
@@ -69,13 +69,13 @@ export class WatchedReads {
     this.#waiters.stop();
   }
 
-  #begin(secret: string, asked: SizedRead): Entry {
-    const request = { ...asked, options: { ...asked.options, token: secret } };
+  #begin(secret: string, original: SizedRead): Entry {
+    const request = { ...original, options: { ...original.options, token: secret } };
     const cancel = new CancelSource();
     const entry: Entry = { secret, key: request.key, request, cancel, waiters: new Set(), hit: undefined, failedAt: undefined };
     void watch(this.#options, request, {
       cancel,
-      onAnswer: (shared) => this.#onAnswer(entry, shared),
+      onResult: (cached) => this.#onResult(entry, cached),
       onError: (error) => this.#onError(entry, error),
     });
     return this.#entries.add(entry);
@@ -94,22 +94,22 @@ export class WatchedReads {
     });
   }
 
-  #onAnswer(entry: Entry, shared: Shared<Sized>): void {
-    const { meta, rendered } = shared;
+  #onResult(entry: Entry, cached: CachedResult<Sized>): void {
+    const { meta, rendered } = cached;
     // The agent can prolong only a token that it has checked before the outage.
     if (entry.hit === undefined) this.#options.acl.resolve(entry.secret).catch(() => {});
     const wentBack = entry.hit !== undefined && meta.index < entry.hit.meta.index;
     entry.hit = { meta, rendered, isHit: true, age: 0 };
     entry.failedAt = undefined;
-    for (const waiter of this.#waiters.wokenBy(entry, meta.index, wentBack)) this.#waiters.resolve(waiter, shared);
+    for (const waiter of this.#waiters.wokenBy(entry, meta.index, wentBack)) this.#waiters.resolve(waiter, cached);
     this.#entries.weigh(entry, rendered.bytes);
   }
 
-  #onDue(waiter: Waiter<Entry, WaitOptions, Shared<Sized>>, now: Millis): void {
-    const { entry, terms } = waiter;
+  #onDue(waiter: Waiter<Entry, WaitOptions, CachedResult<Sized>>, now: Millis): void {
+    const { entry, options } = waiter;
     // A short wait may end before the first result. The store bounds the time for that result.
     const deadline = now + this.#options.config().maxQueryTime;
-    this.#waiters.resolve(waiter, entry.hit ?? this.#waiters.add(entry, { ...terms, minIndex: 0, deadline }));
+    this.#waiters.resolve(waiter, entry.hit ?? this.#waiters.add(entry, { ...options, minIndex: 0, deadline }));
   }
 
   /** Hands the waiters to the store, so that a full cache costs speed and nothing else. */
@@ -117,7 +117,7 @@ export class WatchedReads {
     const { store, clock } = this.#options;
     entry.cancel.abort();
     for (const waiter of entry.waiters) {
-      const { minIndex, deadline, cancel } = waiter.terms;
+      const { minIndex, deadline, cancel } = waiter.options;
       const wait = Math.max(1, deadline - clock.monotonic());
       this.#waiters.free(waiter);
       waiter.resolve(store.readShared(entry.request, { minIndex, wait, ...(cancel && { cancel }) }));

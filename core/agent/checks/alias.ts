@@ -7,7 +7,7 @@ import { sameName } from "../../types/names.ts";
 const forgivenFailuresMax = 1;
 
 /** The parts of the agent's local state that aliases depend on. */
-export interface LocalView {
+export interface LocalStateInput {
   readonly checks: ReadonlyMap<string, { readonly check: CheckFields }>;
   readonly services: { has(serviceId: string): boolean };
   /** Grows with each change. */
@@ -15,7 +15,7 @@ export interface LocalView {
 }
 
 /** The state from which an alias check derives its status. */
-export interface AliasView {
+export interface AliasInput {
   /** Returns the checks of a service of this agent, or the node's own checks for "". */
   checksOf(serviceId: string): readonly CheckFields[];
   serviceExists(serviceId: string): boolean;
@@ -39,11 +39,11 @@ export interface AliasTarget {
  * If one of these checks is an alias itself, the check that it stands for counts instead. In Consul
  * 1.8 two aliases that once saw each other critical stay critical forever.
  */
-export function aliasOutcome(checkId: string, target: AliasTarget, view: AliasView): CheckOutcome {
+export function aliasOutcome(checkId: string, target: AliasTarget, view: AliasInput): CheckOutcome {
   return worstOf(target, view, new Set([checkId]));
 }
 
-function worstOf(target: AliasTarget, view: AliasView, seen: Set<string>): CheckOutcome {
+function worstOf(target: AliasTarget, view: AliasInput, seen: Set<string>): CheckOutcome {
   if (target.service !== "" && !view.serviceExists(target.service)) return targetMissing(target);
   let found = false;
   let worst: CheckOutcome | undefined;
@@ -55,26 +55,26 @@ function worstOf(target: AliasTarget, view: AliasView, seen: Set<string>): Check
       const { status, output } = inner === undefined ? check : worstOf(inner, view, seen);
       found = true;
       const failing = `Aliased check ${JSON.stringify(check.name)} failing: ${output}`;
-      if (status === "critical") return settled("critical", failing);
-      if (status === "warning") worst ??= settled("warning", failing);
+      if (status === "critical") return definiteOutcome("critical", failing);
+      if (status === "warning") worst ??= definiteOutcome("warning", failing);
     }
   }
   if (worst !== undefined) return worst;
-  return settled("passing", found ? "All checks passing." : "No checks found.");
+  return definiteOutcome("passing", found ? "All checks passing." : "No checks found.");
 }
 
 function targetMissing({ service, node }: AliasTarget): CheckOutcome {
-  return settled("critical", `Service ${service} could not be found on node ${node}`);
+  return definiteOutcome("critical", `Service ${service} could not be found on node ${node}`);
 }
 
-export function settled(status: "passing" | "warning" | "critical", output: string): CheckOutcome {
+export function definiteOutcome(status: "passing" | "warning" | "critical", output: string): CheckOutcome {
   return { status, output, certain: true };
 }
 
 /** Reports a node now and after each change, until the returned function is called. */
-export type FollowNode = (
-  asked: { readonly node: string; readonly token: string },
-  onAnswer: (found: NodeInfo | undefined) => void,
+export type WatchNode = (
+  request: { readonly node: string; readonly token: string },
+  onResult: (found: NodeInfo | undefined) => void,
   onError: (error: unknown) => void,
 ) => () => void;
 
@@ -84,7 +84,7 @@ export class RemoteAlias {
   outcome: CheckOutcome | undefined;
   readonly stop: () => void;
 
-  constructor(follow: FollowNode, target: AliasTarget & { readonly token: string }, onOutcome: () => void) {
+  constructor(follow: WatchNode, target: AliasTarget & { readonly token: string }, onOutcome: () => void) {
     let failures = 0;
     const report = (outcome: CheckOutcome): void => {
       this.outcome = outcome;
@@ -98,7 +98,7 @@ export class RemoteAlias {
       },
       (error) => {
         if (++failures > forgivenFailuresMax)
-          report(settled("critical", `Failure checking aliased node or service: ${messageOf(error)}`));
+          report(definiteOutcome("critical", `Failure checking aliased node or service: ${messageOf(error)}`));
       },
     );
   }

@@ -10,47 +10,55 @@ import { type Bytes, concat, emptyBytes, utf8 } from "../../types/bytes.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { CheckOutcome } from "./checks.ts";
-import { dialAddress, failed, type RunLimits, type RunPorts, unavailable } from "./runs.ts";
+import { parseDialAddress, failureOutcome, type RunLimits, type RunDependencies, unsupportedOutcome } from "./runs.ts";
 
 /** Connects and ends a handshake of TLS. */
-export async function runSecureTcp(ports: RunPorts, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
+export async function runSecureTcp(
+  ports: RunDependencies,
+  definition: CheckDefinition,
+  limits: RunLimits,
+): Promise<CheckOutcome> {
   try {
     await connected(ports, { address: definition.tcp, secure: true }, definition, limits, async () => {});
     return { status: "passing", output: `TCP connect ${definition.tcp}: Success`, certain: false };
   } catch (error) {
-    return failed(error, false);
+    return failureOutcome(error, false);
   }
 }
 
-export async function runHttp2Ping(ports: RunPorts, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
+export async function runHttp2Ping(
+  ports: RunDependencies,
+  definition: CheckDefinition,
+  limits: RunLimits,
+): Promise<CheckOutcome> {
   const to = { address: definition.h2ping, secure: definition.h2pingUseTls, protocol: "h2" };
   try {
     await connected(ports, to, definition, limits, (stream) => withHttp2(ports, stream, (client) => client.ping()));
     return { status: "passing", output: "HTTP2 ping was successful", certain: false };
   } catch (error) {
-    return failed(error, false, `HTTP2 ping failed: ${messageOf(error)}`);
+    return failureOutcome(error, false, `HTTP2 ping failed: ${messageOf(error)}`);
   }
 }
 
 /** Uses the gRPC health protocol (grpc.health.v1). "host:port/service" checks one service. */
-export async function runGrpc(ports: RunPorts, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
+export async function runGrpc(ports: RunDependencies, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
   const { grpc: target, grpcUseTls: secure } = definition;
   const slash = target.indexOf("/");
   const address = slash < 0 ? target : target.slice(0, slash);
   const service = slash < 0 ? "" : target.slice(slash + 1);
   const critical = (output: string): CheckOutcome => ({ status: "critical", output, certain: false });
   try {
-    const answer = await connected(ports, { address, secure, protocol: "h2" }, definition, limits, (stream) =>
+    const response = await connected(ports, { address, secure, protocol: "h2" }, definition, limits, (stream) =>
       withHttp2(ports, stream, (client) => readResponse(client.request(grpcHeaders(address, secure), healthRequest(service)))),
     );
-    const failure = grpcFailure(answer);
+    const failure = grpcFailure(response);
     if (failure !== undefined) return critical(failure);
-    const status = servingStatuses[servingStatus(answer.body)] ?? "UNKNOWN";
+    const status = servingStatuses[servingStatus(response.body)] ?? "UNKNOWN";
     if (status !== "SERVING") return critical(`gRPC ${target} serving status: ${status}`);
     return { status: "passing", output: `gRPC check ${target}: success`, certain: false };
   } catch (error) {
     const isLate = error instanceof AgentError && error.code === "timeout";
-    return failed(error, false, rpcError(isLate ? "DeadlineExceeded" : "Unavailable", messageOf(error)));
+    return failureOutcome(error, false, rpcError(isLate ? "DeadlineExceeded" : "Unavailable", messageOf(error)));
   }
 }
 
@@ -61,7 +69,7 @@ const receivedBytesMax = 128 * 1024;
 
 /** Runs one exchange in an HTTP/2 session. Rejects with the first cause of a failure. */
 async function withHttp2<Result>(
-  { http2 }: RunPorts,
+  { http2 }: RunDependencies,
   connection: ByteStream,
   exchange: (client: Http2Client) => Promise<Result>,
 ): Promise<Result> {
@@ -218,7 +226,7 @@ interface Target {
 
 /** Opens a connection, uses it, and closes it, all within the time limit of the check. */
 async function connected<Result>(
-  ports: RunPorts,
+  ports: RunDependencies,
   { address, secure, protocol }: Target,
   { tlsServerName, tlsSkipVerify }: CheckDefinition,
   limits: RunLimits,
@@ -227,18 +235,18 @@ async function connected<Result>(
   const { clock, streams, tls } = ports;
   if (streams === undefined || (secure && tls === undefined))
     throw new AgentError("not-supported", { message: "such connections are not possible on this runtime" });
-  const to = await dialAddress(address, "tcp", streams);
-  const ending = new CancelSource();
-  const late = new AgentError("timeout", { message: "context deadline exceeded" });
-  const timer = clock.after(limits.timeout, () => ending.abort(late));
-  const onCancel = (): void => ending.abort(limits.cancel.reason);
+  const to = await parseDialAddress(address, "tcp", streams);
+  const cancelSource = new CancelSource();
+  const timeoutError = new AgentError("timeout", { message: "context deadline exceeded" });
+  const timer = clock.after(limits.timeout, () => cancelSource.abort(timeoutError));
+  const onCancel = (): void => cancelSource.abort(limits.cancel.reason);
   limits.cancel.addEventListener("abort", onCancel);
   if (limits.cancel.aborted) onCancel();
   let stream: ByteStream | undefined;
   try {
-    stream = await streams.connect(to, { timeout: limits.timeout, cancel: ending });
-    if (ending.aborted) throw ending.reason;
-    ending.addEventListener("abort", () => stream?.abort(ending.reason as Error));
+    stream = await streams.connect(to, { timeout: limits.timeout, cancel: cancelSource });
+    if (cancelSource.aborted) throw cancelSource.reason;
+    cancelSource.addEventListener("abort", () => stream?.abort(cancelSource.reason as Error));
     if (secure && tls !== undefined) {
       const own = ports.agentTls?.();
       const options = { ...own, serverName: tlsServerName || own?.serverName || to.host, verifyPeer: !tlsSkipVerify };
@@ -246,7 +254,7 @@ async function connected<Result>(
     }
     return await use(stream);
   } catch (error) {
-    throw ending.aborted ? ending.reason : error;
+    throw cancelSource.aborted ? cancelSource.reason : error;
   } finally {
     timer.cancel();
     limits.cancel.removeEventListener("abort", onCancel);
@@ -255,20 +263,20 @@ async function connected<Result>(
 }
 
 /** The other machine says within a moment that nobody listens. Silence is no failure. */
-const refusalWait: Millis = 1000;
+const unreachableWait: Millis = 1000;
 
 export async function runUdp(
-  { datagrams, streams }: RunPorts,
+  { datagrams, streams }: RunDependencies,
   definition: CheckDefinition,
   limits: RunLimits,
 ): Promise<CheckOutcome> {
-  if (datagrams?.ask === undefined) return unavailable("UDP");
+  if (datagrams?.exchange === undefined) return unsupportedOutcome("UDP");
   const { udp } = definition;
   try {
-    const timeout = Math.min(limits.timeout, refusalWait);
-    await datagrams.ask(await dialAddress(udp, "udp", streams), emptyBytes, { timeout, cancel: limits.cancel });
+    const timeout = Math.min(limits.timeout, unreachableWait);
+    await datagrams.exchange(await parseDialAddress(udp, "udp", streams), emptyBytes, { timeout, cancel: limits.cancel });
     return { status: "passing", output: `UDP connect ${udp}: Success`, certain: false };
   } catch (error) {
-    return failed(error, false);
+    return failureOutcome(error, false);
   }
 }

@@ -8,38 +8,38 @@ import type { HttpClientRequest, HttpClientResponse } from "../../ports/mod.ts";
 import { type Bytes, concat, emptyBytes, text, utf8 } from "../../types/bytes.ts";
 import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";
 import type { CheckOutcome } from "./checks.ts";
-import { keepBack, scriptOutput } from "./output.ts";
-import { exitStatus, failed, type RunLimits, type RunPorts, unavailable } from "./runs.ts";
+import { tailOutput, scriptOutput } from "./output.ts";
+import { statusOfExitCode, failureOutcome, type RunLimits, type RunDependencies, unsupportedOutcome } from "./runs.ts";
 
 const usualHost = "unix:///var/run/docker.sock";
 /** Docker's own answers are short. */
-const answerBytesMax = 65_536;
+const responseBytesMax = 65_536;
 
 type Task = "create" | "start" | "inspect";
-type Ask = (task: Task, path: string, given: Partial<HttpClientRequest>) => Promise<HttpClientResponse>;
+type DockerClient = (task: Task, path: string, given: Partial<HttpClientRequest>) => Promise<HttpClientResponse>;
 
 /** Never rejects. The texts are Consul's. */
-export async function runDocker(ports: RunPorts, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
-  if (ports.httpClient === undefined) return unavailable("Docker");
+export async function runDocker(ports: RunDependencies, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
+  if (ports.httpClient === undefined) return unsupportedOutcome("Docker");
   const { dockerContainerId: container, args } = definition;
   let kept: Bytes = emptyBytes;
   let bytesTotal = 0;
   const receive = (piece: Bytes): void => {
     bytesTotal += piece.length;
-    kept = keepBack(concat([kept, piece]), limits.outputBytesMax);
+    kept = tailOutput(concat([kept, piece]), limits.outputBytesMax);
   };
   const streams = { AttachStdin: false, AttachStdout: true, AttachStderr: true, Tty: false };
   try {
-    const ask = askerOf(ports, container, limits);
-    const wanted = { ...posted({ ...streams, Cmd: args }), responseBytesMax: answerBytesMax };
-    const created = await ask("create", `/containers/${encodeURIComponent(container)}/exec`, wanted);
+    const send = createDockerClient(ports, container, limits);
+    const wanted = { ...posted({ ...streams, Cmd: args }), responseBytesMax };
+    const created = await send("create", `/containers/${encodeURIComponent(container)}/exec`, wanted);
     const id = String(fieldOf(created, "Id"));
-    await ask("start", `/exec/${id}/start`, { ...posted({ Detach: false, Tty: true }), receive });
-    const ended = await ask("inspect", `/exec/${id}/json`, { method: "GET", responseBytesMax: answerBytesMax });
+    await send("start", `/exec/${id}/start`, { ...posted({ Detach: false, Tty: true }), receive });
+    const ended = await send("inspect", `/exec/${id}/json`, { method: "GET", responseBytesMax });
     const code = Number(fieldOf(ended, "ExitCode"));
-    return { status: exitStatus(code), output: scriptOutput(kept, bytesTotal), certain: false };
+    return { status: statusOfExitCode(code), output: scriptOutput(kept, bytesTotal), certain: false };
   } catch (error) {
-    return failed(error, false);
+    return failureOutcome(error, false);
   }
 }
 
@@ -48,7 +48,11 @@ function posted(body: object): Partial<HttpClientRequest> {
 }
 
 /** Asks the daemon that DOCKER_HOST names. All questions together have the time of the check. */
-function askerOf({ clock, httpClient, host }: RunPorts, container: string, { timeout, cancel }: RunLimits): Ask {
+function createDockerClient(
+  { clock, httpClient, host }: RunDependencies,
+  container: string,
+  { timeout, cancel }: RunLimits,
+): DockerClient {
   const { url, ...socket } = daemonAt(host?.env["DOCKER_HOST"] || usualHost);
   const endsAt = clock.monotonic() + timeout;
   return async (task, path, given) => {
@@ -62,31 +66,31 @@ function askerOf({ clock, httpClient, host }: RunPorts, container: string, { tim
       cancel,
       ...given,
     };
-    const answer = await httpClient?.request(request).catch((error: unknown) => {
+    const response = await httpClient?.request(request).catch((error: unknown) => {
       const code = error instanceof AgentError ? error.code : "connection-refused";
       throw new AgentError(code, {
         message: `${task} exec failed for container ${container}: ${messageOf(error)}`,
         cause: error,
       });
     });
-    if (answer?.status === (task === "create" ? 201 : 200)) return answer;
-    throw rejected(refusal(task, container, path, answer));
+    if (response?.status === (task === "create" ? 201 : 200)) return response;
+    throw rejected(failureMessage(task, container, path, response));
   };
 }
 
 /** "unix:///path", or "tcp://host:port". */
 function daemonAt(dockerHost: string): Pick<HttpClientRequest, "url" | "socketPath"> {
-  const [, scheme, place] = /^([^:]*):\/\/(.*)$/.exec(dockerHost) ?? [];
-  if (place === undefined) throw badRequest(`unable to parse docker host \`${dockerHost}\``);
-  return scheme === "unix" ? { url: `http://${encodeURIComponent(place)}`, socketPath: place } : { url: `http://${place}` };
+  const [, scheme, address] = /^([^:]*):\/\/(.*)$/.exec(dockerHost) ?? [];
+  if (address === undefined) throw badRequest(`unable to parse docker host \`${dockerHost}\``);
+  return scheme === "unix" ? { url: `http://${encodeURIComponent(address)}`, socketPath: address } : { url: `http://${address}` };
 }
 
-function refusal(task: Task, container: string, path: string, answer: HttpClientResponse | undefined): string {
-  const status = answer?.status;
+function failureMessage(task: Task, container: string, path: string, response: HttpClientResponse | undefined): string {
+  const status = response?.status;
   if (status === 404 && task === "create") return `create exec failed for unknown container ${container}`;
   if (status === 404) return `${task} exec failed for container ${container}: invalid exec id ${path.split("/")[2]}`;
   if (status === 409 && task !== "inspect") return `${task} exec failed since container ${container} is paused or stopped`;
-  return `${task} exec failed for container ${container} with status ${status}: ${text(answer?.body ?? emptyBytes)}`;
+  return `${task} exec failed for container ${container} with status ${status}: ${text(response?.body ?? emptyBytes)}`;
 }
 
 function fieldOf({ body }: HttpClientResponse, name: "Id" | "ExitCode"): unknown {

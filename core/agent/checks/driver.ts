@@ -2,7 +2,7 @@
  * Runs the agent's checks: it does the I/O of `ChecksMachine` (checks.ts) over HTTP, streams,
  * datagrams and processes.
  */
-import { readUntil } from "../../ports/clock.ts";
+import { timeoutCutoff } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { CheckFields, CheckStatus } from "../../catalog/model/records.ts";
 import { ignoredKinds } from "../../config/definitions/check-kind.ts";
@@ -15,19 +15,19 @@ import { deepEqual } from "../../types/same.ts";
 import {
   aliasOutcome,
   type AliasTarget,
-  type AliasView,
-  type FollowNode,
-  type LocalView,
+  type AliasInput,
+  type WatchNode,
+  type LocalStateInput,
   RemoteAlias,
-  settled,
+  definiteOutcome,
 } from "./alias.ts";
-import { keepFront, timedOutOutput } from "./output.ts";
+import { truncateOutput, timedOutOutput } from "./output.ts";
 import { intervalMin, outputLimit, planCheck } from "./plan.ts";
 import { runGrpc, runHttp2Ping, runSecureTcp, runUdp } from "./connections.ts";
 import { OnDemandRuns } from "./on-demand.ts";
 import { runDocker } from "./docker.ts";
 import { runOsService } from "./os-service.ts";
-import { runHttp, type RunLimits, type RunPorts, runScript, runTcp } from "./runs.ts";
+import { runHttp, type RunLimits, type RunDependencies, runScript, runTcp } from "./runs.ts";
 import { PersistedStatuses } from "./persisted-status.ts";
 import {
   type CheckInput,
@@ -39,7 +39,7 @@ import {
 } from "./checks.ts";
 import { NameMap, sameName } from "../../types/names.ts";
 
-export interface ChecksDriverOptions extends RunPorts {
+export interface ChecksDriverOptions extends RunDependencies {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -47,9 +47,9 @@ export interface ChecksDriverOptions extends RunPorts {
   /** The agent's `check_output_max_size`, in bytes. */
   readonly outputMaxSize: () => number;
   /** The state that alias checks depend on. */
-  readonly localState: LocalView;
+  readonly localState: LocalStateInput;
   readonly nodeName: string;
-  readonly followNode: FollowNode;
+  readonly followNode: WatchNode;
   /** Called for every result that counts, even if it repeats the last one. */
   readonly onResult: (checkId: string, status: CheckStatus, output: string) => void;
   /** Called when a check was critical for longer than `deregister_critical_service_after`. */
@@ -64,7 +64,7 @@ const aliasPollInterval: Millis = 1000;
  */
 const dyingTime: Millis = 5000;
 
-type Runner = (ports: RunPorts, definition: CheckDefinition, limits: RunLimits) => Promise<CheckOutcome>;
+type Runner = (ports: RunDependencies, definition: CheckDefinition, limits: RunLimits) => Promise<CheckOutcome>;
 
 /** Runs a check of each kind once. */
 const runners: Readonly<Record<Exclude<CheckRun["kind"], "alias">, Runner>> = {
@@ -153,7 +153,7 @@ export class ChecksDriver {
 
   /** After a pause, the updates of TTL checks may still wait in the sockets. */
   #wake(): CheckInput {
-    return { kind: "wake", until: readUntil(this.#options.clock) };
+    return { kind: "wake", until: timeoutCutoff(this.#options.clock) };
   }
 
   #keep(id: string): void {
@@ -176,7 +176,7 @@ export class ChecksDriver {
   updateTtl(id: string, status: CheckStatus, output: string): boolean {
     const definition = this.#definitions.get(id);
     if (definition === undefined || !this.#machine.hasTtl(id)) return false;
-    const kept = keepFront(output, outputLimit(definition, this.#options.outputMaxSize()));
+    const kept = truncateOutput(output, outputLimit(definition, this.#options.outputMaxSize()));
     this.#feed({ kind: "ttlUpdate", id, status, output: kept });
     return true;
   }
@@ -342,15 +342,15 @@ export class ChecksDriver {
 
   #aliasOutcome(definition: CheckDefinition): CheckOutcome {
     const remote = this.#remoteAliases.get(definition.id);
-    if (remote === undefined) return aliasOutcome(definition.id, aliasTarget(definition), this.#aliasView);
+    if (remote === undefined) return aliasOutcome(definition.id, aliasTarget(definition), this.#aliasInput);
     // The check stays as it is until the first answer, so that a reload does not make it fail.
     const { status = "critical", output = "" } =
       remote.outcome ?? this.#options.localState.checks.get(definition.id)?.check ?? {};
     // Two nodes that alias each other would otherwise quote each other at ever greater length.
-    return settled(status as CheckStatus, keepFront(output, outputLimit(definition, this.#options.outputMaxSize())));
+    return definiteOutcome(status as CheckStatus, truncateOutput(output, outputLimit(definition, this.#options.outputMaxSize())));
   }
 
-  readonly #aliasView: AliasView = {
+  readonly #aliasInput: AliasInput = {
     checksOf: (serviceId) => this.#byService.get(serviceId) ?? [],
     serviceExists: (serviceId) => this.#options.localState.services.has(serviceId),
     targetOf: (checkId) => {

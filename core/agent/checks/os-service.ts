@@ -6,23 +6,23 @@ import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { text } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { CheckOutcome } from "./checks.ts";
-import { failed, type RunLimits, type RunPorts, unavailable } from "./runs.ts";
+import { failureOutcome, type RunLimits, type RunDependencies, unsupportedOutcome } from "./runs.ts";
 
 const outputBytesMax = 4096;
 
 /** Never rejects. */
 export async function runOsService(
-  { processes }: RunPorts,
+  { processes }: RunDependencies,
   definition: CheckDefinition,
   limits: RunLimits,
 ): Promise<CheckOutcome> {
-  if (processes === undefined) return unavailable("OS service");
+  if (processes === undefined) return unsupportedOutcome("OS service");
   const { osService: name } = definition;
   const argv = ["systemctl", "show", "--property=LoadState,ActiveState", "--", name] as const;
   const { timeout, cancel } = limits;
   const result = await processes.run({ argv, env: { LC_ALL: "C" }, timeout, outputBytesMax }, cancel);
   if (result.kind === "failed")
-    return failed(result.error, true, `Failed to query systemd for the service: ${messageOf(result.error)}`);
+    return failureOutcome(result.error, true, `Failed to query systemd for the service: ${messageOf(result.error)}`);
   if (result.kind !== "exited" || result.code !== 0)
     return critical(`Failed to query systemd for the service: ${text(result.output).trim() || result.kind}`);
   const states = new Map(

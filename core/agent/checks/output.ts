@@ -4,7 +4,7 @@ import { type Bytes, text, utf8 } from "../../types/bytes.ts";
 import type { Millis } from "../../types/ids.ts";
 
 /** Keeps the first `bytesMax` bytes of a TTL update, and adds a remark. */
-export function keepFront(output: string, bytesMax: number): string {
+export function truncateOutput(output: string, bytesMax: number): string {
   // A UTF-16 unit takes at most three bytes. So most outputs are known to be short without encoding
   // them.
   if (output.length * 3 <= bytesMax) return output;
@@ -14,7 +14,7 @@ export function keepFront(output: string, bytesMax: number): string {
 }
 
 /** Keeps the last `bytesMax` bytes. */
-export function keepBack(output: Bytes, bytesMax: number): Bytes {
+export function tailOutput(output: Bytes, bytesMax: number): Bytes {
   return output.length <= bytesMax ? output : output.subarray(output.length - bytesMax);
 }
 

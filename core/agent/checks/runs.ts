@@ -1,5 +1,5 @@
 /** One run of a check through a port, with its result in Consul's words. A run never rejects. */
-import { shownUrl } from "../../go/http-url.ts";
+import { redactUrl } from "../../go/http-url.ts";
 import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { Address } from "../../ports/net.ts";
@@ -8,11 +8,11 @@ import { text, utf8 } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, badRequest, messageOf, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { keepBack, scriptOutput, timedOutOutput } from "./output.ts";
+import { tailOutput, scriptOutput, timedOutOutput } from "./output.ts";
 import type { CheckOutcome } from "./checks.ts";
 import { splitHostPort } from "../../go/ip.ts";
 
-export interface RunPorts {
+export interface RunDependencies {
   readonly clock: Clock;
   readonly httpClient?: HttpClient;
   readonly http2?: Http2;
@@ -36,9 +36,9 @@ const bodyBytesMax = 1024 * 1024;
 /** The limit of Go's HTTP client. */
 const redirectsMax = 10;
 
-export async function runHttp(ports: RunPorts, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
+export async function runHttp(ports: RunDependencies, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
   const { httpClient } = ports;
-  if (httpClient === undefined) return unavailable("HTTP");
+  if (httpClient === undefined) return unsupportedOutcome("HTTP");
   const method = definition.method === "" ? "GET" : definition.method;
   try {
     const response = await httpClient.request({
@@ -58,11 +58,11 @@ export async function runHttp(ports: RunPorts, definition: CheckDefinition, limi
       responseBytesMax: bodyBytesMax,
       bodyMayBreakOff: true,
     });
-    const body = text(keepBack(response.body, limits.outputBytesMax));
-    const output = `HTTP ${method} ${shownUrl(definition.http)}: ${response.status} ${response.statusText} Output: ${body}`;
+    const body = text(tailOutput(response.body, limits.outputBytesMax));
+    const output = `HTTP ${method} ${redactUrl(definition.http)}: ${response.status} ${response.statusText} Output: ${body}`;
     return { status: httpStatus(response.status), output, certain: false };
   } catch (error) {
-    return failed(error, false);
+    return failureOutcome(error, false);
   }
 }
 
@@ -83,21 +83,21 @@ function httpStatus(code: number): CheckStatus {
   return code === 429 ? "warning" : "critical";
 }
 
-export async function runTcp(ports: RunPorts, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
+export async function runTcp(ports: RunDependencies, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
   const { streams } = ports;
-  if (streams === undefined) return unavailable("TCP");
+  if (streams === undefined) return unsupportedOutcome("TCP");
   try {
-    const to = await dialAddress(definition.tcp, "tcp", streams);
+    const to = await parseDialAddress(definition.tcp, "tcp", streams);
     const stream = await streams.connect(to, { timeout: limits.timeout, cancel: limits.cancel });
     stream.abort(new AgentError("closed", { message: "The TCP check is done" }));
     return { status: "passing", output: `TCP connect ${definition.tcp}: Success`, certain: false };
   } catch (error) {
-    return failed(error, false);
+    return failureOutcome(error, false);
   }
 }
 
 /** Reads "host:port" or "[host]:port". The port may be a name, as "http". Rejects in Go's words. */
-export async function dialAddress(
+export async function parseDialAddress(
   target: string,
   network: "tcp" | "udp",
   streams: Pick<Streams, "portOf"> | undefined,
@@ -108,24 +108,28 @@ export async function dialAddress(
   const isNumber = /^\+?\d+$/.test(given);
   const port = isNumber ? Number(given) : await streams?.portOf?.(given, network);
   if (port === undefined || port > 65535) {
-    const problem = isNumber
+    const error = isNumber
       ? `address ${given}: invalid port`
       : `lookup ${network}/${given}: Servname not supported for ai_socktype`;
-    throw badRequest(`dial ${network}: ${problem}`);
+    throw badRequest(`dial ${network}: ${error}`);
   }
   // An empty host means this machine, as in Go.
   return { host: split.host || "127.0.0.1", port };
 }
 
-export async function runScript(ports: RunPorts, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
+export async function runScript(ports: RunDependencies, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
   const { processes } = ports;
   const [file, ...rest] = definition.args;
-  if (processes === undefined || file === undefined) return unavailable("Script");
+  if (processes === undefined || file === undefined) return unsupportedOutcome("Script");
   const { timeout, outputBytesMax } = limits;
   const result = await processes.run({ argv: [file, ...rest], env: {}, timeout, outputBytesMax }, limits.cancel);
   switch (result.kind) {
     case "exited":
-      return { status: exitStatus(result.code), output: scriptOutput(result.output, result.outputBytesTotal), certain: false };
+      return {
+        status: statusOfExitCode(result.code),
+        output: scriptOutput(result.output, result.outputBytesTotal),
+        certain: false,
+      };
     case "signalled":
       return { status: "critical", output: scriptOutput(result.output, result.outputBytesTotal), certain: false };
     case "timeout": {
@@ -133,21 +137,21 @@ export async function runScript(ports: RunPorts, definition: CheckDefinition, li
       return { status: "critical", output: timedOutOutput(timeout, written), certain: true };
     }
     case "failed":
-      return failed(result.error, true);
+      return failureOutcome(result.error, true);
     default:
       return unreachable(result);
   }
 }
 
-export function failed(error: unknown, certain: boolean, output: string = messageOf(error)): CheckOutcome {
+export function failureOutcome(error: unknown, certain: boolean, output: string = messageOf(error)): CheckOutcome {
   const isExcused = error instanceof AgentError && error.code === "exhausted";
   return { status: "critical", output, certain: certain || isExcused, isExcused };
 }
 
-export function exitStatus(code: number): CheckStatus {
+export function statusOfExitCode(code: number): CheckStatus {
   return code === 0 ? "passing" : code === 1 ? "warning" : "critical";
 }
 
-export function unavailable(kind: string): CheckOutcome {
+export function unsupportedOutcome(kind: string): CheckOutcome {
   return { status: "critical", output: `${kind} checks are not possible on this runtime`, certain: true };
 }

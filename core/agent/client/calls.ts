@@ -15,7 +15,7 @@ import { type Encodable, Malformed, type Value } from "../../codec/msgpack.ts";
 import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
-import { type ReadBody, readReplies, readWhole } from "../../rpc/codec.ts";
+import { type ReadBody, readReplies, readDecodedBody } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, type ErrorCode, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
@@ -37,7 +37,7 @@ export interface ServerCallsOptions {
    * datacenter that is cut off. By default the reason is `No known Consul servers` while there are
    * none.
    */
-  readonly refusal?: (() => AgentError | undefined) | undefined;
+  readonly rejectReason?: (() => AgentError | undefined) | undefined;
 }
 
 export interface ServerCall {
@@ -68,7 +68,7 @@ export class ServerCalls {
    * prefix. If there is no server, rejects with `No known Consul servers`.
    */
   async call<Reply>(call: ServerCall, decode: (reply: Value) => Reply): Promise<Reply> {
-    const reply = await this.receive(call, readWhole);
+    const reply = await this.receive(call, readDecodedBody);
     try {
       return decode(reply);
     } catch (error) {
@@ -82,41 +82,41 @@ export class ServerCalls {
    * at each server.
    */
   async receive<Reply>({ method, args, isRead, timeout, cancel }: ServerCall, readBody: ReadBody<Reply>): Promise<Reply> {
-    const { client, servers, clock, random, logger, holdTimeout, refusal } = this.#options;
+    const { client, servers, clock, random, logger, holdTimeout, rejectReason } = this.#options;
     const begun = clock.monotonic();
     // The time runs from the first failure. Before that, a blocking call may have waited for
     // minutes, and may do so again at the next server.
     let deadline: Millis | undefined;
     /** Counts refusals in a row. */
-    let refusals = 0;
+    let rejections = 0;
     for (let attempt = 1; ; attempt++) {
-      const askedAt = clock.monotonic();
+      const sentAt = clock.monotonic();
       const server = servers.first();
-      const refused = refusal?.();
+      const refused = rejectReason?.();
       if (refused !== undefined) throw refused;
-      if (server === undefined) throw noServers();
+      if (server === undefined) throw noServersError();
       if (!isConsulMethod(method) && servers.runsConsul(server))
         throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}: ${server.name} runs Consul` });
       try {
         const options = { timeout, ...(cancel === undefined ? {} : { cancel }) };
         const reply = await client.receive(server.address, method, args, readBody, options);
-        servers.answered(server);
+        servers.markResponsive(server);
         return reply;
       } catch (error) {
         const failure = explain(error);
         if (failure.kind === "cancelled") throw failure.error;
         const addr = formatAddress(server.address);
         logger.log("error", "RPC failed to server", { method, server: addr, error: loggedError(method, failure.error) });
-        if (failure.kind === "answer") throw failure.error;
+        if (failure.kind === "response") throw failure.error;
         this.#options.metrics?.counter("client.rpc.failed", { server: server.name }).add(1);
         servers.failed(server);
         const now = clock.monotonic();
-        const wasHeld = failure.kind === "lost" && now - askedAt > heldMin && now - begun < timeout;
+        const wasHeld = failure.kind === "lost" && now - sentAt > heldMin && now - begun < timeout;
         if (deadline === undefined || wasHeld) deadline = now + holdTimeout();
-        refusals = failure.error.code === "connection-refused" ? refusals + 1 : 0;
+        rejections = failure.error.code === "connection-refused" ? rejections + 1 : 0;
         const known = servers.size;
-        if (refusals > 0) servers.unreachable(server);
-        if (refusal !== undefined && refusals >= known) throw (servers.size === 0 && refusal()) || failure.error;
+        if (rejections > 0) servers.unreachable(server);
+        if (rejectReason !== undefined && rejections >= known) throw (servers.size === 0 && rejectReason()) || failure.error;
         const again = failure.kind === "undone" || (isRead && failure.kind === "lost");
         if (!again || attempt >= attemptsMax || now >= deadline) throw failure.error;
         // Waiting is only worth while when all servers were tried.
@@ -164,9 +164,9 @@ export class ServerCalls {
 interface Failure {
   /**
    * "undone" means that the call was certainly not carried out, and "lost" that it may have been.
-   * "answer" is an error from the server itself. "cancelled" means that the caller has gone.
+   * "response" is an error from the server itself. "cancelled" means that the caller has gone.
    */
-  readonly kind: "undone" | "lost" | "answer" | "cancelled";
+  readonly kind: "undone" | "lost" | "response" | "cancelled";
   readonly error: AgentError;
 }
 
@@ -194,10 +194,10 @@ function explain(thrown: unknown): Failure {
     case "rate-limited":
     case "not-supported":
     case "unknown-method":
-      return { kind: "answer", error: prefixed(thrown) };
+      return { kind: "response", error: prefixed(thrown) };
     case "timeout":
       // The error is the server's answer to this call, unless the connection was given up.
-      if (thrown.message.startsWith(callPrefix)) return { kind: "answer", error: thrown };
+      if (thrown.message.startsWith(callPrefix)) return { kind: "response", error: thrown };
       return { kind: "lost", error: prefixed(thrown) };
     default:
       return { kind: "lost", error: thrown.message.startsWith(callPrefix) ? thrown : prefixed(thrown) };
@@ -229,6 +229,6 @@ export function isRemoteOutage(error: unknown): boolean {
   return error.message.endsWith("Remote DC has no server currently reachable") || error.message.includes(dialPrefix);
 }
 
-export function noServers(): AgentError {
+export function noServersError(): AgentError {
   return rejected(noKnownServers);
 }

@@ -5,7 +5,7 @@
  *   plugins, anti-entropy ──StoreApi──► ClientStore ──RPC──► a server
  *   ClientCluster: LAN gossip ──alive servers──► ClientServers
  */
-import { type AclApi, withoutAcls } from "../../api/acl.ts";
+import { type AclApi, disabledAclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
 import type { Role, RoleOptions } from "../role.ts";
@@ -16,7 +16,7 @@ import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
 import { Members } from "../members/members.ts";
-import { roleAcl } from "../acl/acl.ts";
+import { aclFromResolver } from "../acl/acl.ts";
 import { RemoteResolver } from "../acl/remote-resolver.ts";
 import { ClientCluster } from "./cluster.ts";
 import { ClientServers } from "./servers.ts";
@@ -81,7 +81,9 @@ export class Client implements Role {
     this.#members = members;
     this.#servers = servers;
     const fetch = (secret: string) => store.grantsOf(secret);
-    this.acl = config.acl.isEnabled ? roleAcl(new RemoteResolver({ ...runtime, config, fetch }), options.denials) : withoutAcls;
+    this.acl = config.acl.isEnabled
+      ? aclFromResolver(new RemoteResolver({ ...runtime, config, fetch }), options.denials)
+      : disabledAclApi;
     this.store = store;
     this.client = { ...clientContext(options, plain, members), connect: () => servers.connect() };
     this.rpc = {
@@ -112,7 +114,7 @@ export class Client implements Role {
   }
 
   /** Returns undefined, because nothing depends on a client. */
-  leaveFault(): undefined {
+  leaveRejectReason(): undefined {
     return undefined;
   }
 

@@ -11,30 +11,30 @@ import { type Clock, runSoon } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
 
-type Ask<Answer> = (cancel: Cancel | undefined) => Promise<Answer>;
+type Send<Result> = (cancel: Cancel | undefined) => Promise<Result>;
 
-interface Batch<Answer> {
-  readonly answer: Promise<Answer>;
+interface Batch<Result> {
+  readonly result: Promise<Result>;
   readonly cancel: CancelSource;
   readers: number;
 }
 
-export class CoalescedReads<Answer> {
+export class CoalescedReads<Result> {
   readonly #clock: Clock;
   /** The number of calls under way, by key. */
   readonly #calls = new Map<string, number>();
-  readonly #gathering = new Map<string, Batch<Answer>>();
+  readonly #gathering = new Map<string, Batch<Result>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   /** `key` must contain the token. The call of a batch ends when its last reader has gone. */
-  read(key: string, cancel: Cancel | undefined, ask: Ask<Answer>): Promise<Answer> {
-    if (!this.#calls.has(key)) return this.#call(key, cancel, ask);
-    const batch = this.#gathering.get(key) ?? this.#gather(key, ask);
+  read(key: string, cancel: Cancel | undefined, send: Send<Result>): Promise<Result> {
+    if (!this.#calls.has(key)) return this.#call(key, cancel, send);
+    const batch = this.#gathering.get(key) ?? this.#gather(key, send);
     batch.readers++;
-    if (cancel === undefined) return batch.answer;
+    if (cancel === undefined) return batch.result;
     return new Promise((resolve, reject) => {
       const leave = (): void => {
         reject(cancelledError());
@@ -42,31 +42,31 @@ export class CoalescedReads<Answer> {
         this.#close(key, batch);
         batch.cancel.abort();
       };
-      batch.answer.finally(() => cancel.removeEventListener("abort", leave)).then(resolve, reject);
+      batch.result.finally(() => cancel.removeEventListener("abort", leave)).then(resolve, reject);
       if (cancel.aborted) leave();
       else cancel.addEventListener("abort", leave);
     });
   }
 
-  #gather(key: string, ask: Ask<Answer>): Batch<Answer> {
+  #gather(key: string, send: Send<Result>): Batch<Result> {
     const cancel = new CancelSource();
-    const answer = new Promise<void>((resolve) => runSoon(this.#clock, resolve)).then(() => {
+    const result = new Promise<void>((resolve) => runSoon(this.#clock, resolve)).then(() => {
       this.#close(key, batch);
-      return this.#call(key, cancel, ask);
+      return this.#call(key, cancel, send);
     });
-    const batch: Batch<Answer> = { answer, cancel, readers: 0 };
+    const batch: Batch<Result> = { result, cancel, readers: 0 };
     this.#gathering.set(key, batch);
     return batch;
   }
 
-  #close(key: string, batch: Batch<Answer>): void {
+  #close(key: string, batch: Batch<Result>): void {
     if (this.#gathering.get(key) === batch) this.#gathering.delete(key);
   }
 
-  async #call(key: string, cancel: Cancel | undefined, ask: Ask<Answer>): Promise<Answer> {
+  async #call(key: string, cancel: Cancel | undefined, send: Send<Result>): Promise<Result> {
     this.#calls.set(key, (this.#calls.get(key) ?? 0) + 1);
     try {
-      return await ask(cancel);
+      return await send(cancel);
     } finally {
       const others = (this.#calls.get(key) ?? 1) - 1;
       if (others > 0) this.#calls.set(key, others);

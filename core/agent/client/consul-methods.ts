@@ -7,11 +7,11 @@ const services: ReadonlySet<string> = new Set(
 );
 
 /** Our additions to those services. */
-const additions: ReadonlySet<string> = new Set(
+const proconsulMethods: ReadonlySet<string> = new Set(
   `ACL.Denials ACL.Explain ACL.Suggest Health.ChecksSince Health.ServiceIndex Health.Subscribe Internal.Changes
    KVS.History KVS.HistoryRules KVS.HistorySet Operator.TransferLeader`.split(/\s+/),
 );
 
 export function isConsulMethod(method: string): boolean {
-  return services.has(method.slice(0, method.indexOf("."))) && !additions.has(method);
+  return services.has(method.slice(0, method.indexOf("."))) && !proconsulMethods.has(method);
 }

@@ -12,21 +12,28 @@
  * server as if there were no views. So errors and retries have only one implementation. The view
  * then passes to stale-views.ts, for reads that accept its last state if no server responds.
  */
-import { type Blocking, type ReadMeta, type ReadOptions, type Shared, type SharedRead, waitOf } from "../../api/store.ts";
+import {
+  type BlockingOptions,
+  type ReadMeta,
+  type ReadOptions,
+  type CachedResult,
+  type SharedRead,
+  effectiveWait,
+} from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
-import type { CheckedInstance } from "../../catalog/model/records.ts";
+import type { CheckServiceNode } from "../../catalog/model/records.ts";
 import { selectInstances } from "../../catalog/query/instances.ts";
 import type { Value } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Call } from "../../endpoints/dispatch/method.ts";
 import {
   decodeEvents,
-  type Ending,
-  encodeSubject,
+  type CloseReason,
+  encodeSubscriptionKey,
   queryOf,
-  readsEverything,
+  readAllPermissionsKey,
   type ServiceIndex,
-  type Subject,
+  type SubscriptionKey,
   serviceIndexCall,
   subscribeMethod,
 } from "../../endpoints/subscribe.ts";
@@ -42,9 +49,9 @@ import type { Steps } from "../../types/steps.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import { isOutage, type ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
-import { MaterializedView, unsizedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
+import { MaterializedView, estimatedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
 import { StaleViews, type StaleViewsOptions } from "./stale-views.ts";
-import { SharedRenderings } from "../acl/shared-renderings.ts";
+import { SharedResponses } from "../acl/shared-responses.ts";
 import { keyForToken } from "../../api/read-key.ts";
 import { LruCache } from "../../structures/lru-cache.ts";
 import { isViewQuery, mayServe, trustsView } from "./view-policy.ts";
@@ -59,7 +66,7 @@ export interface HealthViewsOptions extends Pick<StaleViewsOptions, "probe" | "g
   readonly calls: Pick<ServerCalls, "stream" | "avoid">;
   readonly call: <Reply>(call: Call<Reply>, options: ReadOptions) => Promise<Reply>;
   /** Reads without a view. */
-  readonly ask: (request: Request, blocking: Blocking) => Promise<Shared<object>>;
+  readonly send: (request: Request, blocking: BlockingOptions) => Promise<CachedResult<object>>;
   /** False while views are turned off, or a server is known not to offer subscriptions. */
   readonly isEnabled: () => boolean;
   readonly limits?: { readonly viewsMax: number; readonly bytesMax: number };
@@ -71,7 +78,7 @@ export interface HealthViewsOptions extends Pick<StaleViewsOptions, "probe" | "g
  */
 const limitsDefault = { viewsMax: 2048, bytesMax: 256 * 1024 * 1024 };
 /** How many renderings of one view are kept. Queries with other tags or filters have their own. */
-const renderingsMax = 64;
+const encodedResponsesMax = 64;
 /** A list of up to this many instances is encoded in one turn. */
 const shortListMax = 128;
 /** A view ends after this time without readers, because its server must send it every change. */
@@ -98,11 +105,11 @@ interface ViewGroup {
 
 interface Entry {
   readonly key: string;
-  readonly subject: Subject;
+  readonly subject: SubscriptionKey;
   readonly token: string;
   readonly group: ViewGroup;
   readonly view: MaterializedView;
-  /** Aborted with the `Ending`. */
+  /** Aborted with the `CloseReason`. */
   readonly ended: CancelSource;
   readonly waiters: Set<Waiter<Entry, WaitOptions, void>>;
   /** The keys of its renderings. */
@@ -114,11 +121,11 @@ interface Entry {
   usedAt: Millis;
 }
 
-interface Rendering {
+interface EncodedResponse {
   readonly entry: Entry;
-  readonly made: Promise<Shared<object>>;
+  readonly made: Promise<CachedResult<object>>;
   /** Set when it is made, if its request has `keepsView`. */
-  now: Shared<object> | undefined;
+  now: CachedResult<object> | undefined;
 }
 
 export class HealthViews {
@@ -128,10 +135,10 @@ export class HealthViews {
   readonly #lru = new LruCache<Entry>((entry) => this.#end(entry, "cancelled"));
   readonly #groups = new Map<string, ViewGroup>();
   /** By the token and the key of the request. They end with the next change of their view. */
-  readonly #renderings = new Map<string, Rendering>();
+  readonly #encodedResponses = new Map<string, EncodedResponse>();
   /** The last rendering under way, by the key of its request alone. */
   readonly #pending = new Map<string, Promise<unknown>>();
-  readonly #shared = new SharedRenderings();
+  readonly #sharedResponses = new SharedResponses();
   readonly #waiters: Waiters<Entry, WaitOptions, void>;
   readonly #indexes: CoalescedReads<ServiceIndex>;
   readonly #turns: SharedTurns;
@@ -168,14 +175,14 @@ export class HealthViews {
   }
 
   /** Returns the rendering of an earlier read with `keepsView`, unless the view has changed. */
-  now(key: string, token: string | undefined): Shared<object> | undefined {
-    const rendering = this.#renderings.get(keyForToken(key, token));
-    if (rendering !== undefined) this.#touch(rendering.entry);
-    return rendering?.now ?? this.stale.now(key, token);
+  now(key: string, token: string | undefined): CachedResult<object> | undefined {
+    const encodedResponse = this.#encodedResponses.get(keyForToken(key, token));
+    if (encodedResponse !== undefined) this.#touch(encodedResponse.entry);
+    return encodedResponse?.now ?? this.stale.now(key, token);
   }
 
   /** Returns undefined if no view can serve the read. */
-  read(request: Request, blocking: Blocking): Promise<Shared<object>> | undefined {
+  read(request: Request, blocking: BlockingOptions): Promise<CachedResult<object>> | undefined {
     const { query, options } = request;
     if (query.kind !== "checkedInstances" || !isViewQuery(query, options, this.#options.config().datacenter)) return undefined;
     const { token = "" } = options;
@@ -211,10 +218,10 @@ export class HealthViews {
     this.#waiters.stop();
   }
 
-  async #serve(entry: Entry, request: HealthRequest, { minIndex, wait, cancel }: Blocking): Promise<Shared<object>> {
-    const { clock, random, config, ask } = this.#options;
+  async #serve(entry: Entry, request: HealthRequest, { minIndex, wait, cancel }: BlockingOptions): Promise<CachedResult<object>> {
+    const { clock, random, config, send } = this.#options;
     const { view, ended } = entry;
-    const [begun, duration] = [clock.monotonic(), waitOf(config(), wait)];
+    const [begun, duration] = [clock.monotonic(), effectiveWait(config(), wait)];
     const deadline = begun + withJitter(random, duration);
     this.#touch(entry);
     if (!(await this.#waitForIndex(entry, { minIndex: 0, deadline: begun + snapshotTimeout, cancel })))
@@ -236,7 +243,7 @@ export class HealthViews {
     const isReset = ended.reason === "replaced" || ended.reason === "permissions-changed";
     const left = begun + duration - clock.monotonic();
     const blocks = minIndex > 0 && left > 0 && !isReset;
-    return ask(request as unknown as Request, { minIndex: blocks ? minIndex : 0, wait: left, ...(cancel && { cancel }) });
+    return send(request as unknown as Request, { minIndex: blocks ? minIndex : 0, wait: left, ...(cancel && { cancel }) });
   }
 
   /**
@@ -268,7 +275,7 @@ export class HealthViews {
   /** Resolves with true if the index exceeds `minIndex` before the deadline or the view's end. */
   async #waitForIndex(entry: Entry, wait: WaitOptions): Promise<boolean> {
     if (entry.view.index <= wait.minIndex && !entry.ended.aborted) {
-      const error = this.#waiters.refusal(wait.cancel);
+      const error = this.#waiters.rejectReason(wait.cancel);
       if (error !== undefined) throw error;
       await this.#waiters.add(entry, wait);
     }
@@ -276,20 +283,22 @@ export class HealthViews {
   }
 
   /** Renders the view as it is now. Equal requests share the result until the view changes. */
-  #render(entry: Entry, request: HealthRequest): Promise<Shared<object>> {
+  #render(entry: Entry, request: HealthRequest): Promise<CachedResult<object>> {
     const key = keyForToken(request.key, entry.token);
-    const known = this.#renderings.get(key);
+    const known = this.#encodedResponses.get(key);
     if (known !== undefined) return known.made;
     const made = this.#make(request, entry.view);
     if (key.length > cacheKeyLengthMax) return made;
-    if (entry.rendered.size >= renderingsMax) this.#forgetRenderings(entry);
-    const rendering: Rendering = { entry, made, now: undefined };
-    this.#renderings.set(key, rendering);
+    if (entry.rendered.size >= encodedResponsesMax) this.#dropEncodedResponses(entry);
+    const encodedResponse: EncodedResponse = { entry, made, now: undefined };
+    this.#encodedResponses.set(key, encodedResponse);
     entry.rendered.add(key);
-    const keep = (shared: Shared<{ readonly bytes?: number }>): void => {
-      if (this.#renderings.get(key) !== rendering) return;
-      if (request.keepsView) rendering.now = shared;
-      const bytes = this.#counted.has(shared.rendered) ? 0 : (shared.rendered.bytes ?? entry.view.size * unsizedBytesPerInstance);
+    const keep = (shared: CachedResult<{ readonly bytes?: number }>): void => {
+      if (this.#encodedResponses.get(key) !== encodedResponse) return;
+      if (request.keepsView) encodedResponse.now = shared;
+      const bytes = this.#counted.has(shared.rendered)
+        ? 0
+        : (shared.rendered.bytes ?? entry.view.size * estimatedBytesPerInstance);
       this.#counted.add(shared.rendered);
       entry.renderedBytes += bytes;
       this.#memory.bytes += bytes;
@@ -301,10 +310,10 @@ export class HealthViews {
   }
 
   /** Waits for an equal request of another token, whose result may be the same. */
-  #make(request: HealthRequest, view: MaterializedView): Promise<Shared<object>> {
+  #make(request: HealthRequest, view: MaterializedView): Promise<CachedResult<object>> {
     const { key } = request;
-    const steps = renderSteps(this.#shared.around(request), view.instances(), view.meta);
-    const make = (): Promise<Shared<object>> => this.#inTurns(steps);
+    const steps = renderSteps(this.#sharedResponses.around(request), view.instances(), view.meta);
+    const make = (): Promise<CachedResult<object>> => this.#inTurns(steps);
     const made = this.#pending.get(key)?.then(make, make) ?? make();
     const forget = (): void => void (this.#pending.get(key) === made && this.#pending.delete(key));
     this.#pending.set(key, made);
@@ -320,7 +329,7 @@ export class HealthViews {
     }
   }
 
-  #start(key: string, subject: Subject, token: string): Entry | undefined {
+  #start(key: string, subject: SubscriptionKey, token: string): Entry | undefined {
     const { clock, random, config, calls, isEnabled } = this.#options;
     const now = clock.monotonic();
     if (now < this.#retryAt || key.length > cacheKeyLengthMax || !isEnabled() || !this.#makeRoom(1)) return undefined;
@@ -344,7 +353,7 @@ export class HealthViews {
       renderedBytes: 0,
       usedAt: now,
     };
-    const args = { Datacenter: config().datacenter, Token: token, ...encodeSubject(subject) };
+    const args = { Datacenter: config().datacenter, Token: token, ...encodeSubscriptionKey(subject) };
     const stream = calls.stream({ method: subscribeMethod, args, cancel: entry.ended }, (reply) => this.#onReply(entry, reply));
     if (stream === undefined) return undefined;
     entry.server = stream.server;
@@ -376,8 +385,8 @@ export class HealthViews {
     if (view.index === 0 && events.index > 0) this.stale.supersede(entry.token, queryOf(entry.subject));
     view.apply(events, group.latest);
     if (events.index > 0) group.latest = view;
-    if (view.permissions === readsEverything) group.complete = entry;
-    if (events.index > 0) this.#forgetRenderings(entry);
+    if (view.permissions === readAllPermissionsKey) group.complete = entry;
+    if (events.index > 0) this.#dropEncodedResponses(entry);
     this.#keepWithinLimits(entry);
     if (events.index > 0) for (const waiter of this.#waiters.wokenBy(entry, view.index)) this.#waiters.resolve(waiter);
     return true;
@@ -422,7 +431,7 @@ export class HealthViews {
     if (entry.view.size === 0 && entry.waiters.size === 0) this.#end(entry, "cancelled");
   }
 
-  #end(entry: Entry, reason: Ending): void {
+  #end(entry: Entry, reason: CloseReason): void {
     if (entry.ended.aborted) return;
     entry.ended.abort(reason);
     this.#entries.delete(entry.key);
@@ -431,7 +440,7 @@ export class HealthViews {
     if (group.latest === entry.view) group.latest = undefined;
     if (group.complete === entry) group.complete = undefined;
     if (--group.count === 0) this.#groups.delete(group.key);
-    this.#forgetRenderings(entry);
+    this.#dropEncodedResponses(entry);
     this.stale.retain(entry.token, queryOf(entry.subject), entry.view);
     for (const waiter of entry.waiters) this.#waiters.resolve(waiter);
     if (this.#entries.size > 0) return;
@@ -439,8 +448,8 @@ export class HealthViews {
     this.#sweep = undefined;
   }
 
-  #forgetRenderings(entry: Entry): void {
-    for (const key of entry.rendered) this.#renderings.delete(key);
+  #dropEncodedResponses(entry: Entry): void {
+    for (const key of entry.rendered) this.#encodedResponses.delete(key);
     entry.rendered.clear();
     this.#memory.bytes -= entry.renderedBytes;
     entry.renderedBytes = 0;
@@ -458,15 +467,15 @@ export class HealthViews {
   }
 }
 
-function keyOf({ service, isMesh }: Subject): string {
+function keyOf({ service, isMesh }: SubscriptionKey): string {
   return `${isMesh} ${service}`;
 }
 
 function* renderSteps(
   { query, render, renderLong }: HealthRequest,
-  all: Steps<readonly CheckedInstance[]>,
+  all: Steps<readonly CheckServiceNode[]>,
   meta: ReadMeta,
-): Steps<Shared<object>> {
+): Steps<CachedResult<object>> {
   const instances = yield* selectInstances(yield* all, query);
   const isLong = renderLong !== undefined && instances.length > shortListMax;
   return { meta, rendered: isLong ? yield* renderLong(instances, () => meta) : render(instances, meta) };

@@ -5,11 +5,11 @@
  * and their records would fill the heap.
  */
 import type { ReadMeta } from "../../api/store.ts";
-import type { CheckedInstance } from "../../catalog/model/records.ts";
-import { shareCheckFields, shareServiceFields } from "../../catalog/model/shared-fields.ts";
+import type { CheckServiceNode } from "../../catalog/model/records.ts";
+import { internCheckFields, internServiceFields } from "../../catalog/model/shared-fields.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
 import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
-import { decodeRegistration, type Events, type Subject } from "../../endpoints/subscribe.ts";
+import { decodeRegistration, type SubscriptionEvents, type SubscriptionKey } from "../../endpoints/subscribe.ts";
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import { type Bytes, equalBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
@@ -20,7 +20,7 @@ import { markStable } from "../../catalog/model/memoize-by-row.ts";
 const decodedWeight = 4;
 const rowOverheadBytes = 256;
 /** For a rendering that does not tell its size, such as DNS records. */
-export const unsizedBytesPerInstance = 1024;
+export const estimatedBytesPerInstance = 1024;
 /** The size of a list is estimated from so many of its instances. */
 const samplesMax = 32;
 const noBytes: Bytes = new Uint8Array(0);
@@ -32,7 +32,7 @@ export interface ViewMemory {
 
 interface Row {
   readonly encoded: Bytes;
-  instance: CheckedInstance | undefined;
+  instance: CheckServiceNode | undefined;
   /** Its approximate memory. */
   bytes: number;
   /** The number of views that hold it. */
@@ -45,13 +45,13 @@ export class MaterializedView {
   /** Identifies the permissions with which the server filters the instances. */
   permissions = "";
   readonly #memory: ViewMemory;
-  readonly #subject: Subject;
+  readonly #subject: SubscriptionKey;
   /** The state at `meta.index`. */
   #shown = new OrderedMap<Row>();
   /** The state after the changes that have no index yet, which no reader may see. */
   #staged: OrderedMap<Row> | undefined;
 
-  constructor(subject: Subject, memory: ViewMemory) {
+  constructor(subject: SubscriptionKey, memory: ViewMemory) {
     this.#memory = memory;
     this.#subject = subject;
   }
@@ -74,7 +74,7 @@ export class MaterializedView {
   }
 
   /** Fills a new view with a list that a server has sent, in place of a subscription's events. */
-  fill(instances: readonly CheckedInstance[], index: LogIndex): void {
+  fill(instances: readonly CheckServiceNode[], index: LogIndex): void {
     const samples = instances.filter((_, at) => at % Math.ceil(instances.length / samplesMax) === 0);
     const bytes = rowOverheadBytes + Math.ceil(sizeOf(samples) / samples.length);
     for (const instance of instances)
@@ -89,14 +89,14 @@ export class MaterializedView {
   }
 
   /**
-   * The work depends on the changes, and not on the size of the service. If `sibling` holds an
+   * The work depends on the changes, and not on the size of the service. If `peerView` holds an
    * equal instance, both views share it.
    */
-  apply({ changes, index, isFiltered, permissions }: Events, sibling: MaterializedView = this): void {
+  apply({ changes, index, isFiltered, permissions }: SubscriptionEvents, peerView: MaterializedView = this): void {
     const rows = this.#staged ?? (index === 0 ? this.#shown.clone() : this.#shown);
     for (const { node, id, encoded } of changes) {
       const key = caseInsensitiveKey(node, id);
-      const [old, row] = [rows.get(key), encoded && rowOf(encoded, sibling.#shown.get(key))];
+      const [old, row] = [rows.get(key), encoded && rowOf(encoded, peerView.#shown.get(key))];
       if (old !== undefined) this.#letGo(old);
       if (row === undefined) rows.delete(key);
       else rows.set(key, row);
@@ -113,7 +113,7 @@ export class MaterializedView {
    * Returns the instances that the view has now, or those on `node`, in the catalog's order. They
    * are frozen, and an unchanged one stays the same object. The steps throw `Malformed`.
    */
-  instances(node?: string): Steps<readonly CheckedInstance[]> {
+  instances(node?: string): Steps<readonly CheckServiceNode[]> {
     return decoded(this.#shown.valuesOf(node === undefined ? "" : caseInsensitiveKey(node, "")), this.#subject, this.#memory);
   }
 
@@ -134,8 +134,8 @@ function rowOf(encoded: Bytes, known: Row | undefined): Row {
     : { encoded: encoded.slice(), instance: undefined, bytes: rowOverheadBytes + encoded.length, holders: 0 };
 }
 
-function* decoded(rows: readonly Row[], { isMesh }: Subject, memory: ViewMemory): Steps<readonly CheckedInstance[]> {
-  const all: CheckedInstance[] = [];
+function* decoded(rows: readonly Row[], { isMesh }: SubscriptionKey, memory: ViewMemory): Steps<readonly CheckServiceNode[]> {
+  const all: CheckServiceNode[] = [];
   for (const row of rows) {
     if (row.instance === undefined) {
       row.instance = compact(decodeRegistration(row.encoded));
@@ -149,13 +149,13 @@ function* decoded(rows: readonly Row[], { isMesh }: Subject, memory: ViewMemory)
   return isMesh ? all.sort((left, right) => compare(gatewayOf(left), gatewayOf(right))) : all;
 }
 
-function compact(instance: CheckedInstance): CheckedInstance {
-  shareServiceFields(instance.service, instance.node);
-  for (const check of instance.checks) shareCheckFields(check, instance.service);
+function compact(instance: CheckServiceNode): CheckServiceNode {
+  internServiceFields(instance.service, instance.node);
+  for (const check of instance.checks) internCheckFields(check, instance.service);
   return markStable(instance);
 }
 
-function gatewayOf({ service }: CheckedInstance): string {
+function gatewayOf({ service }: CheckServiceNode): string {
   return service.kind === "terminating-gateway" ? caseInsensitiveKey(service.service) : "";
 }
 

@@ -12,7 +12,7 @@
  */
 import { pause } from "../../ports/clock.ts";
 import { type Address, type Clock, formatAddress, type Logger, type Random, type Timer } from "../../ports/mod.ts";
-import { below, randomBetween, shuffle } from "../../ports/random.ts";
+import { randomBelow, randomBetween, shuffle } from "../../ports/random.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { Millis } from "../../types/ids.ts";
 
@@ -56,7 +56,7 @@ export class ServerList {
   #timer: Timer | undefined;
   /** The servers that gossip names, by their keys. */
   #named: ReadonlyMap<string, KnownServer> = new Map();
-  readonly #answered = new WeakSet<KnownServer>();
+  readonly #responsive = new WeakSet<KnownServer>();
   readonly #verifying = new Set<KnownServer>();
   readonly #stopping = new CancelSource();
   #offline = false;
@@ -93,12 +93,12 @@ export class ServerList {
     const { logger, random } = this.#options;
     this.#named = new Map(servers.map((server) => [keyOf(server), server]));
     const known = new Set(this.#servers.map(keyOf));
-    const behind = this.#servers.findLastIndex((server) => this.#answered.has(server)) + 1;
+    const behind = this.#servers.findLastIndex((server) => this.#responsive.has(server)) + 1;
     for (const server of servers) {
       if (known.has(keyOf(server)) || this.#servers.length >= serversMax) continue;
       this.revived();
       logger.log("info", "adding server", { server: describe(server) });
-      this.#servers.splice(behind + below(random, this.#servers.length - behind + 1), 0, server);
+      this.#servers.splice(behind + randomBelow(random, this.#servers.length - behind + 1), 0, server);
     }
     for (const server of this.#servers) if (!this.#named.has(keyOf(server))) void this.#verifyGone(server);
     if (this.#timer === undefined && this.#servers.length > 0) this.#arm();
@@ -110,8 +110,8 @@ export class ServerList {
   }
 
   /** Called when a server has answered a call. */
-  answered(server: KnownServer): void {
-    this.#answered.add(server);
+  markResponsive(server: KnownServer): void {
+    this.#responsive.add(server);
   }
 
   /** Removes a server that gossip no longer names, as soon as it fails to answer a ping. */
@@ -139,7 +139,7 @@ export class ServerList {
   /** Moves a server that has failed to the end of the list. */
   failed(server: KnownServer): void {
     const key = keyOf(server);
-    this.#answered.delete(server);
+    this.#responsive.delete(server);
     // Moves only the first server. The call may have failed at one that was moved already.
     if (this.#servers.length < 2 || keyOf(this.#servers[0] as KnownServer) !== key) return;
     this.#servers.push(this.#servers.shift() as KnownServer);
@@ -185,7 +185,7 @@ export class ServerList {
       shuffle(this.#options.random, servers).toSorted((left, right) => Number(isLast(left)) - Number(isLast(right)));
     const chosen = await this.#choose(inOrder([...this.#servers]));
     if (chosen !== undefined) {
-      this.#answered.add(chosen);
+      this.#responsive.add(chosen);
       this.#servers = [chosen, ...inOrder(this.#servers.filter((server) => server !== chosen))];
       this.#options.logger.log("debug", "Rebalanced servers, new active server", {
         number_of_servers: this.#servers.length,
@@ -204,15 +204,15 @@ export class ServerList {
    */
   async #choose(servers: readonly KnownServer[]): Promise<KnownServer | undefined> {
     const { ping, knowsLeader } = this.#options;
-    const answering: KnownServer[] = [];
+    const responsive: KnownServer[] = [];
     for (const server of servers) {
       if (!(await ping(server))) continue;
       this.#offline = false;
-      answering.push(server);
+      responsive.push(server);
       // A server may be removed while it is asked.
       if ((await knowsLeader(server)) && this.#servers.includes(server)) return server;
     }
-    return answering.find((server) => this.#servers.includes(server));
+    return responsive.find((server) => this.#servers.includes(server));
   }
 }
 

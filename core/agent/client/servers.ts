@@ -11,7 +11,7 @@ import { RpcClient } from "../../rpc/client.ts";
 import type { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ClientStore } from "./store.ts";
-import { isOutage, noServers, ServerCalls } from "./calls.ts";
+import { isOutage, noServersError, ServerCalls } from "./calls.ts";
 import { type KnownServer, ServerList } from "./server-list.ts";
 
 export interface ClientServersOptions {
@@ -26,7 +26,7 @@ export interface ClientServersOptions {
   /** How long connections are kept. By default, as client agents keep them. */
   readonly connections?: { readonly idleTimeout: Millis; readonly idleStreamsMax: number };
   /** See {@link ServerCalls}. */
-  readonly refusal?: () => AgentError | undefined;
+  readonly rejectReason?: () => AgentError | undefined;
   /** See {@link ClientStore}. */
   readonly usesViews?: () => boolean;
   readonly hasAcls?: () => boolean;
@@ -45,7 +45,7 @@ export class ClientServers {
   readonly #streams: Streams;
 
   constructor(options: ClientServersOptions) {
-    const { streams, clock, random, logger, config, clusterSize, connections, metrics, refusal, onEmpty } = options;
+    const { streams, clock, random, logger, config, clusterSize, connections, metrics, rejectReason, onEmpty } = options;
     const client = new RpcClient({ streams, clock: pauseAwareClock(clock), ...connections });
     const ping = async ({ address }: KnownServer): Promise<boolean> => {
       try {
@@ -82,7 +82,7 @@ export class ClientServers {
       logger,
       holdTimeout: () => config().rpcHoldTimeout,
       ...(metrics === undefined ? {} : { metrics }),
-      refusal,
+      rejectReason,
     });
     this.#streams = streams;
     this.#client = client;
@@ -153,7 +153,7 @@ export class ClientServers {
    */
   async connect(): Promise<ByteStream> {
     const server = this.#servers.first();
-    if (server === undefined) throw noServers();
+    if (server === undefined) throw noServersError();
     try {
       return await this.#streams.connect(server.address, { timeout: dialTimeout, endsWithoutAlert: true });
     } catch (error) {

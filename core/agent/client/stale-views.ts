@@ -12,12 +12,12 @@
  * No server checks a stale answer. So the token's grants are fetched while servers answer, and its
  * views end when they change.
  */
-import { anonymous } from "../../acl/acl.ts";
+import { anonymousToken } from "../../acl/acl.ts";
 import { keyForToken } from "../../api/read-key.ts";
-import type { ReadMeta, Shared, SharedRead } from "../../api/store.ts";
+import type { ReadMeta, CachedResult, SharedRead } from "../../api/store.ts";
 import type { Grants } from "../../catalog/model/acl-records.ts";
 import type { QueryKind, QueryOf } from "../../catalog/model/queries.ts";
-import type { CheckedInstance } from "../../catalog/model/records.ts";
+import type { CheckServiceNode } from "../../catalog/model/records.ts";
 import { selectInstances } from "../../catalog/query/instances.ts";
 import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -29,8 +29,8 @@ import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
 import type { Steps } from "../../types/steps.ts";
 import { hasExpired } from "../acl/callers.ts";
-import { isOutage, isRemoteOutage, noServers } from "./calls.ts";
-import { MaterializedView, unsizedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
+import { isOutage, isRemoteOutage, noServersError } from "./calls.ts";
+import { MaterializedView, estimatedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
 
 type Request = SharedRead<QueryKind, object>;
 type HealthQuery = QueryOf<"checkedInstances">;
@@ -57,7 +57,7 @@ const responseTimeout: Millis = 1500;
 const probeIntervalMin: Millis = 400;
 const sweepInterval: Millis = 60_000;
 const viewsMax = 4096;
-const renderingsMax = 64;
+const encodedResponsesMax = 64;
 
 interface StaleView {
   readonly token: string;
@@ -76,7 +76,7 @@ interface StaleView {
   lastContact: Millis;
 }
 
-interface Rendering {
+interface EncodedResponse {
   readonly from: StaleView;
   readonly rendered: object;
 }
@@ -95,12 +95,12 @@ export class StaleViews {
   /** By `key`, and then by `tags`. */
   readonly #byService = new Map<string, Map<string, StaleView>>();
   /** By the token and the key of the request. */
-  readonly #renderings = new Map<string, Rendering>();
+  readonly #encodedResponses = new Map<string, EncodedResponse>();
   /** The tokens of reads with `servesStale`. The views of others are not kept. */
   readonly #tokens = new Map<string, TokenState>();
   readonly #stopping = new CancelSource();
   /** "late" after a read has failed or timed out, and "lost" after a probe has failed, too. */
-  #servers: "answering" | "late" | "lost" = "answering";
+  #servers: "responding" | "late" | "lost" = "responding";
   #isProbing = false;
   #sweep: Timer | undefined;
 
@@ -108,45 +108,45 @@ export class StaleViews {
     this.#options = options;
   }
 
-  /** Settles as `ask` does, but answers from a stale view if that finds no server in time. */
-  read(request: Request, ask: () => Promise<Shared<object>>): Promise<Shared<object>> {
-    if (this.#ageMax <= 0 || this.#stopping.aborted) return ask();
-    if (this.#servers !== "answering") {
-      const stale = this.#answer(request);
+  /** Settles as `send` does, but answers from a stale view if that finds no server in time. */
+  read(request: Request, send: () => Promise<CachedResult<object>>): Promise<CachedResult<object>> {
+    if (this.#ageMax <= 0 || this.#stopping.aborted) return send();
+    if (this.#servers !== "responding") {
+      const stale = this.#serve(request);
       if (stale !== undefined) return stale;
-      if (this.#servers === "lost") return Promise.reject(noServers());
+      if (this.#servers === "lost") return Promise.reject(noServersError());
     }
     this.#track(request.options.token ?? "");
     // If another datacenter does not answer, the servers of this one may be well.
     const isLocal = this.#remote(request.options.datacenter) === "";
     return new Promise((resolve, reject) => {
-      const answersStale = (): boolean => {
-        const stale = this.#answer(request);
+      const tryServeStale = (): boolean => {
+        const stale = this.#serve(request);
         stale?.then(resolve, reject);
         return stale !== undefined;
       };
       const onOutage = (): boolean => {
         this.suspect();
         // Only a probe ends this state, and none starts if the last token is gone meanwhile.
-        if (isLocal && this.#isProbing && this.#servers === "answering") this.#servers = "late";
-        return answersStale();
+        if (isLocal && this.#isProbing && this.#servers === "responding") this.#servers = "late";
+        return tryServeStale();
       };
       const onError = (error: unknown): void => {
-        const isAnswered = isOutage(error) ? onOutage() : isRemoteOutage(error) && answersStale();
-        if (!isAnswered) reject(error);
+        const isServed = isOutage(error) ? onOutage() : isRemoteOutage(error) && tryServeStale();
+        if (!isServed) reject(error);
       };
       const timer = this.#options.clock.after(responseTimeout, onOutage);
-      ask()
+      send()
         .finally(() => timer.cancel())
         .then(resolve, onError);
     });
   }
 
   /** Returns the rendering of an earlier stale answer, if the outage goes on. */
-  now(key: string, token: string | undefined): Shared<object> | undefined {
-    const rendering = this.#servers === "answering" ? undefined : this.#renderings.get(keyForToken(key, token));
-    const meta = rendering && this.#metaOf(rendering.from);
-    return meta && { meta, rendered: rendering.rendered };
+  now(key: string, token: string | undefined): CachedResult<object> | undefined {
+    const encodedResponse = this.#servers === "responding" ? undefined : this.#encodedResponses.get(keyForToken(key, token));
+    const meta = encodedResponse && this.#metaOf(encodedResponse.from);
+    return meta && { meta, rendered: encodedResponse.rendered };
   }
 
   /** Takes over a view whose subscription has ended, or releases it. */
@@ -156,10 +156,10 @@ export class StaleViews {
   }
 
   /** Keeps the list with which a server has answered a read. */
-  retainAnswer({ query, options }: Request, answer: unknown, meta: ReadMeta): void {
+  retainResult({ query, options }: Request, result: unknown, meta: ReadMeta): void {
     const { token = "" } = options;
     if (query.kind !== "checkedInstances" || !this.#tokens.has(token)) return;
-    const instances = answer as readonly CheckedInstance[];
+    const instances = result as readonly CheckServiceNode[];
     const datacenter = this.#remote(options.datacenter);
     const known = this.#byService.get(keyOf(token, datacenter, query))?.get(tagsOf(query));
     // A lower index is news after a restore, but a server without a leader is merely behind.
@@ -209,7 +209,7 @@ export class StaleViews {
 
   /** Called when gossip reports a new server, so that the next read asks it. */
   serverAdded(): void {
-    this.#servers = "answering";
+    this.#servers = "responding";
   }
 
   /** Ends views until all of them fit, the least recently renewed first. */
@@ -238,11 +238,11 @@ export class StaleViews {
   }
 
   /** Returns undefined if no view may answer. */
-  #answer(request: Request): Promise<Shared<object>> | undefined {
+  #serve(request: Request): Promise<CachedResult<object>> | undefined {
     const { query, options } = request;
     const { token = "" } = options;
     const datacenter = this.#remote(options.datacenter);
-    if (query.kind === "nodeServices") return this.#answerNode(request, query.node, token, datacenter);
+    if (query.kind === "nodeServices") return this.#serveNode(request, query.node, token, datacenter);
     if (query.kind !== "checkedInstances") return undefined;
     const byTags = this.#byService.get(keyOf(token, datacenter, query));
     const from = byTags?.get(tagsOf(query)) ?? byTags?.get("");
@@ -254,7 +254,7 @@ export class StaleViews {
    * SRV records name the nodes of instances, so those names must resolve, too. Views stay live for
    * a while after their server has fallen silent.
    */
-  #answerNode({ render }: Request, name: string, token: string, datacenter: string): Promise<Shared<object>> | undefined {
+  #serveNode({ render }: Request, name: string, token: string, datacenter: string): Promise<CachedResult<object>> | undefined {
     const { clock, liveViewsOf } = this.#options;
     const live = datacenter === "" ? liveViewsOf(token).find((view) => view.hasNode(name)) : undefined;
     const from = live
@@ -282,21 +282,21 @@ export class StaleViews {
   #render(from: StaleView, request: Request, query: HealthQuery, meta: ReadMeta): Promise<object> {
     const { clock, memory } = this.#options;
     const key = keyForToken(request.key, from.token);
-    const known = this.#renderings.get(key);
+    const known = this.#encodedResponses.get(key);
     if (known !== undefined) return Promise.resolve(known.rendered);
     function* steps(): Steps<object> {
-      const answer = yield* selected(from.view, query);
-      const rendered = request.render(answer, meta);
+      const result = yield* selected(from.view, query);
+      const rendered = request.render(result, meta);
       // Anyone can invent tags.
-      if (answer.length > 0) keep(rendered, answer.length);
+      if (result.length > 0) keep(rendered, result.length);
       return rendered;
     }
     const keep = (rendered: object, count: number): void => {
-      if (!this.#views.has(from) || from.rendered.size >= renderingsMax || from.rendered.has(key)) return;
-      this.#renderings.set(key, { from, rendered });
+      if (!this.#views.has(from) || from.rendered.size >= encodedResponsesMax || from.rendered.has(key)) return;
+      this.#encodedResponses.set(key, { from, rendered });
       from.rendered.add(key);
-      from.renderedBytes += count * unsizedBytesPerInstance;
-      memory.bytes += count * unsizedBytesPerInstance;
+      from.renderedBytes += count * estimatedBytesPerInstance;
+      memory.bytes += count * estimatedBytesPerInstance;
       this.makeRoom();
     };
     return inTurns(clock, steps());
@@ -315,7 +315,7 @@ export class StaleViews {
     const stale = { token, datacenter, key, tags, view, rendered: new Set<string>(), renderedBytes: 0, contactAt, lastContact };
     // The renderings of the whole service are older for these tags.
     const whole = this.#byService.get(key)?.get("");
-    if (whole !== undefined) this.#forgetRenderings(whole);
+    if (whole !== undefined) this.#dropEncodedResponses(whole);
     this.#byService.set(key, (this.#byService.get(key) ?? new Map()).set(tags, stale));
     this.#views.add(stale);
     this.makeRoom();
@@ -325,12 +325,12 @@ export class StaleViews {
     this.#views.delete(stale);
     const byTags = this.#byService.get(stale.key);
     if (byTags?.delete(stale.tags) && byTags.size === 0) this.#byService.delete(stale.key);
-    this.#forgetRenderings(stale);
+    this.#dropEncodedResponses(stale);
     stale.view.release();
   }
 
-  #forgetRenderings(stale: StaleView): void {
-    for (const key of stale.rendered) this.#renderings.delete(key);
+  #dropEncodedResponses(stale: StaleView): void {
+    for (const key of stale.rendered) this.#encodedResponses.delete(key);
     stale.rendered.clear();
     this.#options.memory.bytes -= stale.renderedBytes;
     stale.renderedBytes = 0;
@@ -348,7 +348,7 @@ export class StaleViews {
       this.#servers = "lost";
       await pause(clock, randomBetween(random, probeIntervalMin, 2 * probeIntervalMin), this.#stopping);
     }
-    this.#servers = "answering";
+    this.#servers = "responding";
     this.#isProbing = false;
   }
 
@@ -364,7 +364,7 @@ export class StaleViews {
     if (state.isFetching) return;
     state.isFetching = true;
     try {
-      const grants = await grantsOf(token || anonymous.secret);
+      const grants = await grantsOf(token || anonymousToken.secret);
       if (grants === undefined || (state.grants !== undefined && !deepEqual(state.grants, grants))) this.#endAll(token);
       [state.grants, state.confirmedAt] = [grants, clock.monotonic()];
     } catch (error) {
@@ -390,7 +390,7 @@ export class StaleViews {
   }
 }
 
-function* selected(view: MaterializedView, query: HealthQuery): Steps<readonly CheckedInstance[]> {
+function* selected(view: MaterializedView, query: HealthQuery): Steps<readonly CheckServiceNode[]> {
   return yield* selectInstances(yield* view.instances(), query);
 }
 

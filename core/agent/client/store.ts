@@ -11,18 +11,18 @@
 import { unknownToken } from "../../acl/denial.ts";
 import { keyForToken, readKey } from "../../api/read-key.ts";
 import type {
-  Blocking,
+  BlockingOptions,
   Consistency,
   ReadMeta,
   ReadOptions,
-  Shared,
+  CachedResult,
   SharedRead,
   StoreApi,
   WriteOptions,
 } from "../../api/store.ts";
 import type { Grants } from "../../catalog/model/acl-records.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
-import type { Answers, Query, QueryKind, QueryOf, Selection } from "../../catalog/model/queries.ts";
+import type { QueryResults, Query, QueryKind, QueryOf, Selection } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { instancesByAddress, nodeServiceList } from "../../endpoints/catalog.ts";
@@ -35,12 +35,12 @@ import { renewSessionCall } from "../../endpoints/session.ts";
 import { leaderCall, peersCall } from "../../endpoints/status.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ReadBody } from "../../rpc/codec.ts";
-import { late } from "../../time/late-cancel.ts";
+import { delayedCancel } from "../../time/delayed-cancel.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, hasErrorCode, messageOf, shuttingDown } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { ResponseDecoder } from "./answers.ts";
+import { ResponseDecoder } from "./response-decoder.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
 import { RemoteWatches } from "./watches.ts";
@@ -67,31 +67,31 @@ export interface ClientStoreOptions {
  */
 const callTimeout: Millis = 60_000;
 /** The timeout of a call that may block for `wait`. */
-export const timeoutAfter = (wait: Millis): Millis => callTimeout + wait + jitterMax(wait);
+export const blockingCallTimeout = (wait: Millis): Millis => callTimeout + wait + jitterMax(wait);
 
-type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer: Answers[Kind] };
+type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly result: QueryResults[Kind] };
 
 export class ClientStore implements StoreApi {
   readonly views: HealthViews;
   readonly #options: ClientStoreOptions;
   readonly #watches: RemoteWatches;
   readonly #merged: CoalescedReads<object>;
-  readonly #answers: ResponseDecoder;
+  readonly #decoder: ResponseDecoder;
 
   constructor(options: ClientStoreOptions) {
     this.#options = options;
-    this.#answers = new ResponseDecoder(options.clock);
+    this.#decoder = new ResponseDecoder(options.clock);
     this.#merged = new CoalescedReads(options.clock);
     this.#watches = new RemoteWatches({
       clock: options.clock,
       config: options.config,
-      ask: (request, blocking) => this.#rendered(request, blocking),
+      send: (request, blocking) => this.#rendered(request, blocking),
     });
     this.views = new HealthViews({
       ...options,
       isEnabled: options.usesViews ?? (() => false),
       call: (call, where) => this.call(call, where),
-      ask: (request, blocking) => this.#shared(request, blocking),
+      send: (request, blocking) => this.#readShared(request, blocking),
       grantsOf: (secret) => (options.hasAcls?.() === false ? Promise.resolve("acls-disabled") : this.grantsOf(secret)),
     });
   }
@@ -109,24 +109,24 @@ export class ClientStore implements StoreApi {
 
   read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions): Promise<Found<Kind>> {
     const key = readKey(query, options, ["answer", options.token ?? ""]);
-    const ask = (cancel: Cancel | undefined) => this.#ask<Kind>(query, withCancel(options, cancel));
-    return this.#merged.read(key, late(this.#options.clock, options.cancel), ask) as Promise<Found<Kind>>;
+    const send = (cancel: Cancel | undefined) => this.#query<Kind>(query, withCancel(options, cancel));
+    return this.#merged.read(key, delayedCancel(this.#options.clock, options.cancel), send) as Promise<Found<Kind>>;
   }
 
   async readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
-    blocking?: Blocking,
-  ): Promise<Shared<Rendered>> {
+    blocking?: BlockingOptions,
+  ): Promise<CachedResult<Rendered>> {
     const any = request as unknown as SharedRead<QueryKind, object>;
     const cancel = blocking?.cancel ?? request.options.cancel;
-    const terms = { minIndex: 0, wait: 0, ...blocking, ...(cancel && { cancel }) };
-    const ask = () => this.views.read(any, terms) ?? this.#shared(any, terms);
-    return (await (request.servesStale ? this.views.stale.read(any, ask) : ask())) as Shared<Rendered>;
+    const blockingOptions = { minIndex: 0, wait: 0, ...blocking, ...(cancel && { cancel }) };
+    const send = () => this.views.read(any, blockingOptions) ?? this.#readShared(any, blockingOptions);
+    return (await (request.servesStale ? this.views.stale.read(any, send) : send())) as CachedResult<Rendered>;
   }
 
   /** Answers only reads with `keepsView` or `servesStale`. */
-  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
-    return consistency === "stale" ? (this.views.now(key, token) as Shared<Rendered> | undefined) : undefined;
+  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): CachedResult<Rendered> | undefined {
+    return consistency === "stale" ? (this.views.now(key, token) as CachedResult<Rendered> | undefined) : undefined;
   }
 
   async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
@@ -170,40 +170,42 @@ export class ClientStore implements StoreApi {
   }
 
   /** Only equal secrets share a call, because only servers know their permissions. */
-  #shared(asked: SharedRead<QueryKind, object>, blocking: Blocking): Promise<Shared<object>> {
-    const request = { ...asked, key: keyForToken(asked.key, asked.options.token) };
-    if (asked.servesStale)
-      request.render = (answer, meta) => {
-        this.views.stale.retainAnswer(asked, answer, meta);
-        return asked.render(answer, meta);
+  #readShared(original: SharedRead<QueryKind, object>, blocking: BlockingOptions): Promise<CachedResult<object>> {
+    const request = { ...original, key: keyForToken(original.key, original.options.token) };
+    if (original.servesStale)
+      request.render = (result, meta) => {
+        this.views.stale.retainResult(original, result, meta);
+        return original.render(result, meta);
       };
     if (blocking.minIndex > 0) return this.#watches.wait(request, blocking);
-    const ask = (cancel: Cancel | undefined) =>
+    const send = (cancel: Cancel | undefined) =>
       this.#rendered({ ...request, options: withCancel(request.options, cancel) }, undefined);
-    return this.#merged.read(request.key, late(this.#options.clock, blocking.cancel), ask) as Promise<Shared<object>>;
+    return this.#merged.read(request.key, delayedCancel(this.#options.clock, blocking.cancel), send) as Promise<
+      CachedResult<object>
+    >;
   }
 
-  async #rendered(request: SharedRead<QueryKind, object>, blocking: Blocking | undefined): Promise<Shared<object>> {
+  async #rendered(request: SharedRead<QueryKind, object>, blocking: BlockingOptions | undefined): Promise<CachedResult<object>> {
     const { query, options } = request;
     if (query.kind === "byAddress") {
-      const { meta, answer } = await this.#byAddress(query, options);
-      return { meta, rendered: (request.render as (answer: unknown, meta: ReadMeta) => object)(answer, meta) };
+      const { meta, result } = await this.#byAddress(query, options);
+      return { meta, rendered: (request.render as (result: unknown, meta: ReadMeta) => object)(result, meta) };
     }
     const method = methodOf(query);
-    return this.#read(method, query, options, blocking, this.#answers.rendered(method, request));
+    return this.#read(method, query, options, blocking, this.#decoder.rendered(method, request));
   }
 
-  async #ask<Kind extends QueryKind>(query: Query, options: ReadOptions): Promise<Found<Kind>> {
+  async #query<Kind extends QueryKind>(query: Query, options: ReadOptions): Promise<Found<Kind>> {
     if (query.kind === "byAddress") return (await this.#byAddress(query, options)) as unknown as Found<Kind>;
     const method = methodOf(query);
-    return (await this.#read(method, query, options, undefined, this.#answers.whole(method, query))) as Found<Kind>;
+    return (await this.#read(method, query, options, undefined, this.#decoder.whole(method, query))) as Found<Kind>;
   }
 
   #read<Reply>(
     method: ReadMethod,
     query: Query,
     options: ReadOptions,
-    blocking: Blocking | undefined,
+    blocking: BlockingOptions | undefined,
     readBody: ReadBody<Reply>,
   ): Promise<Reply> {
     const { datacenter, token } = this.#target(options);
@@ -215,7 +217,7 @@ export class ClientStore implements StoreApi {
       // Distances count from a node of the datacenter that is asked.
       ...method.encode(query, datacenter),
     };
-    const timeout = timeoutAfter(wait);
+    const timeout = blockingCallTimeout(wait);
     const cancel = blocking?.cancel ?? options.cancel;
     return this.#options.calls
       .receive({ method: method.method, args, isRead: true, timeout, cancel }, readBody)
@@ -230,12 +232,12 @@ export class ClientStore implements StoreApi {
 
   /** Makes two calls, because no method finds nodes by address. */
   async #byAddress(query: QueryOf<"byAddress">, options: ReadOptions): Promise<Found<"byAddress">> {
-    const nodes = await this.#ask<"nodes">({ kind: "nodes" }, options);
+    const nodes = await this.#query<"nodes">({ kind: "nodes" }, options);
     const method = instancesByAddress as unknown as ReadMethod;
-    const readBody = this.#answers.whole(method, query);
+    const readBody = this.#decoder.whole(method, query);
     const instances = (await this.#read(method, query, options, undefined, readBody)) as unknown as Found<"byAddress">;
-    const found = nodes.answer.filter((node) => node.address === query.address);
-    return { meta: nodes.meta, answer: { nodes: found, services: instances.answer.services } };
+    const found = nodes.result.filter((node) => node.address === query.address);
+    return { meta: nodes.meta, result: { nodes: found, services: instances.result.services } };
   }
 
   /**
@@ -243,7 +245,7 @@ export class ClientStore implements StoreApi {
    * consistent read proves that, because a majority confirms it. This one needs no permission.
    */
   async #barrier(): Promise<CommandResult> {
-    await this.#ask<"nodeSessions">(
+    await this.#query<"nodeSessions">(
       { kind: "nodeSessions", node: this.#options.config().nodeName },
       { consistency: "consistent" },
     );
@@ -256,7 +258,13 @@ export class ClientStore implements StoreApi {
     const args = argsOf(call, { ...options, ...this.#target(options) });
     const { method, repeatable: isRead, result } = call;
     return calls.call(
-      { method, args, isRead, timeout: timeoutAfter(call.blocking?.wait ?? 0), cancel: late(clock, options.cancel) },
+      {
+        method,
+        args,
+        isRead,
+        timeout: blockingCallTimeout(call.blocking?.wait ?? 0),
+        cancel: delayedCancel(clock, options.cancel),
+      },
       result,
     );
   }
@@ -264,8 +272,8 @@ export class ClientStore implements StoreApi {
   callForList<Item, Reply>(call: ListCall<Item, Reply>, options: ReadOptions): Promise<Reply> {
     const { calls, clock } = this.#options;
     const args = argsOf({ ...call, carries: "options" }, { ...options, ...this.#target(options) });
-    const cancel = late(clock, options.cancel);
-    return calls.receive({ method: call.method, args, isRead: true, timeout: callTimeout, cancel }, this.#answers.listed(call));
+    const cancel = delayedCancel(clock, options.cancel);
+    return calls.receive({ method: call.method, args, isRead: true, timeout: callTimeout, cancel }, this.#decoder.listed(call));
   }
 
   #target({ datacenter, token }: { readonly datacenter?: string; readonly token?: string }): {

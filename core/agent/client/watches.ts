@@ -17,7 +17,7 @@
  * Invariant: every entry has at least one waiter.
  */
 import type { QueryKind } from "../../catalog/model/queries.ts";
-import { type Blocking, type Shared, type SharedRead, waitOf } from "../../api/store.ts";
+import { type BlockingOptions, type CachedResult, type SharedRead, effectiveWait } from "../../api/store.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { type AgentError, shuttingDown } from "../../types/errors.ts";
@@ -32,7 +32,7 @@ export interface RemoteWatchesOptions {
   /** 200,000 by default. */
   readonly waitersMax?: number;
   /** Makes one call and renders its answer. `blocking.wait` is never 0. */
-  readonly ask: (request: Request, blocking: Blocking | undefined) => Promise<Shared<object>>;
+  readonly send: (request: Request, blocking: BlockingOptions | undefined) => Promise<CachedResult<object>>;
 }
 
 /** How much longer than its time a waiter waits for the flight. The answer may be under way. */
@@ -44,15 +44,15 @@ interface BlockingWait extends WaitOptions {
   readonly due: Millis;
 }
 
-type Watcher = Waiter<Entry, BlockingWait, Shared<object>>;
+type Watcher = Waiter<Entry, BlockingWait, CachedResult<object>>;
 
 interface Entry {
   readonly request: Request;
   readonly waiters: Set<Watcher>;
-  flight: Flight | undefined;
+  pendingCall: PendingCall | undefined;
 }
 
-interface Flight {
+interface PendingCall {
   readonly minIndex: LogIndex;
   readonly due: Millis;
   readonly cancel: CancelSource;
@@ -61,7 +61,7 @@ interface Flight {
 export class RemoteWatches {
   readonly #options: RemoteWatchesOptions;
   readonly #entries = new Map<string, Entry>();
-  readonly #waiters: Waiters<Entry, BlockingWait, Shared<object>>;
+  readonly #waiters: Waiters<Entry, BlockingWait, CachedResult<object>>;
 
   constructor(options: RemoteWatchesOptions) {
     this.#options = options;
@@ -79,20 +79,20 @@ export class RemoteWatches {
   }
 
   /** Rejects with the error of the call, or with `cancelled`, `rate-limited` or `closed`. */
-  wait(request: Request, { minIndex, wait, cancel }: Blocking): Promise<Shared<object>> {
-    const { clock, config, ask } = this.#options;
-    const refusal = this.#waiters.refusal(cancel);
-    if (refusal !== undefined) return Promise.reject(refusal);
-    const asked = waitOf(config(), wait);
+  wait(request: Request, { minIndex, wait, cancel }: BlockingOptions): Promise<CachedResult<object>> {
+    const { clock, config, send } = this.#options;
+    const rejection = this.#waiters.rejectReason(cancel);
+    if (rejection !== undefined) return Promise.reject(rejection);
+    const requestedWait = effectiveWait(config(), wait);
     const known = this.#entries.get(request.key);
-    if (known?.flight !== undefined && known.flight.minIndex > minIndex)
-      return ask(request, { minIndex, wait: asked, ...(cancel === undefined ? {} : { cancel }) });
-    const entry: Entry = known ?? { request, waiters: new Set(), flight: undefined };
+    if (known?.pendingCall !== undefined && known.pendingCall.minIndex > minIndex)
+      return send(request, { minIndex, wait: requestedWait, ...(cancel === undefined ? {} : { cancel }) });
+    const entry: Entry = known ?? { request, waiters: new Set(), pendingCall: undefined };
     this.#entries.set(request.key, entry);
-    const due = clock.monotonic() + asked;
-    const answer = this.#waiters.add(entry, { minIndex, due, deadline: due + jitterMax(asked) + grace, cancel });
-    if (entry.flight === undefined) this.#fly(entry);
-    return answer;
+    const due = clock.monotonic() + requestedWait;
+    const result = this.#waiters.add(entry, { minIndex, due, deadline: due + jitterMax(requestedWait) + grace, cancel });
+    if (entry.pendingCall === undefined) this.#send(entry);
+    return result;
   }
 
   /** Rejects all waiters. */
@@ -101,34 +101,34 @@ export class RemoteWatches {
     this.#waiters.stop();
   }
 
-  #fly(entry: Entry): void {
+  #send(entry: Entry): void {
     const now = this.#options.clock.monotonic();
     let minIndex = Number.MAX_SAFE_INTEGER;
     let due = now;
     for (const waiter of entry.waiters) {
-      minIndex = Math.min(minIndex, waiter.terms.minIndex);
-      due = Math.max(due, waiter.terms.due);
+      minIndex = Math.min(minIndex, waiter.options.minIndex);
+      due = Math.max(due, waiter.options.due);
     }
-    const flight: Flight = { minIndex, due, cancel: new CancelSource() };
-    entry.flight = flight;
+    const pendingCall: PendingCall = { minIndex, due, cancel: new CancelSource() };
+    entry.pendingCall = pendingCall;
     const wait = Math.max(1, due - now);
-    this.#options.ask(entry.request, { minIndex, wait, cancel: flight.cancel }).then(
-      (shared) => this.#onReply(entry, flight, shared),
+    this.#options.send(entry.request, { minIndex, wait, cancel: pendingCall.cancel }).then(
+      (cached) => this.#onReply(entry, pendingCall, cached),
       (error: unknown) => {
-        if (entry.flight === flight) this.#rejectAll(entry, error);
+        if (entry.pendingCall === pendingCall) this.#rejectAll(entry, error);
       },
     );
   }
 
-  #onReply(entry: Entry, flight: Flight, shared: Shared<object>): void {
-    if (entry.flight !== flight) return;
-    entry.flight = undefined;
+  #onReply(entry: Entry, pendingCall: PendingCall, cached: CachedResult<object>): void {
+    if (entry.pendingCall !== pendingCall) return;
+    entry.pendingCall = undefined;
     const now = this.#options.clock.monotonic();
-    const { index } = shared.meta;
-    const abandoned = index <= flight.minIndex && now < flight.due;
-    for (const waiter of this.#waiters.wokenBy(entry, index, abandoned)) this.#waiters.resolve(waiter, shared);
-    for (const waiter of entry.waiters) if (waiter.terms.due <= now) this.#waiters.resolve(waiter, shared);
-    if (entry.waiters.size > 0) this.#fly(entry);
+    const { index } = cached.meta;
+    const abandoned = index <= pendingCall.minIndex && now < pendingCall.due;
+    for (const waiter of this.#waiters.wokenBy(entry, index, abandoned)) this.#waiters.resolve(waiter, cached);
+    for (const waiter of entry.waiters) if (waiter.options.due <= now) this.#waiters.resolve(waiter, cached);
+    if (entry.waiters.size > 0) this.#send(entry);
     else this.#dropIfUnused(entry);
   }
 
@@ -139,14 +139,14 @@ export class RemoteWatches {
 
   #dropIfUnused(entry: Entry): void {
     if (entry.waiters.size > 0) return;
-    const { flight } = entry;
-    entry.flight = undefined;
+    const { pendingCall } = entry;
+    entry.pendingCall = undefined;
     if (this.#entries.get(entry.request.key) === entry) this.#entries.delete(entry.request.key);
-    flight?.cancel.abort(undefined);
+    pendingCall?.cancel.abort(undefined);
   }
 
   #onDue(entry: Entry, now: Millis): void {
-    const result = this.#options.ask(entry.request, undefined);
+    const result = this.#options.send(entry.request, undefined);
     for (const waiter of entry.waiters) if (waiter.deadline <= now) this.#waiters.resolve(waiter, result);
     this.#dropIfUnused(entry);
   }

@@ -22,7 +22,7 @@ import type { Bytes } from "../../types/bytes.ts";
 import { messageOf, rejected } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
 import { eventBudget } from "../../types/budget.ts";
-import { Lane } from "../../time/turns.ts";
+import { SerialQueue } from "../../time/turns.ts";
 import { decodeUserEvent, encodeUserEvent, userEventVersion } from "./payload.ts";
 
 export interface EventsOptions {
@@ -51,12 +51,12 @@ export class Events implements EventsApi {
   readonly #options: EventsOptions;
   readonly #followers = new Set<() => void>();
   /** Filters for services take long where there are many, so they are applied in turns. */
-  readonly #lane: Lane;
+  readonly #lane: SerialQueue;
   #kept: readonly UserEvent[] = [];
 
   constructor(options: EventsOptions) {
     this.#options = options;
-    this.#lane = new Lane(options.clock, waitingMax);
+    this.#lane = new SerialQueue(options.clock, waitingMax);
   }
 
   async fire(event: EventToFire, where: EventTarget = {}): Promise<UserEvent> {
@@ -137,7 +137,7 @@ export class Events implements EventsApi {
   #filter(kind: "node" | "service" | "tag", source: string, event: UserEvent): LinearRegex | undefined {
     const compiled = compileRegex(source);
     if ("regex" in compiled) return compiled.regex;
-    const fields = { filter: source, event: event.id, error: compiled.fault };
+    const fields = { filter: source, event: event.id, error: compiled.error };
     this.#options.logger.log("error", `Failed to parse ${kind} filter for event`, fields);
     return undefined;
   }
@@ -152,6 +152,6 @@ function validate({ name, nodeFilter, serviceFilter, tagFilter }: EventToFire): 
   const filters = { node: nodeFilter, service: serviceFilter, tag: tagFilter };
   for (const [kind, source] of Object.entries(filters)) {
     const compiled = compileRegex(source);
-    if ("fault" in compiled) throw rejected(`Invalid ${kind} filter: ${compiled.fault}`);
+    if ("error" in compiled) throw rejected(`Invalid ${kind} filter: ${compiled.error}`);
   }
 }

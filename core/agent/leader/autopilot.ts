@@ -23,7 +23,7 @@ import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { formatAddress } from "../../ports/net.ts";
 import { type MembershipChange, type RaftServer, raftTiming } from "../../raft/messages.ts";
 import { majority } from "../../raft/quorum.ts";
-import { configurationFault } from "../../raft/recovery.ts";
+import { validateRaftConfiguration } from "../../raft/recovery.ts";
 import { AgentError, messageOf, rejected } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
@@ -67,10 +67,10 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
     if (member.alive && server !== undefined && server.address !== address)
       return { change: { kind: "add", server: { ...server, address } }, why: "moved" };
     if (member.alive && server?.isStaging === true) return { change: { kind: "add", server }, why: "confirmed" };
-    const mayGo = id !== self && member.status === "left" && server !== undefined && leavesQuorum(view, [id]);
+    const mayGo = id !== self && member.status === "left" && server !== undefined && hasQuorumWithout(view, [id]);
     if (mayGo) return { change: { kind: "remove", id }, why: "left" };
     // This may be the leader itself, which then steps down.
-    if (member.readReplica && server?.voter === true && leavesQuorum(view, [id]))
+    if (member.readReplica && server?.voter === true && hasQuorumWithout(view, [id]))
       return { change: { kind: "demote", id }, why: "replica" };
   }
   // Two servers cannot share an address, so a new ID there has replaced the old one.
@@ -78,7 +78,7 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
   const holders = new Set(live.map(({ address }) => formatAddress(address)));
   for (const { id, address } of servers) {
     const isReplaced = id !== self && present.get(id)?.alive !== true && holders.has(address);
-    if (isReplaced && view.skipped?.has(id) !== true && leavesQuorum(view, [id]))
+    if (isReplaced && view.skipped?.has(id) !== true && hasQuorumWithout(view, [id]))
       return { change: { kind: "remove", id }, why: "left" };
   }
   for (const server of servers) {
@@ -96,7 +96,7 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
  * Returns true if the cluster still has a majority of live voters without the servers `gone`. A
  * cluster without a majority cannot even take a server back.
  */
-export function leavesQuorum(
+export function hasQuorumWithout(
   view: Pick<AutopilotState, "servers" | "members" | "datacenter" | "self" | "leaving">,
   gone: readonly NodeId[],
 ): boolean {
@@ -112,7 +112,7 @@ export function leavesQuorum(
  * Returns true if a server may enter the cluster. `theirs` is its own configuration, and empty if
  * it has no data.
  */
-export function belongs(theirs: readonly NodeId[], id: NodeId, servers: readonly RaftServer[]): boolean {
+export function mayJoinCluster(theirs: readonly NodeId[], id: NodeId, servers: readonly RaftServer[]): boolean {
   return theirs.length === 0 || servers.some((server) => server.id !== id && theirs.includes(server.id));
 }
 
@@ -185,7 +185,7 @@ export interface AutopilotOptions {
   readonly peers: Pick<Peers, "isConnected" | "isLeaving">;
   /** Sends the request `claim`, which core/agent/server/peer-requests.ts describes. */
   readonly requests: {
-    ask(
+    send(
       to: NodeId,
       request: { readonly kind: "claim"; readonly servers: readonly NodeId[]; readonly lastIndex: LogIndex },
       timeout: Millis,
@@ -201,7 +201,7 @@ export class Autopilot {
   /** Servers that an operator has removed, and until when each stays out. */
   readonly #removed = new Map<NodeId, Millis>();
   /** Pending questions to new servers about their cluster, until a round has used the answer. */
-  readonly #asked = new Map<NodeId, Promise<readonly NodeId[] | undefined>>();
+  readonly #pendingRequests = new Map<NodeId, Promise<readonly NodeId[] | undefined>>();
   #leading = false;
   #isLeaving = false;
   #looking: Promise<void> | undefined;
@@ -220,7 +220,7 @@ export class Autopilot {
   start(): void {
     this.#leading = true;
     this.#healthySince.clear();
-    this.#asked.clear();
+    this.#pendingRequests.clear();
     this.#unknownBefore = new Set();
     this.#cleanupAt = this.#options.clock.monotonic() + cleanupInterval;
     this.look();
@@ -262,8 +262,8 @@ export class Autopilot {
     const servers = raft.servers();
     if (!servers.some((server) => server.id === id))
       throw rejected(`id ${JSON.stringify(id)} was not found in the Raft configuration`);
-    const fault = configurationFault({ servers: servers.filter((server) => server.id !== id) });
-    if (fault !== undefined) throw rejected(fault);
+    const error = validateRaftConfiguration({ servers: servers.filter((server) => server.id !== id) });
+    if (error !== undefined) throw rejected(error);
     this.#checkQuorumWithout(id);
     this.#removed.set(id, clock.monotonic() + removedFor);
     await this.#changeInTurn({ kind: "remove", id });
@@ -387,19 +387,19 @@ export class Autopilot {
 
   async #isOurs({ id, address }: RaftServer): Promise<boolean> {
     const { clock, raft, logger } = this.#options;
-    const asked = this.#asked.get(id) ?? this.#askClusterOf(id);
-    this.#asked.set(id, asked);
-    const theirs = await new Promise<Awaited<typeof asked> | "late">((resolve) => {
+    const pending = this.#pendingRequests.get(id) ?? this.#fetchClusterOf(id);
+    this.#pendingRequests.set(id, pending);
+    const theirs = await new Promise<Awaited<typeof pending> | "late">((resolve) => {
       const timer = clock.after(membershipTimeout, () => resolve("late"));
-      void asked.then((answer) => {
+      void pending.then((response) => {
         timer.cancel();
-        resolve(answer);
+        resolve(response);
       });
     });
     if (theirs === "late") return false;
-    this.#asked.delete(id);
+    this.#pendingRequests.delete(id);
     if (theirs === undefined) return false;
-    if (belongs(theirs, id, raft.servers())) return true;
+    if (mayJoinCluster(theirs, id, raft.servers())) return true;
     const remedy = "Start it with an empty data directory, and without -dev or -bootstrap";
     if (!this.#reported.has(id))
       logger.log("error", `not adding Raft peer: its data belongs to another cluster. ${remedy}`, { id, address });
@@ -408,12 +408,12 @@ export class Autopilot {
   }
 
   /** Undefined if it does not say. */
-  async #askClusterOf(id: NodeId): Promise<readonly NodeId[] | undefined> {
+  async #fetchClusterOf(id: NodeId): Promise<readonly NodeId[] | undefined> {
     const { requests, raft, logger } = this.#options;
     const ours = raft.servers().map((server) => server.id);
     try {
-      const answer = await requests.ask(id, { kind: "claim", servers: ours, lastIndex: raft.lastIndex }, claimTimeout);
-      return Array.isArray(answer) ? answer.map(String) : [];
+      const response = await requests.send(id, { kind: "claim", servers: ours, lastIndex: raft.lastIndex }, claimTimeout);
+      return Array.isArray(response) ? response.map(String) : [];
     } catch (error) {
       logger.log("debug", "failed to check which cluster a new server belongs to", { id, error: messageOf(error) });
       return undefined;
@@ -438,7 +438,7 @@ export class Autopilot {
     const now = clock.monotonic();
     const alive = new Set(serversAmong(members, datacenter).flatMap((server) => (server.alive ? [server.id] : [])));
     // A server that comes back may be of another cluster by then.
-    for (const id of this.#asked.keys()) if (!alive.has(id)) this.#asked.delete(id);
+    for (const id of this.#pendingRequests.keys()) if (!alive.has(id)) this.#pendingRequests.delete(id);
     for (const { id, voter } of servers) {
       const progress = raft.progressOf(id);
       const healthy =

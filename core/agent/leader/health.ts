@@ -20,10 +20,10 @@ import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";
 import { serverOf } from "../members/servers.ts";
 import { heartbeatInterval, settingsOf } from "./autopilot.ts";
-import type { Identities } from "./identities.ts";
+import type { NodeIdentityGuard } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 
-export interface HealthView {
+export interface HealthInput {
   readonly servers: readonly RaftServer[];
   readonly members: readonly Member[];
   readonly datacenter: string;
@@ -43,7 +43,7 @@ export interface HealthView {
 /** Consul shows this value for a server that never had contact. */
 const never: Millis = -1e-6;
 
-export function computeHealth(view: HealthView): ClusterHealth {
+export function computeHealth(view: HealthInput): ClusterHealth {
   const members = new Map(
     view.members.flatMap((member) => {
       const server = serverOf(member, view.datacenter);
@@ -90,7 +90,7 @@ export function computeHealth(view: HealthView): ClusterHealth {
   };
 }
 
-function isHealthy(stats: RaftStats, { settings, contactGrace, lastTerm, lastIndex }: HealthView): boolean {
+function isHealthy(stats: RaftStats, { settings, contactGrace, lastTerm, lastIndex }: HealthInput): boolean {
   if (stats.writeFailure !== undefined) return false;
   const inTouch = stats.lastContact <= settings.lastContactThreshold + contactGrace;
   return inTouch && stats.lastTerm === lastTerm && lastIndex - stats.lastIndex <= settings.maxTrailingLogs;
@@ -112,7 +112,7 @@ export interface HealthWatchOptions {
   readonly currentConfig: () => Pick<AgentConfig, "autopilot">;
   readonly catalog: Pick<Catalog, "autopilot">;
   readonly raft: Pick<LeaderRaft, "servers" | "lastIndex" | "lastTerm">;
-  readonly identities: Pick<Identities, "servers">;
+  readonly identities: Pick<NodeIdentityGuard, "servers">;
   /** Rejects for a server that does not answer. */
   readonly calls: { raftStats(server: RaftServer, timeout: Millis): Promise<RaftStats> };
 }
@@ -124,7 +124,7 @@ export class HealthWatch {
   /** Counts starts and stops. Work from an earlier stage has no effect. */
   #stage = 0;
   #timer: Timer | undefined;
-  #asking: Promise<ClusterHealth> | undefined;
+  #pendingHealth: Promise<ClusterHealth> | undefined;
   readonly #healthyGauge: { set(value: number): void };
   readonly #toleranceGauge: { set(value: number): void };
 
@@ -155,14 +155,14 @@ export class HealthWatch {
    * says which ones cannot write. Callers at the same time share it.
    */
   withoutLeader(): Promise<ClusterHealth> {
-    this.#asking ??= this.#ask().then((stats) => {
-      this.#asking = undefined;
+    this.#pendingHealth ??= this.#fetchStats().then((stats) => {
+      this.#pendingHealth = undefined;
       return computeHealth({ ...this.#view(), leader: undefined, stats, before: [], now: this.#options.clock.wall() });
     });
-    return this.#asking;
+    return this.#pendingHealth;
   }
 
-  async #ask(): Promise<ReadonlyMap<NodeId, RaftStats>> {
+  async #fetchStats(): Promise<ReadonlyMap<NodeId, RaftStats>> {
     const { logger, raft, calls } = this.#options;
     const stats = new Map<NodeId, RaftStats>();
     await Promise.all(
@@ -181,7 +181,7 @@ export class HealthWatch {
   async #look(stage: number): Promise<void> {
     const { clock } = this.#options;
     const begun = clock.monotonic();
-    const stats = await this.#ask();
+    const stats = await this.#fetchStats();
     if (stage !== this.#stage) return;
     this.#current = computeHealth({ ...this.#view(), stats, before: this.#current.servers ?? [], now: clock.wall() });
     this.#healthyGauge.set(this.#current.healthy ? 1 : 0);
@@ -191,7 +191,7 @@ export class HealthWatch {
   }
 
   /** Returns the current view, without the answers of the servers. */
-  #view(): Omit<HealthView, "stats" | "before" | "now"> {
+  #view(): Omit<HealthInput, "stats" | "before" | "now"> {
     const { nodeId, config, raft, identities } = this.#options;
     return {
       servers: raft.servers(),

@@ -19,7 +19,7 @@ import { type Address, type Clock, formatAddress, parseAddress } from "../../por
 import type { NodeId } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, serverOf } from "../members/servers.ts";
-import { lonelyMember } from "../members/tags.ts";
+import { standaloneMember } from "../members/tags.ts";
 import { isOutOfReach } from "./autopilot.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 import { foldCase, sameName } from "../../types/names.ts";
@@ -27,7 +27,7 @@ import { foldCase, sameName } from "../../types/names.ts";
 /** Every agent, also Consul's, registers its node with this key in its metadata. */
 export const agentMetaKey = "consul-network-segment";
 
-export interface IdentitiesOptions {
+export interface NodeIdentityGuardOptions {
   readonly clock: Clock;
   readonly nodeId: NodeId;
   readonly config: Pick<AgentConfig, "datacenter" | "nodeName" | "readReplica" | "raftMultiplier" | "devMode" | "acl">;
@@ -39,12 +39,12 @@ export interface IdentitiesOptions {
 
 type Claim = Pick<NodeRecord, "id" | "node" | "address">;
 
-export class Identities {
-  readonly #options: IdentitiesOptions;
+export class NodeIdentityGuard {
+  readonly #options: NodeIdentityGuardOptions;
   /** By folded node name, the claim of the placements that are proposed, but not applied yet. */
   readonly #pending = new Map<string, { readonly claim: Claim; count: number }>();
 
-  constructor(options: IdentitiesOptions) {
+  constructor(options: NodeIdentityGuardOptions) {
     this.#options = options;
   }
 
@@ -70,7 +70,7 @@ export class Identities {
    * Returns the reason why the catalog must not follow this news of gossip now, or undefined.
    * `reaped` means that gossip has forgotten the member.
    */
-  objection(member: Member, reaped: boolean): string | undefined {
+  memberRejectReason(member: Member, reaped: boolean): string | undefined {
     const { catalog, config } = this.#options;
     const id = member.tags["id"] ?? "";
     const isAlive = member.status === "alive" && !reaped;
@@ -78,7 +78,7 @@ export class Identities {
     // Gossip has two members where the catalog has one node.
     if (isAlive && named !== undefined && named.node !== member.name && this.#aliveInGossip(named) !== undefined)
       return `the live node ${named.node} has the same name except for letter case`;
-    const holder = this.#answering(named?.id ?? "");
+    const holder = this.#responsiveServer(named?.id ?? "");
     if (holder !== undefined && sameName(holder.node, member.name)) {
       const claimed = serverOf(member, config.datacenter)?.address;
       if (!isAlive || id !== holder.id || claimed === undefined || formatAddress(claimed) !== formatAddress(holder.at))
@@ -104,7 +104,7 @@ export class Identities {
   }
 
   /** Returns the reason why a command would take the identity of a live node, or undefined. */
-  refusalOf(command: Command): string | undefined {
+  rejectReasonOf(command: Command): string | undefined {
     if (command.kind === "register") return this.#conflict(command) ?? this.#misplacement(command);
     if (command.kind !== "txn") return undefined;
     for (const op of command.ops) {
@@ -114,7 +114,10 @@ export class Identities {
     return undefined;
   }
 
-  /** Makes {@link refusalOf} consider an accepted command until the returned function is called. */
+  /**
+   * Makes {@link rejectReasonOf} consider an accepted command until the returned function is
+   * called.
+   */
   reserve(command: Command): (() => void) | undefined {
     if (command.kind !== "register" || !this.#isPlacement(command)) return undefined;
     const name = foldCase(command.node);
@@ -152,7 +155,7 @@ export class Identities {
   #conflict(claim: Claim): string | undefined {
     const owner = claim.id === "" ? undefined : this.#options.catalog.nodeWithId(claim.id);
     if (owner === undefined || fits(claim, owner)) return undefined;
-    const holder = this.#answering(owner.id) ?? this.#aliveInGossip(owner);
+    const holder = this.#responsiveServer(owner.id) ?? this.#aliveInGossip(owner);
     if (holder === undefined || fits(claim, holder)) return undefined;
     return `Node ID ${owner.id} is in use by the live node ${holder.node} (${holder.address}), so ${claim.node} (${claim.address}) cannot have it. A cloned machine needs its own node name, and a data directory without the file node-id`;
   }
@@ -164,7 +167,7 @@ export class Identities {
   }
 
   /** Describes a server that answers this leader and does not leave, or this server itself. */
-  #answering(id: NodeId): (Claim & { readonly at: Address }) | undefined {
+  #responsiveServer(id: NodeId): (Claim & { readonly at: Address }) | undefined {
     const { config, raft, members, nodeId, peers } = this.#options;
     if (id === nodeId) {
       const at = serverOf(members.self(), config.datacenter)?.address;
@@ -190,12 +193,12 @@ export class Identities {
     const known = own.find(({ status }) => status === "alive") ?? own[0];
     const replicaTag = this.#isReadReplica(id, known) ? "1" : "0";
     const described = (base: Member | undefined, status: Member["status"]): Member => ({
-      ...(base ?? lonelyMember(name ?? "", at.host, 0, {})),
+      ...(base ?? standaloneMember(name ?? "", at.host, 0, {})),
       address: at.host,
       tags: { ...base?.tags, role: "consul", dc: config.datacenter, id, port, read_replica: replicaTag, nonvoter: replicaTag },
       status,
     });
-    if (this.#answering(id) !== undefined) return described(known, "alive");
+    if (this.#responsiveServer(id) !== undefined) return described(known, "alive");
     // The process that has the ID now can join as a new server once the voter is removed.
     if (peers.isReplaced(id) && known?.status !== "alive") return described(known, "left");
     return known && described(known, known.status);

@@ -35,7 +35,7 @@ import type { LeaderRaft } from "./leader-raft.ts";
 import { LockDelayTimers } from "./lock-delays.ts";
 import { Reconciliation, type ReconciliationOptions } from "./reconcile.ts";
 import type { Sessions } from "./sessions.ts";
-import { Tombstones } from "./tombstones.ts";
+import { TombstoneGc } from "./tombstones.ts";
 import type { LeaderRoutine } from "../../plugin/server.ts";
 
 /** The delay after a failed attempt to establish leadership. */
@@ -69,7 +69,7 @@ export class Leader {
   readonly #options: LeaderOptions;
   readonly #reconciliation: Reconciliation;
   readonly #lockDelays: LockDelayTimers;
-  readonly #tombstones: Tombstones;
+  readonly #tombstones: TombstoneGc;
   readonly #barriers: Counter;
   readonly #barrierTime: Sample;
   #leading = false;
@@ -89,7 +89,7 @@ export class Leader {
     this.#barrierTime = metrics.sample("leader.barrier");
     this.#reconciliation = new Reconciliation(options);
     this.#lockDelays = new LockDelayTimers(options);
-    this.#tombstones = new Tombstones(options);
+    this.#tombstones = new TombstoneGc(options);
   }
 
   get leading(): boolean {

@@ -99,9 +99,13 @@ export class LockDelayTimers {
   #endLate(deadlines: Deadlines<Running>, now: Millis): void {
     const { clock, raft, logger } = this.#options;
     const delays: LockDelay[] = [];
-    for (let late = deadlines.late(now); late !== undefined && delays.length < delaysPerCommandMax; late = deadlines.late(now)) {
-      deadlines.remove(late);
-      delays.push(late.delay);
+    for (
+      let overdue = deadlines.firstExpired(now);
+      overdue !== undefined && delays.length < delaysPerCommandMax;
+      overdue = deadlines.firstExpired(now)
+    ) {
+      deadlines.remove(overdue);
+      delays.push(overdue.delay);
     }
     if (delays.length === 0) return;
     raft.write({ kind: "lockDelaysEnd", delays }).catch((error: unknown) => {

@@ -25,8 +25,8 @@ import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, isAgent } from "../members/servers.ts";
-import { lonelyMember } from "../members/tags.ts";
-import { agentMetaKey, type Identities, isSameHost } from "./identities.ts";
+import { standaloneMember } from "../members/tags.ts";
+import { agentMetaKey, type NodeIdentityGuard, isSameHost } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 import { foldCase, sameName } from "../../types/names.ts";
 
@@ -47,7 +47,7 @@ export interface ReconciliationOptions {
   readonly catalog: Catalog;
   readonly raft: Pick<LeaderRaft, "write">;
   readonly members: Pick<Members, "members">;
-  readonly identities: Pick<Identities, "objection" | "isServer">;
+  readonly identities: Pick<NodeIdentityGuard, "memberRejectReason" | "isServer">;
   readonly initialRestore: { readonly awaitsMembers: boolean };
 }
 
@@ -70,7 +70,7 @@ export class Reconciliation {
    * everyone yet.
    */
   #unknown: ReadonlySet<string> = new Set();
-  readonly #postponed = new Map<string, { readonly objection: string; readonly timer: Timer }>();
+  readonly #postponed = new Map<string, { readonly rejectReason: string; readonly timer: Timer }>();
   #leading = false;
   #timer: Timer | undefined;
 
@@ -181,7 +181,7 @@ export class Reconciliation {
     for (const node of unknown) {
       if (!this.#leading) return;
       if (!unknownBefore.has(node) || overtaken.has(node)) continue;
-      if (this.#options.identities.objection(lonelyMember(node, "", 0, {}), true) === undefined)
+      if (this.#options.identities.memberRejectReason(standaloneMember(node, "", 0, {}), true) === undefined)
         await this.#logFailure(node, this.#deregister(node, "reaped"));
     }
   }
@@ -195,13 +195,14 @@ export class Reconciliation {
     const news = { member, reaped };
     // Older news must not come back during the write, and replace this.
     this.#postponed.get(member.name)?.timer.cancel();
-    const rivals = this.#rivalsOf(news);
-    for (const { name } of rivals) if (this.#isOnlyOfGossip(name)) await this.#deregister(name, "contested");
-    const rival = identities.isServer(member) ? undefined : rivals[0];
-    const contest =
-      rival && `the member ${rival.name} claims the same name or ID. The one that registers with its agent token gets the node`;
-    const objection = identities.objection(member, reaped) ?? contest ?? (await this.#follow(news));
-    this.#postpone(news, objection);
+    const conflictingMembers = this.#conflictingMembersOf(news);
+    for (const { name } of conflictingMembers) if (this.#isOnlyOfGossip(name)) await this.#deregister(name, "contested");
+    const conflictingMember = identities.isServer(member) ? undefined : conflictingMembers[0];
+    const conflict =
+      conflictingMember &&
+      `the member ${conflictingMember.name} claims the same name or ID. The one that registers with its agent token gets the node`;
+    const rejectReason = identities.memberRejectReason(member, reaped) ?? conflict ?? (await this.#follow(news));
+    this.#postpone(news, rejectReason);
   }
 
   /**
@@ -209,7 +210,7 @@ export class Reconciliation {
    * first proves nothing, because a forged leave frees both until it is refuted. So with ACLs,
    * gossip gives the node to none of them, unless one is a confirmed server.
    */
-  #rivalsOf({ member, reaped }: News): readonly Member[] {
+  #conflictingMembersOf({ member, reaped }: News): readonly Member[] {
     const { config, members } = this.#options;
     if (!config.acl.isEnabled || reaped || member.status !== "alive" || this.#isKnown(member.name)) return [];
     const id = idOf(member);
@@ -221,8 +222,8 @@ export class Reconciliation {
   /** True if no token has registered the node, or a service on it. */
   #isOnlyOfGossip(node: string): boolean {
     if (!this.#isKnown(node)) return false;
-    const { answer } = this.#options.catalog.evaluate({ kind: "nodeServices", node });
-    return answer?.services.length === 0 && answer.node.meta?.[agentMetaKey] === undefined;
+    const { result } = this.#options.catalog.evaluate({ kind: "nodeServices", node });
+    return result?.services.length === 0 && result.node.meta?.[agentMetaKey] === undefined;
   }
 
   /** Returns the reason why all or a part of the news must wait, or undefined. */
@@ -234,17 +235,17 @@ export class Reconciliation {
   }
 
   /** Looks at the news again later if there is an objection. */
-  #postpone(news: News, objection: string | undefined): void {
+  #postpone(news: News, rejectReason: string | undefined): void {
     const { clock, logger } = this.#options;
     const { name, address, status } = news.member;
     const before = this.#postponed.get(name);
     this.#postponed.delete(name);
-    if (objection === undefined) return;
-    if (objection !== before?.objection && objection !== unconfirmedServer && name !== this.#options.config.nodeName)
-      logger.log("warn", "skipping catalog update for gossip member", { member: name, address, status, reason: objection });
+    if (rejectReason === undefined) return;
+    if (rejectReason !== before?.rejectReason && rejectReason !== unconfirmedServer && name !== this.#options.config.nodeName)
+      logger.log("warn", "skipping catalog update for gossip member", { member: name, address, status, reason: rejectReason });
     if (this.#leading && this.#postponed.size < postponedMax) {
       const timer = clock.after(postponedInterval, () => void this.#logFailure(name, this.#inTurn(news)));
-      this.#postponed.set(name, { objection, timer });
+      this.#postponed.set(name, { rejectReason, timer });
     }
   }
 
@@ -256,15 +257,15 @@ export class Reconciliation {
     for (const other of [node, idOf(member) === "" ? undefined : catalog.nodeWithId(idOf(member))])
       if (other !== undefined && !this.#isOfAgent(other))
         return `its name or ID is that of the external node ${other.node}. To take that node over, the agent must register with its agent token`;
-    const services = (node && catalog.evaluate({ kind: "nodeServices", node: node.node }).answer?.services) ?? [];
+    const services = (node && catalog.evaluate({ kind: "nodeServices", node: node.node }).result?.services) ?? [];
     const health = this.#healthOf(member.name);
     // Another agent may have the name now, and gossip knows only one of them. The catalog takes the
     // name of a healthy node away only if that node has no ID. (In Consul 1.8, an agent that was
     // replaced at once is refused forever.)
     const isTaken = node !== undefined && node.id !== "" && node.id !== idOf(member) && health === "passing";
     const isServer = identities.isServer(member);
-    const staysInPlace = node?.node === member.name && isSameHost(node.address, member.address);
-    if (config.acl.isEnabled && !isServer && services.length > 0 && !staysInPlace) {
+    const hasSameNameAndHost = node?.node === member.name && isSameHost(node.address, member.address);
+    if (config.acl.isEnabled && !isServer && services.length > 0 && !hasSameNameAndHost) {
       if (isTaken) await this.#register(member, undefined, serfHealthCheck("critical"));
       return "its node has services at another address, or under a name that differs in letter case. To move them, the agent must register with its agent token";
     }
@@ -311,8 +312,8 @@ export class Reconciliation {
   }
 
   #healthOf(node: string): string | undefined {
-    const { answer } = this.#options.catalog.evaluate({ kind: "nodeChecks", node });
-    return answer.find((entry) => entry.checkId === serfHealth)?.status;
+    const { result } = this.#options.catalog.evaluate({ kind: "nodeChecks", node });
+    return result.find((entry) => entry.checkId === serfHealth)?.status;
   }
 
   /**

@@ -10,7 +10,7 @@ import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ReadOptions, StoreApi } from "../../api/store.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { Query, QueryKind } from "../../catalog/model/queries.ts";
-import { isPrimary } from "../../config/acl.ts";
+import { isPrimaryDatacenter } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, Logger } from "../../ports/mod.ts";
@@ -29,7 +29,7 @@ export interface ReplicationRound<Table extends string> {
   readonly tables: readonly Table[];
   /** Resolves with the primary's indexes that the copy has reached. */
   update(): Promise<Readonly<Record<Table, LogIndex>>>;
-  /** See {@link changeOf}. */
+  /** See {@link waitForChange}. */
   changeOf(table: Table, minIndex: LogIndex): Promise<unknown>;
 }
 
@@ -58,12 +58,16 @@ const waitMax: Millis = 60_000;
 export class Replication<Table extends string> {
   readonly #options: ReplicationOptions;
   readonly #subject: string;
-  readonly #round: (asking: ReplicationReadOptions) => ReplicationRound<Table>;
+  readonly #round: (readOptions: ReplicationReadOptions) => ReplicationRound<Table>;
   #running: CancelSource | undefined;
   #progress: Progress<Table> = { lastSuccess: undefined, lastError: undefined, lastErrorMessage: "" };
 
   /** `subject` names the records in the log. */
-  constructor(options: ReplicationOptions, subject: string, round: (asking: ReplicationReadOptions) => ReplicationRound<Table>) {
+  constructor(
+    options: ReplicationOptions,
+    subject: string,
+    round: (readOptions: ReplicationReadOptions) => ReplicationRound<Table>,
+  ) {
     this.#options = options;
     this.#subject = subject;
     this.#round = round;
@@ -76,7 +80,7 @@ export class Replication<Table extends string> {
   /** Begins a round at once, also if it runs already: a restore may have replaced the copy. */
   start(): void {
     this.stop();
-    if (isPrimary(this.#options.config)) return;
+    if (isPrimaryDatacenter(this.#options.config)) return;
     this.#running = new CancelSource();
     void this.#run(this.#running);
   }
@@ -126,14 +130,14 @@ export class Replication<Table extends string> {
 }
 
 /** Resolves when the primary's answer has passed `minIndex`, and after a minute at the latest. */
-export function changeOf(
+export function waitForChange(
   primary: Pick<StoreApi, "readShared">,
   query: Query,
   minIndex: LogIndex,
-  asking: ReplicationReadOptions,
+  readOptions: ReplicationReadOptions,
 ): Promise<unknown> {
-  const request = { key: `replication ${JSON.stringify(query)}`, query, options: asking, render: () => ({}) };
-  return primary.readShared<QueryKind, object>(request, { minIndex, wait: waitMax, cancel: asking.cancel });
+  const request = { key: `replication ${JSON.stringify(query)}`, query, options: readOptions, render: () => ({}) };
+  return primary.readShared<QueryKind, object>(request, { minIndex, wait: waitMax, cancel: readOptions.cancel });
 }
 
 /** Writes in order and in turns. Resolves with the last refusal, which holds up no other record. */
@@ -144,13 +148,13 @@ export async function writeAll<Item>(
   cancel: Cancel,
 ): Promise<string | undefined> {
   const turns = new Turns(clock);
-  let fault: string | undefined;
+  let lastError: string | undefined;
   for (let at = 0; at < items.length; at += concurrentWritesMax) {
     if (turns.over) await turns.next();
     if (cancel.aborted) throw cancelledError();
     const commands = items.slice(at, at + concurrentWritesMax).flatMap((item) => commandOf(item) ?? []);
     for (const result of await Promise.all(commands.map((command) => raft.write(command))))
-      if (result.kind === "rejected") fault = `Failed to replicate a record: ${result.message}`;
+      if (result.kind === "rejected") lastError = `Failed to replicate a record: ${result.message}`;
   }
-  return fault;
+  return lastError;
 }

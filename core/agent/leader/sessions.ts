@@ -9,7 +9,7 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { SessionRecord } from "../../catalog/model/records.ts";
 import { parseDuration } from "../../go/duration.ts";
-import { readUntil } from "../../ports/clock.ts";
+import { timeoutCutoff } from "../../ports/clock.ts";
 import type { Alarms, Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { Turns } from "../../time/turns.ts";
@@ -64,10 +64,10 @@ export class Sessions {
    */
   start(): void {
     this.#timers.removeAll();
-    for (const session of this.#catalog.evaluate({ kind: "sessions" }).answer) {
+    for (const session of this.#catalog.evaluate({ kind: "sessions" }).result) {
       this.#timers.add(session);
       // The leader that began to end it may be gone.
-      if (session.isEnding === true) this.#goOnEnding(session.id);
+      if (session.isEnding === true) this.#continueDestroy(session.id);
     }
   }
 
@@ -75,7 +75,7 @@ export class Sessions {
     this.#timers.clear();
   }
 
-  #goOnEnding(id: string): void {
+  #continueDestroy(id: string): void {
     const { clock, raft, logger } = this.#options;
     raft
       .write({ kind: "sessionDestroy", id, now: clock.wall() })
@@ -93,7 +93,7 @@ export class Sessions {
 
   /** Returns false if there is no such session, or if it is about to end. */
   renew(id: string): boolean {
-    const session = this.#catalog.evaluate({ kind: "session", id }).answer;
+    const session = this.#catalog.evaluate({ kind: "session", id }).result;
     // The catalog's spelling of the ID counts, because clients may write it in another case.
     return session !== undefined && session.isEnding !== true && this.#timers.renew(session.id);
   }
@@ -218,7 +218,7 @@ export class SessionTimers {
 
   #expire(): void {
     this.#timerAt = Number.POSITIVE_INFINITY;
-    const now = readUntil(this.#options.clock);
+    const now = timeoutCutoff(this.#options.clock);
     // All sessions of a large service may end together. The rest follows in the next turn.
     const turns = new Turns(this.#options.clock);
     for (let first = this.#byDue.peek(); first !== undefined && first.due <= now && !turns.over; first = this.#byDue.peek()) {

@@ -11,7 +11,7 @@ const timeToLive: Millis = 15 * 60_000;
 /** Tombstones from the same half minute are removed together. */
 const granularity: Millis = 30_000;
 
-export interface TombstonesOptions {
+export interface TombstoneGcOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -19,8 +19,8 @@ export interface TombstonesOptions {
   readonly raft: Pick<LeaderRaft, "write">;
 }
 
-export class Tombstones {
-  readonly #options: TombstonesOptions;
+export class TombstoneGc {
+  readonly #options: TombstoneGcOptions;
   readonly #reapTime: Sample;
   /**
    * The tombstones up to `index` are removed at the time `at`. There is one item for each half
@@ -29,7 +29,7 @@ export class Tombstones {
   #due: { readonly at: Millis; index: LogIndex }[] = [];
   #timer: Timer | undefined;
 
-  constructor(options: TombstonesOptions) {
+  constructor(options: TombstoneGcOptions) {
     this.#options = options;
     this.#reapTime = options.metrics.sample("leader.reapTombstones");
   }

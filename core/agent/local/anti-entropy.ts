@@ -28,7 +28,7 @@ import type { CheckRecord, Locality, NodeRecord, ServiceFields, ServiceRecord } 
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { StringMap } from "../../types/json.ts";
 import { type LocalCheck, type LocalService, tokenOf } from "../../api/local.ts";
-import { runNext } from "../../ports/clock.ts";
+import { runInMicrotask } from "../../ports/clock.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
@@ -209,7 +209,7 @@ export class AntiEntropy {
     if (this.#running || this.#pauses > 0) return;
     this.#running = true;
     // Waits for a turn, so that a service and its checks are sent together.
-    runNext(() => void this.#run());
+    runInMicrotask(() => void this.#run());
   }
 
   async #run(): Promise<void> {
@@ -232,7 +232,7 @@ export class AntiEntropy {
           this.#wantsChanges = true;
           continue;
         }
-        if (!isRefusal(error) && clock.monotonic() - begun >= slowFailureMin) this.#waiters.isOutage = true;
+        if (!isRejection(error) && clock.monotonic() - begun >= slowFailureMin) this.#waiters.isOutage = true;
         this.#waiters.release(latest);
         this.#armEvery(retryInterval);
         const silent = error instanceof AgentError && error.code === "closed";
@@ -323,13 +323,13 @@ export class AntiEntropy {
     // If another agent holds this name, the servers refuse the node, and its services must stay.
     if (this.#isNodeOfOther) await this.#pushNode();
     this.#sentServices.clear();
-    let refusal: AgentError | undefined;
+    let rejection: AgentError | undefined;
     const attempt = async (act: () => Promise<void>): Promise<void> => {
       try {
         await act();
       } catch (error) {
-        if (!isRefusal(error)) throw error;
-        refusal ??= error;
+        if (!isRejection(error)) throw error;
+        rejection ??= error;
       }
     };
     // Sends the current state, even if it changed since the round began.
@@ -354,9 +354,9 @@ export class AntiEntropy {
     });
     await this.#forEach(this.#batchesOf([...outOfSyncChecks]), async (ids) => {
       if (await this.#pushTogether(ids)) return;
-      for (const id of ids) for (const entry of this.#owed([id])) await attempt(() => this.#pushCheck(id, entry));
+      for (const id of ids) for (const entry of this.#outOfSyncChecks([id])) await attempt(() => this.#pushCheck(id, entry));
     });
-    if (refusal !== undefined) throw refusal;
+    if (rejection !== undefined) throw rejection;
     await this.#pushNode();
   }
 
@@ -431,7 +431,7 @@ export class AntiEntropy {
    * Returns those of the checks that can be sent now. A service may have been registered after the
    * services were sent. The catalog does not know it yet, and would refuse its check alone.
    */
-  #owed(ids: readonly string[]): readonly LocalCheck[] {
+  #outOfSyncChecks(ids: readonly string[]): readonly LocalCheck[] {
     const { services, checks } = this.#state;
     const isKnown = (id: string): boolean => services.get(id)?.inSync !== false || this.#sentServices.has(id);
     return ids.flatMap((id) => checks.get(id) ?? []).filter(({ inSync, check }) => !inSync && isKnown(check.serviceId));
@@ -441,7 +441,7 @@ export class AntiEntropy {
   #batchesOf(ids: readonly string[]): readonly (readonly string[])[] {
     const batches: string[][] = [];
     const open = new Map<string, { readonly ids: string[]; bytes: number }>();
-    for (const entry of this.#owed(ids)) {
+    for (const entry of this.#outOfSyncChecks(ids)) {
       const [token, bytes] = [this.#tokenOf(entry), sizeOf(entry.check)];
       let batch = open.get(token);
       if (batch === undefined || batch.bytes + bytes > batchBytesMax) {
@@ -458,14 +458,14 @@ export class AntiEntropy {
   /** Returns false if the checks have to be sent one by one. A failed command changes nothing. */
   async #pushTogether(ids: readonly string[]): Promise<boolean> {
     const { latest } = this.#waiters;
-    const owed = this.#owed(ids);
-    const token = this.#tokenOf(owed[0]);
-    const entries = owed.filter((entry) => this.#tokenOf(entry) === token);
+    const outOfSync = this.#outOfSyncChecks(ids);
+    const token = this.#tokenOf(outOfSync[0]);
+    const entries = outOfSync.filter((entry) => this.#tokenOf(entry) === token);
     if (entries.length < 2) return false;
     try {
       if ((await this.#register(undefined, entries, token)) !== undefined) return false;
     } catch (error) {
-      if (isRefusal(error)) return false;
+      if (isRejection(error)) return false;
       throw error;
     }
     for (const entry of entries) {
@@ -474,7 +474,7 @@ export class AntiEntropy {
       this.#options.logger.log("info", "Synced check", { check: checkId });
     }
     this.#waiters.release(latest, entries.map(keyOfCheck));
-    return entries.length === owed.length;
+    return entries.length === outOfSync.length;
   }
 
   /** Syncs a service in one command with its out-of-sync checks that have the same token. */
@@ -573,9 +573,9 @@ export class AntiEntropy {
     const options = { consistency: "default", token: this.#tokenOf(undefined) } as const;
     const services = await store.read<"nodeServices">({ kind: "nodeServices", node: name }, options);
     const checks = await store.read<"nodeChecks">({ kind: "nodeChecks", node: name }, options);
-    const mine = services.answer?.node.node === name ? services.answer : undefined;
-    this.#owners.note(services.answer?.services ?? [], checks.answer);
-    return { node: mine?.node, services: mine?.services ?? [], checks: checks.answer };
+    const mine = services.result?.node.node === name ? services.result : undefined;
+    this.#owners.note(services.result?.services ?? [], checks.result);
+    return { node: mine?.node, services: mine?.services ?? [], checks: checks.result };
   }
 
   async #write(command: Command, token: string): Promise<Denial> {
@@ -597,7 +597,7 @@ function keyOfCheck({ check }: LocalCheck): string {
 }
 
 /** True if the catalog has refused one command. Without a server, all others would fail too. */
-function isRefusal(error: unknown): error is AgentError {
+function isRejection(error: unknown): error is AgentError {
   return hasErrorCode(error, "rejected") && messageOf(error) !== noKnownServers;
 }
 

@@ -21,10 +21,10 @@ import type { JsonObject } from "../../types/json.ts";
 import { deepEqual } from "../../types/same.ts";
 import type { LocalState, ServiceDefaults } from "./local.ts";
 import type { PersistedDefaults } from "./file-formats.ts";
-import type { Persisted } from "./persisted.ts";
+import type { LocalPersistence } from "./persisted.ts";
 
 /** A registration waits this long for its defaults. Later ones are merged when they arrive. */
-const firstAnswerWaitMax: Millis = 2000;
+const firstResultWaitMax: Millis = 2000;
 
 export interface CentralConfigOptions {
   readonly state: LocalState;
@@ -32,10 +32,10 @@ export interface CentralConfigOptions {
   readonly tokens: Pick<AgentTokensApi, "get">;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly persisted: Pick<Persisted, "defaults" | "saveDefaults"> | undefined;
+  readonly persisted: Pick<LocalPersistence, "defaults" | "saveDefaults"> | undefined;
 }
 
-interface Question {
+interface DefaultsRequest {
   readonly query: QueryOf<"serviceConfig">;
   readonly token: string;
 }
@@ -44,11 +44,11 @@ interface Question {
 export class CentralConfig implements ServiceDefaults {
   readonly #options: CentralConfigOptions;
   readonly #defaults = new Map<string, PersistedDefaults>();
-  readonly #followed = new Map<string, { readonly question: Question; stop(): void }>();
+  readonly #followed = new Map<string, { readonly request: DefaultsRequest; stop(): void }>();
   /** For each merged Proxy object, the one that was registered. */
   readonly #unmerged = new WeakMap<JsonObject, JsonObject>();
   readonly #touched = new Set<string>();
-  readonly #firstAnswers = new Set<Promise<unknown>>();
+  readonly #firstResults = new Set<Promise<unknown>>();
   /** Writes to the disk follow one another, so that the latest defaults stay there. */
   #saved: Promise<unknown> = Promise.resolve();
   #isRunning = false;
@@ -82,7 +82,7 @@ export class CentralConfig implements ServiceDefaults {
   /** Resolves when the new proxies have their defaults, or have waited long enough. */
   async settled(): Promise<void> {
     this.#followTouched();
-    await Promise.all(this.#firstAnswers);
+    await Promise.all(this.#firstResults);
   }
 
   merged(service: ServiceFields): ServiceFields {
@@ -110,47 +110,47 @@ export class CentralConfig implements ServiceDefaults {
     this.#touched.clear();
     for (const id of ids) {
       const entry = this.#options.state.services.get(id);
-      const question = entry?.service.kind ? this.#questionOf(entry.service, entry) : undefined;
-      if (question === undefined) this.#keep(id, undefined);
-      if (deepEqual(question, this.#followed.get(id)?.question)) continue;
+      const request = entry?.service.kind ? this.#requestOf(entry.service, entry) : undefined;
+      if (request === undefined) this.#keep(id, undefined);
+      if (deepEqual(request, this.#followed.get(id)?.request)) continue;
       this.#followed.get(id)?.stop();
-      if (question === undefined) this.#followed.delete(id);
-      else this.#followed.set(id, { question, stop: this.#follow(id, question) });
+      if (request === undefined) this.#followed.delete(id);
+      else this.#followed.set(id, { request, stop: this.#follow(id, request) });
     }
   }
 
-  #questionOf(service: ServiceFields, registrant: RegistrationSource): Question {
+  #requestOf(service: ServiceFields, registrant: RegistrationSource): DefaultsRequest {
     const { tokens } = this.#options;
     const query = { kind: "serviceConfig", ...requestOf(defaultsNameOf(service), this.#registered(service)) } as const;
     // A caller of the API chooses the names in the query, so the agent token does not ask for it.
     return { query, token: tokenOf(registrant, tokens) || (registrant.isFromFile ? tokens.get("agent") : "") };
   }
 
-  #follow(id: string, { query, token }: Question): () => void {
+  #follow(id: string, { query, token }: DefaultsRequest): () => void {
     const { cache, clock, logger } = this.#options;
-    const answered = new CancelSource();
-    const first: Promise<unknown> = pause(clock, firstAnswerWaitMax, answered).then(() => this.#firstAnswers.delete(first));
-    this.#firstAnswers.add(first);
+    const received = new CancelSource();
+    const first: Promise<unknown> = pause(clock, firstResultWaitMax, received).then(() => this.#firstResults.delete(first));
+    this.#firstResults.add(first);
     let logged = "";
     const onOutcome = (error: string): void => {
       if (error && error !== logged) logger.log("warn", "Cannot read the central defaults of a service", { service: id, error });
       logged = error;
-      answered.abort();
+      received.abort();
     };
     const stop = cache.follow<"serviceConfig">(
       query,
       { consistency: "default", token },
-      ({ answer, meta }) => {
+      ({ result, meta }) => {
         // A server that has just started has not applied its log yet.
         if (!meta.knownLeader && meta.index <= 1 && this.#defaults.has(id)) return;
-        this.#adopt(id, query.name, answer);
+        this.#adopt(id, query.name, result);
         onOutcome("");
       },
       (error) => onOutcome(messageOf(error)),
     );
     return () => {
       stop();
-      answered.abort();
+      received.abort();
     };
   }
 

@@ -23,9 +23,9 @@ const sharedProperties = Object.entries(without(serviceColumns, "service", "port
 
 export function serviceFields(definition: ServiceDefinition): ServiceFields {
   const { name, ports } = definition;
-  const shared: Record<string, unknown> = {};
-  for (const [key, shape] of sharedProperties) if (definition[key] || !shape.isRare) shared[key] = definition[key];
-  return Object.assign(shared as Pick<ServiceDefinition, SharedKey>, {
+  const cached: Record<string, unknown> = {};
+  for (const [key, shape] of sharedProperties) if (definition[key] || !shape.isRare) cached[key] = definition[key];
+  return Object.assign(cached as Pick<ServiceDefinition, SharedKey>, {
     id: definition.id || name,
     service: name,
     taggedAddresses: withIpAddresses(definition),
@@ -65,7 +65,7 @@ export function checksOf(definition: ServiceDefinition, fields: ServiceFields): 
 }
 
 /** Throws `rejected` for a script that the configuration does not allow. */
-export function requireAllowed(check: CheckDefinition, from: "remote" | "file" | "persisted", config: AgentConfig): void {
+export function requireScriptAllowed(check: CheckDefinition, from: "remote" | "file" | "persisted", config: AgentConfig): void {
   if (check.args.length === 0) return;
   const { enableScriptChecks, enableLocalScriptChecks } = config;
   if (from === "file" && !enableLocalScriptChecks && !enableScriptChecks) {
@@ -103,7 +103,7 @@ function withIpAddresses(definition: ServiceDefinition): Readonly<Record<string,
   return Object.fromEntries(Object.entries(all).sort(([left], [right]) => (left < right ? -1 : 1)));
 }
 
-export interface PortHolders {
+export interface PortUsage {
   readonly services: ReadonlyMap<string, Pick<LocalService, "service">>;
   /** The ports that sidecars had before a reload, by ID. Only those that the files still define. */
   readonly earlier: ReadonlyMap<string, number>;
@@ -117,7 +117,7 @@ export interface PortHolders {
  * A sidecar keeps its port, because its proxy listens there. A new one gets the lowest port that no
  * service has. Throws `rejected` with Consul's text.
  */
-export function sidecarPort(id: string, holders: PortHolders, { sidecarMin, sidecarMax }: AgentConfig["ports"]): number {
+export function sidecarPort(id: string, holders: PortUsage, { sidecarMin, sidecarMax }: AgentConfig["ports"]): number {
   if (sidecarMin < 1 || sidecarMax < 1) throw noPort("auto-assignment disabled in config");
   const { services, earlier, servicePort } = holders;
   const taken = new Set([servicePort]);

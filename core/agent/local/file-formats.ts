@@ -14,7 +14,7 @@ import {
   encodeCheck,
   encodeService,
   enterpriseField,
-  requireLocal,
+  requireNoPeer,
 } from "../../endpoints/wire/records.ts";
 import { decodeJson } from "../../endpoints/wire/values.ts";
 import type { EpochMillis } from "../../types/ids.ts";
@@ -35,7 +35,7 @@ const asFields = (json: Json | undefined): Fields => new Fields(decode(encode(js
 const asJson = (struct: Encodable): Json => decodeJson(decode(encode(struct)));
 
 function localFields(json: Json | undefined): Fields {
-  const fields = requireLocal(asFields(json));
+  const fields = requireNoPeer(asFields(json));
   if (enterpriseField(fields) !== undefined) throw new Malformed("namespaces and partitions are Consul Enterprise features");
   return fields;
 }
@@ -98,7 +98,7 @@ export function readCheckFile({ Check: given, ...others }: JsonObject): FileCont
   return { id, item };
 }
 
-export interface KeptTtlState {
+export interface PersistedTtlState {
   readonly status: "passing" | "warning" | "critical";
   readonly output: string;
   readonly expires: EpochMillis;
@@ -108,7 +108,7 @@ export function ttlStateFile(checkId: string, status: string, output: string, ex
   return { CheckID: checkId, Output: output, Status: status, Expires: Math.floor(expires / 1000) };
 }
 
-export function readTtlStateFile(content: JsonObject): FileContent<KeptTtlState> {
+export function readTtlStateFile(content: JsonObject): FileContent<PersistedTtlState> {
   const file = asFields(content);
   const status = file.text("Status");
   if (status !== "passing" && status !== "warning" && status !== "critical") throw new Malformed("its Status is unknown");

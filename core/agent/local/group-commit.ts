@@ -20,7 +20,7 @@ import { mapConcurrently } from "../../time/map-concurrently.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
 import { checkKey, serviceKey } from "./local.ts";
-import type { Persisted } from "./persisted.ts";
+import type { LocalPersistence } from "./persisted.ts";
 
 /** The changes of a group are made in one turn. */
 const groupSizeMax = 32;
@@ -36,7 +36,7 @@ const undone = "Nothing was registered";
 type Member = (files: FileChanges) => () => void;
 
 export interface GroupCommitOptions {
-  readonly persisted: Persisted | undefined;
+  readonly persisted: LocalPersistence | undefined;
   readonly clock: Pick<Clock, "after">;
   readonly logger: Logger;
 }
@@ -121,9 +121,9 @@ export class GroupCommit {
   async #commitGroup(group: readonly Member[]): Promise<void> {
     if (this.#waiting === group) this.#waiting = undefined;
     const files = new FileChanges(this.#unwritten);
-    const answers = group.map((member) => member(files));
+    const callbacks = group.map((member) => member(files));
     await this.#commit(files);
-    for (const answer of answers) answer();
+    for (const callback of callbacks) callback();
   }
 
   async #commit(files: FileChanges): Promise<void> {
@@ -180,7 +180,7 @@ const stages = [
 ] as const;
 
 type Stage = (typeof stages)[number];
-type Write = (persisted: Persisted) => Promise<void>;
+type Write = (persisted: LocalPersistence) => Promise<void>;
 
 interface Outcome {
   /** The error that has kept the change from the disk. */
@@ -275,7 +275,7 @@ export class FileChanges {
   }
 
   /** Does not reject if a write fails. The changes that need it get its error. */
-  async commit(persisted: Persisted): Promise<void> {
+  async commit(persisted: LocalPersistence): Promise<void> {
     const failed = new Map<string, Unwritten>();
     for (const stage of stages) {
       const writes = this.#writes[stage];
@@ -295,7 +295,7 @@ export class FileChanges {
     await this.#undo(persisted);
   }
 
-  async #undo(persisted: Persisted): Promise<void> {
+  async #undo(persisted: LocalPersistence): Promise<void> {
     const failed = this.#changes.filter(({ failure }) => failure !== undefined);
     const files = new FileChanges(this.#unwritten);
     const removed = new Set<string>();

@@ -36,8 +36,8 @@ export class LocalState {
    * Services that are out of sync. A separate set, so that one change among ten thousand services
    * does not look at all of them.
    */
-  readonly #owedServices = new Set<string>();
-  readonly #owedChecks = new Set<string>();
+  readonly #outOfSyncServices = new Set<string>();
+  readonly #outOfSyncChecks = new Set<string>();
   /** Services that were deleted here, and may still be in the catalog. Others have no entry. */
   readonly removedServices = new NameMap<LocalService | undefined>();
   readonly removedChecks = new NameMap<LocalCheck | undefined>();
@@ -77,24 +77,24 @@ export class LocalState {
 
   /** The services that are out of sync. */
   get outOfSyncServices(): ReadonlySet<string> {
-    return this.#owedServices;
+    return this.#outOfSyncServices;
   }
 
   get outOfSyncChecks(): ReadonlySet<string> {
-    return this.#owedChecks;
+    return this.#outOfSyncChecks;
   }
 
   /** True if the catalog may lack the last change, or the removal, of a service or check. */
   isUnsent(key: string): boolean {
     const id = key.slice(key.indexOf(" ") + 1);
-    if (key === serviceKey(id)) return this.#owedServices.has(id) || this.removedServices.has(id);
-    return this.#owedChecks.has(id) || this.removedChecks.has(id);
+    if (key === serviceKey(id)) return this.#outOfSyncServices.has(id) || this.removedServices.has(id);
+    return this.#outOfSyncChecks.has(id) || this.removedChecks.has(id);
   }
 
   /** The keys of all services and checks for which `isUnsent` is true. */
   unsentKeys(): readonly string[] {
-    const services = [...this.#owedServices, ...this.removedServices.keys()];
-    return [...services.map(serviceKey), ...[...this.#owedChecks, ...this.removedChecks.keys()].map(checkKey)];
+    const services = [...this.#outOfSyncServices, ...this.removedServices.keys()];
+    return [...services.map(serviceKey), ...[...this.#outOfSyncChecks, ...this.removedChecks.keys()].map(checkKey)];
   }
 
   /** Returns the current checks of a service. */
@@ -144,7 +144,7 @@ export class LocalState {
   removeService(id: string): boolean {
     const entry = this.#services.get(id);
     if (!this.#services.delete(id)) return false;
-    this.#owedServices.delete(id);
+    this.#outOfSyncServices.delete(id);
     this.removedServices.set(id, entry);
     this.#defaults?.touch(id);
     this.#changed();
@@ -166,7 +166,7 @@ export class LocalState {
     this.#checks.delete(id);
     this.#since.delete(id);
     this.#fileCheck(id, entry.check.serviceId, undefined);
-    this.#owedChecks.delete(id);
+    this.#outOfSyncChecks.delete(id);
     this.deferredOutputs.delete(id);
     this.untestedChecks.delete(id);
     this.removedChecks.set(id, entry);
@@ -187,16 +187,16 @@ export class LocalState {
     if (isFirst && !entry.inSync) this.#onChange();
     if (check.status === status && check.output === output) return "nothing";
     // A check begins as critical, so only its output tells that it has run and failed.
-    const owed = check.status !== status || (isFirst && status === "critical") ? "now" : "later";
-    const inSync = owed === "later" && entry.inSync;
+    const syncUrgency = check.status !== status || (isFirst && status === "critical") ? "now" : "later";
+    const inSync = syncUrgency === "later" && entry.inSync;
     this.#putCheck({ ...entry, check: { ...check, status, output }, inSync });
     this.#visible();
-    if (owed === "later") this.deferredOutputs.add(id);
+    if (syncUrgency === "later") this.deferredOutputs.add(id);
     else {
       this.deferredOutputs.delete(id);
       this.#onChange();
     }
-    return owed;
+    return syncUrgency;
   }
 
   /** Marks the output of a check to be sent now. */
@@ -230,8 +230,8 @@ export class LocalState {
   #putService(entry: LocalService): void {
     const { id } = entry.service;
     this.#services.set(id, entry);
-    if (entry.inSync) this.#owedServices.delete(id);
-    else this.#owedServices.add(id);
+    if (entry.inSync) this.#outOfSyncServices.delete(id);
+    else this.#outOfSyncServices.add(id);
   }
 
   #putCheck(entry: LocalCheck): void {
@@ -239,8 +239,8 @@ export class LocalState {
     if (this.#since.get(id)?.status !== status) this.#since.set(id, { status, at: this.#clock.wall() });
     this.#fileCheck(id, this.#checks.get(id)?.check.serviceId, serviceId);
     this.#checks.set(id, entry);
-    if (entry.inSync) this.#owedChecks.delete(id);
-    else this.#owedChecks.add(id);
+    if (entry.inSync) this.#outOfSyncChecks.delete(id);
+    else this.#outOfSyncChecks.add(id);
   }
 
   #fileCheck(id: string, from: string | undefined, to: string | undefined): void {

@@ -20,7 +20,7 @@ import {
   checkFile,
   defaultsFile,
   type FileContent,
-  type KeptTtlState,
+  type PersistedTtlState,
   type PersistedDefaults,
   readCheckFile,
   readDefaultsFile,
@@ -30,14 +30,14 @@ import {
   ttlStateFile,
 } from "./file-formats.ts";
 
-export interface Persisted {
+export interface LocalPersistence {
   defaults(): Promise<readonly PersistedDefaults[]>;
   /** Forgets them for undefined. Logs a failure, and never rejects. */
   saveDefaults(id: string, defaults: PersistedDefaults | undefined): Promise<void>;
   services(): Promise<readonly ServiceDefinition[]>;
   checks(): Promise<readonly CheckDefinition[]>;
   /** By the ID of the check. */
-  ttlStates(): Promise<ReadonlyMap<string, KeptTtlState>>;
+  ttlStates(): Promise<ReadonlyMap<string, PersistedTtlState>>;
   saveService(definition: ServiceDefinition, id: string): Promise<void>;
   forgetService(id: string): Promise<void>;
   saveCheck(definition: CheckDefinition, record: CheckRecord): Promise<void>;
@@ -47,14 +47,14 @@ export interface Persisted {
   saveTtlState(checkId: string, status: string, output: string, expires: EpochMillis): Promise<void>;
 }
 
-export interface PersistedOptions {
+export interface LocalPersistenceOptions {
   readonly files: FileStore;
   readonly crypto: Crypto;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-export function createPersisted(options: PersistedOptions): Persisted {
+export function createLocalPersistence(options: LocalPersistenceOptions): LocalPersistence {
   const { logger } = options;
   const services = new Folder(options, "services");
   const configs = new Folder(options, "services/configs");
@@ -86,7 +86,7 @@ export function createPersisted(options: PersistedOptions): Persisted {
 const hashedName = /\/(?:[0-9a-f]{32}|[0-9a-f]{64})$/;
 
 class Folder {
-  readonly #options: PersistedOptions;
+  readonly #options: LocalPersistenceOptions;
   readonly #path: string;
   /** By ID, the files that could not be renamed, as on a full disk. */
   readonly #misnamed = new Map<string, string>();
@@ -96,7 +96,7 @@ class Folder {
    */
   #names: Set<string> | undefined;
 
-  constructor(options: PersistedOptions, path: string) {
+  constructor(options: LocalPersistenceOptions, path: string) {
     this.#options = options;
     this.#path = path;
   }

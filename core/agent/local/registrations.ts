@@ -8,7 +8,14 @@
  *
  * Consul 1.8: agent.AddService, AddCheck, loadServices, loadChecks.
  */
-import { type CheckRuns, type LocalApi, type LocalCheck, type LocalService, type Permit, unknownId } from "../../api/local.ts";
+import {
+  type CheckRuns,
+  type LocalApi,
+  type LocalCheck,
+  type LocalService,
+  type PermissionGuard,
+  unknownIdError,
+} from "../../api/local.ts";
 import { nodeMaintenanceId, serviceMaintenanceId } from "../../catalog/model/check-ids.ts";
 import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -16,7 +23,7 @@ import { requireWritable } from "../../config/snapshot-copy.ts";
 import { checkDefinition } from "../../config/definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
 import { sidecarName, sidecarOf } from "../../config/definitions/sidecar.ts";
-import { checkTypeProblem, validateCheckDefinition, validateServiceDefinition } from "../../config/definitions/validate.ts";
+import { validateCheckType, validateCheckDefinition, validateServiceDefinition } from "../../config/definitions/validate.ts";
 import type { Hooks } from "../../plugin/hooks.ts";
 import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
@@ -25,14 +32,14 @@ import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import type { CentralConfig } from "./central-config.ts";
-import { checkFields, checksOf, type PortHolders, requireAllowed, serviceFields, sidecarPort } from "./definition.ts";
+import { checkFields, checksOf, type PortUsage, requireScriptAllowed, serviceFields, sidecarPort } from "./definition.ts";
 import { checkKey, type LocalState, serviceKey } from "./local.ts";
-import type { KeptTtlState } from "./file-formats.ts";
+import type { PersistedTtlState } from "./file-formats.ts";
 import { type FileChanges, GroupCommit } from "./group-commit.ts";
-import type { Persisted } from "./persisted.ts";
-import { shownDefinition, withBareUrls } from "./shown-definition.ts";
+import type { LocalPersistence } from "./persisted.ts";
+import { redactDefinition, redactUrls } from "./shown-definition.ts";
 import { TtlStates } from "./ttl-states.ts";
-import { keepFront } from "../checks/output.ts";
+import { truncateOutput } from "../checks/output.ts";
 import { NameMap, sameName } from "../../types/names.ts";
 
 /** The web UI polls the runs of a check through gossip datagrams, so the answer has to be small. */
@@ -50,7 +57,7 @@ export interface RegistrationsOptions {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly random: Random;
-  readonly persisted: Persisted | undefined;
+  readonly persisted: LocalPersistence | undefined;
   /** Throws if there is no room for a registration of this size. */
   readonly admit?: (bytes: number) => void;
   readonly central?: Pick<CentralConfig, "settled"> | undefined;
@@ -105,7 +112,7 @@ export class Registrations implements LocalApi {
 
   async registerService(
     given: ServiceDefinition,
-    options: { readonly replaceExistingChecks?: boolean; readonly permit?: Permit } = {},
+    options: { readonly replaceExistingChecks?: boolean; readonly permit?: PermissionGuard } = {},
   ): Promise<void> {
     refuseIf(validateServiceDefinition(given));
     const replacesChecks = options.replaceExistingChecks === true;
@@ -122,18 +129,18 @@ export class Registrations implements LocalApi {
     });
   }
 
-  deregisterService(id: string, permit?: Permit): Promise<void> {
+  deregisterService(id: string, permit?: PermissionGuard): Promise<void> {
     const sent = () => this.#sent(this.#serviceKey(id), this.#serviceKey(sidecarName(id)));
     return this.#change((files) => this.#deregisterService(files, this.#state.serviceId(id)), permit, sent);
   }
 
-  async registerCheck(given: CheckDefinition, permit?: Permit): Promise<void> {
+  async registerCheck(given: CheckDefinition, permit?: PermissionGuard): Promise<void> {
     refuseIf(validateCheckDefinition(given));
     const sent = () => this.#sent(this.#checkKey(idOf(given)));
     return this.#change((files) => this.#registerCheck(files, given), permit, sent);
   }
 
-  deregisterCheck(id: string, permit?: Permit): Promise<void> {
+  deregisterCheck(id: string, permit?: PermissionGuard): Promise<void> {
     const sent = () => this.#sent(this.#checkKey(id));
     return this.#change((files) => this.#deregisterCheck(files, this.#state.checkId(id)), permit, sent);
   }
@@ -147,7 +154,7 @@ export class Registrations implements LocalApi {
   /** Waits for `sent` also if the disk has failed, because the catalog gets the change anyway. */
   async #change<Value>(
     act: (files: FileChanges) => Value,
-    permit: Permit | undefined,
+    permit: PermissionGuard | undefined,
     sent: () => Promise<void>,
   ): Promise<Value> {
     let isMade = false;
@@ -236,7 +243,7 @@ export class Registrations implements LocalApi {
     const definition = id === idOf(filtered) ? filtered : { ...filtered, id };
     const fields = serviceFields(definition);
     const checks = checksOf(definition, fields);
-    for (const check of checks) requireAllowed(check, from, this.#options.config());
+    for (const check of checks) requireScriptAllowed(check, from, this.#options.config());
     if (invalidDnsName.test(fields.service)) {
       this.#options.logger.log(
         "warn",
@@ -249,7 +256,7 @@ export class Registrations implements LocalApi {
 
   #acceptSidecar(
     { definition, fields, isFromFile }: AcceptedService,
-    others: Omit<PortHolders, "servicePort">,
+    others: Omit<PortUsage, "servicePort">,
   ): AcceptedService | undefined {
     const holders = { ...others, servicePort: fields.port };
     const sidecar = sidecarOf(definition, (id) => sidecarPort(id, holders, this.#options.config().ports));
@@ -293,9 +300,9 @@ export class Registrations implements LocalApi {
   }
 
   /** Completes a check that stands alone. Throws if this agent cannot or may not have it. */
-  #acceptCheck(given: CheckDefinition, from: "remote" | "file", services: PortHolders["services"]): CheckDefinition {
+  #acceptCheck(given: CheckDefinition, from: "remote" | "file", services: PortUsage["services"]): CheckDefinition {
     const definition = { ...given, id: idOf(given) };
-    requireAllowed(definition, from, this.#options.config());
+    requireScriptAllowed(definition, from, this.#options.config());
     if (definition.serviceId !== "" && !services.has(definition.serviceId)) {
       throw rejected(`ServiceID "${definition.serviceId}" does not exist`);
     }
@@ -328,15 +335,15 @@ export class Registrations implements LocalApi {
     const checkId = this.#state.checkId(id);
     const check = this.#state.checks.get(checkId)?.check;
     const since = this.#state.since(checkId);
-    if (check === undefined || since === undefined) throw unknownId("check", checkId);
+    if (check === undefined || since === undefined) throw unknownIdError("check", checkId);
     const { failuresInARow = 0, lastRun, nextRun } = this.#runner?.progress(checkId) ?? {};
-    const definition = shownDefinition(check.type, this.#runner?.definitionOf(checkId));
-    const output = keepFront(withBareUrls(check.output), polledOutputBytesMax);
+    const definition = redactDefinition(check.type, this.#runner?.definitionOf(checkId));
+    const output = truncateOutput(redactUrls(check.output), polledOutputBytesMax);
     return { checkId, status: check.status, since, failuresInARow, lastRun, nextRun, output, definition };
   }
 
   async runCheck(checkId: string): Promise<CheckRuns> {
-    if (!this.#state.checks.has(checkId)) throw unknownId("check", checkId);
+    if (!this.#state.checks.has(checkId)) throw unknownIdError("check", checkId);
     const output = await this.#runner?.demand(this.#state.checkId(checkId));
     if (output === undefined) {
       const message = `The check ${JSON.stringify(checkId)} has nothing to run: its status is set from outside.`;
@@ -344,10 +351,10 @@ export class Registrations implements LocalApi {
     }
     const runs = this.checkRuns(checkId);
     await this.#sent(this.#checkKey(checkId));
-    return { ...runs, output: this.#options.config().discardCheckOutput ? "" : withBareUrls(output) };
+    return { ...runs, output: this.#options.config().discardCheckOutput ? "" : redactUrls(output) };
   }
 
-  setServiceMaintenance(id: string, enable: boolean, reason: string, token = "", permit?: Permit): Promise<boolean> {
+  setServiceMaintenance(id: string, enable: boolean, reason: string, token = "", permit?: PermissionGuard): Promise<boolean> {
     const sent = () => this.#sent(this.#checkKey(serviceMaintenanceId(id)));
     return this.#change(
       (files) => this.#setServiceMaintenance(files, this.#state.serviceId(id), enable, reason, token),
@@ -381,9 +388,9 @@ export class Registrations implements LocalApi {
    */
   onCheckResult(checkId: string, status: CheckFields["status"], output: string): void {
     const config = this.#options.config();
-    const owed = this.#state.updateCheck(checkId, status, config.discardCheckOutput ? "" : output);
+    const syncUrgency = this.#state.updateCheck(checkId, status, config.discardCheckOutput ? "" : output);
     const interval = config.checkUpdateInterval;
-    if (owed === "later" && !this.#deferred.has(checkId)) {
+    if (syncUrgency === "later" && !this.#deferred.has(checkId)) {
       if (interval === 0) this.#state.flushOutput(checkId);
       else {
         const delay = interval / 2 + randomBetween(this.#options.random, 0, interval);
@@ -396,7 +403,7 @@ export class Registrations implements LocalApi {
         );
       }
     }
-    if (owed === "now") {
+    if (syncUrgency === "now") {
       this.#deferred.get(checkId)?.cancel();
       this.#deferred.delete(checkId);
     }
@@ -476,8 +483,8 @@ export class Registrations implements LocalApi {
     const earlier = new Map<string, number>();
     const accepted = this.#options.config().services.map((definition) => {
       const id = idOf(definition);
-      for (const problem of [...definition.checks, ...(definition.sidecar?.checks ?? [])].map(checkTypeProblem))
-        if (problem !== undefined) throw invalid(`Failed to validate checks for service ${JSON.stringify(id)}: ${problem}`);
+      for (const error of [...definition.checks, ...(definition.sidecar?.checks ?? [])].map(validateCheckType))
+        if (error !== undefined) throw invalid(`Failed to validate checks for service ${JSON.stringify(id)}: ${error}`);
       const sidecar = definition.sidecar && this.#state.services.get(sidecarName(id))?.service;
       if (sidecar !== undefined) earlier.set(sidecar.id, sidecar.port);
       return prefixed(`Failed to register service ${JSON.stringify(id)}: `, () => {
@@ -498,12 +505,12 @@ export class Registrations implements LocalApi {
     return accepted;
   }
 
-  #acceptFileChecks(services: PortHolders["services"]): readonly CheckDefinition[] {
+  #acceptFileChecks(services: PortUsage["services"]): readonly CheckDefinition[] {
     return this.#options.config().checks.map((definition) =>
       prefixed(`Failed to register check '${idOf(definition)}': `, () => {
         if (idOf(definition) === "") throw rejected("CheckID missing");
-        const problem = checkTypeProblem(definition);
-        if (problem !== undefined) throw rejected(`Check is not valid: ${problem}`);
+        const error = validateCheckType(definition);
+        if (error !== undefined) throw rejected(`Check is not valid: ${error}`);
         return this.#acceptCheck(definition, "file", services);
       }),
     );
@@ -589,7 +596,7 @@ export class Registrations implements LocalApi {
       return;
     }
     try {
-      requireAllowed(definition, "persisted", this.#options.config());
+      requireScriptAllowed(definition, "persisted", this.#options.config());
       // After a restart, nobody knows how the service is. So the check begins as critical, whatever
       // its definition says.
       this.#addCheck({ ...definition, status: "critical" });
@@ -598,7 +605,7 @@ export class Registrations implements LocalApi {
     }
   }
 
-  #loadTtlState(checkId: string, { status, output, expires }: KeptTtlState): void {
+  #loadTtlState(checkId: string, { status, output, expires }: PersistedTtlState): void {
     const ttl = this.#runner?.definitionOf(checkId)?.ttl ?? 0;
     if (ttl > 0 && this.#options.clock.wall() < expires) this.#runner?.updateTtl(checkId, status, output);
   }
@@ -659,8 +666,8 @@ function forget(files: FileChanges, { services, checks }: Obsolete): void {
 }
 
 /** The HTTP API has validated its input already, but plugins and embedding programs have not. */
-function refuseIf(problem: string | undefined): void {
-  if (problem !== undefined) throw badRequest(problem);
+function refuseIf(error: string | undefined): void {
+  if (error !== undefined) throw badRequest(error);
 }
 
 function isMaintenance({ id, serviceId }: CheckDefinition): boolean {

@@ -5,7 +5,7 @@ import { unreachable } from "../../types/errors.ts";
 import { type CheckPlan, planCheck } from "../checks/plan.ts";
 
 /** `definition` is undefined for a check that nothing triggers, such as that of maintenance. */
-export function shownDefinition(type: string, definition: CheckDefinition | undefined): CheckRuns["definition"] {
+export function redactDefinition(type: string, definition: CheckDefinition | undefined): CheckRuns["definition"] {
   const none = { type, target: "", method: "", interval: 0, timeout: 0, ttl: 0, failuresBeforeCritical: 0 };
   const plan = definition && planCheck(definition);
   if (definition === undefined || plan === undefined) return none;
@@ -45,6 +45,6 @@ function targetOf(kind: CheckPlan["kind"], definition: CheckDefinition): string 
 }
 
 /** The output of a check quotes its URL. This leaves out the user and the query there, too. */
-export function withBareUrls(output: string): string {
+export function redactUrls(output: string): string {
   return output.replace(/(:\/\/)(?:[^\s/?]*@)?([^\s?]*)\S*?(?="?:?(?:\s|$))/g, "$1$2");
 }

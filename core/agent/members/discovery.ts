@@ -7,7 +7,7 @@
  *
  * Quiet attempts come four times a second, and no cloud likes to be asked that often.
  */
-import type { AddressSource, Discovered, OpenSource } from "../../api/discovery.ts";
+import type { AddressSource, DiscoveryResult, AddressSourceFactory } from "../../api/discovery.ts";
 import type { RoleCluster } from "../../api/cluster.ts";
 import { isDiscovery, parseDiscovery } from "../../config/discovery-text.ts";
 import { pause } from "../../ports/clock.ts";
@@ -26,35 +26,35 @@ const restMax: Millis = 30_000;
 /** A provider that is slower than this no longer holds up the other entries. */
 export const discoveryTimeout: Millis = 1000;
 
-export interface DiscoveriesOptions {
+export interface AddressDiscoveryOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly cluster: Pick<RoleCluster, "join" | "joinQuietly" | "members">;
-  readonly open: OpenSource;
+  readonly open: AddressSourceFactory;
 }
 
 interface Followed {
   readonly pool: PoolKind;
   readonly provider: string;
   readonly source: AddressSource;
-  latest: Discovered | undefined;
-  asking: Promise<Discovered> | undefined;
+  latest: DiscoveryResult | undefined;
+  pending: Promise<DiscoveryResult> | undefined;
   /** Quiet attempts use `latest` until then. */
   freshUntil: Millis;
   rest: Millis;
 }
 
-export class Discoveries {
-  readonly #options: DiscoveriesOptions;
+export class AddressDiscovery {
+  readonly #options: AddressDiscoveryOptions;
   readonly #followed = new Map<string, Followed>();
   readonly #stopping = new CancelSource();
 
-  constructor(options: DiscoveriesOptions) {
+  constructor(options: AddressDiscoveryOptions) {
     this.#options = options;
   }
 
-  get latest(): readonly Discovered[] {
+  get latest(): readonly DiscoveryResult[] {
     return [...this.#followed.values()].flatMap(({ latest }) => latest ?? []);
   }
 
@@ -79,18 +79,18 @@ export class Discoveries {
 
   async #joinFound(followed: Followed, how: "join" | "joinQuietly"): Promise<number> {
     const { cluster } = this.#options;
-    const { addresses, error } = await (how === "join" ? this.#ask(followed) : this.#recentAnswer(followed));
+    const { addresses, error } = await (how === "join" ? this.#discover(followed) : this.#recentResult(followed));
     if (error !== "") throw rejected(error);
     return cluster[how](this.#someOf(addresses), followed.pool);
   }
 
   /** The late answer of a slow provider serves the next attempt. */
-  async #recentAnswer(followed: Followed): Promise<Pick<Discovered, "addresses" | "error">> {
+  async #recentResult(followed: Followed): Promise<Pick<DiscoveryResult, "addresses" | "error">> {
     const { clock } = this.#options;
     if (clock.monotonic() >= followed.freshUntil) {
-      const answered = new CancelSource();
-      void this.#ask(followed).then(() => answered.abort());
-      await pause(clock, discoveryTimeout, answered);
+      const received = new CancelSource();
+      void this.#discover(followed).then(() => received.abort());
+      await pause(clock, discoveryTimeout, received);
     }
     return followed.latest ?? { addresses: [], error: `provider=${followed.provider}: no answer yet` };
   }
@@ -104,7 +104,7 @@ export class Discoveries {
     if (known !== undefined) return known;
     const source = this.#options.open(entry, pool);
     const { provider } = parseDiscovery(entry);
-    const followed: Followed = { pool, provider, source, latest: undefined, asking: undefined, freshUntil: 0, rest: restMin };
+    const followed: Followed = { pool, provider, source, latest: undefined, pending: undefined, freshUntil: 0, rest: restMin };
     this.#followed.set(pool + entry, followed);
     this.#watch(followed);
     return followed;
@@ -116,9 +116,9 @@ export class Discoveries {
     const work = async (): Promise<void> => {
       working = true;
       while (changed && !this.#stopping.aborted) {
-        await followed.asking; // that answer may be older than the change
+        await followed.pending; // that answer may be older than the change
         changed = false;
-        await this.#joinUnknown(await this.#ask(followed));
+        await this.#joinUnknown(await this.#discover(followed));
         await pause(this.#options.clock, restMin, this.#stopping);
       }
       working = false;
@@ -129,7 +129,7 @@ export class Discoveries {
     }, this.#stopping);
   }
 
-  async #joinUnknown({ pool, addresses, error }: Discovered): Promise<void> {
+  async #joinUnknown({ pool, addresses, error }: DiscoveryResult): Promise<void> {
     if (error !== "" || this.#stopping.aborted) return;
     const { cluster } = this.#options;
     const alive = cluster.members(pool).filter(({ status }) => status === "alive");
@@ -140,15 +140,15 @@ export class Discoveries {
   }
 
   /** Never rejects. */
-  #ask(followed: Followed): Promise<Discovered> {
-    followed.asking ??= followed.source.find(this.#stopping).then(
+  #discover(followed: Followed): Promise<DiscoveryResult> {
+    followed.pending ??= followed.source.find(this.#stopping).then(
       (addresses) => this.#note(followed, [...addresses].sort(), ""),
       (error: unknown) => this.#note(followed, followed.latest?.addresses ?? [], messageOf(error)),
     );
-    return followed.asking;
+    return followed.pending;
   }
 
-  #note(followed: Followed, addresses: readonly string[], error: string): Discovered {
+  #note(followed: Followed, addresses: readonly string[], error: string): DiscoveryResult {
     const { clock, logger } = this.#options;
     const { pool, provider, latest } = followed;
     if (!this.#stopping.aborted && !deepEqual([latest?.addresses, latest?.error], [addresses, error])) {
@@ -156,7 +156,7 @@ export class Discoveries {
       if (error === "") logger.log("info", "Discovered servers", { ...fields, servers: listed(addresses) });
       else logger.log("error", "Cannot discover address", { ...fields, error });
     }
-    followed.asking = undefined;
+    followed.pending = undefined;
     followed.freshUntil = clock.monotonic() + followed.rest;
     followed.rest = Math.min(2 * followed.rest, restMax);
     followed.latest = { pool, provider, at: clock.wall(), addresses, error };
@@ -170,7 +170,7 @@ function listed(addresses: readonly string[]): string {
 }
 
 /** The group "discovery" of `consul info`. Absent if no provider was asked. */
-export function discoveryStats(all: readonly Discovered[]): Readonly<Record<string, Record<string, string>>> {
+export function discoveryStats(all: readonly DiscoveryResult[]): Readonly<Record<string, Record<string, string>>> {
   const discovery: Record<string, string> = {};
   for (const { pool, provider, addresses, error } of all) {
     const name = `${pool}_${provider}`;

@@ -107,7 +107,10 @@ async function openFile(
 function givenKey(encoded: string, prefix: string): Bytes {
   const key = decoded(encoded);
   if (!Keyring.isKey(key))
-    throw refusal(`${prefix}key size must be 16, 24 or 32 bytes`, "`encrypt` has another length; `consul keygen` makes a key");
+    throw keyringError(
+      `${prefix}key size must be 16, 24 or 32 bytes`,
+      "`encrypt` has another length; `consul keygen` makes a key",
+    );
   return key;
 }
 
@@ -118,7 +121,7 @@ function isMissing(keyring: Keyring, encoded: string): boolean {
 
 function decoded(encoded: string): Bytes {
   const key = fromBase64(encoded);
-  if ("badAt" in key) throw refusal(`illegal base64 data at input byte ${key.badAt}`, "`consul keygen` makes a key");
+  if ("badAt" in key) throw keyringError(`illegal base64 data at input byte ${key.badAt}`, "`consul keygen` makes a key");
   return key.bytes;
 }
 
@@ -129,21 +132,21 @@ function readKeys(content: Bytes, path: string): readonly Bytes[] {
   try {
     items = (decodeAs(slice(string), parseLiteralJson(text(content)), { unknownFields: "refuse" }) ?? []) as readonly string[];
   } catch (error) {
-    throw refusal(messageOf(error), where);
+    throw keyringError(messageOf(error), where);
   }
-  if (items.length === 0) throw refusal(`no keys present in keyring: ${path}`, howToMend);
+  if (items.length === 0) throw keyringError(`no keys present in keyring: ${path}`, howToMend);
   if (items.length > keysMax)
-    throw refusal(`${path} holds ${items.length} keys, and ${keysMax} are the limit`, "Remove old ones");
+    throw keyringError(`${path} holds ${items.length} keys, and ${keysMax} are the limit`, "Remove old ones");
   const keys: Bytes[] = [];
   for (const item of items) {
     const key = fromBase64(item);
-    if ("badAt" in key) throw refusal(`illegal base64 data at input byte ${key.badAt}`, where);
+    if ("badAt" in key) throw keyringError(`illegal base64 data at input byte ${key.badAt}`, where);
     keys.push(key.bytes);
   }
-  if (!keys.every(Keyring.isKey)) throw refusal("key size must be 16, 24 or 32 bytes", where);
+  if (!keys.every(Keyring.isKey)) throw keyringError("key size must be 16, 24 or 32 bytes", where);
   return keys;
 }
 
-function refusal(problem: string, remedy: string): AgentError {
-  return new AgentError("config-invalid", { message: `Failed to configure keyring: ${problem}. ${remedy}` });
+function keyringError(reason: string, remedy: string): AgentError {
+  return new AgentError("config-invalid", { message: `Failed to configure keyring: ${reason}. ${remedy}` });
 }

@@ -12,7 +12,7 @@
  */
 import type { AclApi } from "../../api/acl.ts";
 import { tokenForRemote } from "../../api/remote-datacenter.ts";
-import type { KeyringAnswer, KeyringApi, KeyringRequest } from "../../api/keyring.ts";
+import type { KeyringResponse, KeyringApi, KeyringRequest } from "../../api/keyring.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { KeySummary } from "../../serf/keys.ts";
 import type { Pool } from "../../serf/pool.ts";
@@ -31,7 +31,7 @@ export interface KeyringOptions {
      * Returns the answers of another datacenter's LAN pool. Rejects with `no-datacenter`, or with
      * the error of the server there.
      */
-    keyring(datacenter: string, request: KeyringRequest): Promise<readonly KeyringAnswer[]>;
+    keyring(datacenter: string, request: KeyringRequest): Promise<readonly KeyringResponse[]>;
   };
 }
 
@@ -42,7 +42,7 @@ export class KeyringOperations implements KeyringApi {
     this.#options = options;
   }
 
-  async run(request: KeyringRequest): Promise<readonly KeyringAnswer[]> {
+  async run(request: KeyringRequest): Promise<readonly KeyringResponse[]> {
     const { members, datacenters } = this.#options;
     const { datacenter } = this.#options.config;
     const { lan, wan } = members;
@@ -54,32 +54,32 @@ export class KeyringOperations implements KeyringApi {
     const token = await tokenForRemote(this.#options.acl, request.token);
     const everyone = await inPool(wan, true, datacenter, request);
     const others = datacenters.names().filter((name) => name !== datacenter);
-    const answers = await Promise.all([
-      inPool(lan, false, datacenter, request).then((answer) => [answer]),
+    const responses = await Promise.all([
+      inPool(lan, false, datacenter, request).then((response) => [response]),
       ...others.map((other) => datacenters.keyring(other, { ...request, token, forwarded: true })),
     ]);
-    return [everyone, ...answers.flat()];
+    return [everyone, ...responses.flat()];
   }
 }
 
 /** Does not reject if members fail or do not answer. */
-async function inPool(pool: Pool, wan: boolean, datacenter: string, request: KeyringRequest): Promise<KeyringAnswer> {
+async function inPool(pool: Pool, wan: boolean, datacenter: string, request: KeyringRequest): Promise<KeyringResponse> {
   const { operation, key, relayFactor } = request;
-  const place = { wan, datacenter, segment: "" };
+  const poolFields = { wan, datacenter, segment: "" };
   const decoded = fromBase64(operation === "list" ? "" : key);
-  if ("badAt" in decoded) return { ...place, ...nothing, error: `illegal base64 data at input byte ${decoded.badAt}` };
+  if ("badAt" in decoded) return { ...poolFields, ...nothing, error: `illegal base64 data at input byte ${decoded.badAt}` };
   try {
-    return { ...place, ...counted(await pool.keys(operation, decoded.bytes, { relayFactor })), error: "" };
+    return { ...poolFields, ...counted(await pool.keys(operation, decoded.bytes, { relayFactor })), error: "" };
   } catch (error) {
     const summary =
       error instanceof AgentError && error.code === "rejected" ? (error.cause as KeySummary | undefined) : undefined;
     if (summary === undefined) throw error;
-    return { ...place, ...counted(summary), error: messageOf(error) };
+    return { ...poolFields, ...counted(summary), error: messageOf(error) };
   }
 }
 
 const nothing = { messages: {}, keys: {}, primaryKeys: {}, nodes: 0 } as const;
 
-function counted({ messages, keys, primaryKeys, nodes }: KeySummary): Pick<KeyringAnswer, keyof typeof nothing> {
+function counted({ messages, keys, primaryKeys, nodes }: KeySummary): Pick<KeyringResponse, keyof typeof nothing> {
   return { messages, keys, primaryKeys, nodes };
 }

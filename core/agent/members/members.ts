@@ -17,7 +17,7 @@
 import { type Evidence, type Member, noEvidence, type RoleCluster } from "../../api/cluster.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import type { AgentConfig, ListenAddress } from "../../config/config.ts";
-import { errorList } from "../../go/text.ts";
+import { formatMultiError } from "../../go/text.ts";
 import { type Address, type FileStore, formatAddress, type Logger, type Runtime, type Storage } from "../../ports/mod.ts";
 import type { MemberEventKind } from "../../serf/members.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
@@ -31,7 +31,7 @@ import { type Keyrings, openKeyrings } from "./keyring-files.ts";
 import type { GossipPoolOptions } from "./pool.ts";
 import { joinOnce } from "./retry-join.ts";
 import { type ServerMember, serverOf, serversAmong } from "./servers.ts";
-import { clientTags, lonelyMember, nameInPool, origin, serverTags } from "./tags.ts";
+import { clientTags, standaloneMember, nameInPool, defaultCoordinate, serverTags } from "./tags.ts";
 
 /** The prefix of user events' names in the pool. */
 const userEventPrefix = "consul:event:";
@@ -145,7 +145,7 @@ export class Members {
   }
 
   coordinate(): Coordinate {
-    return this.#lan?.coordinate() ?? origin;
+    return this.#lan?.coordinate() ?? defaultCoordinate;
   }
 
   /** The key that encrypts gossip in the LAN pool, in base64. Empty if there is none. */
@@ -213,9 +213,9 @@ export class Members {
   /**
    * Tells gossip to probe a server at once: its connection was closed, and a new one was refused.
    */
-  doubt(id: NodeId): void {
+  probeNow(id: NodeId): void {
     const name = this.servers().find((server) => server.id === id && server.reachable)?.name;
-    if (name !== undefined) this.#lan?.doubt(name);
+    if (name !== undefined) this.#lan?.probeNow(name);
   }
 
   /** Tells all agents that this server leads now. */
@@ -251,7 +251,7 @@ export class Members {
     try {
       await this.#lan.userEvent(userEventPrefix + name, payload, false);
     } catch (error) {
-      const message = errorList([`error broadcasting event to segment "": ${messageOf(error)}`]);
+      const message = formatMultiError([`error broadcasting event to segment "": ${messageOf(error)}`]);
       throw new AgentError("rejected", { message, cause: error });
     }
   }
@@ -297,7 +297,7 @@ export class Members {
 
   #alone(kind: PoolKind): Member {
     const { config } = this.#options;
-    return lonelyMember(nameInPool(config, kind), config.advertiseAddr, this.#ports[kind], this.#tags(kind));
+    return standaloneMember(nameInPool(config, kind), config.advertiseAddr, this.#ports[kind], this.#tags(kind));
   }
 
   #poolOptions(kind: PoolKind): GossipPoolOptions {

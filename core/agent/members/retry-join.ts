@@ -25,7 +25,7 @@ import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { Discoveries, type DiscoveriesOptions, discoveryTimeout } from "./discovery.ts";
+import { AddressDiscovery, type AddressDiscoveryOptions, discoveryTimeout } from "./discovery.ts";
 import { potentialVoters } from "./servers.ts";
 
 type PoolKind = "lan" | "wan";
@@ -56,7 +56,7 @@ export interface RetryJoinOptions {
   /** The same, but logs nothing. */
   readonly joinQuietly: (addresses: readonly string[]) => Promise<number>;
   /** Whether the pool shows those others whom this agent needs. */
-  readonly hasCompany: () => boolean;
+  readonly hasPeers: () => boolean;
   /** Whether to look for every address, even if other members are known. */
   readonly wantsAll: boolean;
   /** Called when all tries have failed. */
@@ -143,7 +143,7 @@ export class RetryJoin {
   }
 
   /** After an announced attempt. */
-  #mayRetry(problem: string): boolean {
+  #mayRetry(error: string): boolean {
     const { logger, pool, interval, retriesMax, onExhausted } = this.#options;
     const cluster = pool.toUpperCase();
     this.#tries++;
@@ -155,7 +155,7 @@ export class RetryJoin {
     logger.log("warn", "Join cluster failed, will retry", {
       cluster,
       retry_interval: `${interval / 1000}s`,
-      error: problem,
+      error,
     });
     return true;
   }
@@ -166,10 +166,10 @@ export class RetryJoin {
   }
 
   #monitor(): void {
-    const { hasCompany, interval, logger, pool } = this.#options;
+    const { hasPeers, interval, logger, pool } = this.#options;
     const period = Math.max(pauseMin, Math.min(interval, monitorInterval));
     this.#after(period, () => {
-      if (hasCompany()) return this.#monitor();
+      if (hasPeers()) return this.#monitor();
       logger.log("warn", "Lost contact with the servers; trying the join addresses again", { cluster: pool.toUpperCase() });
       void this.#rejoin(period);
     });
@@ -177,10 +177,10 @@ export class RetryJoin {
 
   /** The delay doubles up to `interval`, because all agents lose the servers at the same time. */
   async #rejoin(pause: Millis): Promise<void> {
-    const { addresses, hasCompany, interval, joinQuietly, logger, pool } = this.#options;
-    if (!hasCompany()) await joinQuietly(addresses).catch(() => 0);
+    const { addresses, hasPeers, interval, joinQuietly, logger, pool } = this.#options;
+    if (!hasPeers()) await joinQuietly(addresses).catch(() => 0);
     if (this.#stopped) return;
-    if (!hasCompany()) return this.#after(pause, () => void this.#rejoin(Math.max(pause, Math.min(2 * pause, interval))));
+    if (!hasPeers()) return this.#after(pause, () => void this.#rejoin(Math.max(pause, Math.min(2 * pause, interval))));
     logger.log("info", "Rejoined the cluster", { cluster: pool.toUpperCase() });
     this.#monitor();
   }
@@ -191,23 +191,23 @@ export class RetryJoin {
   }
 
   async #look(): Promise<void> {
-    const { addresses, hasCompany, joinQuietly } = this.#options;
+    const { addresses, hasPeers, joinQuietly } = this.#options;
     if (this.#isDone()) return this.#monitor();
     // A name may stand for this agent alone at first, and for others later.
-    const sought = hasCompany() ? this.#silent : addresses;
-    const answered = await mapConcurrently(sought, atOnceMax, (address) =>
+    const sought = hasPeers() ? this.#silent : addresses;
+    const joined = await mapConcurrently(sought, atOnceMax, (address) =>
       joinQuietly([address]).then(
         () => true,
         () => false,
       ),
     );
-    this.#silent = sought.filter((_, at) => answered[at] === false);
+    this.#silent = sought.filter((_, at) => joined[at] === false);
     this.#lookAgain();
   }
 
   #isDone(): boolean {
-    const { clock, hasCompany, wantsAll } = this.#options;
-    if (!hasCompany()) return false;
+    const { clock, hasPeers, wantsAll } = this.#options;
+    if (!hasPeers()) return false;
     return !wantsAll || this.#silent.length === 0 || clock.monotonic() - this.#startedAt >= silenceMax;
   }
 
@@ -222,7 +222,7 @@ function hasSeveralWays(entries: readonly string[]): boolean {
   return entries.length > 1 && entries.some(isDiscovery);
 }
 
-export interface JoinsOptions extends DiscoveriesOptions {
+export interface ConfiguredJoinsOptions extends AddressDiscoveryOptions {
   readonly config: AgentConfig;
   readonly cluster: Pick<RoleCluster, "join" | "joinQuietly" | "members" | "leader">;
   readonly onExhausted: () => void;
@@ -231,14 +231,14 @@ export interface JoinsOptions extends DiscoveriesOptions {
 }
 
 /** All that the configuration asks to join. */
-export class Joins {
-  readonly discoveries: Discoveries;
-  readonly #options: JoinsOptions;
+export class ConfiguredJoins {
+  readonly discoveries: AddressDiscovery;
+  readonly #options: ConfiguredJoinsOptions;
   readonly #joins: RetryJoin[] = [];
 
-  constructor(options: JoinsOptions) {
+  constructor(options: ConfiguredJoinsOptions) {
     this.#options = options;
-    this.discoveries = new Discoveries(options);
+    this.discoveries = new AddressDiscovery(options);
   }
 
   /** Rejects with `rejected` and Consul's text if no address of `start_join` answers. */
@@ -271,7 +271,7 @@ export class Joins {
       retriesMax: pool === "lan" ? config.retryMax : config.retryMaxWan,
       join: (known) => this.discoveries.join(known, pool, "join"),
       joinQuietly: (known) => this.discoveries.join(known, pool, "joinQuietly"),
-      hasCompany: () => hasCompany(pool, this.#options),
+      hasPeers: () => hasPeers(pool, this.#options),
       wantsAll: config.server,
       onJoined: pool === "lan" ? onJoined : () => {},
     });
@@ -284,7 +284,7 @@ export class Joins {
  * Whom an agent needs: a client needs a server; a server needs a leader, or as many servers as can
  * bootstrap a cluster; in the WAN pool, each other datacenter needs a live server.
  */
-function hasCompany(pool: PoolKind, { config, cluster }: Pick<JoinsOptions, "config" | "cluster">): boolean {
+function hasPeers(pool: PoolKind, { config, cluster }: Pick<ConfiguredJoinsOptions, "config" | "cluster">): boolean {
   const { datacenter, nodeName, server, bootstrapExpect } = config;
   const members = cluster.members(pool);
   if (pool === "wan") {

@@ -71,9 +71,9 @@ export function potentialVoters(members: readonly Member[], datacenter: string):
 
 /**
  * Says why these members must not be in the WAN pool, or returns undefined. See {@link
- * refuseInLan}.
+ * lanRejectReason}.
  */
-export function refuseInWan(members: readonly Member[]): string | undefined {
+export function wanRejectReason(members: readonly Member[]): string | undefined {
   const other = members.find((member) => serverOf(member, member.tags["dc"] ?? "") === undefined);
   return other === undefined ? undefined : `Member '${other.name}' is not a server`;
 }
@@ -109,7 +109,7 @@ export function isAgent(role: string | undefined): boolean {
  * Two other members with one ID are no reason. They are in one pool already, so one clone or one
  * forged message would make every later join fail.
  */
-export function refuseInLan(
+export function lanRejectReason(
   members: readonly Member[],
   self: { readonly name: string; readonly id: NodeId; readonly address: string; readonly datacenter: string },
 ): string | undefined {

@@ -9,7 +9,7 @@ import type { StringMap } from "../../types/json.ts";
 import { proconsulVersion } from "../../version.ts";
 
 /** The coordinate of an agent that has no pool to measure in. */
-export const origin: Coordinate = { vec: [0, 0, 0, 0, 0, 0, 0, 0], error: 1.5, adjustment: 0, height: 1e-5 };
+export const defaultCoordinate: Coordinate = { vec: [0, 0, 0, 0, 0, 0, 0, 0], error: 1.5, adjustment: 0, height: 1e-5 };
 
 export interface BoundPorts {
   readonly server: number;
@@ -60,7 +60,7 @@ export function clientTags(config: AgentConfig, nodeId: string): StringMap {
 /**
  * Describes this agent as a member if it does not gossip, because it is embedded without sockets.
  */
-export function lonelyMember(name: string, address: string, port: number, tags: StringMap): Member {
+export function standaloneMember(name: string, address: string, port: number, tags: StringMap): Member {
   return {
     name,
     address,

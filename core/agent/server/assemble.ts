@@ -1,8 +1,8 @@
 /** Builds a server's components in dependency order. server.ts starts and connects them. */
 import { pauseAwareClock } from "../../ports/clock.ts";
-import { withoutAcls } from "../../api/acl.ts";
+import { disabledAclApi } from "../../api/acl.ts";
 import type { RoleOptions } from "../role.ts";
-import { Archives, ArchiveFiles } from "../../archive/archive.ts";
+import { Archiver, ArchiveFiles } from "../../archive/archive.ts";
 import { RoutedArchives } from "../../archive/remote.ts";
 import { Catalog } from "../../catalog/catalog.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
@@ -10,13 +10,13 @@ import { rpcEndpoints } from "../../endpoints/endpoints.ts";
 import { Peers } from "../../peers/peers.ts";
 import { type Logger, uuid } from "../../ports/mod.ts";
 import { Bootstrap } from "../bootstrap/bootstrap.ts";
-import { payloadNamed } from "../events/payload.ts";
-import { roleAcl } from "../acl/acl.ts";
+import { requireEventName } from "../events/payload.ts";
+import { aclFromResolver } from "../acl/acl.ts";
 import { serverResolver } from "../acl/secondary-resolver.ts";
 import { AclStore } from "../acl/store.ts";
 import { Autopilot } from "../leader/autopilot.ts";
 import { HealthWatch } from "../leader/health.ts";
-import { Identities } from "../leader/identities.ts";
+import { NodeIdentityGuard } from "../leader/identities.ts";
 import { Leader } from "../leader/leader.ts";
 import { Sessions } from "../leader/sessions.ts";
 import { KeyringOperations } from "../members/keyring.ts";
@@ -80,7 +80,7 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
     streams,
     nodeId,
     datacenter,
-    life: uuid(crypto),
+    bootId: uuid(crypto),
   });
   const requests = new PeerRequests(peers);
 
@@ -91,7 +91,7 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
   const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, logBytes: () => raft.logBytes });
   const { logBytesMax } = budget;
   const raft: RaftNode = new RaftNode({ runtime, storage, config, nodeId, sockets, logger, peers, state, logBytesMax });
-  const identities = new Identities({ clock, nodeId, config, catalog, raft, members, peers });
+  const identities = new NodeIdentityGuard({ clock, nodeId, config, catalog, raft, members, peers });
   raft.protect(identities);
   const calls = new PeerCalls({ client: streams && network?.createRpcClient({ streams, clock }), nodeId, config, peers, raft });
   const bootstrap = new Bootstrap({
@@ -131,7 +131,7 @@ function createStores({ runtime, config, currentConfig, denials }: RoleOptions, 
   const fetch = (secret: string) =>
     fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
   const resolver = config.acl.isEnabled ? serverResolver({ clock, crypto, config, catalog, store, fetch }) : undefined;
-  const acl = resolver === undefined ? withoutAcls : roleAcl(resolver, denials);
+  const acl = resolver === undefined ? disabledAclApi : aclFromResolver(resolver, denials);
   const aclStore = resolver && new AclStore({ clock, crypto, config, catalog, store, resolver, acl });
   return { queryCache, sessions, store, resolver, acl, aclStore };
 }
@@ -141,10 +141,10 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
   const { runtime, config, currentConfig, nodeId } = options;
   const { clock, crypto, metrics, alarms } = runtime;
   const { catalog, state, raft, budget, members, identities, peers, requests, calls } = consensus;
-  const shared = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
-  const autopilot = new Autopilot({ ...shared, members, peers, requests });
-  const health = new HealthWatch({ ...shared, metrics, calls });
-  const archives = new Archives({ clock, crypto, logger, catalog, store, raft });
+  const commonOptions = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
+  const autopilot = new Autopilot({ ...commonOptions, members, peers, requests });
+  const health = new HealthWatch({ ...commonOptions, metrics, calls });
+  const archives = new Archiver({ clock, crypto, logger, catalog, store, raft });
   const initialRestore = new InitialRestore({
     runtime,
     files: options.storage.files,
@@ -200,7 +200,7 @@ function createApis(options: RoleOptions, logger: Logger, consensus: Consensus, 
     autopilot: autopilotOperations,
     keyring,
     raftStats: () => raftStatsOf(raft),
-    fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
+    fireEvent: (name, payload) => members.fireEvent(name, requireEventName(name, payload)),
   });
   return { cluster, autopilotOperations, keyring, snapshots, endpoints };
 }

@@ -17,9 +17,9 @@
  * Invariant: every answer was the catalog's state at some moment between question and answer.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { Answers, Query, QueryKind, QueryOf, Topic } from "../../catalog/model/queries.ts";
+import type { QueryResults, Query, QueryKind, QueryOf, Topic } from "../../catalog/model/queries.ts";
 import type { Subscription, Unwatch } from "../../catalog/tables/watch.ts";
-import { filteredIf, type Blocking, type ReadMeta, type Shared, type SharedRead } from "../../api/store.ts";
+import { withFilteredFlag, type BlockingOptions, type ReadMeta, type CachedResult, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import { shuttingDown } from "../../types/errors.ts";
@@ -39,7 +39,7 @@ const negativeMax = 256;
  */
 const wokenAtOnceMax = 128;
 /** The size of a rendering that does not report its own. */
-const unknownRenderingBytes = 1024;
+const defaultResponseBytes = 1024;
 
 export interface QueryCacheOptions {
   readonly catalog: Pick<Catalog, "evaluate" | "evaluateLong" | "isLong" | "watches">;
@@ -61,7 +61,7 @@ export interface QueryCacheOptions {
   readonly onQuery?: (query: QueryOf<QueryKind>, found: boolean) => void;
 }
 
-type Reader = Waiter<Entry, WaitOptions, Shared<object>>;
+type Reader = Waiter<Entry, WaitOptions, CachedResult<object>>;
 
 interface Entry {
   readonly request: SharedRead<QueryKind, object>;
@@ -70,10 +70,10 @@ interface Entry {
   /** True if there is an answer, and it is not an empty list. */
   found: boolean;
   isFiltered: boolean | undefined;
-  wakes: readonly Topic[];
+  watchTopics: readonly Topic[];
   unwatch: Unwatch | undefined;
   follower: Subscription | undefined;
-  shared: Shared<object> | undefined;
+  cached: CachedResult<object> | undefined;
 }
 
 export class QueryCache {
@@ -85,7 +85,7 @@ export class QueryCache {
   readonly #rendered = new LruCache<Entry>((entry) => this.#evict(entry));
   /** The negative ones among them, in the order of their creation. */
   readonly #negative = new LruCache<Entry>((entry) => this.#evict(entry));
-  readonly #waiters: Waiters<Entry, WaitOptions, Shared<object>>;
+  readonly #waiters: Waiters<Entry, WaitOptions, CachedResult<object>>;
   readonly #long: LongReads;
 
   constructor(options: QueryCacheOptions) {
@@ -120,12 +120,12 @@ export class QueryCache {
    * Returns the result of an earlier {@link read} with this key, if nothing it depends on has
    * changed.
    */
-  now<Rendered extends object>(key: string, blocks?: (query: Query) => boolean): Shared<Rendered> | undefined {
+  now<Rendered extends object>(key: string, blocks?: (query: Query) => boolean): CachedResult<Rendered> | undefined {
     const entry = this.#entries.get(key);
-    if (entry?.shared === undefined || entry.follower?.changed !== false || blocks?.(entry.request.query)) return undefined;
+    if (entry?.cached === undefined || entry.follower?.changed !== false || blocks?.(entry.request.query)) return undefined;
     this.#rendered.touch(entry);
     this.#options.onQuery?.(entry.request.query, entry.found);
-    return this.#withMeta(entry, entry.shared) as Shared<Rendered>;
+    return this.#withMeta(entry, entry.cached) as CachedResult<Rendered>;
   }
 
   /**
@@ -135,20 +135,20 @@ export class QueryCache {
    */
   read<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
-    blocking?: Blocking,
-  ): Promise<Shared<Rendered>> {
+    blocking?: BlockingOptions,
+  ): Promise<CachedResult<Rendered>> {
     // Not `async`, because that would add two promises to each of thousands of waiters.
     try {
       const any = request as unknown as SharedRead<QueryKind, object>;
       const minIndex = blocking?.minIndex ?? 0;
       if (minIndex > 0 && any.view !== undefined) this.#invalidateBelow(any, minIndex);
       if (this.#takesLong(any, minIndex))
-        return this.#readLong(any, this.#blockingWait(blocking ?? { minIndex, wait: 0 })) as Promise<Shared<Rendered>>;
-      const { entry, answer } = this.#current(any);
+        return this.#readLong(any, this.#blockingWait(blocking ?? { minIndex, wait: 0 })) as Promise<CachedResult<Rendered>>;
+      const { entry, result } = this.#current(any);
       this.#options.onQuery?.(request.query, entry.found);
       if (blocking === undefined || minIndex <= 0 || entry.index > minIndex)
-        return Promise.resolve(this.#shared(entry, answer) as Shared<Rendered>);
-      return this.#wait(entry, this.#blockingWait(blocking)) as Promise<Shared<Rendered>>;
+        return Promise.resolve(this.#cachedResult(entry, result) as CachedResult<Rendered>);
+      return this.#wait(entry, this.#blockingWait(blocking)) as Promise<CachedResult<Rendered>>;
     } catch (error) {
       return Promise.reject(error);
     }
@@ -180,18 +180,18 @@ export class QueryCache {
   #takesLong(request: SharedRead<QueryKind, object>, minIndex: LogIndex): boolean {
     if (request.renderLong === undefined) return false;
     const known = this.#entries.get(request.key);
-    const isReady = known?.shared !== undefined || (minIndex > 0 && known !== undefined && known.index <= minIndex);
+    const isReady = known?.cached !== undefined || (minIndex > 0 && known !== undefined && known.index <= minIndex);
     return !(isReady && known?.follower?.changed === false) && (request.view ?? this.#options.catalog).isLong(request.query);
   }
 
-  async #readLong(request: SharedRead<QueryKind, object>, blockingWait: WaitOptions): Promise<Shared<object>> {
+  async #readLong(request: SharedRead<QueryKind, object>, blockingWait: WaitOptions): Promise<CachedResult<object>> {
     const { clock, onQuery, meta } = this.#options;
     const { minIndex, deadline, cancel } = blockingWait;
     for (let first = true; ; first = false) {
       const made = await this.#long.make(request, cancel, minIndex <= 0 ? Number.NEGATIVE_INFINITY : deadline);
       if (first) onQuery?.(request.query, made.found);
       if (minIndex <= 0 || made.index > minIndex || clock.monotonic() >= deadline)
-        return { meta: filteredIf(made.meta.isFiltered, meta(made.index)), rendered: made.rendered };
+        return { meta: withFilteredFlag(made.meta.isFiltered, meta(made.index)), rendered: made.rendered };
       // If there is no entry, something has changed meanwhile that the waiter must see.
       const entry = this.#entries.get(request.key);
       if (entry !== undefined && entry.index <= minIndex) return this.#wait(entry, blockingWait);
@@ -221,26 +221,26 @@ export class QueryCache {
     this.#discard(entry);
     for (const waiter of waiters) {
       this.#waiters.free(waiter);
-      waiter.resolve(this.#readLong(entry.request, due ? { ...waiter.terms, minIndex: 0 } : waiter.terms));
+      waiter.resolve(this.#readLong(entry.request, due ? { ...waiter.options, minIndex: 0 } : waiter.options));
     }
     this.#dropIfUnused(entry);
   }
 
   /**
-   * Returns the entry for a request, brought up to date. `answer` is there if the entry had to be
+   * Returns the entry for a request, brought up to date. `result` is there if the entry had to be
    * evaluated.
    */
   #current(request: SharedRead<QueryKind, object>): {
     readonly entry: Entry;
-    readonly answer: { readonly value: unknown } | undefined;
+    readonly result: { readonly value: unknown } | undefined;
   } {
     const known = this.#entries.get(request.key);
     if (known !== undefined)
-      return { entry: known, answer: known.follower?.changed === false ? undefined : this.#evaluate(known) };
+      return { entry: known, result: known.follower?.changed === false ? undefined : this.#evaluate(known) };
     const entry = newEntry(request);
-    const answer = this.#evaluate(entry);
+    const result = this.#evaluate(entry);
     this.#entries.set(request.key, entry);
-    return { entry, answer };
+    return { entry, result };
   }
 
   /**
@@ -253,10 +253,10 @@ export class QueryCache {
       const { query, view } = entry.request;
       const evaluation = view?.evaluate<QueryKind>(query) ?? this.#options.catalog.evaluate<QueryKind>(query);
       entry.isFiltered = evaluation.isFiltered;
-      const { answer } = evaluation;
-      entry.found = Array.isArray(answer) ? answer.length > 0 : answer !== undefined;
+      const { result } = evaluation;
+      entry.found = Array.isArray(result) ? result.length > 0 : result !== undefined;
       this.#follow(entry, evaluation);
-      return { value: answer };
+      return { value: result };
     } catch (error) {
       this.#waiters.rejectAll(entry, error);
       this.#drop(entry);
@@ -265,16 +265,19 @@ export class QueryCache {
   }
 
   /** Sets the index of an entry, and follows the rows on which it depends. */
-  #follow(entry: Entry, { index, wakes, stales }: Pick<RenderedResult, "index" | "wakes" | "stales">): void {
+  #follow(
+    entry: Entry,
+    { index, watchTopics, invalidationTopics }: Pick<RenderedResult, "index" | "watchTopics" | "invalidationTopics">,
+  ): void {
     const { watches } = this.#options.catalog;
     entry.index = index;
-    if (entry.unwatch === undefined || !sameTopics(entry.wakes, wakes)) {
+    if (entry.unwatch === undefined || !sameTopics(entry.watchTopics, watchTopics)) {
       entry.unwatch?.();
-      entry.unwatch = watches.watch(wakes, (abandoned) => this.#onChange(entry, abandoned));
-      entry.wakes = wakes;
+      entry.unwatch = watches.watch(watchTopics, (abandoned) => this.#onChange(entry, abandoned));
+      entry.watchTopics = watchTopics;
     }
     entry.follower?.close();
-    entry.follower = watches.follow(stales.length === 0 ? wakes : [...wakes, ...stales]);
+    entry.follower = watches.follow(invalidationTopics.length === 0 ? watchTopics : [...watchTopics, ...invalidationTopics]);
   }
 
   #onChange(entry: Entry, abandoned: boolean): void {
@@ -284,15 +287,15 @@ export class QueryCache {
     }
     // This server may have reached the index of such a reader only now.
     if (entry.request.view !== undefined)
-      for (const { terms } of entry.waiters)
-        if (terms.minIndex > entry.index) this.#invalidateBelow(entry.request, terms.minIndex);
+      for (const { options } of entry.waiters)
+        if (options.minIndex > entry.index) this.#invalidateBelow(entry.request, options.minIndex);
     if (this.#takesLong(entry.request, 0)) {
       this.#handOver(entry, [...entry.waiters], abandoned);
       return;
     }
     try {
-      const answer = this.#evaluate(entry);
-      this.#answerWaiters(entry, answer, this.#waiters.wokenBy(entry, entry.index, abandoned));
+      const result = this.#evaluate(entry);
+      this.#respondToWaiters(entry, result, this.#waiters.wokenBy(entry, entry.index, abandoned));
     } catch (error) {
       // The query or its rendering fails. Only its own waiters get the error, and everybody else
       // goes on.
@@ -301,29 +304,29 @@ export class QueryCache {
     }
   }
 
-  #answerWaiters(entry: Entry, answer: { readonly value: unknown } | undefined, woken: readonly Reader[]): void {
+  #respondToWaiters(entry: Entry, result: { readonly value: unknown } | undefined, woken: readonly Reader[]): void {
     if (woken.length > 0) {
-      const shared = this.#shared(entry, answer);
+      const cached = this.#cachedResult(entry, result);
       for (const waiter of woken) this.#waiters.free(waiter);
-      this.#resolve(woken, shared);
+      this.#resolve(woken, cached);
     }
     this.#dropIfUnused(entry);
   }
 
-  #resolve(woken: readonly Reader[], shared: Shared<object>): void {
-    for (const { resolve } of woken.slice(0, wokenAtOnceMax)) resolve(shared);
-    if (woken.length > wokenAtOnceMax) runSoon(this.#options.clock, () => this.#resolve(woken.slice(wokenAtOnceMax), shared));
+  #resolve(woken: readonly Reader[], cached: CachedResult<object>): void {
+    for (const { resolve } of woken.slice(0, wokenAtOnceMax)) resolve(cached);
+    if (woken.length > wokenAtOnceMax) runSoon(this.#options.clock, () => this.#resolve(woken.slice(wokenAtOnceMax), cached));
   }
 
   /** Returns the rendering, and makes it if there is none. */
-  #shared(entry: Entry, answer: { readonly value: unknown } | undefined): Shared<object> {
+  #cachedResult(entry: Entry, result: { readonly value: unknown } | undefined): CachedResult<object> {
     this.#rendered.touch(entry);
-    if (entry.shared !== undefined) return this.#withMeta(entry, entry.shared);
-    const { value } = answer ?? this.#evaluate(entry);
-    const meta = filteredIf(entry.isFiltered, this.#options.meta(entry.index));
+    if (entry.cached !== undefined) return this.#withMeta(entry, entry.cached);
+    const { value } = result ?? this.#evaluate(entry);
+    const meta = withFilteredFlag(entry.isFiltered, this.#options.meta(entry.index));
     let rendered: object & { readonly bytes?: unknown };
     try {
-      rendered = entry.request.render(value as Answers[QueryKind] as never, meta);
+      rendered = entry.request.render(value as QueryResults[QueryKind] as never, meta);
     } catch (error) {
       this.#dropIfUnused(entry);
       throw error;
@@ -331,45 +334,45 @@ export class QueryCache {
     return this.#store(entry, { meta, rendered });
   }
 
-  #store(entry: Entry, shared: Shared<object & { readonly bytes?: unknown }>): Shared<object> {
-    const { rendered } = shared;
-    entry.shared = shared;
-    this.#rendered.set(entry, typeof rendered.bytes === "number" ? rendered.bytes : unknownRenderingBytes);
+  #store(entry: Entry, cached: CachedResult<object & { readonly bytes?: unknown }>): CachedResult<object> {
+    const { rendered } = cached;
+    entry.cached = cached;
+    this.#rendered.set(entry, typeof rendered.bytes === "number" ? rendered.bytes : defaultResponseBytes);
     if (entry.request.isNegative?.(rendered)) this.#negative.set(entry);
     this.#negative.evictWhile(() => this.#negative.size > negativeMax);
     const isFull = () => this.#rendered.size > this.#renderedMax || this.#rendered.bytes > this.#renderedBytesMax;
     this.#rendered.evictWhile(isFull, (other) => other === entry);
-    return shared;
+    return cached;
   }
 
   /**
    * Adds the metadata. Returns the same object while the metadata are the same, which is always so
    * on a leader.
    */
-  #withMeta(entry: Entry, shared: Shared<object>): Shared<object> {
+  #withMeta(entry: Entry, cached: CachedResult<object>): CachedResult<object> {
     const meta = this.#options.meta(entry.index);
-    if (meta.knownLeader === shared.meta.knownLeader && meta.lastContact === shared.meta.lastContact) return shared;
-    return { meta: filteredIf(entry.isFiltered, meta), rendered: shared.rendered };
+    if (meta.knownLeader === cached.meta.knownLeader && meta.lastContact === cached.meta.lastContact) return cached;
+    return { meta: withFilteredFlag(entry.isFiltered, meta), rendered: cached.rendered };
   }
 
-  #blockingWait({ minIndex, wait, cancel }: Blocking): WaitOptions {
+  #blockingWait({ minIndex, wait, cancel }: BlockingOptions): WaitOptions {
     const { clock, random, limits } = this.#options;
-    const asked = wait > 0 ? Math.min(wait, limits.maxWait) : limits.defaultWait;
-    return { minIndex, deadline: clock.monotonic() + withJitter(random, asked), cancel };
+    const requestedWait = wait > 0 ? Math.min(wait, limits.maxWait) : limits.defaultWait;
+    return { minIndex, deadline: clock.monotonic() + withJitter(random, requestedWait), cancel };
   }
 
-  #wait(entry: Entry, blockingWait: WaitOptions): Promise<Shared<object>> {
-    const refusal = this.#waiters.refusal(blockingWait.cancel);
-    if (refusal === undefined) return this.#waiters.add(entry, blockingWait);
+  #wait(entry: Entry, blockingWait: WaitOptions): Promise<CachedResult<object>> {
+    const rejection = this.#waiters.rejectReason(blockingWait.cancel);
+    if (rejection === undefined) return this.#waiters.add(entry, blockingWait);
     this.#dropIfUnused(entry);
-    return Promise.reject(refusal);
+    return Promise.reject(rejection);
   }
 
   #onDue(entry: Entry, now: Millis): void {
     const due = [...entry.waiters].filter((waiter) => waiter.deadline <= now);
     try {
       if (this.#takesLong(entry.request, 0)) this.#handOver(entry, due, true);
-      else this.#answerWaiters(entry, entry.follower?.changed === false ? undefined : this.#evaluate(entry), due);
+      else this.#respondToWaiters(entry, entry.follower?.changed === false ? undefined : this.#evaluate(entry), due);
     } catch (error) {
       this.#waiters.rejectAll(entry, error);
       this.#drop(entry);
@@ -382,14 +385,14 @@ export class QueryCache {
   }
 
   #discard(entry: Entry): void {
-    if (entry.shared === undefined) return;
-    entry.shared = undefined;
+    if (entry.cached === undefined) return;
+    entry.cached = undefined;
     this.#rendered.delete(entry);
     this.#negative.delete(entry);
   }
 
   #dropIfUnused(entry: Entry): void {
-    if (entry.waiters.size === 0 && entry.shared === undefined) this.#drop(entry);
+    if (entry.waiters.size === 0 && entry.cached === undefined) this.#drop(entry);
   }
 
   #drop(entry: Entry): void {
@@ -409,10 +412,10 @@ function newEntry(request: SharedRead<QueryKind, object>): Entry {
     index: 0,
     found: false,
     isFiltered: undefined,
-    wakes: [],
+    watchTopics: [],
     unwatch: undefined,
     follower: undefined,
-    shared: undefined,
+    cached: undefined,
   };
 }
 

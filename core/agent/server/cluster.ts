@@ -9,7 +9,7 @@ import { raftServersCall, removeServerCall, transferLeaderCall } from "../../end
 import type { LogIndex, NodeId } from "../../types/ids.ts";
 import type { Autopilot } from "../leader/autopilot.ts";
 import type { HealthWatch } from "../leader/health.ts";
-import type { Identities } from "../leader/identities.ts";
+import type { NodeIdentityGuard } from "../leader/identities.ts";
 import { gossipApi, type Members } from "../members/members.ts";
 import type { Datacenters } from "./datacenters.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
@@ -19,7 +19,7 @@ import type { ServerStore } from "./store.ts";
 export interface ClusterOptions {
   readonly nodeId: NodeId;
   readonly members: Members;
-  readonly identities: Pick<Identities, "servers">;
+  readonly identities: Pick<NodeIdentityGuard, "servers">;
   readonly datacenters: Datacenters;
   readonly raft: Pick<RaftNode, "leader" | "isLeader" | "servers" | "handOver" | "transferLeadership">;
   readonly store: Pick<ServerStore, "fresh">;

@@ -18,10 +18,10 @@ import type { Encodable } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { DatacenterMap, Member } from "../../api/cluster.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
-import type { KeyringAnswer, KeyringRequest } from "../../api/keyring.ts";
-import { decodeKeyringAnswers, encodeKeyringRequest } from "../../endpoints/keyring.ts";
+import type { KeyringResponse, KeyringRequest } from "../../api/keyring.ts";
+import { decodeKeyringResponses, encodeKeyringRequest } from "../../endpoints/keyring.ts";
 import type { Clock, Logger, Random } from "../../ports/mod.ts";
-import { readToPass } from "../../rpc/codec.ts";
+import { readRawBody } from "../../rpc/codec.ts";
 import { decodeQueryOptions } from "../../endpoints/wire/query-options.ts";
 import { distance } from "../../serf/coordinates.ts";
 import type { MemberEventKind } from "../../serf/members.ts";
@@ -30,7 +30,7 @@ import type { Cancel } from "../../types/cancel.ts";
 import { type AgentError, noPathToDatacenter, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { ClientServers, ClientServersOptions } from "../client/servers.ts";
-import { type ClientStore, timeoutAfter } from "../client/store.ts";
+import { type ClientStore, blockingCallTimeout } from "../client/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
 import { serverOf } from "../members/servers.ts";
 
@@ -104,16 +104,16 @@ export class Datacenters {
     const { defaultQueryTime, maxQueryTime } = this.#options.currentConfig();
     const blocks = minIndex === 0 ? 0 : wait === 0 ? defaultQueryTime : Math.min(wait, maxQueryTime);
     const isRead = args.has("AllowStale") && !notRepeatable.has(method);
-    const timeout = timeoutAfter(blocks);
-    return this.#servers(datacenter).calls.receive({ method, args: args.map, isRead, timeout, cancel }, readToPass);
+    const timeout = blockingCallTimeout(blocks);
+    return this.#servers(datacenter).calls.receive({ method, args: args.map, isRead, timeout, cancel }, readRawBody);
   }
 
   /** Lists or changes the keys of another datacenter's LAN pool. Rejects like {@link forward}. */
-  async keyring(datacenter: string, request: KeyringRequest): Promise<readonly KeyringAnswer[]> {
+  async keyring(datacenter: string, request: KeyringRequest): Promise<readonly KeyringResponse[]> {
     const args = encodeKeyringRequest(request, datacenter);
     const isRead = request.operation === "list";
-    const call = { method: "Internal.KeyringOperation", args, isRead, timeout: timeoutAfter(0) };
-    return decodeKeyringAnswers(await this.#servers(datacenter).calls.call(call, (reply) => reply));
+    const call = { method: "Internal.KeyringOperation", args, isRead, timeout: blockingCallTimeout(0) };
+    return decodeKeyringResponses(await this.#servers(datacenter).calls.call(call, (reply) => reply));
   }
 
   /** Returns the names of all datacenters in the WAN pool, including this one, sorted. */
@@ -233,7 +233,7 @@ export class Datacenters {
         this.#others.delete(datacenter);
         void servers?.stop(noPathToDatacenter());
       },
-      refusal: () =>
+      rejectReason: () =>
         this.#others.get(datacenter) !== servers ? noPathToDatacenter() : servers?.offline ? unreachable() : undefined,
     });
     if (servers !== undefined) this.#others.set(datacenter, servers);

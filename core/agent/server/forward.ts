@@ -17,7 +17,7 @@
  */
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Timer } from "../../ports/mod.ts";
-import { late } from "../../time/late-cancel.ts";
+import { delayedCancel } from "../../time/delayed-cancel.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
 import { AgentError, leadershipLost, noLeader, shuttingDown } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
@@ -28,9 +28,9 @@ const heldMax = 10_000;
 /** The delay between attempts to reach a leader that is known. */
 const againAfter: Millis = 50;
 /** The prefix for errors from another server (Consul 1.8). */
-export const forwardedPrefix = "rpc error making call: ";
+export const forwardedErrorPrefix = "rpc error making call: ";
 
-/** How a waiting request ends when its client is gone: at once, or soon (late-cancel.ts). */
+/** How a waiting request ends when its client is gone: at once, or soon (delayed-cancel.ts). */
 export interface CancelMode {
   readonly cancel: Cancel | undefined;
   readonly at: "once" | "soon";
@@ -93,7 +93,7 @@ export class LeaderForwarder {
       }
       if (deadline === undefined) {
         deadline = clock.monotonic() + currentConfig().rpcHoldTimeout;
-        cancel = request.ends?.at === "soon" ? late(clock, request.ends.cancel) : request.ends?.cancel;
+        cancel = request.ends?.at === "soon" ? delayedCancel(clock, request.ends.cancel) : request.ends?.cancel;
       }
       // A single server that cannot write has no election to wait for.
       if (clock.monotonic() >= deadline || (raft.writeFailure !== undefined && raft.isSoleVoter())) throw this.#noLeader();
@@ -103,7 +103,7 @@ export class LeaderForwarder {
   }
 
   /** Asks with `send`, which must settle some day. `repeatable` means that it is idempotent. */
-  ask<Answer>(leader: NodeId, repeatable: boolean, send: () => Promise<Answer>): Promise<Answer> {
+  sendToLeader<Result>(leader: NodeId, repeatable: boolean, send: () => Promise<Result>): Promise<Result> {
     if (this.#options.raft.leader() !== leader) return Promise.reject(noLeader());
     return new Promise((resolve, reject) => {
       const fail = (error: unknown): void => {
@@ -112,9 +112,9 @@ export class LeaderForwarder {
       };
       const pending: Pending = { leader, repeatable, fail, timer: undefined };
       this.#pending.add(pending);
-      send().then((answer) => {
+      send().then((response) => {
         this.#close(pending);
-        resolve(answer);
+        resolve(response);
       }, fail);
     });
   }
@@ -208,6 +208,6 @@ export function mayTryAgain(
 
 function forwarded(error: unknown): unknown {
   return error instanceof AgentError
-    ? new AgentError(error.code, { message: forwardedPrefix + error.message, cause: error })
+    ? new AgentError(error.code, { message: forwardedErrorPrefix + error.message, cause: error })
     : error;
 }

@@ -11,13 +11,13 @@
  * server. Tags do not survive a restart, but an unfinished restore in the log does, and has the
  * same effect.
  */
-import type { Archives } from "../../archive/archive.ts";
-import { archiveIn, checkRows, requireRestorable, verifyArchive } from "../../archive/verify.ts";
+import type { Archiver } from "../../archive/archive.ts";
+import { openArchive, checkRows, requireRestorable, verifyArchive } from "../../archive/verify.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { preparedSnapshot } from "../../config/migration.ts";
+import { migrationSnapshotPath } from "../../config/migration.ts";
 import type { Compression } from "../../ports/compression.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
 import { type Bytes, toHex } from "../../types/bytes.ts";
@@ -43,7 +43,7 @@ export interface InitialRestoreOptions {
   readonly catalog: Pick<Catalog, "isNew" | "restoringId">;
   readonly members: Pick<Members, "members">;
   readonly raft: Pick<RaftNode, "readIndex" | "whenApplied" | "transferLeadership">;
-  readonly archives: Pick<Archives, "restore">;
+  readonly archives: Pick<Archiver, "restore">;
 }
 
 export class InitialRestore {
@@ -72,7 +72,7 @@ export class InitialRestore {
    */
   async prepare(): Promise<StringMap> {
     const { config, runtime, files, logger } = this.#options;
-    const prepared = `${config.dataDir}/${preparedSnapshot}`;
+    const prepared = `${config.dataDir}/${migrationSnapshotPath}`;
     // That file was compared with Consul's log, so it takes precedence over the flag. The command
     // has also asked for -partial if that is needed.
     if (config.dataDir !== undefined && (await runtime.host?.stat(prepared).catch(() => undefined)) !== undefined)
@@ -87,7 +87,7 @@ export class InitialRestore {
     try {
       const file = await this.#read();
       if (isFirst) {
-        const archive = archiveIn(file.content, file.compression);
+        const archive = openArchive(file.content, file.compression);
         const verified = await verifyArchive(runtime.crypto, archive);
         requireRestorable(verified, this.#isPartial, "-restore-partial");
         await checkRows(runtime.crypto, archive, verified);
@@ -119,7 +119,7 @@ export class InitialRestore {
     } else if (this.#file !== "") {
       const { content, compression } = await this.#read();
       // This server may lose its leadership meanwhile, and its successor may finish first.
-      await archives.restore(archiveIn(content, compression), { partial: this.#isPartial, onlyIfNew: true });
+      await archives.restore(openArchive(content, compression), { partial: this.#isPartial, onlyIfNew: true });
     } else if (holders.length > 0 || catalog.restoringId !== undefined) {
       const holder = holders.find(({ status }) => status === "alive");
       if (holder !== undefined) await raft.transferLeadership(holder.tags["id"]);

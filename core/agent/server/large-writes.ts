@@ -10,7 +10,7 @@
  */
 import type { Clock, Timer } from "../../ports/mod.ts";
 import { entryPiece } from "../../raft/messages.ts";
-import { Assembler, commandBytesMax, cut, wholeBytesMax } from "../../raft/pieces.ts";
+import { Assembler, commandBytesMax, splitIntoPieces, unsplitBytesMax } from "../../raft/pieces.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError, badRequest, noLeader } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
@@ -30,25 +30,25 @@ const more = { kind: "more" };
 
 /** The follower's side. */
 export class WriteSender {
-  readonly #requests: Pick<PeerRequests, "ask">;
+  readonly #requests: Pick<PeerRequests, "send">;
   #idLast = 0;
 
-  constructor(requests: Pick<PeerRequests, "ask">) {
+  constructor(requests: Pick<PeerRequests, "send">) {
     this.#requests = requests;
   }
 
   /** Sends a command of any size. Resolves with the same answer as the request `write`. */
   async send(leader: NodeId, command: Bytes, timeout: Millis): Promise<unknown> {
-    if (command.length <= wholeBytesMax) return this.#requests.ask(leader, { kind: "write", command }, timeout);
+    if (command.length <= unsplitBytesMax) return this.#requests.send(leader, { kind: "write", command }, timeout);
     if (command.length > commandBytesMax)
       throw new AgentError("too-large", {
         message: `A command of ${command.length} bytes exceeds the limit of ${commandBytesMax}`,
       });
     const id = ++this.#idLast;
-    let answer: unknown;
-    for (const [number, piece] of cut(command).entries())
-      answer = await this.#requests.ask(leader, { kind: "writePiece", id, number, piece }, timeout);
-    return answer;
+    let response: unknown;
+    for (const [number, piece] of splitIntoPieces(command).entries())
+      response = await this.#requests.send(leader, { kind: "writePiece", id, number, piece }, timeout);
+    return response;
   }
 }
 

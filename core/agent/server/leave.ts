@@ -13,7 +13,7 @@ import type { RaftServer } from "../../raft/messages.ts";
 import type { NodeId } from "../../types/ids.ts";
 import { serversAmong } from "../members/servers.ts";
 
-export interface LeaveView {
+export interface LeaveInput {
   readonly self: NodeId;
   /** The current configuration. */
   readonly servers: readonly RaftServer[];
@@ -27,13 +27,13 @@ export interface LeaveView {
 }
 
 /** Returns the reason why this server must not leave, and what to do. Undefined if it may leave. */
-export function leaveFault(view: LeaveView): string | undefined {
+export function leaveRejectReason(view: LeaveInput): string | undefined {
   const reason = lossOf(view);
   if (reason === undefined) return undefined;
   return `Not leaving: ${reason}. Stop the agent instead of leaving, so that it rejoins when it restarts; or leave with -force (?force), and lose its data`;
 }
 
-function lossOf({ self, servers, members, datacenter, connected }: LeaveView): string | undefined {
+function lossOf({ self, servers, members, datacenter, connected }: LeaveInput): string | undefined {
   if (!servers.some(({ id, voter }) => voter && id === self)) return undefined;
   const others = servers.filter(({ id, voter }) => voter && id !== self);
   const alive = new Set(serversAmong(members, datacenter).flatMap((server) => (server.alive ? [server.id] : [])));
@@ -42,7 +42,7 @@ function lossOf({ self, servers, members, datacenter, connected }: LeaveView): s
     if (left >= majority(others.length)) return undefined;
     return `of the ${others.length} other voters, ${left} ${left === 1 ? "is" : "are"} alive, which is not a quorum`;
   }
-  const company = members.filter(({ status, tags }) => status === "alive" && tags["id"] !== self).length;
-  if (company === 0) return undefined;
-  return `this is the only voter, and ${company} other ${company === 1 ? "member depends" : "members depend"} on it`;
+  const peerCount = members.filter(({ status, tags }) => status === "alive" && tags["id"] !== self).length;
+  if (peerCount === 0) return undefined;
+  return `this is the only voter, and ${peerCount} other ${peerCount === 1 ? "member depends" : "members depend"} on it`;
 }

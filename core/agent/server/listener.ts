@@ -8,12 +8,12 @@
  */
 import { permissionsTo } from "../../acl/operations.ts";
 import type { AclApi } from "../../api/acl.ts";
-import { demandAll } from "../../api/admit.ts";
+import { requirePermissions } from "../../api/admit.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import { snapshotServer } from "../../archive/stream.ts";
 import { type AgentConfig, connectionsMax } from "../../config/config.ts";
-import { forwarding } from "../../endpoints/dispatch/remote-datacenter.ts";
+import { withDatacenterForwarding } from "../../endpoints/dispatch/remote-datacenter.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { ServerProtocol } from "../../plugin/server.ts";
 import type { ByteStream, Logger, Runtime } from "../../ports/mod.ts";
@@ -64,7 +64,7 @@ export function createListener(options: ListenerOptions): RpcServer {
     async admit({ datacenter: of, token, isRestore }) {
       const isHere = of === "" || of === datacenter;
       // A file for another datacenter passes through this server's memory, too.
-      if (isRestore || isHere) await demandAll(options.acl, token, permissionsTo.archive);
+      if (isRestore || isHere) await requirePermissions(options.acl, token, permissionsTo.archive);
       return isHere ? token : tokenForRemote(options.acl, token);
     },
   });
@@ -80,7 +80,7 @@ export function createListener(options: ListenerOptions): RpcServer {
     metrics,
     at: { host: config.bindAddr, port: config.ports.server },
     handlers: new Map([
-      ...forwarding(handlers, {
+      ...withDatacenterForwarding(handlers, {
         datacenter,
         forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
       }),

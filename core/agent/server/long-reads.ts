@@ -13,14 +13,14 @@
  * request for the current state does not wait for that pause.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import { answerOf, type LongEvaluation, type QueryKind } from "../../catalog/model/queries.ts";
+import { resultFromItems, type LongEvaluation, type QueryKind } from "../../catalog/model/queries.ts";
 import type { Subscription } from "../../catalog/tables/watch.ts";
-import { filteredIf, type ReadMeta, type SharedRead } from "../../api/store.ts";
+import { withFilteredFlag, type ReadMeta, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
 import { AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { late } from "../../time/late-cancel.ts";
+import { delayedCancel } from "../../time/delayed-cancel.ts";
 import { inTurns, Turns } from "../../time/turns.ts";
 import type { Steps } from "../../types/steps.ts";
 import { turnMax } from "../../types/work-limits.ts";
@@ -33,7 +33,7 @@ const jobsMax = { reads: 1024, watches: 200_000 } as const;
 /** The delay after an answer for watchers is this many times the duration of its job. */
 const pauseShare = 1;
 /** How many requests are answered in one go. */
-const answeredAtOnceMax = 128;
+const responsesPerBatchMax = 128;
 
 export interface LongReadsOptions {
   readonly catalog: Pick<Catalog, "evaluate" | "evaluateLong" | "watches">;
@@ -48,15 +48,15 @@ export interface RenderedResult {
   readonly found: boolean;
   readonly meta: ReadMeta;
   readonly rendered: object;
-  readonly wakes: LongEvaluation["wakes"];
-  readonly stales: LongEvaluation["stales"];
+  readonly watchTopics: LongEvaluation["watchTopics"];
+  readonly invalidationTopics: LongEvaluation["invalidationTopics"];
   /** True if no change since then would wake a watcher. */
   readonly current: boolean;
   /** True if it is also true that nothing else in the answer has changed. */
   readonly fresh: boolean;
 }
 
-interface Asker {
+interface Waiter {
   readonly resolve: (made: RenderedResult) => void;
   readonly reject: (error: unknown) => void;
   readonly cancel: Cancel | undefined;
@@ -66,7 +66,7 @@ interface Job {
   readonly request: SharedRead<QueryKind, object>;
   /** The kind of its first reader. */
   readonly kind: keyof typeof jobsMax;
-  readonly askers: Asker[];
+  readonly waiters: Waiter[];
   /** The job begins by this time at the latest, even during a pause. */
   latest: Millis;
   /** Follows the changes since the job began. */
@@ -104,11 +104,11 @@ export class LongReads {
             message: `Too many large queries: ${jobsMax[kind]} are already in progress`,
           });
         this.#counts[kind]++;
-        job = { request, kind, askers: [], latest: Number.POSITIVE_INFINITY, follower: undefined };
+        job = { request, kind, waiters: [], latest: Number.POSITIVE_INFINITY, follower: undefined };
         this.#jobs.set(request.key, job);
         this.#waiting.push(job);
       }
-      job.askers.push({ resolve, reject, cancel: late(this.#options.clock, cancel) });
+      job.waiters.push({ resolve, reject, cancel: delayedCancel(this.#options.clock, cancel) });
       if (latest >= job.latest) return;
       job.latest = latest;
       if (!this.#working) void this.#work();
@@ -135,7 +135,7 @@ export class LongReads {
       try {
         const made = await this.#make(job);
         this.#end(job);
-        this.#answer(job.askers, made);
+        this.#respond(job.waiters, made);
       } catch (error) {
         this.#fail(job, error);
       }
@@ -165,12 +165,12 @@ export class LongReads {
   async #make(job: Job): Promise<RenderedResult> {
     const { catalog, clock } = this.#options;
     const { request } = job;
-    this.#requireAsker(job);
+    this.#requireWaiter(job);
     const long = (request.view ?? catalog).evaluateLong(request.query);
     if (long === undefined) return this.#makeShort(request);
-    const { wakes, stales } = long;
-    const woken = catalog.watches.follow(wakes);
-    job.follower = catalog.watches.follow([...wakes, ...stales]);
+    const { watchTopics, invalidationTopics } = long;
+    const woken = catalog.watches.follow(watchTopics);
+    job.follower = catalog.watches.follow([...watchTopics, ...invalidationTopics]);
     try {
       let index: LogIndex = 0;
       let found = false;
@@ -185,10 +185,10 @@ export class LongReads {
           yield next.value;
         }
       })();
-      const meta = (): ReadMeta => filteredIf(long.isFiltered?.(), this.#options.meta(index));
-      const rendered = await inTurns(clock, rendering(request, items, meta), () => this.#requireAsker(job));
+      const meta = (): ReadMeta => withFilteredFlag(long.isFiltered?.(), this.#options.meta(index));
+      const rendered = await inTurns(clock, renderInSteps(request, items, meta), () => this.#requireWaiter(job));
       const state = { current: !woken.changed, fresh: !job.follower.changed };
-      return this.#made(request, { index, found, meta: meta(), rendered, wakes, stales, ...state });
+      return this.#made(request, { index, found, meta: meta(), rendered, watchTopics, invalidationTopics, ...state });
     } finally {
       long.release();
       woken.close();
@@ -198,12 +198,12 @@ export class LongReads {
   /** Makes an answer that was long when it was requested, and has become short. */
   #makeShort(request: SharedRead<QueryKind, object>): RenderedResult {
     const { query, view } = request;
-    const { index, answer, wakes, stales, isFiltered } =
+    const { index, result, watchTopics, invalidationTopics, isFiltered } =
       view?.evaluate<QueryKind>(query) ?? this.#options.catalog.evaluate<QueryKind>(query);
-    const meta = filteredIf(isFiltered, this.#options.meta(index));
-    const rendered = request.render(answer as never, meta);
-    const found = Array.isArray(answer) && answer.length > 0;
-    return this.#made(request, { index, found, meta, rendered, wakes, stales, current: true, fresh: true });
+    const meta = withFilteredFlag(isFiltered, this.#options.meta(index));
+    const rendered = request.render(result as never, meta);
+    const found = Array.isArray(result) && result.length > 0;
+    return this.#made(request, { index, found, meta, rendered, watchTopics, invalidationTopics, current: true, fresh: true });
   }
 
   /** Passes the answer on at once. After an `await` it might be out of date. */
@@ -213,20 +213,20 @@ export class LongReads {
   }
 
   /** Throws if nobody waits for the answer any more. */
-  #requireAsker(job: Job): void {
+  #requireWaiter(job: Job): void {
     if (this.#stopped) throw shuttingDown();
-    if (job.askers.every(({ cancel }) => cancel?.aborted === true)) throw cancelledError();
+    if (job.waiters.every(({ cancel }) => cancel?.aborted === true)) throw cancelledError();
   }
 
-  #answer(askers: readonly Asker[], made: RenderedResult): void {
-    for (const { resolve } of askers.slice(0, answeredAtOnceMax)) resolve(made);
-    if (askers.length > answeredAtOnceMax)
-      runSoon(this.#options.clock, () => this.#answer(askers.slice(answeredAtOnceMax), made));
+  #respond(waiters: readonly Waiter[], made: RenderedResult): void {
+    for (const { resolve } of waiters.slice(0, responsesPerBatchMax)) resolve(made);
+    if (waiters.length > responsesPerBatchMax)
+      runSoon(this.#options.clock, () => this.#respond(waiters.slice(responsesPerBatchMax), made));
   }
 
   #fail(job: Job, error: unknown): void {
     this.#end(job);
-    for (const { reject } of job.askers) reject(error);
+    for (const { reject } of job.waiters) reject(error);
   }
 
   #end(job: Job): void {
@@ -237,10 +237,10 @@ export class LongReads {
 }
 
 /** An answer without items is rendered as a short one, so it does not reveal that it hides many. */
-function* rendering(request: Job["request"], items: Generator<unknown, void>, meta: () => ReadMeta): Steps<object> {
+function* renderInSteps(request: Job["request"], items: Generator<unknown, void>, meta: () => ReadMeta): Steps<object> {
   let first = items.next();
   for (; first.done !== true && first.value === undefined; first = items.next()) yield;
-  if (first.done === true) return request.render(answerOf(request.query.kind, []), meta());
+  if (first.done === true) return request.render(resultFromItems(request.query.kind, []), meta());
   const all = (function* () {
     yield first.value;
     yield* items;

@@ -101,9 +101,9 @@ export class PeerRequests {
   }
 
   /** Rejects as `Peers.request` does, and with `rejected` for an answer that cannot be read. */
-  async ask(to: NodeId, request: ServerRequest, timeout: Millis): Promise<unknown> {
-    const answer = tryDecode(await this.#peers.request(to, encodeRequest(request), timeout));
-    if (answer === undefined) throw rejected("failed to decode the server's response");
-    return answer.value;
+  async send(to: NodeId, request: ServerRequest, timeout: Millis): Promise<unknown> {
+    const response = tryDecode(await this.#peers.request(to, encodeRequest(request), timeout));
+    if (response === undefined) throw rejected("failed to decode the server's response");
+    return response.value;
   }
 }

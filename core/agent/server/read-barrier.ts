@@ -27,7 +27,7 @@ export interface ReadBarrierOptions {
   /** True while the leader must not vouch for its catalog (initial-restore.ts). */
   readonly isNew: () => boolean;
   readonly forwarder: LeaderForwarder;
-  readonly requests: Pick<PeerRequests, "ask">;
+  readonly requests: Pick<PeerRequests, "send">;
   readonly metrics: Pick<StoreMetrics, "consistentRead">;
 }
 
@@ -46,14 +46,14 @@ export class ReadBarrier {
   }
 
   /** Returns true if the catalog may answer now. */
-  mayAnswerNow(consistency: Consistency): boolean {
+  mayReadNow(consistency: Consistency): boolean {
     const { raft, isNew } = this.#options;
     if (!this.#caughtUp && isNew()) return false;
     switch (consistency) {
       case "stale":
         // The log then says what was committed, up to about a second before the last stop.
         this.#caughtUp ||= raft.writeFailure !== undefined && raft.appliedIndex > 0 && hasApplied(raft);
-        return this.#caughtUp || this.mayAnswerNow("default");
+        return this.#caughtUp || this.mayReadNow("default");
       case "default":
         return raft.leaseValid() && hasApplied(raft);
       case "consistent":
@@ -64,7 +64,7 @@ export class ReadBarrier {
   /** Resolves when the catalog may answer with this consistency. Rejects with `no-leader`. */
   async reach(consistency: Consistency, ends?: CancelMode): Promise<void> {
     const { clock, raft, forwarder, requests, metrics } = this.#options;
-    if (this.mayAnswerNow(consistency)) {
+    if (this.mayReadNow(consistency)) {
       this.#caughtUp = true;
       if (consistency === "consistent") metrics.consistentRead.observe(0);
       return;
@@ -79,8 +79,8 @@ export class ReadBarrier {
     await forwarder.forward({
       here: async () => raft.whenApplied(await this.readIndex(consistent), readTimeout),
       there: async (leader) => {
-        const index = await round.ask(() =>
-          forwarder.ask(leader, true, () => requests.ask(leader, { kind: "readIndex", consistent }, readTimeout)),
+        const index = await round.send(() =>
+          forwarder.sendToLeader(leader, true, () => requests.send(leader, { kind: "readIndex", consistent }, readTimeout)),
         );
         await raft.whenApplied(checkedInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);
       },
@@ -122,19 +122,19 @@ class RequestBatcher {
   #current: Promise<unknown> | undefined;
   #next: Promise<unknown> | undefined;
 
-  ask(question: () => Promise<unknown>): Promise<unknown> {
-    if (this.#current === undefined) return this.#start(question);
+  send(request: () => Promise<unknown>): Promise<unknown> {
+    if (this.#current === undefined) return this.#start(request);
     this.#next ??= this.#current
       .catch(() => undefined) // reported to those who asked it
       .then(() => {
         this.#next = undefined;
-        return this.#start(question);
+        return this.#start(request);
       });
     return this.#next;
   }
 
-  #start(question: () => Promise<unknown>): Promise<unknown> {
-    const current = question().finally(() => {
+  #start(request: () => Promise<unknown>): Promise<unknown> {
+    const current = request().finally(() => {
       if (this.#current === current) this.#current = undefined;
     });
     this.#current = current;

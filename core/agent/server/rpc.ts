@@ -5,7 +5,7 @@ import type { ReadOptions, StoreApi } from "../../api/store.ts";
 import { Fields } from "../../codec/fields.ts";
 import { decode, encode } from "../../codec/msgpack.ts";
 import { argsOf, type Call, type ListCall, readCall } from "../../endpoints/dispatch/method.ts";
-import { checked } from "../../endpoints/dispatch/needs.ts";
+import { withAclCheck } from "../../endpoints/dispatch/needs.ts";
 import type { Rpc } from "../../plugin/rpc.ts";
 import type { RpcMethod } from "../../plugin/server.ts";
 import type { RpcHandler } from "../../rpc/server.ts";
@@ -42,7 +42,7 @@ export class ServerRpc implements Rpc {
   register({ name, needs, handle }: RpcMethod): void {
     if (this.handlers.has(name))
       throw new AgentError("config-invalid", { message: `A plugin adds the RPC method ${name}, which exists. Rename it` });
-    this.handlers.set(name, checked(this.acl, needs, handle));
+    this.handlers.set(name, withAclCheck(this.acl, needs, handle));
   }
 
   async call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}): Promise<Reply> {

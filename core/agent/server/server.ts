@@ -25,7 +25,7 @@ import type { KeyringOperations } from "../members/keyring.ts";
 import { serverOf } from "../members/servers.ts";
 import type { AutopilotOperations } from "./autopilot.ts";
 import { serverGauges } from "./gauges.ts";
-import { leaveFault } from "./leave.ts";
+import { leaveRejectReason } from "./leave.ts";
 import { serverStats } from "./stats.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
 import { queryPrerequisites, restoreBlockers, rpcMethods, serverProtocols } from "../../plugin/server.ts";
@@ -99,10 +99,10 @@ export class Server implements Role {
     await bootstrap.load();
     peers.start({
       onMessage: (from, message, address) => raft.receive(from, message, address),
-      onRequest: (from, request) => this.#answerPeer(from, request),
+      onRequest: (from, request) => this.#handlePeerRequest(from, request),
       onGone: (peer) => {
         raft.peerGone(peer);
-        members.doubt(peer);
+        members.probeNow(peer);
       },
       onUnreachable: (peer) => raft.peerUnreachable(peer),
       report: () => this.#report(),
@@ -182,11 +182,11 @@ export class Server implements Role {
   /**
    * Without a data directory, a server may always leave, because it has nothing to come back to.
    */
-  leaveFault(): string | undefined {
+  leaveRejectReason(): string | undefined {
     const { nodeId, config } = this.#options;
     const { raft, members, peers } = this.#components;
     if (config.dataDir === undefined) return undefined;
-    return leaveFault({
+    return leaveRejectReason({
       self: nodeId,
       servers: raft.servers(),
       members: members.members("lan"),
@@ -258,7 +258,7 @@ export class Server implements Role {
   }
 
   /** Answers another server (peer-requests.ts). If this rejects, that server gets the error. */
-  async #answerPeer(from: NodeId, body: Bytes): Promise<Bytes> {
+  async #handlePeerRequest(from: NodeId, body: Bytes): Promise<Bytes> {
     const { raft, store, bootstrap } = this.#components;
     const request = decodeRequest(body);
     if (request === undefined) throw badRequest("unknown or malformed request from another server");
@@ -276,7 +276,7 @@ export class Server implements Role {
           raft.hasData ? raft.clusterFor(request.lastIndex ?? Number.POSITIVE_INFINITY) : await bootstrap.claim(request.servers),
         );
       case "bootstrap":
-        return encode(await bootstrap.answer(from, request.message));
+        return encode(await bootstrap.handleRequest(from, request.message));
       default:
         return unreachable(request);
     }

@@ -4,7 +4,7 @@ import type { RaftStatus } from "../../raft/status.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { Leader } from "../leader/leader.ts";
 import type { Members } from "../members/members.ts";
-import { capitalised } from "./raft/election-log.ts";
+import { capitalize } from "./raft/election-log.ts";
 import { describeServers, type RaftNode } from "./raft/raft-node.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
 
@@ -53,7 +53,7 @@ function raftStats(status: RaftStatus): StringMap {
     protocol_version_min: "0",
     snapshot_version_max: "1",
     snapshot_version_min: "0",
-    state: capitalised(status.role),
+    state: capitalize(status.role),
     term: String(status.term),
   };
 }

@@ -7,23 +7,30 @@
  *   read  ──fresh enough? (read-barrier.ts)──► blocking-queries.ts, or one evaluation
  *   for another datacenter: asks one of its servers (datacenters.ts)
  */
-import { directed } from "../../api/remote-datacenter.ts";
+import { routeGlobalWrite } from "../../api/remote-datacenter.ts";
 import { readKey } from "../../api/read-key.ts";
 import {
-  filteredIf,
-  type Blocking,
-  type CatalogView,
+  withFilteredFlag,
+  type BlockingOptions,
+  type FilteredCatalog,
   type Consistency,
   type ReadMeta,
   type ReadOptions,
-  type Shared,
+  type CachedResult,
   type SharedRead,
   type StoreApi,
   type WriteOptions,
 } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
-import { answerOf, type Answers, type ItemOf, type Query, type QueryKind, type QueryOf } from "../../catalog/model/queries.ts";
+import {
+  resultFromItems,
+  type QueryResults,
+  type ItemOf,
+  type Query,
+  type QueryKind,
+  type QueryOf,
+} from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
 import type { Clock, Random } from "../../ports/mod.ts";
@@ -35,7 +42,7 @@ import type { Sessions } from "../leader/sessions.ts";
 import { ReadBarrier, readTimeout } from "./read-barrier.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import { WriteReceiver, WriteSender } from "./large-writes.ts";
-import { type CancelMode, forwardedPrefix, LeaderForwarder, mayTryAgain } from "./forward.ts";
+import { type CancelMode, forwardedErrorPrefix, LeaderForwarder, mayTryAgain } from "./forward.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
 import { QueryCache } from "./blocking-queries.ts";
@@ -54,7 +61,7 @@ const itemBytes = 500;
 
 /** A long answer as the store keeps it for further readers. */
 interface Collected<Kind extends QueryKind> {
-  readonly answer: Answers[Kind];
+  readonly result: QueryResults[Kind];
   readonly bytes: number;
 }
 
@@ -70,7 +77,7 @@ export interface ServerStoreOptions {
   readonly raft: RaftNode;
   readonly budget: Pick<MemoryBudget, "admit">;
   readonly sessions: Pick<Sessions, "renew">;
-  readonly requests: Pick<PeerRequests, "ask">;
+  readonly requests: Pick<PeerRequests, "send">;
 }
 
 const restoreKinds: ReadonlySet<Command["kind"]> = new Set(["restoreBegin", "restoreChunk", "restoreEnd", "restoreDiscard"]);
@@ -84,7 +91,7 @@ export class ServerStore implements StoreApi {
   readonly #sender: WriteSender;
   readonly #receiver: WriteReceiver;
   #prerequisites: readonly QueryPrerequisite[] = [];
-  #restoreRefusal: string | undefined;
+  #restoreRejectReason: string | undefined;
 
   constructor(options: ServerStoreOptions) {
     const { clock, requests } = options;
@@ -105,7 +112,7 @@ export class ServerStore implements StoreApi {
 
   /** With a `reason`, no restore begins here, whichever interface it comes through. */
   refuseRestores(reason: string | undefined): void {
-    this.#restoreRefusal = reason;
+    this.#restoreRejectReason = reason;
   }
 
   now(): number {
@@ -120,8 +127,8 @@ export class ServerStore implements StoreApi {
   async read<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     options: ReadOptions,
-    view?: CatalogView,
-  ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
+    view?: FilteredCatalog,
+  ): Promise<{ meta: ReadMeta; result: QueryResults[Kind] }> {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.read<Kind>(query, options);
     return this.#options.metrics.timed(query, this.#options.clock, this.#read<Kind>(query, options, view));
@@ -130,14 +137,14 @@ export class ServerStore implements StoreApi {
   async #read<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     { consistency, cancel }: ReadOptions,
-    view: CatalogView | undefined,
-  ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
+    view: FilteredCatalog | undefined,
+  ): Promise<{ meta: ReadMeta; result: QueryResults[Kind] }> {
     await this.#prepareRead(query, consistency, { cancel, at: "soon" });
-    const source: Pick<CatalogView, "isLong" | "evaluate"> = view ?? this.#options.catalog;
+    const source: Pick<FilteredCatalog, "isLong" | "evaluate"> = view ?? this.#options.catalog;
     if (source.isLong(query)) return this.#readLong<Kind>(query, consistency, cancel, view);
-    const { index, answer, isFiltered } = source.evaluate<Kind>(query);
-    this.#noteQuery(query, answer);
-    return { meta: this.#metaFor(consistency, { index, isFiltered }), answer };
+    const { index, result, isFiltered } = source.evaluate<Kind>(query);
+    this.#noteQuery(query, result);
+    return { meta: this.#metaFor(consistency, { index, isFiltered }), result };
   }
 
   /** Collects the items of a long answer in turns. */
@@ -145,8 +152,8 @@ export class ServerStore implements StoreApi {
     query: QueryOf<Kind>,
     consistency: Consistency,
     cancel: Cancel | undefined,
-    view: CatalogView | undefined,
-  ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
+    view: FilteredCatalog | undefined,
+  ): Promise<{ meta: ReadMeta; result: QueryResults[Kind] }> {
     const options = { consistency };
     const { meta, rendered } = await this.#options.queryCache.read<Kind, Collected<Kind>>(
       {
@@ -154,37 +161,37 @@ export class ServerStore implements StoreApi {
         view,
         query,
         options,
-        render: (answer) => ({ answer, bytes: 0 }),
+        render: (result) => ({ result, bytes: 0 }),
         *renderLong(items) {
           const found: ItemOf<Kind>[] = [];
           for (const item of items) {
             if (item !== undefined) found.push(item);
             yield;
           }
-          return { answer: answerOf<Kind>(query.kind as Kind, found), bytes: found.length * itemBytes };
+          return { result: resultFromItems<Kind>(query.kind as Kind, found), bytes: found.length * itemBytes };
         },
       },
       { minIndex: 0, wait: 0, ...(cancel && { cancel }) },
     );
-    return { meta: this.#metaFor(consistency, meta), answer: rendered.answer };
+    return { meta: this.#metaFor(consistency, meta), result: rendered.result };
   }
 
   async readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
-    blocking?: Blocking,
-  ): Promise<Shared<Rendered>> {
+    blocking?: BlockingOptions,
+  ): Promise<CachedResult<Rendered>> {
     const remote = this.#remote(request.options.datacenter);
     if (remote !== undefined) return remote.readShared(request, blocking);
     const at = blocking !== undefined && blocking.minIndex > 0 ? "once" : "soon";
     await this.#prepareRead(request.query, request.options.consistency, { cancel: blocking?.cancel, at });
-    const shared = await this.#options.queryCache.read(request, blocking);
+    const cached = await this.#options.queryCache.read(request, blocking);
     // The change that ended the wait may be the first of several that belong together.
     if (at === "once" && this.#blocks(request.query)) return this.readShared(request, { ...blocking, minIndex: 0, wait: 0 });
-    if (request.options.consistency === "stale" || this.#options.raft.isLeader()) return shared;
-    return { meta: this.#metaFor(request.options.consistency, shared.meta), rendered: shared.rendered };
+    if (request.options.consistency === "stale" || this.#options.raft.isLeader()) return cached;
+    return { meta: this.#metaFor(request.options.consistency, cached.meta), rendered: cached.rendered };
   }
 
-  sharedNow<Rendered extends object>(key: string, consistency: Consistency): Shared<Rendered> | undefined {
+  sharedNow<Rendered extends object>(key: string, consistency: Consistency): CachedResult<Rendered> | undefined {
     return this.isFresh(consistency) ? this.#options.queryCache.now<Rendered>(key, this.#blocks) : undefined;
   }
 
@@ -208,7 +215,7 @@ export class ServerStore implements StoreApi {
   }
 
   isFresh(consistency: Consistency): boolean {
-    return this.#readBarrier.mayAnswerNow(consistency);
+    return this.#readBarrier.mayReadNow(consistency);
   }
 
   hasLeader(): boolean {
@@ -216,12 +223,12 @@ export class ServerStore implements StoreApi {
   }
 
   async write(command: Command, given: WriteOptions = {}): Promise<CommandResult> {
-    const options = directed(command, given, this.#options.currentConfig());
+    const options = routeGlobalWrite(command, given, this.#options.currentConfig());
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.write(command, options);
     if (command.kind !== "barrier" && !restoreKinds.has(command.kind)) requireWritable(this.#options.currentConfig());
-    if (command.kind === "restoreBegin" && this.#restoreRefusal !== undefined)
-      throw new AgentError("permission-denied", { message: this.#restoreRefusal });
+    if (command.kind === "restoreBegin" && this.#restoreRejectReason !== undefined)
+      throw new AgentError("permission-denied", { message: this.#restoreRejectReason });
     const data = encodeCommand(command);
     if (this.#options.raft.isLeader()) {
       try {
@@ -233,12 +240,16 @@ export class ServerStore implements StoreApi {
     const { here, value } = await this.#forwarder.forward<CommandResult>({
       here: async () => (await this.#proposeStamped(data)) as CommandResult,
       there: (leader) =>
-        this.#forwarder.ask(leader, false, () => this.#sender.send(leader, data, writeTimeout) as Promise<CommandResult>),
+        this.#forwarder.sendToLeader(
+          leader,
+          false,
+          () => this.#sender.send(leader, data, writeTimeout) as Promise<CommandResult>,
+        ),
       repeatable: false,
       ends: { cancel: options.cancel, at: "soon" },
     });
     if (here || value.kind !== "rejected") return value;
-    return { ...value, message: forwardedPrefix + value.message };
+    return { ...value, message: forwardedErrorPrefix + value.message };
   }
 
   async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
@@ -249,7 +260,9 @@ export class ServerStore implements StoreApi {
     const { value } = await this.#forwarder.forward({
       here: async () => this.#renewHere(id),
       there: async (leader) =>
-        (await this.#forwarder.ask(leader, true, () => requests.ask(leader, { kind: "renewSession", id }, readTimeout))) === true,
+        (await this.#forwarder.sendToLeader(leader, true, () =>
+          requests.send(leader, { kind: "renewSession", id }, readTimeout),
+        )) === true,
       repeatable: true,
       ends: { cancel: options.cancel, at: "soon" },
     });
@@ -322,8 +335,8 @@ export class ServerStore implements StoreApi {
     return renewed;
   }
 
-  #noteQuery(query: QueryOf<QueryKind>, answer: unknown): void {
-    this.#options.metrics.onQuery(query, Array.isArray(answer) ? answer.length > 0 : undefined);
+  #noteQuery(query: QueryOf<QueryKind>, result: unknown): void {
+    this.#options.metrics.onQuery(query, Array.isArray(result) ? result.length > 0 : undefined);
   }
 
   /**
@@ -331,7 +344,10 @@ export class ServerStore implements StoreApi {
    * leader's own.
    */
   #metaFor(consistency: Consistency, { index, isFiltered }: { index: LogIndex; isFiltered?: boolean | undefined }): ReadMeta {
-    return filteredIf(isFiltered, consistency === "stale" ? this.meta(index) : { index, knownLeader: true, lastContact: 0 });
+    return withFilteredFlag(
+      isFiltered,
+      consistency === "stale" ? this.meta(index) : { index, knownLeader: true, lastContact: 0 },
+    );
   }
 
   /** Returns the store of another datacenter, and undefined for this one. */
@@ -347,7 +363,7 @@ interface SharingOptions extends Pick<ServerStoreOptions, "catalog" | "clock" | 
   readonly random: Random;
 }
 
-/** Makes the `shared` of {@link ServerStoreOptions}. */
+/** Makes the `cached` of {@link ServerStoreOptions}. */
 export function queryCacheOf({ catalog, clock, raft, metrics, config, random }: SharingOptions): QueryCache {
   return new QueryCache({
     catalog,

@@ -8,7 +8,7 @@ import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { AclCommand, AclRow } from "../model/acl-records.ts";
 import { type AclTables, putAclRecord } from "../tables/acl-tables.ts";
-import { successorOf } from "../tables/plain-table.ts";
+import { updatedRow } from "../tables/plain-table.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -28,7 +28,7 @@ export function applyAcl(tables: Tables, index: LogIndex, command: AclCommand): 
       return true;
     case "aclBootstrap": {
       const last = tables.maxIndex(topics.aclBootstrap);
-      if (command.resetIndex !== last) throw new CommandRejected(bootstrapFault(command.resetIndex, last));
+      if (command.resetIndex !== last) throw new CommandRejected(bootstrapResetMessage(command.resetIndex, last));
       if (!put(tables, index, { table: "tokens", record: command.token }, 0)) return false;
       tables.bump(topics.aclBootstrap, index);
       return true;
@@ -53,7 +53,7 @@ export function dependentsOf(acl: AclTables, deletion: Deletion, rowsMax = Numbe
   return found.slice(0, rowsMax);
 }
 
-export function bootstrapFault(given: LogIndex, last: LogIndex): string {
+export function bootstrapResetMessage(given: LogIndex, last: LogIndex): string {
   return given === 0
     ? `ACL bootstrap no longer allowed (reset index: ${last})`
     : `Invalid bootstrap reset index (specified ${given}, reset index: ${last})`;
@@ -64,7 +64,7 @@ function put(tables: Tables, index: LogIndex, row: AclRow, expected: LogIndex | 
   if (expected !== undefined && expected !== (before?.modifyIndex ?? 0)) return false;
   const conflict = conflictOf(tables.acl, row, expected === 0);
   if (conflict !== undefined) throw new CommandRejected(conflict);
-  const after = successorOf(before, row.record, index);
+  const after = updatedRow(before, row.record, index);
   if (after === undefined) return true;
   putAclRecord(tables.acl, row.table, after);
   tables.bump(topics.acl(row.table), index);

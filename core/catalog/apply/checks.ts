@@ -2,9 +2,9 @@
 import type { LogIndex } from "../../types/ids.ts";
 import type { CheckFields, CheckRecord, LeaderTime } from "../model/records.ts";
 import { sameCheck } from "../model/equal.ts";
-import { markCheck } from "../tables/invalidation.ts";
+import { invalidateCheck } from "../tables/invalidation.ts";
 import { missingNode, missingService, CommandRejected } from "../model/command-rejected.ts";
-import { shareCheckFields } from "../model/shared-fields.ts";
+import { internCheckFields } from "../model/shared-fields.ts";
 import { endSessionsOfCheck } from "./sessions.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -44,7 +44,7 @@ export function putCheck(tables: Tables, index: LogIndex, node: string, fields: 
   // on this critical check.
   if (check.status === "critical") endSessionsOfCheck(tables, index, node, check.checkId);
   if (before !== undefined && sameCheck(before, check)) return;
-  shareCheckFields(check, service);
+  internCheckFields(check, service);
   tables.checks.put(check);
   const isOutput = before?.status === check.status && sameCheck({ ...before, output: check.output }, check);
   tables.note({ kind: isOutput ? "output" : "check", before, after: check });
@@ -54,9 +54,9 @@ export function putCheck(tables: Tables, index: LogIndex, node: string, fields: 
     before !== undefined &&
     (before.status !== check.status || before.serviceId !== check.serviceId || before.serviceName !== check.serviceName)
   ) {
-    markCheck(tables, before, index);
+    invalidateCheck(tables, before, index);
   }
-  markCheck(tables, check, index);
+  invalidateCheck(tables, check, index);
 }
 
 /** Deletes a check, which ends the sessions that depend on it. Harmless for an unknown check. */
@@ -64,6 +64,6 @@ export function deleteCheck(tables: Tables, index: LogIndex, node: string, check
   const check = tables.checks.delete(caseInsensitiveKey(node, checkId));
   if (check === undefined) return;
   tables.note({ kind: "check", before: check, after: undefined });
-  markCheck(tables, check, index);
+  invalidateCheck(tables, check, index);
   endSessionsOfCheck(tables, index, node, checkId);
 }

@@ -4,40 +4,41 @@
  *
  * Proxies that break their rules are refused here, too, so that an older log replays as it did.
  */
-import { proxyProblems } from "../../connect/proxy-rules.ts";
-import { errorList, goQuote } from "../../go/text.ts";
+import { validateProxy } from "../../connect/proxy-rules.ts";
+import { formatMultiError, goQuote } from "../../go/text.ts";
 import { checksPerEntryMax, copiedNamesLengthMax, effectsPerTxnMax } from "../../types/work-limits.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../model/commands.ts";
 import { findNodeById } from "./nodes.ts";
-import { endedBy } from "./split.ts";
+import { sessionsInvalidatedBy } from "./split.ts";
 import type { ServiceFields, SessionRecord } from "../model/records.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { excessiveRead, type TxnError } from "./txn.ts";
+import { checkTreeReadLimit, type TxnError } from "./txn.ts";
 
 /** The result of such a command. Undefined for every other command. */
-export function refusalOf(tables: Tables, command: Command): CommandResult | undefined {
+export function checkCommandLimits(tables: Tables, command: Command): CommandResult | undefined {
   if (command.kind === "register" && command.checks.length > checksPerEntryMax) {
     const message = `Cannot register ${command.checks.length} checks at once: register at most ${checksPerEntryMax} with each request`;
     return { kind: "rejected", message };
   }
   if (command.kind === "register" && copiesLongNames(tables, command))
     return { kind: "rejected", message: "Cannot register so many checks at once: shorten the names of their node and services" };
-  const fault = command.kind === "register" && command.service ? proxyFault(command.service) : undefined;
-  if (fault !== undefined) return { kind: "rejected", message: fault };
+  const error = command.kind === "register" && command.service ? validateProxyService(command.service) : undefined;
+  if (error !== undefined) return { kind: "rejected", message: error };
   if (command.kind !== "txn") return undefined;
-  const excess = faultyProxy(command.ops) ?? excessiveRead(tables, command.ops) ?? excessiveEffect(tables, command.ops);
+  const excess =
+    validateTxnProxies(command.ops) ?? checkTreeReadLimit(tables, command.ops) ?? excessiveEffect(tables, command.ops);
   return excess === undefined ? undefined : { kind: "txn", results: [], errors: [excess] };
 }
 
-function proxyFault(service: ServiceFields): string | undefined {
-  const problems = proxyProblems(service);
-  return problems.length === 0 ? undefined : errorList(problems);
+function validateProxyService(service: ServiceFields): string | undefined {
+  const errors = validateProxy(service);
+  return errors.length === 0 ? undefined : formatMultiError(errors);
 }
 
-function faultyProxy(ops: readonly TxnOp[]): TxnError | undefined {
+function validateTxnProxies(ops: readonly TxnOp[]): TxnError | undefined {
   for (const [opIndex, op] of ops.entries()) {
-    const what = op.on === "service" && (op.verb === "set" || op.verb === "cas") ? proxyFault(op.service) : undefined;
+    const what = op.on === "service" && (op.verb === "set" || op.verb === "cas") ? validateProxyService(op.service) : undefined;
     if (what !== undefined) return { opIndex, what };
   }
   return undefined;
@@ -92,11 +93,11 @@ function effectOf(tables: Tables, op: TxnOp, max: number): number {
   if (op.on === "service") {
     if (!deletes) return 0;
     const checks = tables.checks.by("instance", caseInsensitiveKey(op.node), caseInsensitiveKey(op.service.id));
-    return checks.length + locksOf(tables, endedBy(tables, op.node, checks), max);
+    return checks.length + locksOf(tables, sessionsInvalidatedBy(tables, op.node, checks), max);
   }
   const { status, checkId, name } = op.check;
   const ends = deletes || status === "critical" || status === "";
-  return ends ? locksOf(tables, endedBy(tables, op.node, [{ checkId: checkId === "" ? name : checkId }]), max) : 0;
+  return ends ? locksOf(tables, sessionsInvalidatedBy(tables, op.node, [{ checkId: checkId === "" ? name : checkId }]), max) : 0;
 }
 
 function effectOfNode(tables: Tables, node: string, max: number): number {

@@ -3,13 +3,13 @@ import { resolveServiceConfig } from "../../connect/service-config.ts";
 import { entryRecordOf, type IntentionsEntry, intentionsKind, intentionsOf } from "../../connect/service-intentions.ts";
 import { filterBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { filtered, type Steps } from "../../types/steps.ts";
+import { filterInSteps, type Steps } from "../../types/steps.ts";
 import { checkEntries, type EntryChange, entryFinder } from "./entry-checks.ts";
-import { markLinks } from "./gateways.ts";
+import { invalidateGatewayLinks } from "./gateways.ts";
 import { intentionsEntry, putIntentionsEntry } from "./intentions.ts";
 import { entryFilter } from "../filter/entry-fields.ts";
-import { successorOf, underTopic } from "../tables/plain-table.ts";
-import { type Answers, atLeastOne, type Evaluation, type QueryOf, type Selecting } from "../model/queries.ts";
+import { updatedRow, evaluationForTopic } from "../tables/plain-table.ts";
+import { type QueryResults, nonZeroIndex, type Evaluation, type QueryOf, type DeferredEvaluation } from "../model/queries.ts";
 import type { ConfigEntryRecord, ConnectCommandOf } from "../model/connect-records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
@@ -28,7 +28,7 @@ const shortListLengthMax = 32 * 1024;
 export function putConfigEntry(tables: Tables, index: LogIndex, command: ConnectCommandOf<"configEntryPut">): boolean {
   const before = findEntry(tables, command.entry.Kind, command.entry.Name);
   const entry = command.entry.Kind === intentionsKind ? asRead(command.entry) : command.entry;
-  const after = successorOf(before, { entry }, index);
+  const after = updatedRow(before, { entry }, index);
   if (after === undefined) return true;
   if (command.index !== undefined && command.index !== (before?.modifyIndex ?? 0)) return false;
   if (command.entry.Kind === intentionsKind) putIntentionsEntry(tables, index, command.entry);
@@ -64,32 +64,32 @@ function afterChange(tables: Tables, index: LogIndex, change: EntryChange, { isC
   for (const entry of [change.before, change.after]) {
     if (entry === undefined) continue;
     tables.touch(topics.entriesOf(entry.Name));
-    markLinks(tables, entry, index);
+    invalidateGatewayLinks(tables, entry, index);
   }
 }
 
-export function configEntry(
+export function queryConfigEntry(
   tables: Tables,
   query: QueryOf<"configEntry">,
   resultFilter?: ResultFilter,
-): Evaluation<Answers["configEntry"]> {
+): Evaluation<QueryResults["configEntry"]> {
   const found = findEntry(tables, query.entryKind, query.name);
-  const answer = found && resultFilter?.configEntry(found) === false ? "hidden" : found;
-  if (query.entryKind !== intentionsKind) return underNames(tables, [query.name], answer);
+  const result = found && resultFilter?.configEntry(found) === false ? "hidden" : found;
+  if (query.entryKind !== intentionsKind) return underNames(tables, [query.name], result);
   return {
-    ...underTopic(tables, topics.intentions, answer),
-    wakes: [topics.intentionsTo(query.name)],
-    stales: [topics.intentions],
+    ...evaluationForTopic(tables, topics.intentions, result),
+    watchTopics: [topics.intentionsTo(query.name)],
+    invalidationTopics: [topics.intentions],
   };
 }
 
-export function configEntries(
+export function queryConfigEntries(
   tables: Tables,
   { entryKinds, filter = "" }: QueryOf<"configEntries">,
   resultFilter?: ResultFilter,
-): Selecting<Answers["configEntries"]> {
+): DeferredEvaluation<QueryResults["configEntries"]> {
   const matches = entryFilter(entryKinds, filter, filterBudget(tables.isFrozen));
-  function* select(): Steps<Answers["configEntries"]> {
+  function* select(): Steps<QueryResults["configEntries"]> {
     const rows = storedRows(tables, entryKinds);
     if (entryKinds.includes(intentionsKind)) {
       const names = new Set<string>();
@@ -100,10 +100,10 @@ export function configEntries(
         yield;
       }
     }
-    return yield* filtered(rows, (row) => resultFilter?.configEntry(row) !== false && matches?.(row.entry) !== false);
+    return yield* filterInSteps(rows, (row) => resultFilter?.configEntry(row) !== false && matches?.(row.entry) !== false);
   }
-  const wakes = [topics.configEntries, ...(entryKinds.includes(intentionsKind) ? [topics.intentions] : [])];
-  return { index: atLeastOne(tables.maxIndex(...wakes)), answer: select(), wakes, stales: [] };
+  const watchTopics = [topics.configEntries, ...(entryKinds.includes(intentionsKind) ? [topics.intentions] : [])];
+  return { index: nonZeroIndex(tables.maxIndex(...watchTopics)), result: select(), watchTopics, invalidationTopics: [] };
 }
 
 export function areEntriesLong(tables: Tables, { entryKinds }: QueryOf<"configEntries">): boolean {
@@ -117,18 +117,18 @@ export function areEntriesLong(tables: Tables, { entryKinds }: QueryOf<"configEn
 }
 
 /** As in Consul, the permission to read a service includes the protocols of any upstreams. */
-export function serviceConfig(
+export function queryServiceConfig(
   tables: Tables,
   query: QueryOf<"serviceConfig">,
   resultFilter?: ResultFilter,
-): Evaluation<Answers["serviceConfig"]> {
+): Evaluation<QueryResults["serviceConfig"]> {
   const find = entryFinder(tables, resultFilter);
-  const asked = new Set<string>();
-  const answer = resolveServiceConfig(query, (kind, name) => {
-    asked.add(name);
+  const requestedNames = new Set<string>();
+  const result = resolveServiceConfig(query, (kind, name) => {
+    requestedNames.add(name);
     return find(kind, name);
   });
-  return underNames(tables, [...asked], answer);
+  return underNames(tables, [...requestedNames], result);
 }
 
 function storedRows({ configEntries }: Tables, kinds: readonly string[]): ConfigEntryRecord[] {
@@ -136,7 +136,7 @@ function storedRows({ configEntries }: Tables, kinds: readonly string[]): Config
 }
 
 /** The index is that of the table, but only entries with one of the names wake the readers. */
-function underNames<Answer>(tables: Tables, names: readonly string[], answer: Answer): Evaluation<Answer> {
-  const { index, wakes: stales } = underTopic(tables, topics.configEntries, answer);
-  return { index, answer, wakes: [...new Set(names.map(topics.entriesOf))], stales };
+function underNames<Result>(tables: Tables, names: readonly string[], result: Result): Evaluation<Result> {
+  const { index, watchTopics: invalidationTopics } = evaluationForTopic(tables, topics.configEntries, result);
+  return { index, result, watchTopics: [...new Set(names.map(topics.entriesOf))], invalidationTopics };
 }

@@ -1,8 +1,8 @@
 import { trustDomainFor } from "../../connect/spiffe.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { CaFields, CaRecord } from "../model/ca-records.ts";
-import { successorOf, underTopic } from "../tables/plain-table.ts";
-import type { Answers, Evaluation } from "../model/queries.ts";
+import { updatedRow, evaluationForTopic } from "../tables/plain-table.ts";
+import type { QueryResults, Evaluation } from "../model/queries.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
@@ -29,21 +29,21 @@ export function createCa(tables: Tables, index: LogIndex, fields: CaFields): boo
 export function replaceCa(tables: Tables, index: LogIndex, fields: CaFields, expected: LogIndex): boolean {
   const before = tables.ca.get("");
   if (before?.modifyIndex !== expected) return false;
-  const root = successorOf(before.root.id === fields.root.id ? before.root : undefined, fields.root, index) ?? before.root;
-  const configuration = successorOf(before.configuration, fields.configuration, index) ?? before.configuration;
-  const after = successorOf(before, { ...fields, root, configuration }, index);
+  const root = updatedRow(before.root.id === fields.root.id ? before.root : undefined, fields.root, index) ?? before.root;
+  const configuration = updatedRow(before.configuration, fields.configuration, index) ?? before.configuration;
+  const after = updatedRow(before, { ...fields, root, configuration }, index);
   if (after === undefined) return true;
   tables.ca.put(after);
   tables.bump(topics.ca, index);
   return true;
 }
 
-export function caRoots(tables: Tables): Evaluation<Answers["caRoots"]> {
-  return underTopic(tables, topics.ca, rootsOf(tables.ca.get("")));
+export function queryCaRoots(tables: Tables): Evaluation<QueryResults["caRoots"]> {
+  return evaluationForTopic(tables, topics.ca, rootsOf(tables.ca.get("")));
 }
 
 /** The public part of the record. Roots are sorted by ID. */
-export function rootsOf(ca: CaRecord | undefined): Answers["caRoots"] {
+export function rootsOf(ca: CaRecord | undefined): QueryResults["caRoots"] {
   if (ca === undefined) return { roots: [], activeId: "", trustDomain: "" };
   const roots = [ca.root, ...ca.retired.map(({ root }) => root)].sort((left, right) => (left.id < right.id ? -1 : 1));
   return { roots, activeId: ca.root.id, trustDomain: trustDomainFor(ca.root.clusterId) };

@@ -2,8 +2,8 @@
 import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
 import { type DiscoveryChain, type FindEntry, protocolOf, withTcpDefault } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
-import { statedLinks, wildcard } from "../../connect/gateways.ts";
-import { needsHttp, providersOf } from "../../connect/intentions.ts";
+import { configuredLinks, wildcard } from "../../connect/gateways.ts";
+import { needsHttp, jwtProvidersOf } from "../../connect/intentions.ts";
 import { type IntentionsEntry, intentionsKind, intentionsOf } from "../../connect/service-intentions.ts";
 import { goQuote } from "../../go/text.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -105,7 +105,7 @@ class EntryCheck {
   intentions(entry: IntentionsEntry): void {
     const rows = intentionsOf(entry);
     if (rows.some(needsHttp)) this.speaksHttp(entry.Name);
-    for (const name of new Set(rows.flatMap(providersOf)))
+    for (const name of new Set(rows.flatMap(jwtProvidersOf)))
       if (this.#find("jwt-provider", name) === undefined)
         throw new CommandRejected(`The JWT provider ${goQuote(name)} does not exist. Write its jwt-provider entry first`);
   }
@@ -141,7 +141,7 @@ class EntryCheck {
    * service can change its protocol first, and the listener afterwards.
    */
   #listeners(gateway: ConfigEntry, matching: "exactly" | "or-as-tcp"): void {
-    for (const { Service, Protocol = "tcp" } of statedLinks(gateway)) {
+    for (const { Service, Protocol = "tcp" } of configuredLinks(gateway)) {
       this.#spend(1);
       if (Service.Name === wildcard) continue;
       const chain = this.#chainOf(Service.Name);

@@ -3,13 +3,13 @@
  * so a wildcard costs a registration nothing.
  */
 import { protocolOf } from "../../connect/discovery-chain.ts";
-import { type GatewayKind, type GatewayLink, gatewayKinds, statedLinks, wildcard } from "../../connect/gateways.ts";
+import { type GatewayKind, type GatewayLink, gatewayKinds, configuredLinks, wildcard } from "../../connect/gateways.ts";
 import { compareAsUtf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { filtered, rowsBetweenPauses, sorted, type Steps } from "../../types/steps.ts";
+import { filterInSteps, rowsBetweenPauses, sortInSteps, type Steps } from "../../types/steps.ts";
 import { shortLinksMax } from "../../types/work-limits.ts";
 import { entryFinder } from "./entry-checks.ts";
-import { atLeastOne, type Selecting, type Topic } from "../model/queries.ts";
+import { nonZeroIndex, type DeferredEvaluation, type Topic } from "../model/queries.ts";
 import type { ServiceRecord } from "../model/records.ts";
 import type { ConfigEntryRecord, GatewayLinkRecord } from "../model/connect-records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
@@ -23,23 +23,23 @@ export function gatewayServices(
   tables: Tables,
   gateway: string,
   resultFilter?: ResultFilter,
-): Selecting<readonly GatewayLinkRecord[]> {
+): DeferredEvaluation<readonly GatewayLinkRecord[]> {
   const row = gatewayEntry(tables, gateway);
-  const stated = row === undefined || resultFilter?.configEntry(row) === false ? [] : statedLinks(row.entry);
+  const stated = row === undefined || resultFilter?.configEntry(row) === false ? [] : configuredLinks(row.entry);
   const wider = stated.some(isWildcard) ? [topics.services, topics.configEntries] : [];
   const index = row?.modifyIndex ?? 0;
   return {
-    index: atLeastOne(Math.max(index, tables.maxIndex(topics.gateways, ...wider))),
-    answer: linkRecords(tables, stated, index, resultFilter),
-    wakes: [topics.entriesOf(gateway), ...wider],
-    stales: [topics.gateways],
+    index: nonZeroIndex(Math.max(index, tables.maxIndex(topics.gateways, ...wider))),
+    result: linkRecords(tables, stated, index, resultFilter),
+    watchTopics: [topics.entriesOf(gateway), ...wider],
+    invalidationTopics: [topics.gateways],
   };
 }
 
 /** `withInstances` counts the instances of the linked services, too. */
 export function areLinksLong(tables: Tables, gateway: string, withInstances: boolean): boolean {
   const row = gatewayEntry(tables, gateway);
-  const stated = row === undefined ? [] : statedLinks(row.entry);
+  const stated = row === undefined ? [] : configuredLinks(row.entry);
   const expanding = withInstances ? stated : stated.filter(isWildcard);
   return stated.length + expanding.length * tables.services.size > shortLinksMax;
 }
@@ -48,7 +48,7 @@ export function areLinksLong(tables: Tables, gateway: string, withInstances: boo
 export interface Gateways {
   readonly entries: readonly ConfigEntryRecord[];
   /** A gateway or an instance of one may come or go when one of these changes. */
-  readonly wakes: readonly Topic[];
+  readonly watchTopics: readonly Topic[];
   /** The latest index of these rises whenever that happens. */
   readonly indexed: readonly Topic[];
 }
@@ -62,15 +62,15 @@ export function gatewaysOf(tables: Tables, service: string, kind: GatewayKind): 
   const inMesh = open.length > 0 && kind === "ingress-gateway" ? [topics.connect(service)] : [];
   return {
     entries,
-    wakes: [topics.gatewaysOf(service), topics.gatewaysOf(wildcard), ...deciding.map(topics.instances), ...inMesh],
+    watchTopics: [topics.gatewaysOf(service), topics.gatewaysOf(wildcard), ...deciding.map(topics.instances), ...inMesh],
     indexed: [topics.gateways, ...deciding.map(topics.service), ...inMesh, ...(deciding.length > 0 ? [topics.extinctions] : [])],
   };
 }
 
 /** Call this for the old and for the new form of a config entry. */
-export function markLinks(tables: Tables, entry: ConfigEntry, index: LogIndex): void {
+export function invalidateGatewayLinks(tables: Tables, entry: ConfigEntry, index: LogIndex): void {
   if (gatewayKinds.some((kind) => kind === entry.Kind)) tables.bump(topics.gateways, index);
-  for (const { Service } of statedLinks(entry)) tables.touch(topics.gatewaysOf(Service.Name));
+  for (const { Service } of configuredLinks(entry)) tables.touch(topics.gatewaysOf(Service.Name));
 }
 
 function gatewayEntry(tables: Tables, gateway: string): ConfigEntryRecord | undefined {
@@ -90,8 +90,8 @@ function* linkRecords(
     links.set(keyOf(link), { link, createIndex: index, modifyIndex: index });
     yield;
   }
-  const ordered = yield* sorted([...links], ([left], [right]) => compareAsUtf8(left, right));
-  return yield* filtered(
+  const ordered = yield* sortInSteps([...links], ([left], [right]) => compareAsUtf8(left, right));
+  return yield* filterInSteps(
     ordered.map(([, record]) => record),
     (record) => resultFilter?.gatewayLink(record) !== false,
   );

@@ -3,17 +3,17 @@
  * full. The answer is for the leader alone, and may be outdated when the command is applied.
  */
 import { findEntry } from "./config-entries.ts";
-import { wellFormed } from "../../go/text.ts";
+import { toWellFormed } from "../../go/text.ts";
 import { unreachable } from "../../types/errors.ts";
 import { statusOutputLengthMax } from "../../types/work-limits.ts";
 import type { Command, RegisterCommand, TxnOp } from "../model/commands.ts";
 import { nodeOf } from "./nodes.ts";
 import type { CheckFields, ServiceFields } from "../model/records.ts";
-import type { Rows } from "../model/rows.ts";
+import type { RowLookup } from "../model/rows.ts";
 import { sizeOf } from "../model/size.ts";
 import type { Tables } from "../tables/tables.ts";
 
-export function growsState(tables: Tables, rows: Rows, command: Command): boolean {
+export function growsState(tables: Tables, rows: RowLookup, command: Command): boolean {
   switch (command.kind) {
     case "kv":
       return "value" in command.op && growsKey(tables, command.op);
@@ -67,7 +67,7 @@ export function growsState(tables: Tables, rows: Rows, command: Command): boolea
 export function withShortOutputs(command: Command): Command {
   const shortened = <Check extends CheckFields>(check: Check): Check =>
     check.output.length > statusOutputLengthMax
-      ? { ...check, output: wellFormed(check.output.slice(0, statusOutputLengthMax - cutMark.length)) + cutMark }
+      ? { ...check, output: toWellFormed(check.output.slice(0, statusOutputLengthMax - cutMark.length)) + cutMark }
       : check;
   if (command.kind === "register") return { ...command, checks: command.checks.map(shortened) };
   if (command.kind !== "txn") return command;
@@ -80,7 +80,7 @@ function growsKey(tables: Tables, { key, value }: { readonly key: string; readon
   return value.length > (tables.kv.get(key)?.value.length ?? -1);
 }
 
-function growsByOp(tables: Tables, rows: Rows, op: TxnOp): boolean {
+function growsByOp(tables: Tables, rows: RowLookup, op: TxnOp): boolean {
   if (op.verb !== "set" && op.verb !== "cas" && op.verb !== "lock" && op.verb !== "unlock") return false;
   switch (op.on) {
     case "kv":
@@ -96,19 +96,19 @@ function growsByOp(tables: Tables, rows: Rows, op: TxnOp): boolean {
   }
 }
 
-function growsByRegister(rows: Rows, command: RegisterCommand): boolean {
+function growsByRegister(rows: RowLookup, command: RegisterCommand): boolean {
   const { node, service, checks } = command;
   const known = rows.node(node);
   if (known === undefined || (!command.skipNodeUpdate && isLarger(nodeOf(command), known))) return true;
   return (service !== undefined && growsService(rows, node, service)) || checks.some((check) => growsCheck(rows, node, check));
 }
 
-function growsService(rows: Rows, node: string, service: ServiceFields): boolean {
+function growsService(rows: RowLookup, node: string, service: ServiceFields): boolean {
   return isLarger(service, rows.service(node, service.id || service.service));
 }
 
 /** A new status must get through, although the output of a failure is often the longer one. */
-function growsCheck(rows: Rows, node: string, check: CheckFields): boolean {
+function growsCheck(rows: RowLookup, node: string, check: CheckFields): boolean {
   const known = rows.check(node, check.checkId || check.name);
   if (known === undefined) return true;
   const bringsStatus =

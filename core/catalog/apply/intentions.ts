@@ -3,7 +3,7 @@
  * destination have an ID, or none has.
  */
 import {
-  type Ends,
+  type IntentionEnds,
   endOf,
   type Intention,
   type IntentionEnd,
@@ -11,7 +11,7 @@ import {
   type Side,
   sameEnd,
 } from "../../connect/intentions.ts";
-import { intentionsSizeFaults, tooManySources } from "../../connect/entry-rules.ts";
+import { validateIntentionsSize, tooManySources } from "../../connect/entry-rules.ts";
 import {
   entryIndexes,
   entryRecordOf,
@@ -25,8 +25,8 @@ import type { LogIndex } from "../../types/ids.ts";
 import { isEmpty } from "../../types/json.ts";
 import { deepEqual } from "../../types/same.ts";
 import { intentionsPerDestinationMax } from "../../types/work-limits.ts";
-import { successorOf } from "../tables/plain-table.ts";
-import { nonExistent, CommandRejected } from "../model/command-rejected.ts";
+import { updatedRow } from "../tables/plain-table.ts";
+import { nonExistentMessage, CommandRejected } from "../model/command-rejected.ts";
 import type { IntentionRecord, ConnectCommandOf } from "../model/connect-records.ts";
 import { intentionKey } from "../tables/connect-tables.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
@@ -38,23 +38,23 @@ export function findIntention(tables: Tables, id: string): IntentionRecord | und
   return tables.intentions.by("id", idKey(id))[0];
 }
 
-export function intentionBetween(tables: Tables, ends: Ends): IntentionRecord | undefined {
+export function intentionBetween(tables: Tables, ends: IntentionEnds): IntentionRecord | undefined {
   return tables.intentions.get(intentionKey(ends));
 }
 
 /** Among intentions with an ID, names that differ only in case are duplicates. */
-function holderOf(tables: Tables, { source, destination }: Ends): IntentionRecord | undefined {
+function holderOf(tables: Tables, { source, destination }: IntentionEnds): IntentionRecord | undefined {
   return tables.intentions.rows(...keyParts(destination), ...keyParts(source))[0];
 }
 
 /** The intentions that have this end, and no wildcard in its place. */
-export function intentionsAt(tables: Tables, side: Side, end: IntentionEnd): readonly IntentionRecord[] {
+export function intentionsByEnd(tables: Tables, side: Side, end: IntentionEnd): readonly IntentionRecord[] {
   const rows = side === "source" ? tables.intentions.by(side, ...keyParts(end)) : tables.intentions.rows(...keyParts(end));
   return rows.filter((row) => sameEnd(side, row[side], end));
 }
 
 /** True if more than `rowsMax` intentions have this end, in any spelling. */
-export function exceedsAt(tables: Tables, side: Side, end: IntentionEnd, rowsMax: number): boolean {
+export function hasMoreIntentionsThan(tables: Tables, side: Side, end: IntentionEnd, rowsMax: number): boolean {
   return tables.intentions.exceeds(rowsMax, side === "source" ? side : undefined, ...keyParts(end));
 }
 
@@ -65,7 +65,7 @@ function keyParts({ namespace, name }: IntentionEnd): readonly string[] {
 /** The rows behind the entry with this name. */
 function rowsOfEntry(tables: Tables, name: string): readonly IntentionRecord[] {
   return (name === "*" ? ["default", "*"] : ["default"]).flatMap((space) =>
-    intentionsAt(tables, "destination", endOf(name, space)),
+    intentionsByEnd(tables, "destination", endOf(name, space)),
   );
 }
 
@@ -82,7 +82,7 @@ export function putIntentionsEntry(tables: Tables, index: LogIndex, entry: Inten
 }
 
 /** The entry as it is with one more source, or with another rule for one. It has no IDs. */
-export function entryWith(tables: Tables, intention: Intention): IntentionsEntry {
+export function entryWithIntention(tables: Tables, intention: Intention): IntentionsEntry {
   const { source, destination, meta } = intention;
   const entry = intentionsEntry(tables, destination.name)?.entry ?? { Kind: intentionsKind, Name: destination.name };
   if (!isEmpty(meta) && !deepEqual(meta, entry.Meta))
@@ -93,18 +93,18 @@ export function entryWith(tables: Tables, intention: Intention): IntentionsEntry
   const loser = rows.find((row) => row.id !== "" && !isEmpty(row.meta));
   if (loser) throw new CommandRejected(`${intentionText(loser)} would lose its Meta. Remove that first, or write by ID`);
   const after = { ...entry, Sources: rows.map((row) => entrySourceOf({ ...row, id: "" })) };
-  const [fault] = intentionsSizeFaults(after);
-  if (fault !== undefined) throw new CommandRejected(fault);
+  const [error] = validateIntentionsSize(after);
+  if (error !== undefined) throw new CommandRejected(error);
   return after;
 }
 
 /** Returns the ID. */
 export function putIntention(tables: Tables, index: LogIndex, { mode, intention }: ConnectCommandOf<"intentionPut">): string {
   const before = findIntention(tables, intention.id);
-  if (mode === "update" && before === undefined) throw new CommandRejected(nonExistent("intention", intention.id));
+  if (mode === "update" && before === undefined) throw new CommandRejected(nonExistentMessage("intention", intention.id));
   if (mode !== "copy")
     for (const { destination } of [intention, before ?? intention])
-      if (intentionsAt(tables, "destination", destination)[0]?.id === "")
+      if (intentionsByEnd(tables, "destination", destination)[0]?.id === "")
         throw new CommandRejected(
           `Cannot write intentions to ${goQuote(destination.name)} by ID, because they were written by names or as an entry. Use /v1/connect/intentions/exact`,
         );
@@ -129,24 +129,25 @@ function write(tables: Tables, index: LogIndex, before: IntentionRecord | undefi
   if (before === undefined && findIntention(tables, id)) throw new CommandRejected(`intention ${id} exists`);
   const holder = holderOf(tables, intention);
   if (holder !== undefined && holder !== before) throw new CommandRejected(`duplicate intention found: ${intentionText(holder)}`);
-  const after = successorOf(before, { ...intention, id, created, updated }, index);
+  const after = updatedRow(before, { ...intention, id, created, updated }, index);
   if (after !== undefined) exchange(tables, index, before, { ...after, updated: intention.updated });
 }
 
 function copy(tables: Tables, index: LogIndex, before: IntentionRecord | undefined, intention: Intention): void {
   const holder = holderOf(tables, intention);
   if (holder !== before) deleteIntention(tables, index, holder);
-  const after = successorOf(before, intention, index);
+  const after = updatedRow(before, intention, index);
   if (after !== undefined) exchange(tables, index, before, after);
 }
 
 function checkRoom(tables: Tables, destination: IntentionEnd): void {
-  if (exceedsAt(tables, "destination", destination, intentionsPerDestinationMax)) throw new CommandRejected(tooManySources);
+  if (hasMoreIntentionsThan(tables, "destination", destination, intentionsPerDestinationMax))
+    throw new CommandRejected(tooManySources);
 }
 
 /** The entry takes the index of a removal, or `?cas` on the entry could undo it. */
 function noteRemoval(tables: Tables, index: LogIndex, destination: IntentionEnd): void {
-  for (const [at, row] of intentionsAt(tables, "destination", destination).entries())
+  for (const [at, row] of intentionsByEnd(tables, "destination", destination).entries())
     if (at === 0 || row.id === "") exchange(tables, index, row, { ...row, modifyIndex: index });
 }
 

@@ -12,10 +12,10 @@ import type { Tables } from "../tables/tables.ts";
 export function applyJoinCode({ joinCodes }: Tables, command: JoinCodeCommand): boolean {
   switch (command.kind) {
     case "inviteCreate": {
-      const { keys, terms, now } = command;
+      const { keys, options, now } = command;
       for (const old of joinCodes.rows()) if (statusOf(old, now) === "expired") joinCodes.delete(old.id);
       if (joinCodes.size >= joinCodesMax) throw new CommandRejected(tooManyJoinCodes);
-      joinCodes.put({ ...keys, expires: now + terms.ttl, usesMax: terms.usesMax, uses: [] });
+      joinCodes.put({ ...keys, expires: now + options.ttl, usesMax: options.usesMax, uses: [] });
       return true;
     }
     case "inviteUse": {

@@ -18,8 +18,8 @@ import type { KvRecord, SessionRecord } from "../model/records.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
-import { idKey, idLookupFault } from "../model/uuid.ts";
-import { signed } from "../tables/authors.ts";
+import { idKey, validateLookupId } from "../model/uuid.ts";
+import { withAuthor } from "../tables/authors.ts";
 
 export type KvWrite = { readonly key: string; readonly value: Bytes; readonly flags: number | bigint };
 
@@ -101,7 +101,7 @@ export function deleteKey(tables: Tables, index: LogIndex, key: string): void {
   const before = tables.kv.get(key);
   if (before === undefined) return;
   tables.note({ kind: "key", before, after: undefined });
-  bury(tables, key, index);
+  addTombstone(tables, key, index);
   tables.kv.delete(key);
   tables.keyChanged(key, index);
 }
@@ -119,8 +119,8 @@ export function deleteKeyIf(tables: Tables, index: LogIndex, key: string, expect
  * Adds a tombstone. Listings with a longer prefix report its index, too, even if they have lost no
  * key. Touching the topic makes them stale without waking anybody.
  */
-function bury(tables: Tables, key: string, index: LogIndex): void {
-  tables.kv.bury(key, index);
+function addTombstone(tables: Tables, key: string, index: LogIndex): void {
+  tables.kv.addTombstone(key, index);
   tables.touch(topics.tombstones);
 }
 
@@ -131,7 +131,7 @@ export function deleteTree(tables: Tables, index: LogIndex, prefix: string): voi
   if (deleted === undefined) return;
   // Without a prefix, everything is gone. Every listing then reports the index of the whole table,
   // which needs no tombstone.
-  if (prefix !== "") bury(tables, prefix, index);
+  if (prefix !== "") addTombstone(tables, prefix, index);
   tables.treeDeleted(prefix, deleted, index);
 }
 
@@ -154,8 +154,8 @@ function noteTree(tables: Tables, prefix: string): void {
 
 /** Finds a session by its ID, however that is spelled. */
 export function findSession(tables: Tables, id: string): SessionRecord | undefined {
-  const fault = idLookupFault(id);
-  if (fault !== undefined) throw new CommandRejected(`failed session lookup: index error: ${fault}`);
+  const error = validateLookupId(id);
+  if (error !== undefined) throw new CommandRejected(`failed session lookup: index error: ${error}`);
   return tables.sessions.get(idKey(id));
 }
 
@@ -183,7 +183,7 @@ function store(
   ) {
     return before;
   }
-  const record = signed(tables.author, {
+  const record = withAuthor(tables.author, {
     key: write.key,
     value: write.value,
     flags: write.flags,

@@ -6,21 +6,21 @@
  * under the old name is then forgotten. A change of case is no new name.
  */
 import { goQuote } from "../../go/text.ts";
-import { extended } from "../../types/extended.ts";
+import { withFields } from "../../types/extended.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { serfHealth } from "../model/check-ids.ts";
 import { deleteCheck, putCheck } from "./checks.ts";
 import type { DeregisterCommand, RegisterCommand } from "../model/commands.ts";
 import { sameNode } from "../model/equal.ts";
-import { markNode } from "../tables/invalidation.ts";
+import { invalidateNode } from "../tables/invalidation.ts";
 import type { NodeRecord, ServiceFields } from "../model/records.ts";
-import { CommandRejected, refusingWith } from "../model/command-rejected.ts";
+import { CommandRejected, wrapRejection } from "../model/command-rejected.ts";
 import { deleteService, putService } from "./services.ts";
 import { endSessionsOfNode } from "./sessions.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { idFault, idKey } from "../model/uuid.ts";
-import { serviceFault } from "../model/validate-service.ts";
+import { validateUuid, idKey } from "../model/uuid.ts";
+import { validateService } from "../model/validate-service.ts";
 import { topics } from "../tables/watch.ts";
 
 export type NodeFields = Omit<NodeRecord, "createIndex" | "modifyIndex">;
@@ -37,12 +37,12 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
   const known = tables.nodes.get(caseInsensitiveKey(command.node));
   const changes = known === undefined || (!command.skipNodeUpdate && !sameNode(known, node));
   if (changes)
-    refusingWith(
+    wrapRejection(
       (text) => `failed inserting node: ${text}`,
       () => putNode(tables, index, node),
     );
   if (service !== undefined) {
-    refusingWith(
+    wrapRejection(
       (text) => `failed inserting service: ${text}`,
       () => putService(tables, index, command.node, service),
     );
@@ -52,7 +52,7 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
     if (caseInsensitiveKey(owner) !== caseInsensitiveKey(command.node))
       throw new CommandRejected(`check node ${goQuote(owner)} does not match node ${goQuote(command.node)}`);
     const checkId = check.checkId === "" ? check.name : check.checkId;
-    refusingWith(
+    wrapRejection(
       (text) => `failed inserting check: ${text} on node ${goQuote(owner)}`,
       () => putCheck(tables, index, command.node, { ...check, checkId }, command.now),
     );
@@ -93,10 +93,10 @@ export function putNode(tables: Tables, index: LogIndex, node: NodeFields): void
   // Readers that found the node by the beginning of its old ID no longer find it. To them, the node
   // is gone.
   if (before !== undefined && before.id !== "" && before.id !== node.id) tables.bump(topics.nodeExtinctions, index);
-  const after = extended(node, { createIndex: before?.createIndex ?? index, modifyIndex: index });
+  const after = withFields(node, { createIndex: before?.createIndex ?? index, modifyIndex: index });
   tables.note({ kind: "node", before: tables.nodes.get(caseInsensitiveKey(node.node)), after });
   tables.nodes.put(after);
-  markNode(tables, node.node, index);
+  invalidateNode(tables, node.node, index);
 }
 
 /** Deletes a node with everything on it. Harmless for an unknown node. */
@@ -114,7 +114,7 @@ export function deleteNode(tables: Tables, index: LogIndex, name: string): void 
   tables.nodes.delete(caseInsensitiveKey(name));
   tables.note({ kind: "node", before: node, after: undefined });
   tables.bump(topics.nodeExtinctions, index);
-  markNode(tables, name, index);
+  invalidateNode(tables, name, index);
   endSessionsOfNode(tables, index, name);
 }
 
@@ -125,8 +125,8 @@ export function findNodeById(tables: Tables, id: string): NodeRecord | undefined
 /** Throws Consul's refusals that do not depend on the catalog's content. */
 export function checkNodeFields(name: string, id: string): void {
   if (name === "") throw new CommandRejected("Must provide node");
-  const fault = id === "" ? undefined : idFault(id);
-  if (fault !== undefined) throw new CommandRejected(`Bad node ID: ${fault}`);
+  const error = id === "" ? undefined : validateUuid(id);
+  if (error !== undefined) throw new CommandRejected(`Bad node ID: ${error}`);
 }
 
 /**
@@ -134,8 +134,8 @@ export function checkNodeFields(name: string, id: string): void {
  * name.
  */
 export function withServiceId<Fields extends ServiceFields>(service: Fields): Fields {
-  const fault = serviceFault(service);
-  if (fault !== undefined) throw new CommandRejected(fault);
+  const error = validateService(service);
+  if (error !== undefined) throw new CommandRejected(error);
   return service.id === "" ? { ...service, id: service.service } : service;
 }
 

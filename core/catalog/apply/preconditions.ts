@@ -8,19 +8,19 @@
  */
 import type { Command, RegisterCommand } from "../model/commands.ts";
 import { isNamed } from "../model/connect-records.ts";
-import type { Precondition, Rows } from "../model/rows.ts";
+import type { Precondition, RowLookup } from "../model/rows.ts";
 
-type Row = ReturnType<Rows[keyof Rows]>;
+type Row = ReturnType<RowLookup[keyof RowLookup]>;
 
 /** A lookup is not noted again if it is among so many of the latest preconditions. */
 const comparedMax = 8;
 
 /** Looks rows up, and notes a precondition for each. */
-export class RecordingRows implements Rows {
+export class RecordingRows implements RowLookup {
   readonly preconditions: Precondition[] = [];
-  readonly #rows: Rows;
+  readonly #rows: RowLookup;
 
-  constructor(rows: Rows) {
+  constructor(rows: RowLookup) {
     this.#rows = rows;
   }
 
@@ -48,7 +48,7 @@ export class RecordingRows implements Rows {
     return this.#note("intention", id, "", this.#rows.intention(id));
   }
 
-  #note<Found extends Row>(lookUp: keyof Rows, node: string, id: string, row: Found): Found {
+  #note<Found extends Row>(lookUp: keyof RowLookup, node: string, id: string, row: Found): Found {
     const { preconditions } = this;
     for (let at = Math.max(0, preconditions.length - comparedMax); at < preconditions.length; at++) {
       const noted = preconditions[at] as Precondition;
@@ -59,7 +59,7 @@ export class RecordingRows implements Rows {
   }
 }
 
-export function preconditionsHold(command: Command, rows: Rows): boolean {
+export function preconditionsHold(command: Command, rows: RowLookup): boolean {
   const { preconditions } = command;
   if (preconditions === "own") return command.kind === "register" && replacesOnlyOwn(command, rows);
   return (
@@ -68,7 +68,7 @@ export function preconditionsHold(command: Command, rows: Rows): boolean {
 }
 
 /** Whether each row that a registration replaces has the node and service name that it gives. */
-function replacesOnlyOwn({ node, id, service, checks }: RegisterCommand, rows: Rows): boolean {
+function replacesOnlyOwn({ node, id, service, checks }: RegisterCommand, rows: RowLookup): boolean {
   if ((rows.nodeById(id)?.node ?? node) !== node) return false;
   const replaced = service && rows.service(node, service.id || service.service);
   if (replaced !== undefined && replaced.service !== service?.service) return false;

@@ -2,12 +2,12 @@
 import { goQuote } from "../../go/text.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { queriesPerSessionMax } from "../../types/work-limits.ts";
-import { successorOf } from "../tables/plain-table.ts";
-import { nonExistent, CommandRejected } from "../model/command-rejected.ts";
+import { updatedRow } from "../tables/plain-table.ts";
+import { nonExistentMessage, CommandRejected } from "../model/command-rejected.ts";
 import { isNamed, type PreparedQuery, type PreparedQueryRecord, type ConnectCommandOf } from "../model/connect-records.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { idKey, idLookupFault } from "../model/uuid.ts";
+import { idKey, validateLookupId } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
 import { sameName } from "../../types/names.ts";
 
@@ -15,11 +15,11 @@ import { sameName } from "../../types/names.ts";
 export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query }: ConnectCommandOf<"preparedQueryPut">): string {
   const { id } = query;
   const before = tables.preparedQueries.get(idKey(id));
-  if (mode === "update" && before === undefined) throw new CommandRejected(nonExistent("prepared query", id));
+  if (mode === "update" && before === undefined) throw new CommandRejected(nonExistentMessage("prepared query", id));
   if (mode === "create" && before !== undefined) throw new CommandRejected(`prepared query ${id} exists`);
   const conflict = conflictOfQuery(tables, query);
   if (conflict !== undefined) throw new CommandRejected(conflict);
-  const after = successorOf(before, query, index);
+  const after = updatedRow(before, query, index);
   if (after === undefined) return id;
   tables.preparedQueries.put(after);
   if (query.session !== "" && tables.preparedQueries.exceeds(queriesPerSessionMax, "session", idKey(query.session)))
@@ -34,12 +34,13 @@ export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query 
 export function conflictOfQuery(tables: Tables, query: PreparedQuery): string | undefined {
   const { preparedQueries, sessions } = tables;
   const { id, name, session } = query;
-  if (isNamed(query) && idKey(queryNamed(tables, name)?.id ?? id) !== idKey(id))
+  if (isNamed(query) && idKey(findQueryByName(tables, name)?.id ?? id) !== idKey(id))
     return name === "" ? "a query template with an empty name already exists" : `name '${name}' aliases an existing query name`;
-  if (idLookupFault(name) === undefined && preparedQueries.get(idKey(name))) return `name '${name}' aliases an existing query ID`;
+  if (validateLookupId(name) === undefined && preparedQueries.get(idKey(name)))
+    return `name '${name}' aliases an existing query ID`;
   if (session === "") return undefined;
-  const fault = idLookupFault(session);
-  if (fault !== undefined) return `invalid session: index error: ${fault}`;
+  const error = validateLookupId(session);
+  if (error !== undefined) return `invalid session: index error: ${error}`;
   return sessions.get(idKey(session)) === undefined ? `invalid session ${goQuote(session)}` : undefined;
 }
 
@@ -51,6 +52,6 @@ export function deletePreparedQuery(tables: Tables, index: LogIndex, id: string)
 }
 
 /** "" finds the template without a name. */
-export function queryNamed(tables: Tables, name: string): PreparedQueryRecord | undefined {
+export function findQueryByName(tables: Tables, name: string): PreparedQueryRecord | undefined {
   return tables.preparedQueries.by("name", caseInsensitiveKey(name)).find((query) => sameName(query.name, name));
 }

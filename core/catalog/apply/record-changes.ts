@@ -2,44 +2,44 @@
 import { goQuote } from "../../go/text.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
-import { forgottenPerEntryMax, historyPrefixesMax, historyPrefixLengthMax } from "../../types/work-limits.ts";
-import type { Effect, HistoryRule } from "../model/changes.ts";
+import { prunedPerEntryMax, historyPrefixesMax, historyPrefixLengthMax } from "../../types/work-limits.ts";
+import type { RecordChange, HistoryRule } from "../model/changes.ts";
 import type { BarrierCommand } from "../model/commands.ts";
 import { RemovalLog } from "../tables/removal-log.ts";
-import { deletion, isEnabledBy, longestFirst, versionsMaxOf } from "../tables/kv-history.ts";
+import { deletionMarker, isHistoryEnabled, sortByLongestPrefix, versionsMaxOf } from "../tables/kv-history.ts";
 import type { KvRecord } from "../model/records.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
-import type { Rows } from "../model/rows.ts";
+import type { RowLookup } from "../model/rows.ts";
 import type { Tables } from "../tables/tables.ts";
-import { signed } from "../tables/authors.ts";
+import { withAuthor } from "../tables/authors.ts";
 import { topics } from "../tables/watch.ts";
 
 /** Called after each command. A command that was undone has left no effects. */
-export function recordChanges(tables: Tables, rows: Rows): void {
+export function recordChanges(tables: Tables, rows: RowLookup): void {
   const { effects, changes, history, lastIndex, now } = tables;
-  if (changes.departures === undefined && tables.acl.policies.size > 0) changes.departures = RemovalLog.after(lastIndex);
+  if (changes.removalLog === undefined && tables.acl.policies.size > 0) changes.removalLog = RemovalLog.after(lastIndex);
   if (effects.length === 0) return;
   for (let position = 0; position < effects.length; position++) {
-    const effect = effects[position] as Effect;
+    const effect = effects[position] as RecordChange;
     if (effect.kind === "key") {
       const versionsMax = versionsMaxOf(tables, keyOf(effect));
       const sharedKey = versionsMax > 0 ? keepVersion(tables, effect, versionsMax) : undefined;
       changes.add(lastIndex, position, now, effect, versionsMax > 0, sharedKey);
     } else changes.add(lastIndex, position, now, effect, false);
-    changes.departures?.note(effect, lastIndex, rows);
+    changes.removalLog?.note(effect, lastIndex, rows);
   }
-  const rowsMax = 2 * effects.length + forgottenPerEntryMax;
+  const rowsMax = 2 * effects.length + prunedPerEntryMax;
   changes.trim(rowsMax);
   history.trim(changes.retention.versionsBytesMax, rowsMax);
   tables.effects = [];
 }
 
-function keyOf({ before, after }: Effect<"key">): string {
+function keyOf({ before, after }: RecordChange<"key">): string {
   return ((after ?? before) as KvRecord).key;
 }
 
 /** Returns the history's string for the key, if the effect has replaced a version. */
-function keepVersion(tables: Tables, { before, after }: Effect<"key">, versionsMax: number): string | undefined {
+function keepVersion(tables: Tables, { before, after }: RecordChange<"key">, versionsMax: number): string | undefined {
   const { history, lastIndex, now } = tables;
   // A transaction may write a key several times. Nobody ever saw the versions in between.
   if (before === undefined || before.modifyIndex === lastIndex) return undefined;
@@ -47,7 +47,7 @@ function keepVersion(tables: Tables, { before, after }: Effect<"key">, versionsM
   const sharedKey = history.add(before, versionsMax - 1, retention.versionsBytesMax);
   const current = tables.effects.length === 1 ? after : tables.kv.get(before.key);
   if (current === undefined)
-    history.add(signed(tables.author, deletion(before.key, lastIndex, now)), versionsMax, retention.versionsBytesMax);
+    history.add(withAuthor(tables.author, deletionMarker(before.key, lastIndex, now)), versionsMax, retention.versionsBytesMax);
   return sharedKey;
 }
 
@@ -68,13 +68,13 @@ export function recordLeader(tables: Tables, { leadership }: BarrierCommand): vo
  * Switching a prefix off removes all rules below it. Switching it on keeps them, so that it never
  * undoes an exception for secrets.
  */
-export function setHistory(tables: Tables, index: LogIndex, { prefix, isEnabled }: HistoryRule): void {
+export function setHistoryRule(tables: Tables, index: LogIndex, { prefix, isEnabled }: HistoryRule): void {
   if (prefix.length > historyPrefixLengthMax)
     throw new CommandRejected(`Cannot configure the KV history: a prefix has at most ${historyPrefixLengthMax} characters`);
   const { history, changes } = tables;
   const others = history.rules.filter((rule) => (isEnabled ? rule.prefix !== prefix : !rule.prefix.startsWith(prefix)));
-  const needsRule = isEnabled || (isEnabledBy(others, prefix) ?? changes.retention.isOnByDefault) === true;
-  const rules = needsRule ? longestFirst([...others, { prefix, isEnabled }]) : others;
+  const needsRule = isEnabled || (isHistoryEnabled(others, prefix) ?? changes.retention.isOnByDefault) === true;
+  const rules = needsRule ? sortByLongestPrefix([...others, { prefix, isEnabled }]) : others;
   if (rules.length > historyPrefixesMax)
     throw new CommandRejected(
       `Cannot configure the KV history of ${goQuote(prefix)}: there are ${historyPrefixesMax} prefixes already. Switch another one off`,

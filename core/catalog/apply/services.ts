@@ -2,13 +2,13 @@
 import type { LogIndex } from "../../types/ids.ts";
 import { deleteCheck } from "./checks.ts";
 import { sameService } from "../model/equal.ts";
-import { markService } from "../tables/invalidation.ts";
+import { invalidateService } from "../tables/invalidation.ts";
 import type { ServiceFields, ServiceRecord } from "../model/records.ts";
 import { missingNode, CommandRejected } from "../model/command-rejected.ts";
-import { shareServiceFields } from "../model/shared-fields.ts";
+import { internServiceFields } from "../model/shared-fields.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { metaFault } from "../model/validate-service.ts";
+import { validateMetadata } from "../model/validate-service.ts";
 import { topics } from "../tables/watch.ts";
 import { sameName } from "../../types/names.ts";
 import { keysOf } from "../../schema/table.ts";
@@ -20,9 +20,9 @@ const optionalKeys = keysOf(serviceFieldsTable, (shape) => shape.isSparse || sha
 export function putService(tables: Tables, index: LogIndex, node: string, fields: ServiceFields): void {
   const host = tables.nodes.get(caseInsensitiveKey(node));
   if (host === undefined) throw new CommandRejected(missingNode);
-  const fault = metaFault(fields.meta);
-  if (fault !== undefined)
-    throw new CommandRejected(`Invalid Service Meta for node ${node} and serviceID ${fields.id}: ${fault}`);
+  const error = validateMetadata(fields.meta);
+  if (error !== undefined)
+    throw new CommandRejected(`Invalid Service Meta for node ${node} and serviceID ${fields.id}: ${error}`);
   // The checks of a service without an ID would be those of its node, and would go with it.
   if (fields.id === "") throw new CommandRejected("failed inserting service: object missing primary index");
   const before = tables.services.get(caseInsensitiveKey(node, fields.id));
@@ -47,14 +47,14 @@ export function putService(tables: Tables, index: LogIndex, node: string, fields
   };
   // Few services have these, and an absent field takes no memory.
   for (const key of optionalKeys) if (fields[key]) (service as Record<typeof key, unknown>)[key] = fields[key];
-  shareServiceFields(service, host);
+  internServiceFields(service, host);
   tables.services.put(service);
   tables.note({ kind: "service", before, after: service });
   if (before !== undefined && !sameName(before.service, service.service)) afterLoss(tables, before, index);
   // This also marks the mesh name that the instance has represented until now.
-  if (before !== undefined) markService(tables, before, index);
+  if (before !== undefined) invalidateService(tables, before, index);
   tables.bump(topics.service(service.service), index);
-  markService(tables, service, index);
+  invalidateService(tables, service, index);
 }
 
 /**
@@ -72,7 +72,7 @@ export function deleteService(tables: Tables, index: LogIndex, node: string, id:
   tables.services.delete(caseInsensitiveKey(node, id));
   tables.note({ kind: "service", before: service, after: undefined });
   afterLoss(tables, service, index);
-  markService(tables, service, index);
+  invalidateService(tables, service, index);
 }
 
 /**

@@ -11,18 +11,18 @@
 import type { LogIndex } from "../../types/ids.ts";
 import type { NewSession } from "../model/commands.ts";
 import { deleteKey, dropLock, findSession } from "./kv.ts";
-import { markCheck } from "../tables/invalidation.ts";
+import { invalidateCheck } from "../tables/invalidation.ts";
 import { deletePreparedQuery } from "./prepared-queries.ts";
 import type { CheckRecord, CheckStatus, SessionRecord } from "../model/records.ts";
 import { missingNode, CommandRejected } from "../model/command-rejected.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { idKey, idLookupFault } from "../model/uuid.ts";
+import { idKey, validateLookupId } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
 
 export function createSession(tables: Tables, index: LogIndex, fields: NewSession): SessionRecord {
-  const fault = idLookupFault(fields.id);
-  if (fault !== undefined) throw new CommandRejected(`failed inserting session: index error: ${fault}`);
+  const error = validateLookupId(fields.id);
+  if (error !== undefined) throw new CommandRejected(`failed inserting session: index error: ${error}`);
   if (tables.sessions.get(idKey(fields.id)) !== undefined) throw new CommandRejected(`session ${fields.id} exists`);
   if (fields.behavior !== "release" && fields.behavior !== "delete") {
     throw new CommandRejected(`Invalid session behavior: ${String(fields.behavior)}`);
@@ -62,8 +62,8 @@ function setSessionChecks(
     const check = { ...old, status, since: tables.now, output, modifyIndex: index };
     tables.checks.put(check);
     tables.note({ kind: "check", before: old, after: check });
-    markCheck(tables, old, index);
-    markCheck(tables, check, index);
+    invalidateCheck(tables, old, index);
+    invalidateCheck(tables, check, index);
     return check;
   });
 }

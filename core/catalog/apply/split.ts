@@ -30,17 +30,19 @@ export function splitCommand(tables: Tables, command: Command): readonly Command
   switch (command.kind) {
     case "sessionDestroy": {
       const session = tables.sessions.get(idKey(command.id));
-      return session === undefined ? [] : endingsOf(tables, [session], command.now);
+      return session === undefined ? [] : sessionEndCommands(tables, [session], command.now);
     }
     case "register":
-      return endingsOf(tables, sessionsOf(tables, command.node, command.checks), command.now);
+      return sessionEndCommands(tables, sessionsOf(tables, command.node, command.checks), command.now);
     case "deregister": {
       const { node, serviceId = "", checkId = "", now } = command;
       if (serviceId !== "") {
         const checks = tables.checks.by("instance", caseInsensitiveKey(node), caseInsensitiveKey(serviceId));
-        return endingsOf(tables, endedBy(tables, node, checks), now);
+        return sessionEndCommands(tables, sessionsInvalidatedBy(tables, node, checks), now);
       }
-      return checkId !== "" ? endingsOf(tables, endedBy(tables, node, [{ checkId }]), now) : partsOfNode(tables, node, now);
+      return checkId !== ""
+        ? sessionEndCommands(tables, sessionsInvalidatedBy(tables, node, [{ checkId }]), now)
+        : partsOfNode(tables, node, now);
     }
     case "aclDelete": {
       const dependents = dependentsOf(tables.acl, command, commandsMax);
@@ -55,11 +57,15 @@ export function splitCommand(tables: Tables, command: Command): readonly Command
 function sessionsOf(tables: Tables, node: string, checks: readonly CheckFields[]): readonly SessionRecord[] {
   if (tables.sessions.size === 0) return none;
   const critical = checks.filter(({ status }) => status === "critical" || status === "");
-  return critical.length === 0 ? none : endedBy(tables, node, critical);
+  return critical.length === 0 ? none : sessionsInvalidatedBy(tables, node, critical);
 }
 
 /** The sessions that end when these checks fail or go. */
-export function endedBy(tables: Tables, node: string, checks: readonly { readonly checkId: string }[]): readonly SessionRecord[] {
+export function sessionsInvalidatedBy(
+  tables: Tables,
+  node: string,
+  checks: readonly { readonly checkId: string }[],
+): readonly SessionRecord[] {
   if (tables.sessions.size === 0) return none;
   return checks.flatMap(({ checkId }) =>
     tables.sessionChecks
@@ -69,7 +75,7 @@ export function endedBy(tables: Tables, node: string, checks: readonly { readonl
 }
 
 /** Ends the sessions one by one if there are many of them, or if they hold many locks. */
-function endingsOf(tables: Tables, sessions: readonly SessionRecord[], now: LeaderTime): readonly Command[] {
+function sessionEndCommands(tables: Tables, sessions: readonly SessionRecord[], now: LeaderTime): readonly Command[] {
   if (sessions.length === 0) return none;
   const isHeavy = ({ id }: SessionRecord): boolean => tables.kv.holdsMoreThan(id, locksPerEntryMax);
   const early = sessions.length > rowsPerEntryMax ? sessions : sessions.filter(isHeavy);
@@ -78,8 +84,8 @@ function endingsOf(tables: Tables, sessions: readonly SessionRecord[], now: Lead
 
 function partsOfNode(tables: Tables, node: string, now: LeaderTime): readonly Command[] {
   const key = caseInsensitiveKey(node);
-  const endings = endingsOf(tables, tables.sessions.by("node", key), now);
-  if (endings.length > 0) return endings;
+  const sessionEnds = sessionEndCommands(tables, tables.sessions.by("node", key), now);
+  if (sessionEnds.length > 0) return sessionEnds;
   const services = tables.services.rows(key);
   const checks = tables.checks.rows(key);
   if (services.length + checks.length <= rowsPerEntryMax) return [];

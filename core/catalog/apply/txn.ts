@@ -8,7 +8,7 @@ import { goQuote } from "../../go/text.ts";
 import { emptyBytes } from "../../types/bytes.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { appliedTreesMax, type TreeLimits } from "../../types/work-limits.ts";
+import { writeTxnTreesMax, type TreeLimits } from "../../types/work-limits.ts";
 import { deleteCheck, putCheck } from "./checks.ts";
 import type { TxnOp, TxnResult } from "../model/commands.ts";
 import { deleteKey, deleteKeyIf, deleteTree, lockKey, setKey, setKeyIf, unlockKey } from "./kv.ts";
@@ -18,8 +18,8 @@ import { CommandRejected } from "../model/command-rejected.ts";
 import { deleteService, putService } from "./services.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { idFault } from "../model/uuid.ts";
-import { serviceFault } from "../model/validate-service.ts";
+import { validateUuid } from "../model/uuid.ts";
+import { validateService } from "../model/validate-service.ts";
 
 /** The maximum number of operations. Consul 1.8 accepts 64, and since 1.14 it accepts these. */
 export const txnOpsMax = 128;
@@ -32,14 +32,14 @@ export interface TxnOutcome {
   readonly results: readonly TxnResult[];
   readonly errors: readonly TxnError[];
   /**
-   * The trees that were read exceed {@link appliedTreesMax}. The transaction took effect, and has
+   * The trees that were read exceed {@link writeTxnTreesMax}. The transaction took effect, and has
    * no results.
    */
   readonly isCut?: true;
 }
 
 /** Says what became of a transaction whose outcome is cut. */
-export const cutMessage =
+export const truncatedResultsMessage =
   "The transaction took effect, but the trees that it reads have grown too large to be returned: read them with GET /v1/kv/ and ?recurse";
 
 export type KvTxnOp = Extract<TxnOp, { readonly on: "kv" }>;
@@ -111,8 +111,8 @@ function readTree(tables: Tables, prefix: string, room: TreeReadBudget): readonl
  * The error for a transaction that writes and reads more of trees than it may; undefined for any
  * other. The leader asks this before the transaction enters the log.
  */
-export function excessiveRead(tables: Tables, ops: readonly TxnOp[]): TxnError | undefined {
-  const room = new TreeReadBudget(appliedTreesMax);
+export function checkTreeReadLimit(tables: Tables, ops: readonly TxnOp[]): TxnError | undefined {
+  const room = new TreeReadBudget(writeTxnTreesMax);
   for (const [opIndex, op] of ops.entries()) {
     if (isTreeRead(op)) tables.kv.scanLengths(op.key, (length) => room.take(length));
     if (room.isExceeded) return { opIndex, what: `cannot read tree ${goQuote(op.on === "kv" ? op.key : "")}: ${appliedExcess}` };
@@ -120,7 +120,7 @@ export function excessiveRead(tables: Tables, ops: readonly TxnOp[]): TxnError |
   return undefined;
 }
 
-const appliedExcess = `a transaction that writes may read ${appliedTreesMax.rows} keys and ${appliedTreesMax.bytes} bytes of trees; read them in a transaction of their own`;
+const appliedExcess = `a transaction that writes may read ${writeTxnTreesMax.rows} keys and ${writeTxnTreesMax.bytes} bytes of trees; read them in a transaction of their own`;
 
 /** True when no operation can change anything. Such a transaction need not go through the log. */
 export function isReadOnly(ops: readonly TxnOp[]): boolean {
@@ -159,8 +159,8 @@ function refuseBefore(tables: Tables, op: TxnOp): void {
       if (op.verb !== "get") checkNodeFields(op.node.node, op.node.id);
       return;
     case "service": {
-      const fault = op.verb === "get" ? undefined : serviceFault(op.service);
-      if (fault !== undefined) throw new CommandRejected(fault);
+      const error = op.verb === "get" ? undefined : validateService(op.service);
+      if (error !== undefined) throw new CommandRejected(error);
       return;
     }
     case "check":
@@ -252,8 +252,8 @@ function runNode(tables: Tables, index: LogIndex, op: NodeTxnOp): readonly TxnRe
   const { modifyIndex, ...node } = op.node;
   const found = (): NodeRecord | undefined => {
     if (node.id === "") return tables.nodes.get(caseInsensitiveKey(node.node));
-    const fault = idFault(node.id);
-    if (fault !== undefined) throw new CommandRejected(`node lookup by ID failed, wrong UUID: ${fault} for '${node.id}'`);
+    const error = validateUuid(node.id);
+    if (error !== undefined) throw new CommandRejected(`node lookup by ID failed, wrong UUID: ${error} for '${node.id}'`);
     return findNodeById(tables, node.id);
   };
   return runVerb(op, {
@@ -307,7 +307,7 @@ function runCheck(tables: Tables, index: LogIndex, op: CheckTxnOp, now: LeaderTi
 }
 
 /** A node, service or check that an operation is about. */
-interface Subject {
+interface OpTarget {
   readonly kind: "Node" | "Service" | "Check";
   /** Names the record in refusals. */
   readonly name: () => string;
@@ -319,7 +319,7 @@ interface Subject {
   readonly remove: () => void;
 }
 
-function runVerb({ verb, isHidden }: Pick<NodeTxnOp, "verb" | "isHidden">, subject: Subject): readonly TxnResult[] {
+function runVerb({ verb, isHidden }: Pick<NodeTxnOp, "verb" | "isHidden">, subject: OpTarget): readonly TxnResult[] {
   const { kind, name, expected, current } = subject;
   switch (verb) {
     case "get": {

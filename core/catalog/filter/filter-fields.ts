@@ -4,7 +4,7 @@ import { int, list, map, struct, text } from "../../schema/schema.ts";
 import { field, type RecordShape, table, variant } from "../../schema/table.ts";
 import { checkTable, nodeTable, serviceFieldsTable } from "../model/record-tables.ts";
 import { fieldsOfPart, nodeInfoHead, serviceNode } from "../model/record-variants.ts";
-import type { CheckedInstance, NodeInfo, ServiceInstance } from "../model/records.ts";
+import type { CheckServiceNode, NodeInfo, ServiceInstance } from "../model/records.ts";
 
 /** No record has a value for it, because all rows are local ones. */
 const peer = { PeerName: text };
@@ -17,7 +17,7 @@ export const checkFields = variant(checkTable, peer);
 export const instanceFields = variant(serviceNode, { ...peer, Node: { get: ({ service }: ServiceInstance) => service.node } });
 
 /** For health/service, health/connect, health/ingress and internal/ui/services. */
-export const checkedInstanceFields = table<CheckedInstance>("structs.CheckServiceNode", {
+export const checkServiceNodeFields = table<CheckServiceNode>("structs.CheckServiceNode", {
   node: field("Node", nodeFields),
   service: field("Service", serviceFields),
   checks: field("Checks", list(checkFields)),

@@ -42,8 +42,8 @@ const nestingMax = 100;
 const lengthMax = 64 * 1024;
 
 /** The expression, or the error in Consul's words. */
-export function parseFilter(text: string): { readonly expression: Expression } | { readonly fault: string } {
-  if (text.length > lengthMax) return { fault: `the filter expression has more than ${lengthMax} characters` };
+export function parseFilter(text: string): { readonly expression: Expression } | { readonly error: string } {
+  if (text.length > lengthMax) return { error: `the filter expression has more than ${lengthMax} characters` };
   return new Parser(text).parse();
 }
 
@@ -83,13 +83,13 @@ class Parser {
   #farthest = 0;
   readonly #wanted = new Set<string>();
   /** Errors that have a name, in order, each once. */
-  readonly #faults = new Set<string>();
+  readonly #errors = new Set<string>();
 
   constructor(text: string) {
     this.#text = text;
   }
 
-  parse(): { readonly expression: Expression } | { readonly fault: string } {
+  parse(): { readonly expression: Expression } | { readonly error: string } {
     this.#space();
     const expression = this.#or();
     let complete = false;
@@ -97,10 +97,10 @@ class Parser {
       this.#space();
       complete = this.#atEnd();
     }
-    if (this.#tooDeep) return { fault: `the filter expression nests more than ${nestingMax} parentheses` };
-    if (this.#faults.size > 0) return { fault: [...this.#faults].join("\n") };
+    if (this.#tooDeep) return { error: `the filter expression nests more than ${nestingMax} parentheses` };
+    if (this.#errors.size > 0) return { error: [...this.#errors].join("\n") };
     if (expression !== undefined && complete) return { expression };
-    return { fault: `${this.#position(this.#farthest)}: no match found, expected: ${this.#expected()}` };
+    return { error: `${this.#position(this.#farthest)}: no match found, expected: ${this.#expected()}` };
   }
 
   #or(): Expression | undefined {
@@ -158,7 +158,7 @@ class Parser {
     if (inner !== undefined) {
       this.#space();
       if (this.#literal(")")) return inner;
-      this.#fault('"grouping"', this.#at, "Unmatched parentheses");
+      this.#addError('"grouping"', this.#at, "Unmatched parentheses");
     }
     this.#at = start;
     // No match starts with a parenthesis. This only records what was expected here.
@@ -177,10 +177,10 @@ class Parser {
     if (value !== undefined) {
       const operator = this.#operator(valueThenSelector);
       if (operator !== undefined) {
-        const place = this.#at;
+        const position = this.#at;
         const sought = this.#selector();
         if (sought !== undefined) return { kind: "match", selector: sought, operator, value };
-        this.#fault('"match"', place, "Invalid selector");
+        this.#addError('"match"', position, "Invalid selector");
       }
     }
     this.#at = start;
@@ -242,15 +242,15 @@ class Parser {
   #index(): string | undefined {
     if (!this.#literal("[")) return undefined;
     this.#space();
-    const place = this.#at;
+    const position = this.#at;
     const name = this.#string();
     if (name === undefined) {
-      this.#fault('"index"', place, "Invalid index");
+      this.#addError('"index"', position, "Invalid index");
       return undefined;
     }
     this.#space();
     if (this.#literal("]")) return name;
-    this.#fault('"index"', this.#at, "Unclosed index expression");
+    this.#addError('"index"', this.#at, "Unclosed index expression");
     return undefined;
   }
 
@@ -284,7 +284,7 @@ class Parser {
     const followed = this.#requiredSpace() || this.#atEnd() || this.#literal(")");
     this.#at = end;
     if (followed) return this.#text.slice(start, end);
-    this.#fault('"number"', end, "Invalid number literal");
+    this.#addError('"number"', end, "Invalid number literal");
     this.#at = start;
     return undefined;
   }
@@ -295,13 +295,13 @@ class Parser {
     if (quote === undefined) return undefined;
     const end = this.#text.indexOf(quote, this.#at);
     if (end < 0) {
-      this.#fault('"string"', this.#text.length, "Unterminated string literal");
+      this.#addError('"string"', this.#text.length, "Unterminated string literal");
       this.#at = start;
       return undefined;
     }
     this.#at = end + 1;
     const unquoted = goUnquote(this.#text.slice(start, this.#at));
-    if (unquoted === undefined) this.#fault('"string"', start, "invalid syntax");
+    if (unquoted === undefined) this.#addError('"string"', start, "invalid syntax");
     return unquoted ?? "";
   }
 
@@ -358,8 +358,8 @@ class Parser {
     this.#wanted.add(want);
   }
 
-  #fault(rule: string, at: number, what: string): void {
-    this.#faults.add(`${this.#position(at)}: rule ${rule}: ${what}`);
+  #addError(rule: string, at: number, what: string): void {
+    this.#errors.add(`${this.#position(at)}: rule ${rule}: ${what}`);
   }
 
   /**

@@ -2,7 +2,7 @@
  * Filter expressions in Consul's language. They are checked against the shape of the rows, and
  * compiled to a predicate.
  *
- *   compileFilter('Node.Meta.rack == r1 and Checks.Status != passing', checkedInstanceFields)
+ *   compileFilter('Node.Meta.rack == r1 and Checks.Status != passing', checkServiceNodeFields)
  *
  * If a selector passes through a list, one matching element is enough, even for a negated operator:
  * `Checks.Status != passing` is true when any check is not passing. A key that is missing from a
@@ -25,7 +25,7 @@ type Test = (value: never) => boolean;
  * Consul's servers put this before the error. Its agents, when they filter their own services and
  * checks, put nothing before the error about a bad selector.
  */
-export const serverPrefix = "Failed to create boolean expression evaluator: ";
+export const filterErrorPrefix = "Failed to create boolean expression evaluator: ";
 
 /** A longer filter has many comparisons. */
 const shortFilterMax = 256;
@@ -49,7 +49,7 @@ const searchedPerStep = 8;
 export function compileFilter<Row>(expression: string, fields: RecordShape<Row>, budget: Budget): Predicate<Row> | undefined {
   if (expression === "") return undefined;
   const parsed = parseFilter(expression);
-  if ("fault" in parsed) throw rejected(serverPrefix + parsed.fault);
+  if ("error" in parsed) throw rejected(filterErrorPrefix + parsed.error);
   const matches = compile(parsed.expression, fields, budget);
   return (row) => {
     budget.begin();
@@ -83,12 +83,13 @@ function compileMatch(match: Match, fields: StructShape, budget: Budget): Test {
   const target = path[path.length - 1] as Shape;
   const selector = goQuote(match.selector.join("."));
   if (!operatorsOf(target).includes(match.operator)) {
-    throw rejected(`${serverPrefix}Invalid match operator ${goQuote(match.operator)} for selector ${selector}`);
+    throw rejected(`${filterErrorPrefix}Invalid match operator ${goQuote(match.operator)} for selector ${selector}`);
   }
   const test = compileTest(match, target, {
     budget,
-    coerce: (value, why) => rejected(`${serverPrefix}Failed to coerce value ${goQuote(value)} for selector ${selector}: ${why}`),
-    pattern: (value, why) => rejected(`${serverPrefix}Failed to compile regular expression ${goQuote(value)}: ${why}`),
+    coerce: (value, why) =>
+      rejected(`${filterErrorPrefix}Failed to coerce value ${goQuote(value)} for selector ${selector}: ${why}`),
+    pattern: (value, why) => rejected(`${filterErrorPrefix}Failed to compile regular expression ${goQuote(value)}: ${why}`),
   });
   return follow(path, match, test);
 }
@@ -99,7 +100,7 @@ function resolve(match: Match, fields: StructShape): readonly Shape[] {
   return match.selector.map((name, at) => {
     const shape = partOf(above, name);
     if (shape === undefined || shape.isUnfiltered)
-      throw rejected(`${serverPrefix}Selector ${goQuote(match.selector.slice(0, at + 1).join("."))} is not valid`);
+      throw rejected(`${filterErrorPrefix}Selector ${goQuote(match.selector.slice(0, at + 1).join("."))} is not valid`);
     above = shape;
     return shape;
   });
@@ -193,7 +194,7 @@ function positiveTest(operator: Operator, wanted: string, field: Shape, options:
     case "Matches":
     case "Not Matches": {
       const compiled = compileRegex(wanted);
-      if ("fault" in compiled) throw options.pattern(wanted, compiled.fault);
+      if ("error" in compiled) throw options.pattern(wanted, compiled.error);
       options.budget.spend(stepsPerInstruction * compiled.size);
       return (value: string) => compiled.regex.test(value, options.budget);
     }

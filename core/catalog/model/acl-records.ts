@@ -149,7 +149,7 @@ export type AclQuery =
   | { readonly kind: "aclExpiring"; readonly isLocal: boolean; readonly rowsMax: number }
   | { readonly kind: "aclResetIndex" };
 
-export interface AclAnswers {
+export interface AclQueryResults {
   readonly aclToken: TokenRecord | undefined;
   readonly aclTokens: readonly TokenRecord[];
   readonly aclPolicy: PolicyRecord | undefined;

@@ -49,7 +49,7 @@ export interface Leader {
 }
 
 /** A record before and after a command. A new record has no `before`, a removed one no `after`. */
-export type Effect<Kinds extends ChangeKind = Exclude<ChangeKind, "reset" | "ready">> = {
+export type RecordChange<Kinds extends ChangeKind = Exclude<ChangeKind, "reset" | "ready">> = {
   readonly [Kind in Kinds]: {
     readonly kind: Kind;
     readonly before: ChangedRecords[Kind] | undefined;
@@ -58,7 +58,7 @@ export type Effect<Kinds extends ChangeKind = Exclude<ChangeKind, "reset" | "rea
 }[Kinds];
 
 /** One item of `agent.changes()`: a record before and after a write, or a marker of the stream. */
-export type Change = Effect<ChangeKind> & {
+export type Change = RecordChange<ChangeKind> & {
   /**
    * A reader that has handled this change goes on after this ID. It is "state" from a `reset`
    * until its `ready`, because a reader with half a state must get all of it again.
@@ -73,7 +73,7 @@ export type Change = Effect<ChangeKind> & {
 };
 
 /** The first item of each answer: no change of the selected kinds after `time` is forgotten. */
-export interface Horizon {
+export interface RetentionHorizon {
   readonly kind: "horizon";
   readonly time: LeaderTime;
 }
@@ -122,10 +122,10 @@ export interface Cursor {
 }
 
 /** A reader begins at a cursor, at the oldest change, after the newest one, or with the state. */
-export type Start = Cursor | "oldest" | "now" | "state";
+export type StartPosition = Cursor | "oldest" | "now" | "state";
 
 /** Reads an ID ("418-2"), an index ("418"), "now", "state" or "". Throws `bad-request`. */
-export function parseStart(text: string): Start {
+export function parseStartPosition(text: string): StartPosition {
   if (text === "" || text === "0") return "oldest";
   if (text === "now" || text === "state") return text;
   const [, index, position] = /^([1-9]\d{0,14})(?:-(\d{1,9}))?$/.exec(text) ?? [];
@@ -135,7 +135,7 @@ export function parseStart(text: string): Start {
 }
 
 /** Returns each kind once. Throws `bad-request` for an unknown one. */
-export function requireKinds(names: readonly string[]): readonly SelectableKind[] {
+export function parseChangeKinds(names: readonly string[]): readonly SelectableKind[] {
   const unknown = names.find((name) => !selectableKinds.includes(name as SelectableKind));
   if (unknown === undefined) return selectableKinds.filter((kind) => names.includes(kind));
   const message = `Unknown kind of change ${goQuote(unknown)}: the kinds are ${selectableKinds.join(", ")}`;

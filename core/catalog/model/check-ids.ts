@@ -19,7 +19,7 @@ export function maintenanceIdOf(serviceId: string): string {
  * The ID of the service for which a check's ID is reserved, "" for the node, or undefined for an
  * ordinary ID. Another service's check under such an ID would keep the owner from using it.
  */
-export function reservedFor(checkId: string): string | undefined {
+export function maintenanceTargetOf(checkId: string): string | undefined {
   const folded = foldCase(checkId);
   if (folded === nodeMaintenanceId || sameName(checkId, serfHealth)) return "";
   return folded.startsWith(serviceMaintenancePrefix) ? checkId.slice(serviceMaintenancePrefix.length) : undefined;

@@ -10,12 +10,12 @@ export const missingNode = "Missing node registration";
 export const missingService = "Missing service registration";
 
 /** Consul's text when an update or a deletion names an unknown ID. */
-export function nonExistent(noun: "prepared query" | "intention", id: string): string {
+export function nonExistentMessage(noun: "prepared query" | "intention", id: string): string {
   return `Cannot modify non-existent ${noun}: '${id}'`;
 }
 
 /** Runs `act`. The text of a refusal inside is passed through `wrap`. */
-export function refusingWith<Result>(wrap: (text: string) => string, act: () => Result): Result {
+export function wrapRejection<Result>(wrap: (text: string) => string, act: () => Result): Result {
   try {
     return act();
   } catch (error) {

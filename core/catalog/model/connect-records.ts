@@ -2,13 +2,13 @@
 import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
 import type { ChainRequest, DiscoveryChain } from "../../connect/discovery-chain.ts";
 import type { GatewayLink } from "../../connect/gateways.ts";
-import type { Ends, Intention, IntentionEnd, Side } from "../../connect/intentions.ts";
+import type { IntentionEnds, Intention, IntentionEnd, Side } from "../../connect/intentions.ts";
 import type { ServiceConfig, ServiceConfigRequest } from "../../connect/service-config.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { CaFields, CaRootRecord } from "./ca-records.ts";
-import type { CheckedInstance, Indexed } from "./records.ts";
+import type { CheckServiceNode, Indexed } from "./records.ts";
 
 /** Absent texts are "". */
 export interface PreparedQuery {
@@ -45,7 +45,7 @@ export type ServiceQuery = {
 };
 
 export interface RankedInstance {
-  readonly instance: CheckedInstance;
+  readonly instance: CheckServiceNode;
   /** Finite. A lower rank is nearer. */
   readonly rank: number;
 }
@@ -61,10 +61,10 @@ export interface GatewayLinkRecord extends Indexed {
 
 export interface GatewayInstance extends GatewayLinkRecord {
   /** Absent if the linked service has none. */
-  readonly instance?: CheckedInstance;
+  readonly instance?: CheckServiceNode;
 }
 
-interface EntryTerms {
+interface EntryWriteOptions {
   /** The ModifyIndex that the entry must have; 0 for none. */
   readonly index?: LogIndex;
   /** Replication skips the checks across entries, because the primary datacenter has made them. */
@@ -76,12 +76,12 @@ export interface IntentionRecord extends Intention, Indexed {}
 export type ConnectCommand =
   | { readonly kind: "preparedQueryPut"; readonly mode: "create" | "update"; readonly query: PreparedQuery }
   | { readonly kind: "preparedQueryDelete"; readonly id: string }
-  | ({ readonly kind: "configEntryPut"; readonly entry: ConfigEntry } & EntryTerms)
-  | ({ readonly kind: "configEntryDelete"; readonly entryKind: EntryKind; readonly name: string } & EntryTerms)
+  | ({ readonly kind: "configEntryPut"; readonly entry: ConfigEntry } & EntryWriteOptions)
+  | ({ readonly kind: "configEntryDelete"; readonly entryKind: EntryKind; readonly name: string } & EntryWriteOptions)
   /** "upsert" writes by names, without an ID. "copy" replicates Consul 1.8. */
   | { readonly kind: "intentionPut"; readonly mode: "create" | "update" | "upsert" | "copy"; readonly intention: Intention }
   | { readonly kind: "intentionDelete"; readonly id: string }
-  | ({ readonly kind: "intentionDeleteBetween" } & Ends)
+  | ({ readonly kind: "intentionDeleteBetween" } & IntentionEnds)
   | ({ readonly kind: "caCreate" } & CaFields)
   /** `index` is the ModifyIndex that the record must have. */
   | { readonly kind: "caReplace"; readonly ca: CaFields; readonly index: LogIndex };
@@ -111,15 +111,15 @@ export type ConnectQuery =
   | ({ readonly kind: "discoveryChain" } & ChainRequest)
   | ({ readonly kind: "serviceConfig" } & ServiceConfigRequest & LegacyReader)
   /** With `between`, the ID is "". */
-  | ({ readonly kind: "intention"; readonly id: string; readonly between?: Ends } & LegacyReader)
+  | ({ readonly kind: "intention"; readonly id: string; readonly between?: IntentionEnds } & LegacyReader)
   | ({ readonly kind: "intentions"; readonly filter?: string } & LegacyReader)
   | ({ readonly kind: "intentionMatch"; readonly side: Side; readonly ends: readonly IntentionEnd[] } & LegacyReader)
-  | ({ readonly kind: "intentionCheck"; readonly defaultAction: Intention["action"] } & Ends)
+  | ({ readonly kind: "intentionCheck"; readonly defaultAction: Intention["action"] } & IntentionEnds)
   /** With `existing`, a cluster without a root answers with none, and does not make one. */
   | { readonly kind: "caRoots"; readonly existing?: true };
 
 /** "hidden" stands for a record that the reader may not see. Consul denies such a request. */
-export interface ConnectAnswers {
+export interface ConnectQueryResults {
   readonly preparedQuery: PreparedQueryRecord | "hidden" | undefined;
   readonly preparedQueries: readonly PreparedQueryRecord[];
   readonly preparedLookup: PreparedQueryRecord | "hidden" | undefined;
@@ -138,9 +138,9 @@ export interface ConnectAnswers {
 }
 
 /** Throws `permission-denied` for "hidden". The ACL layer knows the cause, and names the token. */
-export function unlessHidden<Answer>(answer: Answer | "hidden"): Answer {
-  if (answer === "hidden") throw new AgentError("permission-denied", { message: "Permission denied", cause: answer });
-  return answer;
+export function requireVisible<Result>(result: Result | "hidden"): Result {
+  if (result === "hidden") throw new AgentError("permission-denied", { message: "Permission denied", cause: result });
+  return result;
 }
 
 /** A query without a name that is no template is protected by its ID alone. */

@@ -48,30 +48,31 @@ export interface JoinCodeUse {
   readonly fingerprint?: string;
 }
 
-export interface JoinCodeTerms {
+export interface JoinCodeLimits {
   readonly ttl: Millis;
   readonly usesMax: number;
 }
 
-export const joinCodeIdForm = /^[\da-f]{12}$/;
-export const defaultTerms: JoinCodeTerms = { ttl: 3_600_000, usesMax: 1 };
-const termsMax: JoinCodeTerms = { ttl: 720 * 3_600_000, usesMax: 1000 };
+export const joinCodeIdPattern = /^[\da-f]{12}$/;
+export const defaultJoinCodeLimits: JoinCodeLimits = { ttl: 3_600_000, usesMax: 1 };
+const limitsMax: JoinCodeLimits = { ttl: 720 * 3_600_000, usesMax: 1000 };
 /** The maximum number of codes of a datacenter or a rendezvous that have not expired. */
 export const joinCodesMax = 256;
 export const tooManyJoinCodes = `${joinCodesMax} join codes have not expired yet, which is the limit. Revoke some of them`;
 
 /** Says what is wrong with the terms, if anything. */
-export function termsFault({ ttl, usesMax }: JoinCodeTerms): string | undefined {
-  if (!(ttl > 0 && ttl <= termsMax.ttl)) return `The TTL of a join code must be above 0 and at most ${termsMax.ttl / 3_600_000}h`;
-  if (Number.isInteger(usesMax) && usesMax >= 1 && usesMax <= termsMax.usesMax) return undefined;
-  return `A join code must have between 1 and ${termsMax.usesMax} uses`;
+export function validateJoinCodeLimits({ ttl, usesMax }: JoinCodeLimits): string | undefined {
+  if (!(ttl > 0 && ttl <= limitsMax.ttl))
+    return `The TTL of a join code must be above 0 and at most ${limitsMax.ttl / 3_600_000}h`;
+  if (Number.isInteger(usesMax) && usesMax >= 1 && usesMax <= limitsMax.usesMax) return undefined;
+  return `A join code must have between 1 and ${limitsMax.usesMax} uses`;
 }
 
 /** The reasons for which a code is refused. A wrong secret is "unknown", too. */
-export type Denial = "unknown" | "expired" | "used-up";
+export type JoinCodeRejection = "unknown" | "expired" | "used-up";
 /** The reasons for which a server refuses the holder of an open code. They cost no use. */
-export const obstacles = ["needs-tls", "name-taken", "name-invalid"] as const;
-export type EnrollmentRejection = (typeof obstacles)[number];
+export const enrollmentRejections = ["needs-tls", "name-taken", "name-invalid"] as const;
+export type EnrollmentRejection = (typeof enrollmentRejections)[number];
 
 export function statusOf(record: JoinCodeRecord, now: EpochMillis): "open" | "expired" | "used-up" {
   if (now >= record.expires) return "expired";
@@ -83,7 +84,7 @@ export function withUse<Kept extends JoinCodeRecord>(
   record: Kept | undefined,
   use: JoinCodeUse,
   now: EpochMillis,
-): Kept | Denial {
+): Kept | JoinCodeRejection {
   if (record === undefined) return "unknown";
   const status = statusOf(record, now);
   const earlier = record.uses.find(({ claim }) => claim === use.claim);
@@ -103,7 +104,7 @@ export type ListedJoinCode = {
   readonly UsedBy: readonly string[];
 };
 
-export function listed(record: JoinCodeRecord, now: EpochMillis): ListedJoinCode {
+export function toListedJoinCode(record: JoinCodeRecord, now: EpochMillis): ListedJoinCode {
   return {
     ID: record.id,
     Status: statusOf(record, now),

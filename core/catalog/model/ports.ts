@@ -6,7 +6,7 @@ export function defaultPort(ports: readonly ServicePort[] | undefined): number {
 }
 
 /** Why the ports of a service are refused. Undefined if they are valid. */
-export function portsFault(port: number, ports: readonly ServicePort[] | undefined): string | undefined {
+export function validateServicePorts(port: number, ports: readonly ServicePort[] | undefined): string | undefined {
   if (ports === undefined || ports.length === 0) return undefined;
   if (port !== 0 && port !== defaultPort(ports)) return "Port and Ports cannot both be set";
   if (ports.filter(({ isDefault }) => isDefault).length !== 1) return "Exactly one of the Ports must be the default";

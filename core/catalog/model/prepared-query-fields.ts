@@ -69,7 +69,7 @@ export function serviceQueryFrom(fields: unknown): ServiceQuery {
 }
 
 /** The datacenters that a failover names, in either of its two forms. */
-export function listedDatacenters({ Datacenters, Targets }: ServiceQuery["Failover"]): readonly string[] | null {
+export function failoverDatacenters({ Datacenters, Targets }: ServiceQuery["Failover"]): readonly string[] | null {
   return Targets?.map(({ Datacenter }) => Datacenter) ?? Datacenters;
 }
 

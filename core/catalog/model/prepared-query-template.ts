@@ -7,7 +7,7 @@ import { compileGroups, type GroupFinder } from "../../go/regexp.ts";
 import { Budget } from "../../types/budget.ts";
 import { rejected } from "../../types/errors.ts";
 import { isObject, type Json } from "../../types/json.ts";
-import { queryTemplate } from "../../types/work-limits.ts";
+import { queryTemplateLimits } from "../../types/work-limits.ts";
 import type { PreparedQuery, ServiceQuery } from "./connect-records.ts";
 
 const interpolation = /\$\$\{|\$\{([^}]*)(\}?)/g;
@@ -26,11 +26,13 @@ interface Scope {
 }
 
 /** Returns a query that is no template as it is. Throws `rejected` with Consul's text. */
-export function filledIn<Query extends PreparedQuery>(query: Query, name: string): Query {
+export function renderQueryTemplate<Query extends PreparedQuery>(query: Query, name: string): Query {
   const { type, removesEmptyTags } = query.template;
   if (type === "") return query;
   if (type !== "name_prefix_match") throw rejected(`Bad Template.Type '${type}'`);
-  const budget = new Budget(queryTemplate, () => rejected("The template takes too long: use a simpler Regexp or a shorter name"));
+  const budget = new Budget(queryTemplateLimits, () =>
+    rejected("The template takes too long: use a simpler Regexp or a shorter name"),
+  );
   const variables = new Map([
     ["name.full", name],
     ["name.prefix", query.name],
@@ -44,7 +46,7 @@ export function filledIn<Query extends PreparedQuery>(query: Query, name: string
 
 function finderOf({ template }: PreparedQuery): GroupFinder {
   const finder = finders.get(template) ?? compileGroups(template.regexp);
-  if ("fault" in finder) throw rejected(`Bad Regexp: ${finder.fault}`);
+  if ("error" in finder) throw rejected(`Bad Regexp: ${finder.error}`);
   finders.set(template, finder);
   return finder;
 }

@@ -6,11 +6,11 @@
  */
 import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
-import type { AclAnswers, AclQuery } from "./acl-records.ts";
-import type { Change, ChangeSelection, Cursor, HistoryRule, Horizon } from "./changes.ts";
+import type { AclQueryResults, AclQuery } from "./acl-records.ts";
+import type { Change, ChangeSelection, Cursor, HistoryRule, RetentionHorizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";
 import type {
-  CheckedInstance,
+  CheckServiceNode,
   CheckRecord,
   CheckSince,
   KvRecord,
@@ -21,7 +21,7 @@ import type {
   SessionRecord,
 } from "./records.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
-import type { GatewayInstance, GatewayLinkRecord, ConnectAnswers, ConnectQuery } from "./connect-records.ts";
+import type { GatewayInstance, GatewayLinkRecord, ConnectQueryResults, ConnectQuery } from "./connect-records.ts";
 import type { StringMap } from "../../types/json.ts";
 
 /** Options of all reads of nodes, services and checks. */
@@ -40,7 +40,7 @@ export interface Selection {
   readonly nodeMeta?: StringMap;
 }
 
-export interface Merging {
+export interface MergeDefaultsOption {
   /** Proxies and gateways are shown with their central defaults. Filters do not see those. */
   readonly mergesDefaults?: true;
 }
@@ -70,7 +70,7 @@ export type Query =
   | ({ readonly kind: "services" } & Pick<Selection, "nodeMeta" | "filter">)
   | ({ readonly kind: "serviceInstances" } & ServiceSelection)
   /** `node` may also be the beginning of a node ID, of two or more characters. */
-  | ({ readonly kind: "nodeServices"; readonly node: string } & Pick<Selection, "filter"> & Merging)
+  | ({ readonly kind: "nodeServices"; readonly node: string } & Pick<Selection, "filter"> & MergeDefaultsOption)
   | ({ readonly kind: "nodeChecks"; readonly node: string } & Pick<Selection, "filter">)
   | ({ readonly kind: "serviceChecks"; readonly service: string } & Selection)
   | ({ readonly kind: "checksInState"; readonly state: string } & Selection)
@@ -100,7 +100,7 @@ export type Query =
   /** For DNS PTR: the nodes and service instances at this IP address. */
   | { readonly kind: "byAddress"; readonly address: string };
 
-export interface ServiceSelection extends Selection, Merging {
+export interface ServiceSelection extends Selection, MergeDefaultsOption {
   readonly service: string;
   /** All these tags must be present. Case is ignored. */
   readonly tags?: readonly string[];
@@ -117,7 +117,7 @@ export interface CoordinateEntry {
   readonly coordinate: Coordinate;
 }
 
-export interface Answers extends AclAnswers, ConnectAnswers {
+export interface QueryResults extends AclQueryResults, ConnectQueryResults {
   readonly kvGet: KvRecord | undefined;
   readonly kvList: readonly KvRecord[];
   readonly kvKeys: readonly string[];
@@ -125,7 +125,7 @@ export interface Answers extends AclAnswers, ConnectAnswers {
   readonly kvHistory: readonly KvRecord[];
   /** Sorted by prefix. */
   readonly kvHistoryRules: readonly HistoryRule[];
-  readonly changes: readonly (Horizon | Change)[];
+  readonly changes: readonly (RetentionHorizon | Change)[];
   readonly nodes: readonly NodeRecord[];
   /** Sorted by name. `tags` is the sorted union of all instances' tags. */
   readonly services: readonly { readonly service: string; readonly tags: readonly string[] }[];
@@ -134,13 +134,13 @@ export interface Answers extends AclAnswers, ConnectAnswers {
   readonly nodeChecks: readonly CheckRecord[];
   readonly serviceChecks: readonly CheckRecord[];
   readonly checksInState: readonly CheckRecord[];
-  readonly checkedInstances: readonly CheckedInstance[];
+  readonly checkedInstances: readonly CheckServiceNode[];
   readonly gatewayServices: readonly GatewayLinkRecord[];
   readonly gatewayDump: readonly GatewayInstance[];
   readonly checksSince: readonly CheckSince[];
   readonly nodeInfo: NodeInfo | undefined;
   readonly nodeDump: readonly NodeInfo[];
-  readonly serviceDump: readonly CheckedInstance[];
+  readonly serviceDump: readonly CheckServiceNode[];
   readonly session: SessionRecord | undefined;
   readonly sessions: readonly SessionRecord[];
   readonly nodeSessions: readonly SessionRecord[];
@@ -169,19 +169,19 @@ export type QueryKind = Query["kind"];
  * The type of the items, if the answer to this kind of query is a list or, for a transaction,
  * contains one. A node with all that is on it is an item, too, and the only one of its answer.
  */
-export type ItemOf<Kind extends QueryKind> = Answers[Kind] extends readonly (infer Item)[]
+export type ItemOf<Kind extends QueryKind> = QueryResults[Kind] extends readonly (infer Item)[]
   ? Item
-  : Answers[Kind] extends { readonly results: readonly (infer Result)[] }
+  : QueryResults[Kind] extends { readonly results: readonly (infer Result)[] }
     ? Result
     : Kind extends "nodeInfo" | "nodeServices"
-      ? NonNullable<Answers[Kind]>
+      ? NonNullable<QueryResults[Kind]>
       : never;
 
 /** Makes an answer of its items. */
-export function answerOf<Kind extends QueryKind>(kind: Kind, items: readonly ItemOf<Kind>[]): Answers[Kind] {
+export function resultFromItems<Kind extends QueryKind>(kind: Kind, items: readonly ItemOf<Kind>[]): QueryResults[Kind] {
   const isNode = kind === "nodeInfo" || kind === "nodeServices";
-  const answer = kind === "txnRead" ? { results: items, errors: [] } : isNode ? items[0] : items;
-  return answer as unknown as Answers[Kind];
+  const result = kind === "txnRead" ? { results: items, errors: [] } : isNode ? items[0] : items;
+  return result as unknown as QueryResults[Kind];
 }
 export type QueryOf<Kind extends QueryKind> = Extract<Query, { readonly kind: Kind }>;
 
@@ -192,32 +192,32 @@ export type QueryOf<Kind extends QueryKind> = Extract<Query, { readonly kind: Ki
 export type Topic = string;
 
 /** An evaluation whose answer is still to be made, in as many turns as that takes. */
-export type Selecting<Answer> = Omit<Evaluation<Answer>, "answer"> & { readonly answer: Steps<Answer> };
+export type DeferredEvaluation<Result> = Omit<Evaluation<Result>, "result"> & { readonly result: Steps<Result> };
 
-export interface Evaluation<Answer> {
+export interface Evaluation<Result> {
   /**
    * The value of X-Consul-Index, never 0. A blocking query returns when this exceeds the client's
    * index.
    */
   readonly index: LogIndex;
-  readonly answer: Answer;
+  readonly result: Result;
   /** True if the reader is told that rows were hidden from it. */
   readonly isFiltered?: boolean;
   /** Topics whose change may raise `index`. It wakes waiting readers. */
-  readonly wakes: readonly Topic[];
+  readonly watchTopics: readonly Topic[];
   /**
-   * Further topics whose change makes `index` or `answer` outdated for a new reader, but does not
+   * Further topics whose change makes `index` or `result` outdated for a new reader, but does not
    * wake waiting ones. For example, the answer for a missing key has the index of the whole table,
    * yet a write of another key does not wake the readers that wait for the missing one.
    */
-  readonly stales: readonly Topic[];
+  readonly invalidationTopics: readonly Topic[];
 }
 
 /** An answer that is made item by item, while commands are applied. */
 export interface LongEvaluation {
   /** See {@link Evaluation}. */
-  readonly wakes: readonly Topic[];
-  readonly stales: readonly Topic[];
+  readonly watchTopics: readonly Topic[];
+  readonly invalidationTopics: readonly Topic[];
   /**
    * Yields the items, and sometimes `undefined` when there is nothing to show yet. Returns the
    * index. Call this only once.
@@ -229,6 +229,6 @@ export interface LongEvaluation {
 }
 
 /** The index as it is reported to clients. 0 would tell a client not to block. */
-export function atLeastOne(index: LogIndex): LogIndex {
+export function nonZeroIndex(index: LogIndex): LogIndex {
   return index === 0 ? 1 : index;
 }

@@ -180,7 +180,7 @@ export interface ServiceInstance {
 /**
  * One instance of a service, with its node and all checks that apply to it: the node's and its own.
  */
-export interface CheckedInstance extends ServiceInstance {
+export interface CheckServiceNode extends ServiceInstance {
   readonly checks: readonly CheckRecord[];
 }
 

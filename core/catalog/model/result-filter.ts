@@ -3,7 +3,7 @@
  * and grouping, because their results would reveal the other rows.
  */
 import { unreachable } from "../../types/errors.ts";
-import type { Effect } from "./changes.ts";
+import type { RecordChange } from "./changes.ts";
 import type { TxnResult } from "./commands.ts";
 import type { CoordinateEntry } from "./queries.ts";
 import type { CheckRecord, NodeInfo, NodeRecord, ServiceInstance, ServiceRecord, SessionRecord } from "./records.ts";
@@ -17,11 +17,11 @@ import {
 
 const fnvPrime = 16_777_619;
 
-export type Subject = "key" | "node" | "service" | "session" | "query" | "intention" | "jwt-provider";
+export type FilteredResource = "key" | "node" | "service" | "session" | "query" | "intention" | "jwt-provider";
 
 /** Names are those of the stored rows. A session has the name of its node. */
 export interface Visibility {
-  shows(subject: Subject, name: string): boolean;
+  shows(subject: FilteredResource, name: string): boolean;
   /** True if some key with this prefix would be shown. */
   showsKeysBelow(prefix: string): boolean;
   /** The text that is shown for a secret. Undefined for a manager: a reader who may write ACLs. */
@@ -39,7 +39,7 @@ export class ResultFilter {
   indexMin = 0;
   #rows = 0;
   #latest = 0;
-  #places = 0;
+  #contentHash = 0;
 
   constructor(visibility: Visibility) {
     this.visibility = visibility;
@@ -59,7 +59,7 @@ export class ResultFilter {
    * the latest index, and a removal alone lowers the count.
    */
   get digest(): readonly [number, number, number] {
-    return [this.#rows, this.#latest, this.#places];
+    return [this.#rows, this.#latest, this.#contentHash];
   }
 
   key(key: string, modifyIndex: number): boolean {
@@ -94,12 +94,12 @@ export class ResultFilter {
   gatewayLink({ link: { Service, Port }, modifyIndex }: GatewayLinkRecord): boolean {
     if (!this.#shows("service", Service.Name)) return false;
     const name = `${Service.Name}:${Port}`;
-    for (let at = 0; at < name.length; at++) this.#places = Math.imul(this.#places ^ name.charCodeAt(at), fnvPrime);
+    for (let at = 0; at < name.length; at++) this.#contentHash = Math.imul(this.#contentHash ^ name.charCodeAt(at), fnvPrime);
     return this.#count(modifyIndex);
   }
 
   configEntry({ entry, modifyIndex }: ConfigEntryRecord): boolean {
-    const subject = subjectOfKind(entry.Kind);
+    const subject = resourceOfEntryKind(entry.Kind);
     return (subject === undefined || this.#shows(subject, entry.Name)) && this.#count(modifyIndex);
   }
 
@@ -127,7 +127,7 @@ export class ResultFilter {
   /** Coordinates have no index, so their numbers go into the digest. */
   coordinate({ node, coordinate: { vec, error, adjustment, height } }: CoordinateEntry): boolean {
     if (!this.#shows("node", node)) return false;
-    for (const number of [...vec, error, adjustment, height]) this.#places += number * ++this.#rows;
+    for (const number of [...vec, error, adjustment, height]) this.#contentHash += number * ++this.#rows;
     return true;
   }
 
@@ -154,7 +154,7 @@ export class ResultFilter {
   }
 
   /** A record that a rename hides looks removed, and one that a rename reveals looks new. */
-  effect(effect: Effect): Effect | undefined {
+  effect(effect: RecordChange): RecordChange | undefined {
     switch (effect.kind) {
       case "leader":
         return sides(effect, ({ node }) => this.#shows("node", node));
@@ -176,7 +176,7 @@ export class ResultFilter {
     }
   }
 
-  #shows(subject: Subject, name: string): boolean {
+  #shows(subject: FilteredResource, name: string): boolean {
     const isShown = this.visibility.shows(subject, name);
     if (!isShown) this.isFiltered = true;
     return isShown;
@@ -189,13 +189,13 @@ export class ResultFilter {
   }
 }
 
-function sides<Of extends Effect>(effect: Of, shows: (record: NonNullable<Of["after"]>) => boolean): Of | undefined {
+function sides<Of extends RecordChange>(effect: Of, shows: (record: NonNullable<Of["after"]>) => boolean): Of | undefined {
   const [before, after] = [effect.before, effect.after].map((record) => (record && shows(record) ? record : undefined));
   return before === undefined && after === undefined ? undefined : { ...effect, before, after };
 }
 
 /** The subject that protects the config entries of a kind. Undefined if everyone may read them. */
-export function subjectOfKind(kind: string): "service" | "intention" | "jwt-provider" | undefined {
+export function resourceOfEntryKind(kind: string): "service" | "intention" | "jwt-provider" | undefined {
   if (kind === "service-intentions") return "intention";
   if (kind === "jwt-provider") return kind;
   return /^(service-|ingress-|terminating-)/.test(kind) ? "service" : undefined;

@@ -5,7 +5,7 @@
 import type { CheckRecord, NodeRecord, ServiceRecord } from "./records.ts";
 import type { IntentionRecord, PreparedQueryRecord } from "./connect-records.ts";
 
-export interface Rows {
+export interface RowLookup {
   node(name: string): NodeRecord | undefined;
   nodeById(id: string): NodeRecord | undefined;
   service(node: string, id: string): ServiceRecord | undefined;
@@ -14,8 +14,8 @@ export interface Rows {
   intention(id: string): IntentionRecord | undefined;
 }
 
-/** A lookup in {@link Rows}, and the names that it found. Null if it found no row. */
-export type Precondition = readonly [lookUp: keyof Rows, node: string, id: string, names: string | null];
+/** A lookup in {@link RowLookup}, and the names that it found. Null if it found no row. */
+export type Precondition = readonly [lookUp: keyof RowLookup, node: string, id: string, names: string | null];
 
 /**
  * "own" is the short form for the usual registration: `replacesOnlyOwn` (preconditions.ts) holds.

@@ -12,13 +12,13 @@ const defaultWeights = { passing: 1, warning: 1 };
 const noDefinition = {};
 const statuses = ["passing", "warning", "critical"];
 
-export function shareServiceFields(service: Unpublished<ServiceRecord>, node: NodeRecord | undefined): void {
+export function internServiceFields(service: Unpublished<ServiceRecord>, node: NodeRecord | undefined): void {
   if (service.node === node?.node) service.node = node.node;
   if (service.address === node?.address) service.address = node.address;
   if (service.weights.passing === 1 && service.weights.warning === 1) service.weights = defaultWeights;
 }
 
-export function shareCheckFields(check: Unpublished<CheckRecord>, service: ServiceRecord | undefined): void {
+export function internCheckFields(check: Unpublished<CheckRecord>, service: ServiceRecord | undefined): void {
   if (check.node === service?.node) check.node = service.node;
   if (check.serviceId === service?.id) check.serviceId = service.id;
   if (check.serviceName === service?.service) check.serviceName = service.service;

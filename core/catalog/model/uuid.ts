@@ -13,9 +13,9 @@ export function idKey(id: string): string {
  * Why Consul's state store refuses `id` in a lookup by UUID (go-memdb, UUIDFieldIndex); undefined
  * when it accepts it.
  */
-export function idLookupFault(id: string): string | undefined {
+export function validateLookupId(id: string): string | undefined {
   if (utf8(id).length !== 36) return "UUID must be 36 characters";
-  return hexFault(id);
+  return validateHex(id);
 }
 
 /**
@@ -24,19 +24,19 @@ export function idLookupFault(id: string): string | undefined {
  */
 export function idPrefixKey(prefix: string): string | undefined {
   const even = prefix.length % 2 === 0 ? prefix : prefix.slice(0, -1);
-  if (even.length > 36 || hexFault(even) !== undefined) return undefined;
+  if (even.length > 36 || validateHex(even) !== undefined) return undefined;
   return idKey(even);
 }
 
 /** Why `id` is not a well-formed UUID (go-uuid, ParseUUID); undefined when it is. */
-export function idFault(id: string): string | undefined {
+export function validateUuid(id: string): string | undefined {
   if (utf8(id).length !== 36) return "uuid string is wrong length";
   for (const at of [8, 13, 18, 23]) if (id[at] !== "-") return "uuid is improperly formatted";
   const digits = id.slice(0, 8) + id.slice(9, 13) + id.slice(14, 18) + id.slice(19, 23) + id.slice(24);
   return badDigit(digits);
 }
 
-function hexFault(id: string): string | undefined {
+function validateHex(id: string): string | undefined {
   const digits = id.replaceAll("-", "");
   const hyphens = id.length - digits.length;
   if (hyphens > 4) return `UUID should have maximum of 4 "-"; got ${hyphens}`;

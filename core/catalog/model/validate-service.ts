@@ -2,9 +2,9 @@
  * Consul 1.8's rules for a service, which apply wherever it is registered: at the agent, in the
  * catalog, or in a transaction.
  */
-import { errorList } from "../../go/text.ts";
+import { formatMultiError } from "../../go/text.ts";
 import { utf8 } from "../../types/bytes.ts";
-import { portsFault } from "./ports.ts";
+import { validateServicePorts } from "./ports.ts";
 import type { ServiceFields } from "./records.ts";
 import type { StringMap } from "../../types/json.ts";
 
@@ -15,40 +15,40 @@ const metaValueBytesMax = 512;
 const metaReservedPrefix = "consul-";
 
 /** Why the catalog refuses the service; undefined when it accepts it. */
-export function serviceFault(service: ServiceFields): string | undefined {
-  const proxyFaults = service.kind === "connect-proxy" ? connectProxyFaults(service) : [];
-  if (proxyFaults.length > 0) return errorList(proxyFaults);
+export function validateService(service: ServiceFields): string | undefined {
+  const proxyErrors = service.kind === "connect-proxy" ? validateConnectProxy(service) : [];
+  if (proxyErrors.length > 0) return formatMultiError(proxyErrors);
   if (service.id !== "" && service.service === "") return "Must provide service name with ID";
   if (service.address === "0.0.0.0" || service.address === "::" || service.address === "[::]") return "Invalid service address";
-  return portsFault(service.port, service.ports);
+  return validateServicePorts(service.port, service.ports);
 }
 
-function connectProxyFaults(service: ServiceFields): string[] {
-  const faults: string[] = [];
+function validateConnectProxy(service: ServiceFields): string[] {
+  const errors: string[] = [];
   const destination = service.proxy?.["DestinationServiceName"];
   if (typeof destination !== "string" || destination.trim() === "") {
-    faults.push("Proxy.DestinationServiceName must be non-empty for Connect proxy services");
+    errors.push("Proxy.DestinationServiceName must be non-empty for Connect proxy services");
   }
-  if (service.port === 0 && !service.socketPath) faults.push("Port must be set for a Connect proxy");
-  if (service.connectNative) faults.push("A Proxy cannot also be Connect Native, only typical services");
-  return faults;
+  if (service.port === 0 && !service.socketPath) errors.push("Port must be set for a Connect proxy");
+  if (service.connectNative) errors.push("A Proxy cannot also be Connect Native, only typical services");
+  return errors;
 }
 
 /**
  * Why the metadata of a node or a service is refused; undefined when it is valid. Keys that begin
  * with "consul-" are reserved for Consul, and allowed only with `reservedAllowed`.
  */
-export function metaFault(meta: StringMap | undefined, reservedAllowed = false): string | undefined {
+export function validateMetadata(meta: StringMap | undefined, reservedAllowed = false): string | undefined {
   const pairs = Object.entries(meta ?? {});
   if (pairs.length > metaPairsMax) return `Node metadata cannot contain more than ${metaPairsMax} key/value pairs`;
   for (const [key, value] of pairs) {
-    const fault = pairFault(key, value, reservedAllowed);
-    if (fault !== undefined) return `Couldn't load metadata pair ('${key}', '${value}'): ${fault}`;
+    const error = validateMetaPair(key, value, reservedAllowed);
+    if (error !== undefined) return `Couldn't load metadata pair ('${key}', '${value}'): ${error}`;
   }
   return undefined;
 }
 
-function pairFault(key: string, value: string, reservedAllowed: boolean): string | undefined {
+function validateMetaPair(key: string, value: string, reservedAllowed: boolean): string | undefined {
   if (key === "") return "Key cannot be blank";
   if (!/^[a-zA-Z0-9_-]+$/.test(key)) return "Key contains invalid characters";
   if (utf8(key).length > metaKeyBytesMax) return `Key is too long (limit: ${metaKeyBytesMax} characters)`;

@@ -10,7 +10,7 @@ const ttlMax: Millis = 86_400_000;
  * Why the session is refused; undefined when it is valid. With `configuredTtlMin` 0, the default
  * applies.
  */
-export function sessionFault(
+export function validateSession(
   session: { readonly node: string; readonly behavior: string; readonly ttl: string },
   configuredTtlMin: Millis,
 ): string | undefined {
@@ -19,7 +19,7 @@ export function sessionFault(
   if (behavior !== "" && behavior !== "release" && behavior !== "delete") return `Invalid Behavior setting '${behavior}'`;
   if (ttl === "") return undefined;
   const parsed = parseDuration(ttl);
-  if (parsed.kind === "invalid") return `Session TTL '${ttl}' invalid: ${parsed.problem}`;
+  if (parsed.kind === "invalid") return `Session TTL '${ttl}' invalid: ${parsed.error}`;
   const lowest = configuredTtlMin > 0 ? configuredTtlMin : ttlMin;
   if (parsed.millis === 0 || (parsed.millis >= lowest && parsed.millis <= ttlMax)) return undefined;
   const nanoseconds = BigInt(Math.round(parsed.millis * 1e6));

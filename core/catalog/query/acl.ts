@@ -1,9 +1,9 @@
 /** Evaluates the queries of ACLs. The answers hold secrets and expired tokens. */
 import { unreachable } from "../../types/errors.ts";
 import { finish, type Steps } from "../../types/steps.ts";
-import type { AclAnswers, AclListKind, AclQuery, Grants, Link, RoleRecord, TokenRecord } from "../model/acl-records.ts";
+import type { AclQueryResults, AclListKind, AclQuery, Grants, Link, RoleRecord, TokenRecord } from "../model/acl-records.ts";
 import { type AclTables, expiryPrefix } from "../tables/acl-tables.ts";
-import { atLeastOne, type Evaluation, type QueryOf, type Selecting, type Topic } from "../model/queries.ts";
+import { nonZeroIndex, type Evaluation, type QueryOf, type DeferredEvaluation, type Topic } from "../model/queries.ts";
 import { caseInsensitiveKey, type Table } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
@@ -36,16 +36,16 @@ const topicsOf: Readonly<Record<AclQuery["kind"], readonly Topic[]>> = {
   aclResetIndex: [topics.aclBootstrap],
 };
 
-export function evaluateAcl(tables: Tables, query: AclQuery): Evaluation<AclAnswers[AclQuery["kind"]]> {
-  return { ...headOf(tables, query), answer: answerTo(tables, query) };
+export function evaluateAcl(tables: Tables, query: AclQuery): Evaluation<AclQueryResults[AclQuery["kind"]]> {
+  return { ...headOf(tables, query), result: resultOf(tables, query) };
 }
 
 function headOf(tables: Tables, query: AclQuery) {
-  const wakes = topicsOf[query.kind];
-  return { index: atLeastOne(tables.maxIndex(...wakes)), wakes, stales: [] };
+  const watchTopics = topicsOf[query.kind];
+  return { index: nonZeroIndex(tables.maxIndex(...watchTopics)), watchTopics, invalidationTopics: [] };
 }
 
-function answerTo(tables: Tables, query: AclQuery): AclAnswers[AclQuery["kind"]] {
+function resultOf(tables: Tables, query: AclQuery): AclQueryResults[AclQuery["kind"]] {
   const { acl } = tables;
   switch (query.kind) {
     case "aclToken": {
@@ -104,11 +104,11 @@ export function isAclListLong({ acl }: Tables, { kind }: QueryOf<AclListKind>): 
 }
 
 /** `tables` must be frozen. */
-export function longAclList(tables: Tables, query: QueryOf<AclListKind>): Selecting<AclAnswers[AclListKind]> {
-  return { ...headOf(tables, query), answer: list(tables.acl, query) };
+export function longAclList(tables: Tables, query: QueryOf<AclListKind>): DeferredEvaluation<AclQueryResults[AclListKind]> {
+  return { ...headOf(tables, query), result: list(tables.acl, query) };
 }
 
-function* list(acl: AclTables, query: QueryOf<AclListKind>): Steps<AclAnswers[AclListKind]> {
+function* list(acl: AclTables, query: QueryOf<AclListKind>): Steps<AclQueryResults[AclListKind]> {
   switch (query.kind) {
     case "aclTokens":
       return yield* linkedRows(

@@ -1,9 +1,9 @@
 /** Reads of nodes, of services by node or name, and of checks. */
 import { filterBudget } from "../../types/budget.ts";
 import { compareAsUtf8 } from "../../types/bytes.ts";
-import { filtered, rowsBetweenPauses, sorted, type Steps, visitAll } from "../../types/steps.ts";
+import { filterInSteps, rowsBetweenPauses, sortInSteps, type Steps, visitAll } from "../../types/steps.ts";
 import { checkFields, instanceFields, nodeFields, serviceFields } from "../filter/filter-fields.ts";
-import { type Answers, atLeastOne, type QueryOf, type Selecting, type Topic } from "../model/queries.ts";
+import { type QueryResults, nonZeroIndex, type QueryOf, type DeferredEvaluation, type Topic } from "../model/queries.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "../model/records.ts";
 import { hasMeta, select, type Selectable } from "./select.ts";
 import { compileFilter } from "../filter/filter.ts";
@@ -37,15 +37,24 @@ const coordinatesToo: readonly Topic[] = [topics.coordinates];
 /** The shortest beginning of a node ID by which Consul finds nodes. */
 const idPrefixLengthMin = 2;
 
-export function nodes(tables: Tables, query: QueryOf<"nodes">, resultFilter?: ResultFilter): Selecting<Answers["nodes"]> {
+export function nodes(
+  tables: Tables,
+  query: QueryOf<"nodes">,
+  resultFilter?: ResultFilter,
+): DeferredEvaluation<QueryResults["nodes"]> {
   const selected = select(tables, tables.nodes.rows(), query, nodeRows, resultFilter);
-  const answer = query.onePerDomain ? onePerDomain(selected) : selected;
-  return { index: atLeastOne(tables.maxIndex(topics.nodes)), answer, wakes: nodesOnly, stales: nearTopics(query.near) };
+  const result = query.onePerDomain ? onePerDomain(selected) : selected;
+  return {
+    index: nonZeroIndex(tables.maxIndex(topics.nodes)),
+    result,
+    watchTopics: nodesOnly,
+    invalidationTopics: nearTopics(query.near),
+  };
 }
 
-function* onePerDomain(all: Steps<Answers["nodes"]>): Steps<Answers["nodes"]> {
+function* onePerDomain(all: Steps<QueryResults["nodes"]>): Steps<QueryResults["nodes"]> {
   const seen = new Set<string>();
-  return yield* filtered(yield* all, ({ node }) => {
+  return yield* filterInSteps(yield* all, ({ node }) => {
     const domain = node.replace(/^[^.]*/, "");
     return !seen.has(domain) && Boolean(seen.add(domain));
   });
@@ -55,21 +64,21 @@ export function services(
   tables: Tables,
   query: QueryOf<"services">,
   resultFilter?: ResultFilter,
-): Selecting<Answers["services"]> {
+): DeferredEvaluation<QueryResults["services"]> {
   const isWhole = (query.filter ?? "") === "" && !isFiltered(query.nodeMeta);
-  const wakes = isWhole ? servicesOnly : nodesAndServices;
-  const answer = isWhole ? allServices(tables, resultFilter) : selectedServices(tables, query, resultFilter);
-  return { index: atLeastOne(tables.maxIndex(...wakes)), answer, wakes, stales: [] };
+  const watchTopics = isWhole ? servicesOnly : nodesAndServices;
+  const result = isWhole ? allServices(tables, resultFilter) : selectedServices(tables, query, resultFilter);
+  return { index: nonZeroIndex(tables.maxIndex(...watchTopics)), result, watchTopics, invalidationTopics: [] };
 }
 
-function* allServices(tables: Tables, resultFilter?: ResultFilter): Steps<Answers["services"]> {
+function* allServices(tables: Tables, resultFilter?: ResultFilter): Steps<QueryResults["services"]> {
   const names = yield* tables.sharedRows.of("services", tables.maxIndex(topics.services), () => summarizedNames(tables));
-  const answer: Answers["services"][number][] = [];
+  const result: QueryResults["services"][number][] = [];
   yield* visitAll(names, ({ service, instances, summary }) => {
     const { item, modifyIndex } = summary as ServiceSummary;
-    if (resultFilter?.service({ service, modifyIndex }, instances) !== false) answer.push(item);
+    if (resultFilter?.service({ service, modifyIndex }, instances) !== false) result.push(item);
   });
-  return answer;
+  return result;
 }
 
 /** Reads only the instances of those names that have changed since the last reader. */
@@ -89,7 +98,7 @@ function* selectedServices(
   tables: Tables,
   { filter = "", nodeMeta = {} }: QueryOf<"services">,
   resultFilter?: ResultFilter,
-): Steps<Answers["services"]> {
+): Steps<QueryResults["services"]> {
   const matches = compileFilter(filter, instanceFields, filterBudget(tables.isFrozen));
   const pairs = Object.entries(nodeMeta);
   const selected: ServiceRecord[] = [];
@@ -105,7 +114,7 @@ function* selectedServices(
     selected.push(service);
   }
   const items = (yield* summaries(selected)).map(({ item }) => item);
-  return yield* sorted(items, (left, right) => compareAsUtf8(left.service, right.service));
+  return yield* sortInSteps(items, (left, right) => compareAsUtf8(left.service, right.service));
 }
 
 function* summaries(instances: readonly ServiceRecord[]): Steps<readonly ServiceSummary[]> {
@@ -118,7 +127,7 @@ function* summaries(instances: readonly ServiceRecord[]): Steps<readonly Service
   });
   const all: ServiceSummary[] = [];
   for (const [service, { tags, modifyIndex }] of byName) {
-    const item = { service, tags: yield* sorted([...tags], compareAsUtf8) };
+    const item = { service, tags: yield* sortInSteps([...tags], compareAsUtf8) };
     if (all.push({ item, modifyIndex }) % rowsBetweenPauses === 0) yield;
   }
   return all;
@@ -135,21 +144,26 @@ export function nodeServices(
   tables: Tables,
   query: QueryOf<"nodeServices">,
   resultFilter?: ResultFilter,
-): Selecting<Answers["nodeServices"]> {
+): DeferredEvaluation<QueryResults["nodeServices"]> {
   const { node, byId } = findNode(tables, query.node);
   // A search by ID waits for all nodes, because any node may come to match. A search by name waits
   // for that node only.
   const awaited = byId ? topics.nodes : topics.node(query.node);
   if (node === undefined) {
     // Consul 1.8 answers 1 here, so that readers that wait for a node are not told of its end.
-    const index = atLeastOne(tables.maxIndex(topics.nodeExtinctions));
-    return { index, answer: servicesOn(tables, undefined, query, resultFilter), wakes: [awaited], stales: lostNodes };
+    const index = nonZeroIndex(tables.maxIndex(topics.nodeExtinctions));
+    return {
+      index,
+      result: servicesOn(tables, undefined, query, resultFilter),
+      watchTopics: [awaited],
+      invalidationTopics: lostNodes,
+    };
   }
   return {
-    index: atLeastOne(tables.maxIndex(...nodesAndServices)),
-    answer: servicesOn(tables, node, query, resultFilter),
-    wakes: [awaited, topics.nodeServices(node.node)],
-    stales: nodesAndServices,
+    index: nonZeroIndex(tables.maxIndex(...nodesAndServices)),
+    result: servicesOn(tables, node, query, resultFilter),
+    watchTopics: [awaited, topics.nodeServices(node.node)],
+    invalidationTopics: nodesAndServices,
   };
 }
 
@@ -159,12 +173,12 @@ function* servicesOn(
   node: NodeRecord | undefined,
   { filter = "" }: QueryOf<"nodeServices">,
   resultFilter?: ResultFilter,
-): Steps<Answers["nodeServices"]> {
+): Steps<QueryResults["nodeServices"]> {
   const matches = compileFilter(filter, serviceFields, filterBudget(tables.isFrozen));
   if (node === undefined || resultFilter?.node(node) === false) return undefined;
   const all = tables.services.rows(caseInsensitiveKey(node.node));
-  const services = resultFilter === undefined ? all : yield* filtered(all, (service) => resultFilter.service(service));
-  return { node, services: matches === undefined ? services : yield* filtered(services, matches) };
+  const services = resultFilter === undefined ? all : yield* filterInSteps(all, (service) => resultFilter.service(service));
+  return { node, services: matches === undefined ? services : yield* filterInSteps(services, matches) };
 }
 
 /** The one node whose ID starts with `text`; undefined when there is none or more than one. */
@@ -183,13 +197,13 @@ export function nodeChecks(
   tables: Tables,
   query: QueryOf<"nodeChecks">,
   resultFilter?: ResultFilter,
-): Selecting<Answers["nodeChecks"]> {
-  const answer = select(tables, tables.checks.rows(caseInsensitiveKey(query.node)), query, checkRows, resultFilter);
+): DeferredEvaluation<QueryResults["nodeChecks"]> {
+  const result = select(tables, tables.checks.rows(caseInsensitiveKey(query.node)), query, checkRows, resultFilter);
   return {
-    index: atLeastOne(tables.maxIndex(topics.checks)),
-    answer,
-    wakes: [topics.nodeChecks(query.node)],
-    stales: checksOnly,
+    index: nonZeroIndex(tables.maxIndex(topics.checks)),
+    result,
+    watchTopics: [topics.nodeChecks(query.node)],
+    invalidationTopics: checksOnly,
   };
 }
 
@@ -197,19 +211,19 @@ export function serviceChecks(
   tables: Tables,
   query: QueryOf<"serviceChecks">,
   resultFilter?: ResultFilter,
-): Selecting<Answers["serviceChecks"]> {
-  const answer = select(tables, tables.checks.by("service", caseInsensitiveKey(query.service)), query, checkRows, resultFilter);
+): DeferredEvaluation<QueryResults["serviceChecks"]> {
+  const result = select(tables, tables.checks.by("service", caseInsensitiveKey(query.service)), query, checkRows, resultFilter);
   const own = topics.serviceChecks(query.service);
   if (isFiltered(query.nodeMeta)) {
     const index = tables.indexOf(topics.service(query.service)) ?? tables.maxIndex(topics.nodes, topics.services, topics.checks);
-    const stales = [topics.services, topics.checks, topics.service(query.service), ...nearTopics(query.near)];
-    return { index: atLeastOne(index), answer, wakes: [own, topics.nodes], stales };
+    const invalidationTopics = [topics.services, topics.checks, topics.service(query.service), ...nearTopics(query.near)];
+    return { index: nonZeroIndex(index), result, watchTopics: [own, topics.nodes], invalidationTopics };
   }
   return {
-    index: atLeastOne(tables.maxIndex(topics.checks)),
-    answer,
-    wakes: [own],
-    stales: [...checksOnly, ...nearTopics(query.near)],
+    index: nonZeroIndex(tables.maxIndex(topics.checks)),
+    result,
+    watchTopics: [own],
+    invalidationTopics: [...checksOnly, ...nearTopics(query.near)],
   };
 }
 
@@ -217,16 +231,21 @@ export function checksInState(
   tables: Tables,
   query: QueryOf<"checksInState">,
   resultFilter?: ResultFilter,
-): Selecting<Answers["checksInState"]> {
+): DeferredEvaluation<QueryResults["checksInState"]> {
   const any = query.state === "any";
   const rows = any ? tables.checks.rows() : tables.checks.by("status", query.state);
-  const answer = select(tables, rows, query, checkRows, resultFilter);
+  const result = select(tables, rows, query, checkRows, resultFilter);
   const own = any ? topics.checks : topics.checksInState(query.state);
-  const stales = [...checksOnly, ...nearTopics(query.near)];
+  const invalidationTopics = [...checksOnly, ...nearTopics(query.near)];
   if (isFiltered(query.nodeMeta)) {
-    return { index: atLeastOne(tables.maxIndex(...nodesAndChecks)), answer, wakes: [own, topics.nodes], stales };
+    return {
+      index: nonZeroIndex(tables.maxIndex(...nodesAndChecks)),
+      result,
+      watchTopics: [own, topics.nodes],
+      invalidationTopics,
+    };
   }
-  return { index: atLeastOne(tables.maxIndex(topics.checks)), answer, wakes: [own], stales };
+  return { index: nonZeroIndex(tables.maxIndex(topics.checks)), result, watchTopics: [own], invalidationTopics };
 }
 
 function isFiltered(nodeMeta: object | undefined): boolean {

@@ -1,20 +1,20 @@
 /** Merges the central defaults into the proxies and gateways of an answer, if the query asks. */
 import { defaultsNameOf, requestOf, withServiceConfig } from "../../connect/service-config.ts";
 import type { Steps } from "../../types/steps.ts";
-import { serviceConfig } from "../apply/config-entries.ts";
-import type { Answers, Merging, Selecting } from "../model/queries.ts";
+import { queryServiceConfig } from "../apply/config-entries.ts";
+import type { QueryResults, MergeDefaultsOption, DeferredEvaluation } from "../model/queries.ts";
 import type { ServiceInstance, ServiceRecord } from "../model/records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
-type Select<Query, Answer> = (tables: Tables, query: Query, resultFilter?: ResultFilter) => Selecting<Answer>;
+type Select<Query, Result> = (tables: Tables, query: Query, resultFilter?: ResultFilter) => DeferredEvaluation<Result>;
 type Merge = (service: ServiceRecord) => ServiceRecord;
 
-export function withDefaults<Query extends Merging, Answer>(
-  select: Select<Query, Answer>,
-  mergeAll: (answer: Answer, merge: Merge) => Steps<Answer>,
-): Select<Query, Answer> {
+export function withDefaults<Query extends MergeDefaultsOption, Result>(
+  select: Select<Query, Result>,
+  mergeAll: (result: Result, merge: Merge) => Steps<Result>,
+): Select<Query, Result> {
   return (tables, query, resultFilter) => {
     const found = select(tables, query, resultFilter);
     if (!query.mergesDefaults) return found;
@@ -22,17 +22,17 @@ export function withDefaults<Query extends Merging, Answer>(
       if (service.kind === "") return service;
       const { proxy = {} } = service;
       const request = { kind: "serviceConfig", ...requestOf(defaultsNameOf(service), proxy) } as const;
-      return { ...service, proxy: withServiceConfig(proxy, serviceConfig(tables, request, resultFilter).answer) };
+      return { ...service, proxy: withServiceConfig(proxy, queryServiceConfig(tables, request, resultFilter).result) };
     };
-    function* answer(): Steps<Answer> {
-      return yield* mergeAll(yield* found.answer, merge);
+    function* computeResult(): Steps<Result> {
+      return yield* mergeAll(yield* found.result, merge);
     }
     const index = Math.max(found.index, tables.maxIndex(topics.configEntries));
-    return { ...found, index, answer: answer(), wakes: [...found.wakes, topics.configEntries] };
+    return { ...found, index, result: computeResult(), watchTopics: [...found.watchTopics, topics.configEntries] };
   };
 }
 
-export function* ofInstances<Item extends Pick<ServiceInstance, "service">>(
+export function* mergeInstanceDefaults<Item extends Pick<ServiceInstance, "service">>(
   instances: readonly Item[],
   merge: Merge,
 ): Steps<readonly Item[]> {
@@ -44,8 +44,8 @@ export function* ofInstances<Item extends Pick<ServiceInstance, "service">>(
   return merged;
 }
 
-export function* ofNode(found: Answers["nodeServices"], merge: Merge): Steps<Answers["nodeServices"]> {
+export function* mergeNodeDefaults(found: QueryResults["nodeServices"], merge: Merge): Steps<QueryResults["nodeServices"]> {
   if (found === undefined) return undefined;
   const instances = found.services.map((service) => ({ service }));
-  return { ...found, services: (yield* ofInstances(instances, merge)).map(({ service }) => service) };
+  return { ...found, services: (yield* mergeInstanceDefaults(instances, merge)).map(({ service }) => service) };
 }

@@ -16,18 +16,18 @@ import type { FrozenChanges, LoggedChange } from "../tables/change-queue.ts";
 import {
   type Change,
   type ChangeSelection,
-  type Effect,
+  type RecordChange,
   type LoggedKind,
   loggedKinds,
   type NamedRecord,
   serviceNameOf,
 } from "../model/changes.ts";
-import { isEnabledBy, versionsMaxOf } from "../tables/kv-history.ts";
+import { isHistoryEnabled, versionsMaxOf } from "../tables/kv-history.ts";
 import type { FrozenKv } from "../tables/kv-table.ts";
 import { serfHealth } from "../model/check-ids.ts";
 import {
-  type Answers,
-  atLeastOne,
+  type QueryResults,
+  nonZeroIndex,
   type Evaluation,
   type ItemOf,
   type LongEvaluation,
@@ -39,7 +39,7 @@ import { topics } from "../tables/watch.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import { foldCase } from "../../types/names.ts";
 
-type Asked = QueryOf<"changes">;
+type ChangesQuery = QueryOf<"changes">;
 
 /** Changes from a frozen state, and `undefined` wherever other work may have its turn. */
 interface Source {
@@ -52,7 +52,7 @@ interface Source {
 /** About a thousand small changes. */
 const shortChangesBytesMax = shortBytesMax / 4;
 
-export function areChangesLong(tables: Tables, query: Asked): boolean {
+export function areChangesLong(tables: Tables, query: ChangesQuery): boolean {
   const kinds = kindsOf(query);
   if (needsReset(tables, query, kinds)) return query.withoutState !== true;
   if (query.after === undefined && query.last === 0) return false;
@@ -61,31 +61,31 @@ export function areChangesLong(tables: Tables, query: Asked): boolean {
   return left < 0;
 }
 
-export function changes(tables: Tables, query: Asked, resultFilter?: ResultFilter): Evaluation<Answers["changes"]> {
-  const { wakes, stales, items, release } = longChanges(tables, query, resultFilter);
-  const answer: ItemOf<"changes">[] = [];
+export function changes(tables: Tables, query: ChangesQuery, resultFilter?: ResultFilter): Evaluation<QueryResults["changes"]> {
+  const { watchTopics, invalidationTopics, items, release } = longChanges(tables, query, resultFilter);
+  const result: ItemOf<"changes">[] = [];
   const all = items();
   let next = all.next();
-  for (; next.done !== true; next = all.next()) if (next.value !== undefined) answer.push(next.value as ItemOf<"changes">);
+  for (; next.done !== true; next = all.next()) if (next.value !== undefined) result.push(next.value as ItemOf<"changes">);
   release();
-  return { index: next.value, answer, wakes, stales };
+  return { index: next.value, result, watchTopics, invalidationTopics };
 }
 
-export function longChanges(tables: Tables, query: Asked, resultFilter?: ResultFilter): LongEvaluation {
+export function longChanges(tables: Tables, query: ChangesQuery, resultFilter?: ResultFilter): LongEvaluation {
   const { after, withoutValues } = query;
   const kinds = kindsOf(query);
   const tracks = kinds.map((kind) => tables.changes.tracks[kind]);
-  const latest = atLeastOne(tables.lastIndex);
+  const latest = nonZeroIndex(tables.lastIndex);
   const time = Math.max(tables.changes.firstTime, ...tracks.map(({ queue }) => queue.horizonTime));
   const source = needsReset(tables, query, kinds)
     ? state(tables, query, kinds, latest, resultFilter)
     : logged(tables, query, kinds, resultFilter);
   const waits = after !== undefined && after.position === undefined && tracks.every(({ milestone }) => milestone <= after.index);
   return {
-    wakes: [...tracks.map((track) => track.milestoneTopic), ...topicsOf(query, kinds)],
-    stales: [topics.applied],
+    watchTopics: [...tracks.map((track) => track.milestoneTopic), ...topicsOf(query, kinds)],
+    invalidationTopics: [topics.applied],
     *items() {
-      let index = waits ? Math.min(atLeastOne(after.index), latest) : latest;
+      let index = waits ? Math.min(nonZeroIndex(after.index), latest) : latest;
       yield { kind: "horizon", time };
       for (const change of source.changes) {
         if (change !== undefined) index = latest;
@@ -108,14 +108,14 @@ function topicsOf(selection: ChangeSelection, kinds: readonly LoggedKind[]): Top
   ];
 }
 
-function needsReset(tables: Tables, { after, resets }: Asked, kinds: readonly LoggedKind[]): boolean {
+function needsReset(tables: Tables, { after, resets }: ChangesQuery, kinds: readonly LoggedKind[]): boolean {
   if (resets === true) return true;
   if (after === undefined) return false;
   const complete = after.position === undefined ? after.index : after.index - 1;
   return kinds.some((kind) => tables.changes.tracks[kind].queue.horizon > complete);
 }
 
-function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[], resultFilter?: ResultFilter): Source {
+function logged(tables: Tables, query: ChangesQuery, kinds: readonly LoggedKind[], resultFilter?: ResultFilter): Source {
   const last = query.after === undefined ? query.last : undefined;
   const queues = last === 0 ? [] : kinds.map((kind) => tables.changes.tracks[kind].queue.freeze(query.after));
   const current = kinds.includes("key") && last !== 0 ? tables.kv.freeze() : undefined;
@@ -149,7 +149,7 @@ function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[], resu
 }
 
 /** Fills in the value that a change wrote, if the key still has that version. */
-function withCurrentValue({ before, after }: Effect<"key">, current: FrozenKv | undefined): Effect<"key"> {
+function withCurrentValue({ before, after }: RecordChange<"key">, current: FrozenKv | undefined): RecordChange<"key"> {
   const found = after && current?.get(after.key);
   return {
     kind: "key",
@@ -179,10 +179,10 @@ function* merged(queues: readonly FrozenChanges[]): Generator<readonly [change: 
 /** Reads the changes of one command at a time, because the last one of each key must be known. */
 function* inOrder(queue: FrozenChanges): Generator<readonly [change: LoggedChange, isFinal: boolean], undefined> {
   const keyOf = ([, , , , { kind, before, after }]: LoggedChange) => (kind === "key" ? (after ?? before)?.key : undefined);
-  for (let place = 0; place < queue.length; ) {
-    const index = queue.indexAt(place);
+  for (let position = 0; position < queue.length; ) {
+    const index = queue.indexAt(position);
     const ofCommand: LoggedChange[] = [];
-    while (place < queue.length && queue.indexAt(place) === index) ofCommand.push(queue.at(place++));
+    while (position < queue.length && queue.indexAt(position) === index) ofCommand.push(queue.at(position++));
     const finals = ofCommand.length === 1 ? undefined : new Map(ofCommand.map((change) => [keyOf(change), change]));
     for (const change of ofCommand) yield [change, finals === undefined || finals.get(keyOf(change)) === change];
   }
@@ -198,7 +198,13 @@ function* newest(all: Iterable<Change | undefined>, count: number): Generator<Ch
   yield* found.slice(Math.max(0, found.length - count));
 }
 
-function state(tables: Tables, query: Asked, kinds: readonly LoggedKind[], index: LogIndex, resultFilter?: ResultFilter): Source {
+function state(
+  tables: Tables,
+  query: ChangesQuery,
+  kinds: readonly LoggedKind[],
+  index: LogIndex,
+  resultFilter?: ResultFilter,
+): Source {
   const { leader, lastTime: time } = tables.changes;
   const mark = { index, time, isState: false, before: undefined, after: undefined };
   if (query.withoutState === true) return { changes: [{ id: String(index), kind: "reset", ...mark }], release: () => {} };
@@ -218,7 +224,7 @@ function state(tables: Tables, query: Asked, kinds: readonly LoggedKind[], index
     yield { id: "state", kind: "reset", ...mark };
     for (const kind of kinds) {
       for (const after of records[kind]) {
-        const effect = { kind, before: undefined, after } as Effect;
+        const effect = { kind, before: undefined, after } as RecordChange;
         if (matches(effect) && (resultFilter === undefined || resultFilter.effect(effect) !== undefined))
           yield { id: "state", index, time, isState: true, ...effect };
         else if (++silent % rowsBetweenPauses === 0) yield undefined;
@@ -254,7 +260,7 @@ function isFiltered({ prefix, service, node }: ChangeSelection): boolean {
 }
 
 /** Tests the effects of the kinds that {@link kindsOf} gives. */
-function matcher(selection: ChangeSelection): (effect: Effect) => boolean {
+function matcher(selection: ChangeSelection): (effect: RecordChange) => boolean {
   const { kinds, prefix = "" } = selection;
   const [service, node] = [selection.service, selection.node].map((name) => name && foldCase(name));
   const wantsAllChecks = kinds === undefined || kinds.includes("check");
@@ -269,33 +275,33 @@ function matcher(selection: ChangeSelection): (effect: Effect) => boolean {
   };
 }
 
-function emptied(change: Change & Effect<"key">): Change {
+function emptied(change: Change & RecordChange<"key">): Change {
   const { before, after } = change;
   return { ...change, before: before && { ...before, value: emptyBytes }, after: after && { ...after, value: emptyBytes } };
 }
 
-export function kvHistory(tables: Tables, { key, version }: QueryOf<"kvHistory">): Evaluation<Answers["kvHistory"]> {
+export function kvHistory(tables: Tables, { key, version }: QueryOf<"kvHistory">): Evaluation<QueryResults["kvHistory"]> {
   const current = tables.kv.get(key);
   const versionsMax = versionsMaxOf(tables, key);
   const earlier = tables.history.of(key).slice(0, current === undefined ? versionsMax : Math.max(0, versionsMax - 1));
   const all = current === undefined ? earlier : [current, ...earlier];
   return {
-    index: atLeastOne(Math.max(current?.modifyIndex ?? tables.kvIndex, tables.maxIndex(topics.historyRules))),
-    answer: version === undefined ? all : all.filter(({ modifyIndex }) => modifyIndex === version),
-    wakes: [topics.kvKey(key), topics.historyRules],
-    stales: [topics.applied],
+    index: nonZeroIndex(Math.max(current?.modifyIndex ?? tables.kvIndex, tables.maxIndex(topics.historyRules))),
+    result: version === undefined ? all : all.filter(({ modifyIndex }) => modifyIndex === version),
+    watchTopics: [topics.kvKey(key), topics.historyRules],
+    invalidationTopics: [topics.applied],
   };
 }
 
-export function kvHistoryRules(tables: Tables): Evaluation<Answers["kvHistoryRules"]> {
+export function kvHistoryRules(tables: Tables): Evaluation<QueryResults["kvHistoryRules"]> {
   const { rules } = tables.history;
-  const hasDefault = tables.changes.retention.isOnByDefault === true && isEnabledBy(rules, "") === undefined;
+  const hasDefault = tables.changes.retention.isOnByDefault === true && isHistoryEnabled(rules, "") === undefined;
   return {
-    index: atLeastOne(tables.maxIndex(topics.historyRules)),
-    answer: [...(hasDefault ? [{ prefix: "", isEnabled: true }] : []), ...rules].sort((one, other) =>
+    index: nonZeroIndex(tables.maxIndex(topics.historyRules)),
+    result: [...(hasDefault ? [{ prefix: "", isEnabled: true }] : []), ...rules].sort((one, other) =>
       one.prefix < other.prefix ? -1 : 1,
     ),
-    wakes: [topics.historyRules],
-    stales: [topics.applied],
+    watchTopics: [topics.historyRules],
+    invalidationTopics: [topics.applied],
   };
 }

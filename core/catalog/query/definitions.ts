@@ -12,27 +12,35 @@
 import { AgentError } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
 import { queryCharactersMax, shortBytesMax, shortRowsMax } from "../../types/work-limits.ts";
-import { areEntriesLong, configEntries, configEntry, serviceConfig } from "../apply/config-entries.ts";
-import { caRoots } from "../apply/connect-ca.ts";
-import { ofInstances, ofNode, withDefaults } from "./central-defaults.ts";
+import { areEntriesLong, queryConfigEntries, queryConfigEntry, queryServiceConfig } from "../apply/config-entries.ts";
+import { queryCaRoots } from "../apply/connect-ca.ts";
+import { mergeInstanceDefaults, mergeNodeDefaults, withDefaults } from "./central-defaults.ts";
 import { discoveryChain } from "./discovery-chain.ts";
 import { dump, nodeInfo, wholeDump } from "./dumps.ts";
 import { evaluateAcl, isAclListLong, longAclList } from "./acl.ts";
 import { checksInState, findNode, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./catalog.ts";
 import { areChangesLong, changes, kvHistory, kvHistoryRules, longChanges } from "./changes.ts";
-import { areInstancesLong, byAddress, checkedInstances, gatewayDump, serviceInstances } from "./instances.ts";
+import { areInstancesLong, byAddress, checkServiceNodes, gatewayDump, serviceInstances } from "./instances.ts";
 import { areIntentionsLong, intention, intentionCheck, intentionMatch, intentions } from "./intentions.ts";
 import { kvGet, kvKeys, kvList, longKvKeys, longKvList } from "./kv.ts";
 import { preparedInstances, preparedLookup, preparedQueries, preparedQuery } from "./prepared-queries.ts";
 import { coordinate, coordinates, nodeSessions, session, sessions } from "./sessions.ts";
 import { isCostly } from "../filter/filter.ts";
 import { areLinksLong, gatewayServices } from "../apply/gateways.ts";
-import { finished } from "../tables/plain-table.ts";
-import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf, Selecting } from "../model/queries.ts";
+import { finishEvaluation } from "../tables/plain-table.ts";
+import type {
+  QueryResults,
+  Evaluation,
+  LongEvaluation,
+  Query,
+  QueryKind,
+  QueryOf,
+  DeferredEvaluation,
+} from "../model/queries.ts";
 import type { AclListKind, AclQuery } from "../model/acl-records.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
-import { checksSince, underlying } from "./since.ts";
+import { checksSince, underlyingQuery } from "./since.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
@@ -43,7 +51,7 @@ import { usage } from "./usage.ts";
 type Reader<Kind extends QueryKind, Result> = (tables: Tables, query: QueryOf<Kind>, resultFilter?: ResultFilter) => Result;
 
 interface QueryDefinition<Kind extends QueryKind> {
-  readonly evaluate: Reader<Kind, Evaluation<Answers[Kind]>>;
+  readonly evaluate: Reader<Kind, Evaluation<QueryResults[Kind]>>;
   /** "never" if the size of the answer has a small bound. */
   readonly long:
     | "never"
@@ -73,7 +81,7 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
   kvHistory: atOnce(
     kvHistory,
     (tables, query) =>
-      kvHistory(tables, query).answer.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0) > shortBytesMax,
+      kvHistory(tables, query).result.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0) > shortBytesMax,
   ),
   kvHistoryRules: short(kvHistoryRules),
   changes: { evaluate: changes, long: { applies: areChangesLong, evaluate: longChanges } },
@@ -84,9 +92,9 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
 
   nodes: inSteps(nodes, (tables) => tables.nodes.size > shortRowsMax),
   services: inSteps(services, (tables) => tables.services.size > shortRowsMax),
-  serviceInstances: inSteps<"serviceInstances">(withDefaults(serviceInstances, ofInstances), areInstancesLong),
-  checkedInstances: inSteps<"checkedInstances">(withDefaults(checkedInstances, ofInstances), areInstancesLong),
-  nodeServices: inSteps<"nodeServices">(withDefaults(nodeServices, ofNode), (tables, query) => {
+  serviceInstances: inSteps<"serviceInstances">(withDefaults(serviceInstances, mergeInstanceDefaults), areInstancesLong),
+  checkedInstances: inSteps<"checkedInstances">(withDefaults(checkServiceNodes, mergeInstanceDefaults), areInstancesLong),
+  nodeServices: inSteps<"nodeServices">(withDefaults(nodeServices, mergeNodeDefaults), (tables, query) => {
     const { node } = findNode(tables, query.node);
     return node !== undefined && tables.services.exceeds(shortRowsMax, undefined, caseInsensitiveKey(node.node));
   }),
@@ -99,7 +107,7 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
   checksInState: inSteps(checksInState, (tables, { state }) =>
     state === "any" ? tables.checks.size > shortRowsMax : tables.checks.exceeds(shortRowsMax, "status", state),
   ),
-  checksSince: inSteps(checksSince, (tables, query) => isLong(tables, underlying(query))),
+  checksSince: inSteps(checksSince, (tables, query) => isLong(tables, underlyingQuery(query))),
   nodeInfo: atOnce(nodeInfo, (tables, { node }) =>
     [tables.services, tables.checks].some((table) => table.exceeds(shortRowsMax, undefined, caseInsensitiveKey(node))),
   ),
@@ -124,10 +132,10 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
   ),
   preparedInstances: inSteps<"preparedInstances">(preparedInstances, areInstancesLong),
 
-  configEntry: short(configEntry),
-  configEntries: inSteps(configEntries, areEntriesLong),
+  configEntry: short(queryConfigEntry),
+  configEntries: inSteps(queryConfigEntries, areEntriesLong),
   discoveryChain: short(discoveryChain),
-  serviceConfig: short(serviceConfig),
+  serviceConfig: short(queryServiceConfig),
   gatewayServices: inSteps(
     (tables, { gateway }, resultFilter) => gatewayServices(tables, gateway, resultFilter),
     (tables, { gateway }) => areLinksLong(tables, gateway, false),
@@ -140,7 +148,7 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
   intentions: inSteps<"intentions">(intentions, areIntentionsLong),
   intentionMatch: inSteps<"intentionMatch">(intentionMatch, areIntentionsLong),
   intentionCheck: short(intentionCheck),
-  caRoots: short(caRoots),
+  caRoots: short(queryCaRoots),
 
   aclToken: ofAclRecord(),
   aclTokens: ofAclList(),
@@ -164,11 +172,11 @@ export function evaluate<Kind extends QueryKind>(
   tables: Tables,
   query: QueryOf<Kind>,
   resultFilter?: ResultFilter,
-): Evaluation<Answers[Kind]> {
+): Evaluation<QueryResults[Kind]> {
   try {
-    const evaluation = definitionOf(query).evaluate(tables, query, resultFilter) as Evaluation<Answers[Kind]>;
+    const evaluation = definitionOf(query).evaluate(tables, query, resultFilter) as Evaluation<QueryResults[Kind]>;
     // Clients take the index of a key's answer for its ModifyIndex, and give it to check-and-set.
-    if (query.kind === "kvGet" && evaluation.answer !== undefined) return evaluation;
+    if (query.kind === "kvGet" && evaluation.result !== undefined) return evaluation;
     const index = lowestIndex(tables);
     return evaluation.index < index ? { ...evaluation, index } : evaluation;
   } catch (error) {
@@ -212,11 +220,11 @@ function short<Kind extends QueryKind>(read: QueryDefinition<Kind>["evaluate"]):
 
 /** For rows that are selected in steps. The same steps make a short answer and a long one. */
 function inSteps<Kind extends QueryKind>(
-  select: Reader<Kind, Selecting<Answers[Kind]>>,
+  select: Reader<Kind, DeferredEvaluation<QueryResults[Kind]>>,
   applies: Reader<Kind, boolean>,
 ): QueryDefinition<Kind> {
   return {
-    evaluate: (tables, query, resultFilter) => finished(select(tables, query, resultFilter)),
+    evaluate: (tables, query, resultFilter) => finishEvaluation(select(tables, query, resultFilter)),
     long: { applies, evaluate: (tables, query, resultFilter) => itemByItem(select(tables.frozen(), query, resultFilter)) },
   };
 }
@@ -226,24 +234,24 @@ function atOnce<Kind extends QueryKind>(
   read: QueryDefinition<Kind>["evaluate"],
   applies: Reader<Kind, boolean>,
 ): QueryDefinition<Kind> {
-  function* known<Answer>(answer: Answer): Steps<Answer> {
+  function* known<Result>(result: Result): Steps<Result> {
     yield;
-    return answer;
+    return result;
   }
   const evaluateItems: Reader<Kind, LongEvaluation> = (tables, query, resultFilter) => {
     const evaluation = read(tables, query, resultFilter);
-    return itemByItem({ ...evaluation, answer: known(evaluation.answer) });
+    return itemByItem({ ...evaluation, result: known(evaluation.result) });
   };
   return { evaluate: read, long: { applies, evaluate: evaluateItems } };
 }
 
 /** An answer that is no list is its own only item. */
-function itemByItem({ index, answer, wakes, stales }: Selecting<unknown>): LongEvaluation {
+function itemByItem({ index, result, watchTopics, invalidationTopics }: DeferredEvaluation<unknown>): LongEvaluation {
   return {
-    wakes,
-    stales,
+    watchTopics,
+    invalidationTopics,
     *items() {
-      const found = yield* answer;
+      const found = yield* result;
       if (Array.isArray(found)) yield* found;
       else if (found !== undefined) yield found;
       return index;
@@ -257,24 +265,24 @@ const silentRowsMax = 256;
 
 function ofDump<Kind extends "nodeDump" | "serviceDump">(): QueryDefinition<Kind> {
   return {
-    evaluate: (tables, query, resultFilter) => wholeDump(tables, query, resultFilter) as Evaluation<Answers[Kind]>,
+    evaluate: (tables, query, resultFilter) => wholeDump(tables, query, resultFilter) as Evaluation<QueryResults[Kind]>,
     long: {
       applies: (tables) => tables.nodes.size + tables.services.size + tables.checks.size > shortRowsMax,
       evaluate(tables, query, resultFilter) {
-        const { index, wakes, items } = dump(tables, query, true, resultFilter);
+        const { index, watchTopics, items } = dump(tables, query, true, resultFilter);
         function* visible(): Generator<unknown, number> {
           let silent = 0;
           for (const item of items) if (item !== undefined || ++silent % silentRowsMax === 0) yield item;
           return index;
         }
-        return { wakes, stales: [], items: visible, release: () => {} };
+        return { watchTopics, invalidationTopics: [], items: visible, release: () => {} };
       },
     },
   };
 }
 
 function ofAclRecord<Kind extends AclQuery["kind"]>(): QueryDefinition<Kind> {
-  return short((tables, query) => evaluateAcl(tables, query as AclQuery) as Evaluation<Answers[Kind]>);
+  return short((tables, query) => evaluateAcl(tables, query as AclQuery) as Evaluation<QueryResults[Kind]>);
 }
 
 function ofAclList<Kind extends AclListKind>(): QueryDefinition<Kind> {

@@ -2,7 +2,7 @@ import { type DiscoveryChain, type FindEntry, withTcpDefault } from "../../conne
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
 import { AgentError } from "../../types/errors.ts";
 import { trustDomainOf } from "../apply/connect-ca.ts";
-import { underTopic } from "../tables/plain-table.ts";
+import { evaluationForTopic } from "../tables/plain-table.ts";
 import type { Evaluation, QueryOf, Topic } from "../model/queries.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
@@ -10,14 +10,18 @@ import { entryFinder } from "../apply/entry-checks.ts";
 
 /** Only the entries of services in the chain wake its readers. */
 export function discoveryChain(tables: Tables, query: QueryOf<"discoveryChain">): Evaluation<DiscoveryChain> {
-  const wakes = new Set<Topic>();
+  const watchTopics = new Set<Topic>();
   const stored = entryFinder(tables);
   const find: FindEntry = (kind, name) => {
-    wakes.add(topics.entriesOf(name));
+    watchTopics.add(topics.entriesOf(name));
     return stored(kind, name);
   };
   const chain = compiled(query, find, trustDomainOf(tables));
-  return { ...underTopic(tables, topics.configEntries, chain), wakes: [...wakes], stales: [topics.configEntries, topics.ca] };
+  return {
+    ...evaluationForTopic(tables, topics.configEntries, chain),
+    watchTopics: [...watchTopics],
+    invalidationTopics: [topics.configEntries, topics.ca],
+  };
 }
 
 /** A write may also pass with the protocol of proxy-defaults, so a chain that needs it gets it. */

@@ -10,9 +10,9 @@
 import { type Budget, filterBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { compileFilter } from "../filter/filter.ts";
-import { checkedInstanceFields, nodeInfoFields } from "../filter/filter-fields.ts";
-import { type Answers, atLeastOne, type Evaluation, type QueryOf, type Topic } from "../model/queries.ts";
-import type { CheckedInstance, CheckRecord, NodeInfo, NodeRecord } from "../model/records.ts";
+import { checkServiceNodeFields, nodeInfoFields } from "../filter/filter-fields.ts";
+import { type QueryResults, nonZeroIndex, type Evaluation, type QueryOf, type Topic } from "../model/queries.ts";
+import type { CheckServiceNode, CheckRecord, NodeInfo, NodeRecord } from "../model/records.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
@@ -23,9 +23,9 @@ type DumpQuery = QueryOf<"nodeDump"> | QueryOf<"serviceDump">;
 
 export interface Dump {
   readonly index: LogIndex;
-  readonly wakes: readonly Topic[];
+  readonly watchTopics: readonly Topic[];
   /** Can be read once. Undefined stands for an item that the filter leaves out. */
-  readonly items: Iterable<NodeInfo | CheckedInstance | undefined>;
+  readonly items: Iterable<NodeInfo | CheckServiceNode | undefined>;
 }
 
 const shown: readonly Topic[] = [topics.nodes, topics.services, topics.checks];
@@ -46,11 +46,11 @@ export function dump(tables: Tables, query: DumpQuery, isInTurns: boolean, resul
       : filtered(
           instancesOf(nodes, query.serviceKind),
           query.filter,
-          checkedInstanceFields,
+          checkServiceNodeFields,
           budget,
           resultFilter && ((row) => (resultFilter.instance(row) ? row : undefined)),
         );
-  return { index: atLeastOne(tables.maxIndex(...shown)), wakes: shown, items };
+  return { index: nonZeroIndex(tables.maxIndex(...shown)), watchTopics: shown, items };
 }
 
 /** A dump that is made at once. */
@@ -58,25 +58,25 @@ export function wholeDump(
   tables: Tables,
   query: DumpQuery,
   resultFilter?: ResultFilter,
-): Evaluation<Answers["nodeDump" | "serviceDump"]> {
-  const { index, wakes, items } = dump(tables, query, false, resultFilter);
-  const answer = [...items].filter((item) => item !== undefined) as Answers["nodeDump"] | Answers["serviceDump"];
-  return { index, answer, wakes, stales: [] };
+): Evaluation<QueryResults["nodeDump" | "serviceDump"]> {
+  const { index, watchTopics, items } = dump(tables, query, false, resultFilter);
+  const result = [...items].filter((item) => item !== undefined) as QueryResults["nodeDump"] | QueryResults["serviceDump"];
+  return { index, result, watchTopics, invalidationTopics: [] };
 }
 
 export function nodeInfo(
   tables: Tables,
   { node: name }: QueryOf<"nodeInfo">,
   resultFilter?: ResultFilter,
-): Evaluation<Answers["nodeInfo"]> {
+): Evaluation<QueryResults["nodeInfo"]> {
   const key = caseInsensitiveKey(name);
   const node = tables.nodes.get(key);
   const whole = node && { node, services: tables.services.rows(key), checks: tables.checks.rows(key) };
   return {
-    index: atLeastOne(tables.maxIndex(...shown)),
-    answer: whole && resultFilter ? resultFilter.wholeNode(whole) : whole,
-    wakes: [topics.node(name), topics.nodeServices(name), topics.nodeChecks(name)],
-    stales: shown,
+    index: nonZeroIndex(tables.maxIndex(...shown)),
+    result: whole && resultFilter ? resultFilter.wholeNode(whole) : whole,
+    watchTopics: [topics.node(name), topics.nodeServices(name), topics.nodeChecks(name)],
+    invalidationTopics: shown,
   };
 }
 
@@ -98,7 +98,7 @@ function frozenNodes(tables: Tables): Iterable<WholeNode> {
 }
 
 /** `kind` undefined: services of every kind. */
-function* instancesOf(nodes: Iterable<WholeNode>, kind: string | undefined): Generator<CheckedInstance> {
+function* instancesOf(nodes: Iterable<WholeNode>, kind: string | undefined): Generator<CheckServiceNode> {
   for (const { node, services, checks } of nodes) {
     const byService = new Map<string, CheckRecord[]>();
     for (const check of checks) {

@@ -1,21 +1,21 @@
 /** Reads of the instances of a service, with or without the checks that apply to them. */
 import type { LogIndex } from "../../types/ids.ts";
-import { filtered, type Steps, visitAll } from "../../types/steps.ts";
+import { filterInSteps, type Steps, visitAll } from "../../types/steps.ts";
 import { shortRowsMax } from "../../types/work-limits.ts";
 import { nearTopics } from "./catalog.ts";
-import { checkedInstanceFields, instanceFields } from "../filter/filter-fields.ts";
+import { checkServiceNodeFields, instanceFields } from "../filter/filter-fields.ts";
 import { type Gateways, gatewayServices, gatewaysOf } from "../apply/gateways.ts";
 import type { GatewayInstance, GatewayLinkRecord } from "../model/connect-records.ts";
 import {
-  type Answers,
-  atLeastOne,
+  type QueryResults,
+  nonZeroIndex,
   type Evaluation,
   type QueryOf,
-  type Selecting,
+  type DeferredEvaluation,
   type ServiceSelection,
   type Topic,
 } from "../model/queries.ts";
-import type { CheckedInstance, NodeRecord, ServiceInstance, ServiceRecord } from "../model/records.ts";
+import type { CheckServiceNode, NodeRecord, ServiceInstance, ServiceRecord } from "../model/records.ts";
 import { hasMeta, hasTags, select } from "./select.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -34,38 +34,38 @@ export function serviceInstances(
   tables: Tables,
   query: QueryOf<"serviceInstances">,
   resultFilter?: ResultFilter,
-): Selecting<Answers["serviceInstances"]> {
+): DeferredEvaluation<QueryResults["serviceInstances"]> {
   const found = find(tables, query, resultFilter);
-  const { index, stales } = indexOf(tables, found, nodesAndServices);
+  const { index, invalidationTopics } = indexOf(tables, found, nodesAndServices);
   return {
     index,
-    answer: instancesOf(tables, found.rows, query, resultFilter),
-    wakes: [...found.awaited, ...found.names.map(topics.instances)],
+    result: instancesOf(tables, found.rows, query, resultFilter),
+    watchTopics: [...found.awaited, ...found.names.map(topics.instances)],
     // Checks raise the index of a service, but do not show in this answer.
-    stales: [...found.names.map(topics.service), ...stales, ...nearTopics(query.near)],
+    invalidationTopics: [...found.names.map(topics.service), ...invalidationTopics, ...nearTopics(query.near)],
   };
 }
 
-export function checkedInstances(
+export function checkServiceNodes(
   tables: Tables,
   query: QueryOf<"checkedInstances">,
   resultFilter?: ResultFilter,
-): Selecting<Answers["checkedInstances"]> {
+): DeferredEvaluation<QueryResults["checkedInstances"]> {
   const found = find(tables, query, resultFilter);
-  const { index, stales } = indexOf(tables, found, nodesServicesAndChecks);
+  const { index, invalidationTopics } = indexOf(tables, found, nodesServicesAndChecks);
   return {
     index,
-    answer: checkedInstancesOf(tables, found.rows, query, resultFilter),
-    wakes: [...found.awaited, ...found.names.map(topics.service)],
-    stales: [...stales, ...nearTopics(query.near)],
+    result: checkedInstancesOf(tables, found.rows, query, resultFilter),
+    watchTopics: [...found.awaited, ...found.names.map(topics.service)],
+    invalidationTopics: [...invalidationTopics, ...nearTopics(query.near)],
   };
 }
 
 /** Finds single instances, for a reader that follows changes and must not read a whole service. */
 export interface InstanceLookup {
-  one(node: string, id: string): CheckedInstance | undefined;
+  one(node: string, id: string): CheckServiceNode | undefined;
   onNode(node: string): readonly ServiceRecord[];
-  /** The rows from which `checkedInstances` makes its answer, and the index of that answer. */
+  /** The rows from which `checkServiceNodes` makes its answer, and the index of that answer. */
   of(selection: ServiceSelection): { readonly rows: readonly ServiceRecord[]; readonly index: LogIndex };
   /** That index alone. Outside the mesh, this does not look at the instances. */
   indexOf(selection: ServiceSelection): LogIndex;
@@ -88,7 +88,7 @@ export function instanceLookup(tables: () => Tables): InstanceLookup {
     indexOf(selection) {
       const { service, through } = selection;
       const hasInstances = through === undefined && tables().services.exceeds(0, "name", caseInsensitiveKey(service));
-      return hasInstances ? atLeastOne(tables().maxIndex(topics.service(service))) : this.of(selection).index;
+      return hasInstances ? nonZeroIndex(tables().maxIndex(topics.service(service))) : this.of(selection).index;
     },
     terminatingGateways: (service) => gatewaysOf(tables(), service, gatewayKindOf.connect),
   };
@@ -100,13 +100,17 @@ export function areInstancesLong(tables: Tables, query: ServiceSelection): boole
 }
 
 /** The instances of the services behind a gateway, once for each link. */
-export function gatewayDump(tables: Tables, gateway: string, resultFilter?: ResultFilter): Selecting<Answers["gatewayDump"]> {
-  const { index, answer, wakes, stales } = gatewayServices(tables, gateway, resultFilter);
+export function gatewayDump(
+  tables: Tables,
+  gateway: string,
+  resultFilter?: ResultFilter,
+): DeferredEvaluation<QueryResults["gatewayDump"]> {
+  const { index, result, watchTopics, invalidationTopics } = gatewayServices(tables, gateway, resultFilter);
   return {
     index: Math.max(index, tables.maxIndex(...nodesServicesAndChecks)),
-    answer: linkedInstances(tables, answer, resultFilter),
-    wakes: [...new Set([...wakes, ...nodesServicesAndChecks])],
-    stales,
+    result: linkedInstances(tables, result, resultFilter),
+    watchTopics: [...new Set([...watchTopics, ...nodesServicesAndChecks])],
+    invalidationTopics,
   };
 }
 
@@ -118,7 +122,7 @@ function* linkedInstances(
   const dump: GatewayInstance[] = [];
   for (const record of yield* links) {
     const query = { kind: "checkedInstances", service: record.link.Service.Name, passingOnly: false } as const;
-    const instances = yield* checkedInstances(tables, query, resultFilter).answer;
+    const instances = yield* checkServiceNodes(tables, query, resultFilter).result;
     if (instances.length === 0) dump.push(record);
     for (const instance of instances) dump.push({ ...record, instance });
     yield;
@@ -141,11 +145,11 @@ function* checkedInstancesOf(
   rows: readonly ServiceRecord[],
   query: QueryOf<"checkedInstances">,
   resultFilter?: ResultFilter,
-): Steps<readonly CheckedInstance[]> {
+): Steps<readonly CheckServiceNode[]> {
   // An invalid filter is refused even without rows.
   if (rows.length === 0 && !query.filter) return [];
   const instances = yield* tagged(tables, rows, query, resultFilter, (instance) => withChecks(tables, instance));
-  const selected = yield* select(tables, instances, query, { fields: checkedInstanceFields, nodeOf, isShown }, resultFilter);
+  const selected = yield* select(tables, instances, query, { fields: checkServiceNodeFields, nodeOf, isShown }, resultFilter);
   return byHealth(selected, query);
 }
 
@@ -154,33 +158,33 @@ function* checkedInstancesOf(
  * other tables: no `near`, and no central defaults. Throws `rejected` for an invalid filter.
  */
 export function* selectInstances(
-  all: readonly CheckedInstance[],
+  all: readonly CheckServiceNode[],
   query: QueryOf<"checkedInstances">,
-): Steps<readonly CheckedInstance[]> {
-  const matches = compileFilter(query.filter ?? "", checkedInstanceFields, filterBudget(true));
+): Steps<readonly CheckServiceNode[]> {
+  const matches = compileFilter(query.filter ?? "", checkServiceNodeFields, filterBudget(true));
   const [tags, nodeMeta] = [query.tags ?? [], Object.entries(query.nodeMeta ?? {})];
   if (matches === undefined && tags.length + nodeMeta.length === 0) return byHealth(all, query);
-  const isWanted = (one: CheckedInstance): boolean =>
+  const isWanted = (one: CheckServiceNode): boolean =>
     hasTags(one.service.tags, tags) && hasMeta(one.node, nodeMeta) && matches?.(one) !== false;
-  return byHealth(yield* filtered(all, isWanted), query);
+  return byHealth(yield* filterInSteps(all, isWanted), query);
 }
 
-function byHealth(instances: readonly CheckedInstance[], query: QueryOf<"checkedInstances">): readonly CheckedInstance[] {
+function byHealth(instances: readonly CheckServiceNode[], query: QueryOf<"checkedInstances">): readonly CheckServiceNode[] {
   if (query.withoutCritical) return instances.filter(({ checks }) => checks.every(({ status }) => status !== "critical"));
   return query.passingOnly ? passingInstances(instances) : instances;
 }
 
-export function byAddress(tables: Tables, address: string, resultFilter?: ResultFilter): Evaluation<Answers["byAddress"]> {
+export function byAddress(tables: Tables, address: string, resultFilter?: ResultFilter): Evaluation<QueryResults["byAddress"]> {
   const nodes = tables.nodes.by("address", address).filter((node) => resultFilter?.node(node) !== false);
   const services = tables.services
     .by("address", address)
     .flatMap((service) => withNode(tables, service) ?? [])
     .filter((instance) => resultFilter?.instance(instance) !== false);
   return {
-    index: atLeastOne(tables.maxIndex(...nodesAndServices)),
-    answer: { nodes, services },
-    wakes: nodesAndServices,
-    stales: [],
+    index: nonZeroIndex(tables.maxIndex(...nodesAndServices)),
+    result: { nodes, services },
+    watchTopics: nodesAndServices,
+    invalidationTopics: [],
   };
 }
 
@@ -207,26 +211,26 @@ function find(tables: Tables, { service, through }: ServiceSelection, resultFilt
     resultFilter?.configEntry(row);
     return tables.services.by("name", caseInsensitiveKey(row.entry.Name));
   });
-  if (through === "ingress") return { rows: ofGateways, names: namesOf(ofGateways), awaited: gateways.wakes, gateways };
+  if (through === "ingress") return { rows: ofGateways, names: namesOf(ofGateways), awaited: gateways.watchTopics, gateways };
   const rows = tables.services.by("connect", caseInsensitiveKey(service)).concat(ofGateways);
   return {
     rows,
     names: rows.length > 0 ? namesOf(rows) : [service],
-    awaited: [topics.connect(service), ...gateways.wakes],
+    awaited: [topics.connect(service), ...gateways.watchTopics],
     gateways,
   };
 }
 
 interface Position {
   readonly index: LogIndex;
-  readonly stales: readonly Topic[];
+  readonly invalidationTopics: readonly Topic[];
 }
 
 function indexOf(tables: Tables, found: Found, wider: readonly Topic[]): Position {
   const own = indexOfServices(tables, found, wider);
   if (found.gateways === undefined) return own;
   const { indexed } = found.gateways;
-  return { index: Math.max(own.index, tables.maxIndex(...indexed)), stales: [...own.stales, ...indexed] };
+  return { index: Math.max(own.index, tables.maxIndex(...indexed)), invalidationTopics: [...own.invalidationTopics, ...indexed] };
 }
 
 /**
@@ -236,13 +240,13 @@ function indexOf(tables: Tables, found: Found, wider: readonly Topic[]): Positio
  * `wider` tables.
  */
 function indexOfServices(tables: Tables, found: Found, wider: readonly Topic[]): Position {
-  if (found.names.length === 0) return { index: 1, stales: [] };
+  if (found.names.length === 0) return { index: 1, invalidationTopics: [] };
   const own = tables.maxIndex(...found.names.map(topics.service), ...found.awaited);
-  if (found.rows.length > 0) return { index: atLeastOne(own), stales: [] };
+  if (found.rows.length > 0) return { index: nonZeroIndex(own), invalidationTopics: [] };
   const extinction = tables.maxIndex(topics.extinctions);
-  if (extinction > 0) return { index: extinction, stales: [topics.extinctions] };
-  if (own > 0) return { index: own, stales: [topics.extinctions] };
-  return { index: atLeastOne(tables.maxIndex(...wider)), stales: [...wider, topics.extinctions] };
+  if (extinction > 0) return { index: extinction, invalidationTopics: [topics.extinctions] };
+  if (own > 0) return { index: own, invalidationTopics: [topics.extinctions] };
+  return { index: nonZeroIndex(tables.maxIndex(...wider)), invalidationTopics: [...wider, topics.extinctions] };
 }
 
 function namesOf(rows: readonly ServiceRecord[]): string[] {
@@ -283,7 +287,7 @@ function withNode(tables: Tables, service: ServiceRecord): ServiceInstance | und
 }
 
 /** The node's checks come first, then the service's. */
-function withChecks(tables: Tables, { node, service }: ServiceInstance): CheckedInstance {
+function withChecks(tables: Tables, { node, service }: ServiceInstance): CheckServiceNode {
   const ofNode = tables.checks.by("instance", caseInsensitiveKey(service.node), "");
   const ofService = tables.checks.by("instance", caseInsensitiveKey(service.node), caseInsensitiveKey(service.id));
   return { node, service, checks: [...ofNode, ...ofService] };
@@ -293,15 +297,15 @@ function withChecks(tables: Tables, { node, service }: ServiceInstance): Checked
  * Removes instances with a check that is not passing. The order is Consul's: the last instance
  * takes the place of a removed one.
  */
-export function passingInstances(instances: readonly CheckedInstance[]): readonly CheckedInstance[] {
+export function passingInstances(instances: readonly CheckServiceNode[]): readonly CheckServiceNode[] {
   const left = [...instances];
   for (let at = 0; at < left.length; ) {
-    const healthy = (left[at] as CheckedInstance).checks.every((check) => check.status === "passing");
+    const healthy = (left[at] as CheckServiceNode).checks.every((check) => check.status === "passing");
     if (healthy) {
       at++;
       continue;
     }
-    const last = left.pop() as CheckedInstance;
+    const last = left.pop() as CheckServiceNode;
     if (at < left.length) left[at] = last;
   }
   return left;

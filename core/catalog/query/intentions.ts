@@ -1,14 +1,14 @@
 /** The queries about intentions. */
-import { byPrecedence, endsCovering, legacyView } from "../../connect/intentions.ts";
+import { byPrecedence, endsCovering, toLegacyIntention } from "../../connect/intentions.ts";
 import { filterBudget } from "../../types/budget.ts";
 import { rejected } from "../../types/errors.ts";
-import { filtered, type Steps, sorted } from "../../types/steps.ts";
+import { filterInSteps, type Steps, sortInSteps } from "../../types/steps.ts";
 import { matchedNamesMax, shortRowsMax } from "../../types/work-limits.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { intentionFields } from "../filter/filter-fields.ts";
-import { exceedsAt, findIntention, intentionBetween, intentionsAt } from "../apply/intentions.ts";
-import { underTopic } from "../tables/plain-table.ts";
-import type { Answers, Evaluation, QueryOf, Selecting } from "../model/queries.ts";
+import { hasMoreIntentionsThan, findIntention, intentionBetween, intentionsByEnd } from "../apply/intentions.ts";
+import { evaluationForTopic } from "../tables/plain-table.ts";
+import type { QueryResults, Evaluation, QueryOf, DeferredEvaluation } from "../model/queries.ts";
 import type { IntentionRecord } from "../model/connect-records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -21,17 +21,17 @@ export function intention(
   tables: Tables,
   query: QueryOf<"intention">,
   resultFilter?: ResultFilter,
-): Evaluation<Answers["intention"]> {
+): Evaluation<QueryResults["intention"]> {
   const row = query.between ? intentionBetween(tables, query.between) : findIntention(tables, query.id);
-  const found = row && query.isLegacy ? legacyView(row) : row;
-  return underTopic(tables, topics.intentions, found && resultFilter?.intention(found) === false ? "hidden" : found);
+  const found = row && query.isLegacy ? toLegacyIntention(row) : row;
+  return evaluationForTopic(tables, topics.intentions, found && resultFilter?.intention(found) === false ? "hidden" : found);
 }
 
 function* seenBy(isLegacy: boolean | undefined, rows: IntentionRecord[]): Steps<IntentionRecord[]> {
   if (!isLegacy) return rows;
   const seen: IntentionRecord[] = [];
   for (const row of rows) {
-    const view = legacyView(row);
+    const view = toLegacyIntention(row);
     if (view !== undefined) seen.push(view);
     yield;
   }
@@ -42,34 +42,38 @@ export function intentions(
   tables: Tables,
   query: QueryOf<"intentions">,
   resultFilter?: ResultFilter,
-): Selecting<Answers["intentions"]> {
+): DeferredEvaluation<QueryResults["intentions"]> {
   const { filter = "", isLegacy } = query;
-  function* select(): Steps<Answers["intentions"]> {
+  function* select(): Steps<QueryResults["intentions"]> {
     const matches = compileFilter(filter, intentionFields, filterBudget(tables.isFrozen));
     const rows = yield* seenBy(isLegacy, tables.intentions.rows());
-    const shown = yield* filtered(rows, (row) => resultFilter?.intention(row) !== false && matches?.(row) !== false);
-    return yield* sorted(shown, byPrecedence);
+    const shown = yield* filterInSteps(rows, (row) => resultFilter?.intention(row) !== false && matches?.(row) !== false);
+    return yield* sortInSteps(shown, byPrecedence);
   }
-  return underTopic(tables, topics.intentions, select());
+  return evaluationForTopic(tables, topics.intentions, select());
 }
 
 /** Every proxy follows its destination, so other destinations do not wake it. */
 export function intentionMatch(
   tables: Tables,
   { side, ends, isLegacy }: QueryOf<"intentionMatch">,
-): Selecting<Answers["intentionMatch"]> {
-  function* select(): Steps<Answers["intentionMatch"]> {
+): DeferredEvaluation<QueryResults["intentionMatch"]> {
+  function* select(): Steps<QueryResults["intentionMatch"]> {
     const lists: IntentionRecord[][] = [];
     for (const end of ends) {
-      const rows = endsCovering(end).flatMap((covering) => intentionsAt(tables, side, covering));
-      lists.push(yield* sorted(yield* seenBy(isLegacy, rows), byPrecedence));
+      const rows = endsCovering(end).flatMap((covering) => intentionsByEnd(tables, side, covering));
+      lists.push(yield* sortInSteps(yield* seenBy(isLegacy, rows), byPrecedence));
       yield;
     }
     return lists;
   }
-  const found = underTopic(tables, topics.intentions, select());
+  const found = evaluationForTopic(tables, topics.intentions, select());
   if (side === "source") return found;
-  return { ...found, wakes: [...new Set(["*", ...ends.map(({ name }) => name)])].map(topics.intentionsTo), stales: found.wakes };
+  return {
+    ...found,
+    watchTopics: [...new Set(["*", ...ends.map(({ name }) => name)])].map(topics.intentionsTo),
+    invalidationTopics: found.watchTopics,
+  };
 }
 
 /** Throws `rejected` if a match has too many names. */
@@ -81,11 +85,11 @@ export function intentionCheck(tables: Tables, query: QueryOf<"intentionCheck">)
   const [deciding] = endsCovering(query.destination).flatMap((destination) =>
     endsCovering(query.source).flatMap((source) => intentionBetween(tables, { source, destination }) ?? []),
   );
-  return underTopic(tables, topics.intentions, (deciding?.action ?? query.defaultAction) === "allow");
+  return evaluationForTopic(tables, topics.intentions, (deciding?.action ?? query.defaultAction) === "allow");
 }
 
 export function areIntentionsLong(tables: Tables, query: QueryOf<"intentions" | "intentionMatch">): boolean {
   if (query.kind === "intentions") return tables.intentions.size > shortIntentionsMax;
   const rowsMax = shortIntentionsMax / query.ends.length;
-  return query.ends.flatMap(endsCovering).some((end) => exceedsAt(tables, query.side, end, rowsMax));
+  return query.ends.flatMap(endsCovering).some((end) => hasMoreIntentionsThan(tables, query.side, end, rowsMax));
 }

@@ -4,7 +4,7 @@
  */
 import type { LogIndex } from "../../types/ids.ts";
 import type { FrozenKv } from "../tables/kv-table.ts";
-import { atLeastOne, type Evaluation, type LongEvaluation, type QueryOf, type Topic } from "../model/queries.ts";
+import { nonZeroIndex, type Evaluation, type LongEvaluation, type QueryOf, type Topic } from "../model/queries.ts";
 import type { KvRecord } from "../model/records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -19,10 +19,10 @@ const anyKey: readonly Topic[] = [topics.kv];
 const anyTombstone: readonly Topic[] = [topics.tombstones];
 
 export function kvGet(tables: Tables, key: string): Evaluation<KvRecord | undefined> {
-  const answer = tables.kv.get(key);
-  const wakes = [topics.kvKey(key)];
-  if (answer === undefined) return { index: atLeastOne(tables.kvIndex), answer, wakes, stales: anyKey };
-  return { index: answer.modifyIndex, answer, wakes, stales: none };
+  const result = tables.kv.get(key);
+  const watchTopics = [topics.kvKey(key)];
+  if (result === undefined) return { index: nonZeroIndex(tables.kvIndex), result, watchTopics, invalidationTopics: anyKey };
+  return { index: result.modifyIndex, result, watchTopics, invalidationTopics: none };
 }
 
 export function kvList(
@@ -30,13 +30,13 @@ export function kvList(
   { prefix }: QueryOf<"kvList">,
   resultFilter?: ResultFilter,
 ): Evaluation<readonly KvRecord[]> {
-  const answer: KvRecord[] = [];
+  const result: KvRecord[] = [];
   let latest = 0;
   tables.kv.scan(prefix, (record) => {
-    if (resultFilter?.key(record.key, record.modifyIndex) !== false) answer.push(record);
+    if (resultFilter?.key(record.key, record.modifyIndex) !== false) result.push(record);
     if (record.modifyIndex > latest) latest = record.modifyIndex;
   });
-  return kvListing(tables, prefix, latest, answer);
+  return kvListing(tables, prefix, latest, result);
 }
 
 export function kvKeys(
@@ -44,15 +44,15 @@ export function kvKeys(
   { prefix, separator }: QueryOf<"kvKeys">,
   resultFilter?: ResultFilter,
 ): Evaluation<readonly string[]> {
-  const answer: string[] = [];
+  const result: string[] = [];
   let latest = 0;
   const shownFor = keyGroups(prefix, separator);
   tables.kv.scanKeys(prefix, (key, modifyIndex) => {
     if (modifyIndex > latest) latest = modifyIndex;
     const shown = resultFilter?.key(key, modifyIndex) === false ? undefined : shownFor(key);
-    if (shown !== undefined) answer.push(shown);
+    if (shown !== undefined) result.push(shown);
   });
-  return kvListing(tables, prefix, latest, answer);
+  return kvListing(tables, prefix, latest, result);
 }
 
 /**
@@ -72,13 +72,13 @@ function keyGroups(prefix: string, separator: string): (key: string) => string |
   };
 }
 
-function kvListing<Answer>(tables: Tables, prefix: string, latest: LogIndex, answer: Answer): Evaluation<Answer> {
-  const wakes = [topics.kvPrefix(prefix)];
-  if (prefix === "") return { index: atLeastOne(tables.kvIndex), answer, wakes, stales: none };
+function kvListing<Result>(tables: Tables, prefix: string, latest: LogIndex, result: Result): Evaluation<Result> {
+  const watchTopics = [topics.kvPrefix(prefix)];
+  if (prefix === "") return { index: nonZeroIndex(tables.kvIndex), result, watchTopics, invalidationTopics: none };
   const deletion = tables.kv.lastDeletion(prefix); // `withDeletions` follows the same rule
-  if (deletion > latest) return { index: deletion, answer, wakes, stales: anyTombstone };
-  if (latest === 0) return { index: atLeastOne(tables.kvIndex), answer, wakes, stales: anyKey };
-  return { index: latest, answer, wakes, stales: anyTombstone };
+  if (deletion > latest) return { index: deletion, result, watchTopics, invalidationTopics: anyTombstone };
+  if (latest === 0) return { index: nonZeroIndex(tables.kvIndex), result, watchTopics, invalidationTopics: anyKey };
+  return { index: latest, result, watchTopics, invalidationTopics: anyTombstone };
 }
 
 export function longKvList(tables: Tables, { prefix }: QueryOf<"kvList">, resultFilter?: ResultFilter): LongEvaluation {
@@ -94,11 +94,11 @@ function listing(tables: Tables, prefix: string, read: (frozen: FrozenKv) => Gen
   const frozen = tables.kv.freeze();
   const { kvIndex } = tables;
   return {
-    wakes: [topics.kvPrefix(prefix)],
-    stales: prefix === "" ? [] : [topics.tombstones],
+    watchTopics: [topics.kvPrefix(prefix)],
+    invalidationTopics: prefix === "" ? [] : [topics.tombstones],
     *items() {
       const latest = yield* read(frozen);
-      return prefix === "" ? atLeastOne(kvIndex) : yield* withDeletions(frozen, prefix, latest);
+      return prefix === "" ? nonZeroIndex(kvIndex) : yield* withDeletions(frozen, prefix, latest);
     },
     release: () => frozen.release(),
   };

@@ -1,32 +1,39 @@
 /** Reads of prepared queries, and of the instances that one of them selects in this datacenter. */
 import { rejected } from "../../types/errors.ts";
-import { filtered, type Steps, visitAll } from "../../types/steps.ts";
+import { filterInSteps, type Steps, visitAll } from "../../types/steps.ts";
 import { queryNameLengthMax } from "../../types/work-limits.ts";
-import { checkedInstances } from "./instances.ts";
-import { underTopic } from "../tables/plain-table.ts";
-import { queryNamed } from "../apply/prepared-queries.ts";
-import { filledIn } from "../model/prepared-query-template.ts";
-import type { Answers, Evaluation, QueryOf, Selecting } from "../model/queries.ts";
-import type { CheckedInstance } from "../model/records.ts";
+import { checkServiceNodes } from "./instances.ts";
+import { evaluationForTopic } from "../tables/plain-table.ts";
+import { findQueryByName } from "../apply/prepared-queries.ts";
+import { renderQueryTemplate } from "../model/prepared-query-template.ts";
+import type { QueryResults, Evaluation, QueryOf, DeferredEvaluation } from "../model/queries.ts";
+import type { CheckServiceNode } from "../model/records.ts";
 import type { PreparedQueryRecord, RankedInstance, ServiceQuery } from "../model/connect-records.ts";
 import { distancesFrom, hasMeta } from "./select.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { idFault, idKey } from "../model/uuid.ts";
+import { validateUuid, idKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
 
-export function preparedQuery(tables: Tables, id: string, resultFilter?: ResultFilter): Evaluation<Answers["preparedQuery"]> {
+export function preparedQuery(
+  tables: Tables,
+  id: string,
+  resultFilter?: ResultFilter,
+): Evaluation<QueryResults["preparedQuery"]> {
   const found = tables.preparedQueries.get(idKey(id));
-  return underTopic(
+  return evaluationForTopic(
     tables,
     topics.preparedQueries,
     found && resultFilter ? (resultFilter.preparedQuery(found, "by-id") ?? "hidden") : found,
   );
 }
 
-export function preparedQueries(tables: Tables, resultFilter?: ResultFilter): Selecting<Answers["preparedQueries"]> {
-  return underTopic(tables, topics.preparedQueries, shownQueries(tables.preparedQueries.rows(), resultFilter));
+export function preparedQueries(
+  tables: Tables,
+  resultFilter?: ResultFilter,
+): DeferredEvaluation<QueryResults["preparedQueries"]> {
+  return evaluationForTopic(tables, topics.preparedQueries, shownQueries(tables.preparedQueries.rows(), resultFilter));
 }
 
 function* shownQueries(rows: readonly PreparedQueryRecord[], resultFilter?: ResultFilter): Steps<readonly PreparedQueryRecord[]> {
@@ -44,21 +51,21 @@ export function preparedLookup(
   tables: Tables,
   idOrName: string,
   resultFilter?: ResultFilter,
-): Evaluation<Answers["preparedLookup"]> {
+): Evaluation<QueryResults["preparedLookup"]> {
   const found = lookUp(tables, idOrName);
   const shown = found && resultFilter ? resultFilter.preparedQuery(found, "listed") : found;
-  return underTopic(tables, topics.preparedQueries, found && (shown ? filledIn(shown, idOrName) : "hidden"));
+  return evaluationForTopic(tables, topics.preparedQueries, found && (shown ? renderQueryTemplate(shown, idOrName) : "hidden"));
 }
 
 /** Tries the ID, the name, and then the templates from the longest prefix to the empty one. */
 function lookUp(tables: Tables, idOrName: string): PreparedQueryRecord | undefined {
   if (idOrName === "") throw rejected("Missing Query ID");
   if (idOrName.length > queryNameLengthMax) return undefined;
-  const byId = idFault(idOrName) === undefined ? tables.preparedQueries.get(idKey(idOrName)) : undefined;
+  const byId = validateUuid(idOrName) === undefined ? tables.preparedQueries.get(idKey(idOrName)) : undefined;
   if (byId?.template.type === "") return byId;
   if (byId !== undefined) throw rejected("prepared query templates can only be resolved up by name, not by ID");
   for (let { length } = idOrName; length >= 0; length--) {
-    const found = queryNamed(tables, idOrName.slice(0, length));
+    const found = findQueryByName(tables, idOrName.slice(0, length));
     if (found !== undefined && (length === idOrName.length || found.template.type !== "")) return found;
   }
   return undefined;
@@ -68,19 +75,20 @@ export function preparedInstances(
   tables: Tables,
   query: QueryOf<"preparedInstances">,
   resultFilter?: ResultFilter,
-): Selecting<Answers["preparedInstances"]> {
-  const all = checkedInstances(tables, { ...query, kind: "checkedInstances", near: "", passingOnly: false }, resultFilter);
-  const stales = query.near === "" ? all.stales : [...all.stales, topics.coordinates, topics.nodes];
-  return { ...all, stales, answer: ranked(tables, all.answer, query, resultFilter) };
+): DeferredEvaluation<QueryResults["preparedInstances"]> {
+  const all = checkServiceNodes(tables, { ...query, kind: "checkedInstances", near: "", passingOnly: false }, resultFilter);
+  const invalidationTopics =
+    query.near === "" ? all.invalidationTopics : [...all.invalidationTopics, topics.coordinates, topics.nodes];
+  return { ...all, invalidationTopics, result: ranked(tables, all.result, query, resultFilter) };
 }
 
 function* ranked(
   tables: Tables,
-  all: Steps<readonly CheckedInstance[]>,
+  all: Steps<readonly CheckServiceNode[]>,
   { criteria, near, sourceIp }: QueryOf<"preparedInstances">,
   resultFilter?: ResultFilter,
 ): Steps<readonly RankedInstance[]> {
-  const instances = yield* filtered(yield* all, matcherOf(criteria));
+  const instances = yield* filterInSteps(yield* all, matcherOf(criteria));
   const origin = near === "_ip" ? (tables.nodes.by("address", sourceIp)[0]?.node ?? "") : near;
   const distances = yield* distancesFrom(tables, origin, instances, ({ node }) => node.node, resultFilter);
   const own = caseInsensitiveKey(origin);
@@ -93,7 +101,7 @@ function* ranked(
 }
 
 /** The time for one instance does not grow with the lists of the query. */
-function matcherOf(criteria: ServiceQuery): (instance: CheckedInstance) => boolean {
+function matcherOf(criteria: ServiceQuery): (instance: CheckServiceNode) => boolean {
   const ignored = new Set(criteria.IgnoreCheckIDs);
   const tags = [...new Set(criteria.Tags?.map((tag) => tag.toLowerCase()))];
   const required = tags.filter((tag) => !tag.startsWith("!"));

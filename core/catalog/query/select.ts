@@ -3,7 +3,7 @@
  */
 import { distance } from "../apply/coordinates.ts";
 import { filterBudget } from "../../types/budget.ts";
-import { filtered, sorted, type Steps } from "../../types/steps.ts";
+import { filterInSteps, sortInSteps, type Steps } from "../../types/steps.ts";
 import { compileFilter } from "../filter/filter.ts";
 import type { Selection } from "../model/queries.ts";
 import type { NodeRecord } from "../model/records.ts";
@@ -30,19 +30,19 @@ export function* select<Row>(
   resultFilter: ResultFilter | undefined,
 ): Steps<readonly Row[]> {
   const matches = compileFilter(selection.filter ?? "", fields, filterBudget(tables.isFrozen));
-  let selected = resultFilter === undefined ? rows : yield* filtered(rows, (row) => isShown(row, resultFilter));
+  let selected = resultFilter === undefined ? rows : yield* filterInSteps(rows, (row) => isShown(row, resultFilter));
   const nodeMeta = Object.entries(selection.nodeMeta ?? {});
   if (nodeMeta.length > 0) {
-    selected = yield* filtered(selected, (row) => {
+    selected = yield* filterInSteps(selected, (row) => {
       const node = tables.nodes.get(caseInsensitiveKey(nodeOf(row)));
       return node !== undefined && resultFilter?.node(node) !== false && hasMeta(node, nodeMeta);
     });
   }
-  if (matches !== undefined) selected = yield* filtered(selected, matches);
+  if (matches !== undefined) selected = yield* filterInSteps(selected, matches);
   const away = yield* distancesFrom(tables, selection.near ?? "", selected, nodeOf, resultFilter);
   if (away === undefined) return selected;
   const key = (row: Row): number => away.get(caseInsensitiveKey(nodeOf(row))) as number;
-  return yield* sorted(selected, (left, right) => {
+  return yield* sortInSteps(selected, (left, right) => {
     const [near, far] = [key(left), key(right)];
     return near < far ? -1 : near > far ? 1 : 0;
   });
@@ -82,9 +82,9 @@ export function* distancesFrom<Row>(
     const node = caseInsensitiveKey(nodeOf(row));
     if (away.has(node)) continue;
     yield;
-    const place = tables.coordinates.rows(node).find((entry) => from.some((own) => own.segment === entry.segment));
-    const start = from.find((own) => own.segment === place?.segment);
-    away.set(node, distance(start?.coordinate, place?.coordinate));
+    const coordinateEntry = tables.coordinates.rows(node).find((entry) => from.some((own) => own.segment === entry.segment));
+    const start = from.find((own) => own.segment === coordinateEntry?.segment);
+    away.set(node, distance(start?.coordinate, coordinateEntry?.coordinate));
   }
   return away;
 }

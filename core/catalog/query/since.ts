@@ -1,15 +1,15 @@
 /** Since when each check has had its status. The rows are those of the ordinary reads of health. */
 import { rowsBetweenPauses, type Steps } from "../../types/steps.ts";
 import { checksInState, nodeChecks } from "./catalog.ts";
-import { checkedInstances } from "./instances.ts";
-import type { Answers, QueryOf, Selecting } from "../model/queries.ts";
-import type { CheckedInstance, CheckRecord } from "../model/records.ts";
+import { checkServiceNodes } from "./instances.ts";
+import type { QueryResults, QueryOf, DeferredEvaluation } from "../model/queries.ts";
+import type { CheckServiceNode, CheckRecord } from "../model/records.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 
 /** The query that reads the rows. */
-export function underlying({
+export function underlyingQuery({
   node,
   service,
 }: QueryOf<"checksSince">): QueryOf<"checkedInstances" | "nodeChecks" | "checksInState"> {
@@ -21,16 +21,16 @@ export function checksSince(
   tables: Tables,
   query: QueryOf<"checksSince">,
   resultFilter?: ResultFilter,
-): Selecting<Answers["checksSince"]> {
-  const rows = underlying(query);
+): DeferredEvaluation<QueryResults["checksSince"]> {
+  const rows = underlyingQuery(query);
   if (rows.kind === "checksInState") return checksInState(tables, rows, resultFilter);
   if (rows.kind === "nodeChecks") return nodeChecks(tables, rows, resultFilter);
-  const found = checkedInstances(tables, rows, resultFilter);
-  return { ...found, answer: checksOf(found.answer, query.node) };
+  const found = checkServiceNodes(tables, rows, resultFilter);
+  return { ...found, result: checksOf(found.result, query.node) };
 }
 
 /** A node's own checks apply to each instance on it, and are listed once. */
-function* checksOf(instances: Steps<readonly CheckedInstance[]>, onNode: string): Steps<readonly CheckRecord[]> {
+function* checksOf(instances: Steps<readonly CheckServiceNode[]>, onNode: string): Steps<readonly CheckRecord[]> {
   const found = new Set<CheckRecord>();
   let seen = 0;
   for (const { node, checks } of yield* instances) {

@@ -6,8 +6,8 @@ import { type AgentError, rejected } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { TxnOp, TxnResult } from "../model/commands.ts";
 import type { FrozenKv } from "../tables/kv-table.ts";
-import { readTreesMax, shortBytesMax, shortRowsMax } from "../../types/work-limits.ts";
-import { type Answers, atLeastOne, type Evaluation, type LongEvaluation, type Topic } from "../model/queries.ts";
+import { readTxnTreesMax, shortBytesMax, shortRowsMax } from "../../types/work-limits.ts";
+import { type QueryResults, nonZeroIndex, type Evaluation, type LongEvaluation, type Topic } from "../model/queries.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { Tables } from "../tables/tables.ts";
 import { isReadOnly, isTreeRead, runOp, runTxn, TreeReadBudget, type TxnOutcome } from "../apply/txn.ts";
@@ -15,12 +15,12 @@ import { topics } from "../tables/watch.ts";
 
 const everything: readonly Topic[] = [topics.kv, topics.nodes, topics.services, topics.checks];
 
-export function readTxn(tables: Tables, ops: readonly TxnOp[]): Evaluation<Answers["txnRead"]> {
+export function readTxn(tables: Tables, ops: readonly TxnOp[]): Evaluation<QueryResults["txnRead"]> {
   if (!isReadOnly(ops)) throw new CommandRejected("the transaction writes and must go through the log");
   const failed = ops.some(isTreeRead) ? failureOf(tables, ops) : undefined;
-  const answer = failed ?? runTxn(tables, 0, ops, 0, new TreeReadBudget(readTreesMax));
-  if (answer.isCut === true) throw tooLarge();
-  return { index: indexOf(tables), answer, wakes: everything, stales: [] };
+  const result = failed ?? runTxn(tables, 0, ops, 0, new TreeReadBudget(readTxnTreesMax));
+  if (result.isCut === true) throw tooLarge();
+  return { index: indexOf(tables), result, watchTopics: everything, invalidationTopics: [] };
 }
 
 /** True when the trees that are read are no short answer. Counts no further than that. */
@@ -37,10 +37,10 @@ export function readLongTxn(tables: Tables, ops: readonly TxnOp[]): LongEvaluati
   const others = ops.map((op) => (isTreeRead(op) ? [] : runOp(tables, 0, op, 0)));
   const frozen = tables.kv.freeze();
   return {
-    wakes: everything,
-    stales: [],
+    watchTopics: everything,
+    invalidationTopics: [],
     *items() {
-      const room = new TreeReadBudget(readTreesMax);
+      const room = new TreeReadBudget(readTxnTreesMax);
       for (const [at, op] of ops.entries()) {
         yield* others[at] as readonly TxnResult[];
         if (isTreeRead(op)) yield* treeOf(frozen, op.key, room);
@@ -65,11 +65,11 @@ function failureOf(tables: Tables, ops: readonly TxnOp[]): TxnOutcome | undefine
 }
 
 function indexOf(tables: Tables): LogIndex {
-  return atLeastOne(Math.max(tables.kvIndex, tables.maxIndex(...everything)));
+  return nonZeroIndex(Math.max(tables.kvIndex, tables.maxIndex(...everything)));
 }
 
 function tooLarge(): AgentError {
   return rejected(
-    `The transaction reads more than ${readTreesMax.rows} keys or ${readTreesMax.bytes} bytes of trees: read them one by one, with GET /v1/kv/ and ?recurse`,
+    `The transaction reads more than ${readTxnTreesMax.rows} keys or ${readTxnTreesMax.bytes} bytes of trees: read them one by one, with GET /v1/kv/ and ?recurse`,
   );
 }

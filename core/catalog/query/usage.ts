@@ -1,5 +1,5 @@
 /** How many nodes, services and instances there are, for operators. */
-import { type Answers, atLeastOne, type Evaluation, type Topic } from "../model/queries.ts";
+import { type QueryResults, nonZeroIndex, type Evaluation, type Topic } from "../model/queries.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
@@ -16,7 +16,7 @@ const meshKinds = [
   "terminating-gateway",
 ] as const;
 
-export function usage(tables: Tables): Evaluation<Answers["usage"]> {
+export function usage(tables: Tables): Evaluation<QueryResults["usage"]> {
   const mesh: Record<string, number> = Object.fromEntries(meshKinds.map((kind) => [kind, 0]));
   const services = tables.services.countKeys("name");
   let billable = 0;
@@ -31,9 +31,9 @@ export function usage(tables: Tables): Evaluation<Answers["usage"]> {
     return false;
   });
   return {
-    index: atLeastOne(tables.maxIndex(...nodesAndServices)),
-    answer: { datacenter, nodes: tables.nodes.size, services, instances: tables.services.size, billable, mesh },
-    wakes: nodesAndServices,
-    stales: [],
+    index: nonZeroIndex(tables.maxIndex(...nodesAndServices)),
+    result: { datacenter, nodes: tables.nodes.size, services, instances: tables.services.size, billable, mesh },
+    watchTopics: nodesAndServices,
+    invalidationTopics: [],
   };
 }

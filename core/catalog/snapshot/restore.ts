@@ -16,7 +16,7 @@
  */
 import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
-import { type ReadSnapshot, type RestoringRow, SnapshotReader } from "./snapshot.ts";
+import { type DecodedSnapshot, type RestoringRow, SnapshotReader } from "./snapshot.ts";
 import type { Tables } from "../tables/tables.ts";
 
 /** The maximum size in bytes of a snapshot that can be restored. */
@@ -71,12 +71,12 @@ export class PendingRestore {
     return undefined;
   }
 
-  finish(length: number): ReadSnapshot | { readonly fault: string } {
-    if (length !== this.#length) return { fault: "Cannot restore: a part of the snapshot is missing" };
+  finish(length: number): DecodedSnapshot | { readonly error: string } {
+    if (length !== this.#length) return { error: "Cannot restore: a part of the snapshot is missing" };
     try {
       return this.#reader.finish();
     } catch (error) {
-      return { fault: messageOf(error) };
+      return { error: messageOf(error) };
     }
   }
 

@@ -7,9 +7,9 @@
  * not exceed the snapshot's own, because everything written later must have a higher index. The
  * records that it refers to must come before it, because commands rely on the catalog's invariants.
  */
-import { decodeStruct, isStored } from "../../connect/entry-decode.ts";
+import { decodeStruct, isInStoredForm } from "../../connect/entry-decode.ts";
 import { isStoredEntry } from "../../connect/entry-rules.ts";
-import { configurationFault } from "../../connect/ca-settings.ts";
+import { validateCaConfiguration } from "../../connect/ca-settings.ts";
 import { requestRulesShape } from "../../connect/entry-schema.ts";
 import { goQuote } from "../../go/text.ts";
 import { isUint64, type LogIndex } from "../../types/ids.ts";
@@ -91,7 +91,7 @@ const preparedQuery: Fields = {
 };
 
 const intentionEnd = struct({ namespace: text, name: text, remote: textMap });
-const requestRules = (rules: object) => isStored(rules, (json) => decodeStruct(requestRulesShape, json, "agent"));
+const requestRules = (rules: object) => isInStoredForm(rules, (json) => decodeStruct(requestRulesShape, json, "agent"));
 const intention: Fields = {
   source: intentionEnd,
   destination: intentionEnd,
@@ -197,9 +197,9 @@ const indexItems: Readonly<Record<string, readonly number[]>> = {
  * A phrase that says what is wrong with a row; undefined when nothing is. Rows of tables that are
  * not listed here are not checked.
  */
-export function faultOf(table: string, row: unknown, lastIndex: LogIndex, tables: Tables): string | undefined {
-  const fault = shapeFault(table, row, lastIndex) ?? referenceFault(table, row, tables);
-  return fault && `${subjectOf(table, row)} ${fault}`;
+export function validateRow(table: string, row: unknown, lastIndex: LogIndex, tables: Tables): string | undefined {
+  const error = validateShape(table, row, lastIndex) ?? validateReferences(table, row, tables);
+  return error && `${subjectOf(table, row)} ${error}`;
 }
 
 /** The fields that identify a row. None is a secret: the `id` of a token is its accessor. */
@@ -216,7 +216,7 @@ function subjectOf(table: string, row: unknown): string {
 }
 
 /** Rows that refer to a node, a service or a session must come after it. */
-function referenceFault(table: string, row: unknown, tables: Tables): string | undefined {
+function validateReferences(table: string, row: unknown, tables: Tables): string | undefined {
   switch (table) {
     case "services":
     case "checks":
@@ -228,7 +228,7 @@ function referenceFault(table: string, row: unknown, tables: Tables): string | u
         : "names a service that does not exist";
     }
     case "ca":
-      return refused(configurationFault((row as CaRecord).configuration));
+      return refused(validateCaConfiguration((row as CaRecord).configuration));
     case "kv": {
       const session = (row as readonly (string | undefined)[])[4];
       return session === undefined || tables.sessions.get(idKey(session)) !== undefined
@@ -254,7 +254,7 @@ function refused(reason: string | undefined): string | undefined {
   return reason && `is refused: ${reason}`;
 }
 
-function shapeFault(table: string, row: unknown, lastIndex: LogIndex): string | undefined {
+function validateShape(table: string, row: unknown, lastIndex: LogIndex): string | undefined {
   const shape = objects[table];
   if (shape !== undefined) {
     if (!isRecord(row)) return "is not a record";
@@ -269,8 +269,8 @@ function shapeFault(table: string, row: unknown, lastIndex: LogIndex): string | 
   if (!Array.isArray(row) || row.length > items.length) return "is malformed";
   const broken = items.find(([, item], at) => !isValid(item, row[at]));
   if (broken !== undefined) return `has an invalid field ${broken[0]}`;
-  const late = (indexItems[table] ?? []).some((at) => (row[at] as number) > lastIndex);
-  return late || (table === "kv" && row[5] > row[6]) ? "has an index out of order" : undefined;
+  const exceedsLastIndex = (indexItems[table] ?? []).some((at) => (row[at] as number) > lastIndex);
+  return exceedsLastIndex || (table === "kv" && row[5] > row[6]) ? "has an index out of order" : undefined;
 }
 
 function inOrder(create: unknown, modify: unknown, last: LogIndex): boolean {

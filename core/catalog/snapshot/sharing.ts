@@ -10,14 +10,14 @@ type Members = Record<string, unknown>;
  * Returns `held` if it equals `fresh`. Otherwise returns `fresh`, whose members are replaced by the
  * equal ones of `held`. The order of members counts, so that the result encodes as `fresh` does.
  */
-export function shared<Value>(fresh: Value, held: unknown): Value {
+export function reuseEqual<Value>(fresh: Value, held: unknown): Value {
   if (typeof fresh === "string") return fresh === held ? (held as Value) : fresh;
   if (!isPlain(fresh) || !isPlain(held) || Array.isArray(fresh) !== Array.isArray(held)) return fresh;
   const [names, heldNames] = [Object.keys(fresh), Object.keys(held)];
   let isEqual = names.length === heldNames.length;
   for (const [at, name] of names.entries()) {
     // An assignment to "__proto__" would not set a member.
-    if (name !== "__proto__" && Object.hasOwn(held, name)) (fresh as Members)[name] = shared(fresh[name], held[name]);
+    if (name !== "__proto__" && Object.hasOwn(held, name)) (fresh as Members)[name] = reuseEqual(fresh[name], held[name]);
     isEqual &&= name === heldNames[at] && Object.is(fresh[name], held[name]);
   }
   return isEqual ? (held as Value) : fresh;

@@ -12,7 +12,7 @@
  * states give equal bytes. Anything that can be derived is left out, such as further indexes and
  * the keys that a session has locked.
  */
-import { decodeInPlace, encode } from "../../codec/cbor.ts";
+import { decodeZeroCopy, encode } from "../../codec/cbor.ts";
 import type { JoinCodeRecord } from "../model/join-code-records.ts";
 import { hasOwnSlab } from "../../structures/packed-rows.ts";
 import { type Bytes, concat } from "../../types/bytes.ts";
@@ -22,17 +22,17 @@ import { historyPrefixesMax, versionsPerKeyMax } from "../../types/work-limits.t
 import { aclTableNames, putAclRecord } from "../tables/acl-tables.ts";
 import type { ChangeLogHead } from "../tables/change-log.ts";
 import type { LoggedChange } from "../tables/change-queue.ts";
-import type { Effect, HistoryRule } from "../model/changes.ts";
-import { isEnabledBy, longestFirst } from "../tables/kv-history.ts";
+import type { RecordChange, HistoryRule } from "../model/changes.ts";
+import { isHistoryEnabled, sortByLongestPrefix } from "../tables/kv-history.ts";
 import type { CheckRecord, KvRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
 import { checksOf } from "../apply/sessions.ts";
-import { shared } from "./sharing.ts";
+import { reuseEqual } from "./sharing.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
-import { shareCheckFields, shareServiceFields } from "../model/shared-fields.ts";
+import { internCheckFields, internServiceFields } from "../model/shared-fields.ts";
 import { sizeOf } from "../model/size.ts";
-import { faultOf } from "./rows.ts";
+import { validateRow } from "./rows.ts";
 import type { Tables } from "../tables/tables.ts";
-import { AuthorRuns, type PackedAuthor, signed } from "../tables/authors.ts";
+import { AuthorRunLengthCodec, type PackedAuthor, withAuthor } from "../tables/authors.ts";
 
 /** The first word of every snapshot. It identifies the content of an archive. */
 export const snapshotFormat = "proconsul-catalog";
@@ -41,7 +41,7 @@ export const snapshotVersion = 1;
  * A frame is complete when its rows reach this size: large enough to be efficient, small enough not
  * to block the event loop.
  */
-export const frameBytesAim = 64 * 1024;
+export const frameBytesTarget = 64 * 1024;
 export const frameRowsMax = 512;
 /**
  * The maximum number of bytes of a frame that is read, since one row may be as large as a request.
@@ -153,14 +153,14 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
 
   function* frames(): Generator<Bytes> {
     try {
-      yield frame([snapshotFormat, snapshotVersion, lastIndex, kvIndex, offset]);
+      yield encodeSnapshotFrame([snapshotFormat, snapshotVersion, lastIndex, kvIndex, offset]);
       let count = 1;
       for (const [name, table] of Object.entries(rows))
-        for (const bytes of batches(name, table)) {
+        for (const bytes of encodeRowFrames(name, table)) {
           count++;
           yield bytes;
         }
-      yield frame(["end", count]);
+      yield encodeSnapshotFrame(["end", count]);
     } finally {
       release();
     }
@@ -169,24 +169,24 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
 }
 
 function* enabledBy(rules: readonly HistoryRule[], versions: Iterable<KvRecord>): Generator<KvRecord> {
-  for (const version of versions) if (isEnabledBy(rules, version.key) === true) yield version;
+  for (const version of versions) if (isHistoryEnabled(rules, version.key) === true) yield version;
 }
 
 function* kvRows(records: Iterable<KvRecord>): Generator<KvRow> {
-  const authors = new AuthorRuns();
+  const authors = new AuthorRunLengthCodec();
   for (const record of records) yield kvRow(record, authors);
 }
 
 function kvRow(
   { key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0, author }: KvRecord,
-  authors: AuthorRuns,
+  authors: AuthorRunLengthCodec,
 ): KvRow {
   if (author !== undefined) return [key, value, flags, lockIndex, session, createIndex, modifyIndex, time, authors.pack(author)];
   return [key, value, flags, lockIndex, session, createIndex, modifyIndex, time];
 }
 
 function* changeRows(changes: Iterable<LoggedChange>): Generator<ChangeRow> {
-  const authors = new AuthorRuns();
+  const authors = new AuthorRunLengthCodec();
   for (const [index, position, time, bytes, { kind, before, after }, hasValues] of changes) {
     if (kind === "key")
       yield [index, position, time, bytes, kind, before && kvRow(before, authors), after && kvRow(after, authors), hasValues];
@@ -195,25 +195,25 @@ function* changeRows(changes: Iterable<LoggedChange>): Generator<ChangeRow> {
 }
 
 /** Yields the rows as frames. */
-export function* batches(table: string, rows: Iterable<unknown>): Generator<Bytes> {
+export function* encodeRowFrames(table: string, rows: Iterable<unknown>): Generator<Bytes> {
   let batch: unknown[] = [];
   let size = 0;
   for (const row of rows) {
     const rowSize = sizeOf(row);
     // A row may be as large as a request. It then gets a frame of its own.
-    if (batch.length === frameRowsMax || (batch.length > 0 && size + rowSize > frameBytesAim)) {
-      yield frame([table, batch]);
+    if (batch.length === frameRowsMax || (batch.length > 0 && size + rowSize > frameBytesTarget)) {
+      yield encodeSnapshotFrame([table, batch]);
       batch = [];
       size = 0;
     }
     batch.push(row);
     size += rowSize;
   }
-  if (batch.length > 0) yield frame([table, batch]);
+  if (batch.length > 0) yield encodeSnapshotFrame([table, batch]);
 }
 
 /** Encodes one frame. */
-export function frame(value: unknown): Bytes {
+export function encodeSnapshotFrame(value: unknown): Bytes {
   const encoded = encode(value);
   const bytes = new Uint8Array(lengthBytes + encoded.length);
   new DataView(bytes.buffer).setUint32(0, encoded.length);
@@ -222,15 +222,15 @@ export function frame(value: unknown): Bytes {
 }
 
 /** Decodes one frame. Its byte strings are views of `bytes`. */
-export function unframed(bytes: Bytes): unknown {
-  return decodeInPlace(bytes.subarray(lengthBytes), "a frame of rows");
+export function decodeSnapshotFrame(bytes: Bytes): unknown {
+  return decodeZeroCopy(bytes.subarray(lengthBytes), "a frame of rows");
 }
 
 /**
  * The content of a snapshot, as {@link takeSnapshot} received it. Only the part that
  * {@link SnapshotReader.takeRestoring} returns is missing.
  */
-export interface ReadSnapshot extends Omit<SnapshotExtras, "restoring"> {
+export interface DecodedSnapshot extends Omit<SnapshotExtras, "restoring"> {
   readonly tables: Tables;
 }
 
@@ -243,7 +243,7 @@ export class SnapshotReader {
   readonly #replaced: Tables | undefined;
   readonly #trusted: boolean;
   readonly #keepsKeys: boolean;
-  readonly #authors = new AuthorRuns();
+  readonly #authors = new AuthorRunLengthCodec();
   #parts: Bytes[] = [];
   #size = 0;
   /** Number of bytes that must be there before the next frame can be read. */
@@ -255,7 +255,7 @@ export class SnapshotReader {
   #restoring: RestoringRow[] = [];
   readonly #indexes: [string, LogIndex][] = [];
   /** Index of the last tombstone. Infinity once one was older than the one before it. */
-  #buriedAt: LogIndex = 0;
+  #lastTombstoneIndex: LogIndex = 0;
   #hasChanges = false;
   #ended = false;
 
@@ -303,11 +303,11 @@ export class SnapshotReader {
     return taken;
   }
 
-  finish(): ReadSnapshot {
+  finish(): DecodedSnapshot {
     if (!this.#ended || this.#size > 0) throw corrupt("the snapshot is truncated or has trailing data");
     // Reaping needs the tombstones in order of age. The snapshots of this program have that order;
     // others may not.
-    if (this.#buriedAt === Number.POSITIVE_INFINITY) this.#tables.kv.orderGraves();
+    if (this.#lastTombstoneIndex === Number.POSITIVE_INFINITY) this.#tables.kv.sortTombstones();
     this.#tables.restoreIndexes(this.#kvIndex, this.#indexes);
     this.#tables.lastIndex = this.#lastIndex;
     if (!this.#hasChanges) this.#tables.changes.beginAt(this.#lastIndex);
@@ -317,7 +317,7 @@ export class SnapshotReader {
   #readFrame(bytes: Bytes): void {
     if (this.#ended) throw corrupt("a frame follows the end");
     try {
-      const value = decodeInPlace(bytes, `frame ${this.#frames} of a catalog snapshot`) as Header;
+      const value = decodeZeroCopy(bytes, `frame ${this.#frames} of a catalog snapshot`) as Header;
       if (this.#frames === 0) this.#readHeader(value);
       else if (value[0] === "end") {
         if (value[1] !== this.#frames) throw corrupt("frames are missing");
@@ -344,8 +344,8 @@ export class SnapshotReader {
     if (!Array.isArray(value)) throw corrupt("rows are not a list");
     if (!this.#trusted) {
       for (const row of value) {
-        const fault = faultOf(table, row, this.#lastIndex, this.#tables);
-        if (fault !== undefined) throw corrupt(fault);
+        const error = validateRow(table, row, this.#lastIndex, this.#tables);
+        if (error !== undefined) throw corrupt(error);
       }
     }
     if (this.#keepsKeys || (table !== "kv" && table !== "history")) this.#putRows(table, value);
@@ -360,7 +360,7 @@ export class SnapshotReader {
         return;
       case "sessions":
         for (const row of value as SessionRecord[]) {
-          tables.sessions.put(this.#shared("sessions", row));
+          tables.sessions.put(this.#reuseEqual("sessions", row));
           for (const checkId of checksOf(row)) tables.sessionChecks.put({ node: row.node, checkId, session: row.id });
         }
         return;
@@ -373,7 +373,7 @@ export class SnapshotReader {
       case "bindingRules":
       case "tokens":
         for (const row of value as Parameters<typeof putAclRecord>[2][])
-          putAclRecord(tables.acl, table, shared(row, this.#replaced?.acl[table].held(row as never)));
+          putAclRecord(tables.acl, table, reuseEqual(row, this.#replaced?.acl[table].held(row as never)));
         return;
       case "lockDelays":
         for (const [key, index, duration] of value as [string, LogIndex, number][])
@@ -381,15 +381,15 @@ export class SnapshotReader {
         return;
       case "tombstones":
         for (const [key, index] of value as [string, LogIndex][]) {
-          tables.kv.bury(String(key), wholeNumber(index));
-          this.#buriedAt = index >= this.#buriedAt ? index : Number.POSITIVE_INFINITY;
+          tables.kv.addTombstone(String(key), wholeNumber(index));
+          this.#lastTombstoneIndex = index >= this.#lastTombstoneIndex ? index : Number.POSITIVE_INFINITY;
         }
         return;
       case "kv":
         for (const row of value as KvRow[]) tables.kv.put(kvRecord(row, this.#authors));
         return;
       case "historyRules":
-        tables.history.rules = longestFirst([...tables.history.rules, ...(value as HistoryRule[])]);
+        tables.history.rules = sortByLongestPrefix([...tables.history.rules, ...(value as HistoryRule[])]);
         if (tables.history.rules.length > historyPrefixesMax) throw corrupt("the history has too many prefixes");
         return;
       case "history":
@@ -411,29 +411,29 @@ export class SnapshotReader {
       default: {
         const name = plainTables.find((plain) => plain === table);
         if (name === undefined) throw corrupt(`table ${table} is unknown: it was made by a later version`);
-        for (const row of value) tables[name].put(this.#shared(name, row) as never);
+        for (const row of value) tables[name].put(this.#reuseEqual(name, row) as never);
       }
     }
   }
 
-  #shared<Row>(table: (typeof plainTables)[number], row: Row): Row {
+  #reuseEqual<Row>(table: (typeof plainTables)[number], row: Row): Row {
     if (table === "services") {
       const service = row as ServiceRecord;
-      shareServiceFields(service, this.#tables.nodes.get(caseInsensitiveKey(service.node)));
+      internServiceFields(service, this.#tables.nodes.get(caseInsensitiveKey(service.node)));
     } else if (table === "checks") {
       const check = row as CheckRecord;
-      shareCheckFields(check, this.#tables.services.get(caseInsensitiveKey(check.node, check.serviceId)));
+      internCheckFields(check, this.#tables.services.get(caseInsensitiveKey(check.node, check.serviceId)));
     }
-    return shared(row, this.#replaced?.[table].held(row as never));
+    return reuseEqual(row, this.#replaced?.[table].held(row as never));
   }
 }
 
 export function kvRecord(
   [key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0, author]: KvRow,
-  authors: AuthorRuns,
+  authors: AuthorRunLengthCodec,
 ): KvRecord {
   if (typeof key !== "string" || !(value instanceof Uint8Array)) throw corrupt("a key is malformed");
-  return signed(authors.unpack(author), {
+  return withAuthor(authors.unpack(author), {
     key,
     value,
     flags,
@@ -446,7 +446,7 @@ export function kvRecord(
 }
 
 /** Copies a value that retained-keys.ts would share, because the frame's bytes may be reused. */
-function keptRecord(row: KvRow, authors: AuthorRuns): KvRecord {
+function keptRecord(row: KvRow, authors: AuthorRunLengthCodec): KvRecord {
   const record = kvRecord(row, authors);
   return hasOwnSlab(record.value.length) ? { ...record, value: new Uint8Array(record.value) } : record;
 }
@@ -461,15 +461,15 @@ const tableOfChange: Readonly<Record<string, (typeof plainTables)[number]>> = {
 
 function loggedChange(
   [index, position, time, bytes, kind, before, after, hasValues = false]: ChangeRow,
-  authors: AuthorRuns,
+  authors: AuthorRunLengthCodec,
   tables: Tables,
 ): LoggedChange {
   const table = tableOfChange[kind];
   const recordOf = (row: unknown): unknown => {
     if (row === undefined) return undefined;
-    return kind === "key" ? keptRecord(row as KvRow, authors) : shared(row, table && tables[table].held(row as never));
+    return kind === "key" ? keptRecord(row as KvRow, authors) : reuseEqual(row, table && tables[table].held(row as never));
   };
-  return [index, position, time, bytes, { kind, before: recordOf(before), after: recordOf(after) } as Effect, hasValues];
+  return [index, position, time, bytes, { kind, before: recordOf(before), after: recordOf(after) } as RecordChange, hasValues];
 }
 
 function wholeNumber(value: unknown): number {

@@ -1,6 +1,6 @@
 import type { Bytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { frame, frameBytesAim, frameRowsMax, snapshotFormat, snapshotVersion } from "./snapshot.ts";
+import { encodeSnapshotFrame, frameBytesTarget, frameRowsMax, snapshotFormat, snapshotVersion } from "./snapshot.ts";
 
 /**
  * Makes a catalog snapshot from rows of another source. Successive rows of the same table share
@@ -22,7 +22,7 @@ export class SnapshotWriter {
     this.#table = table;
     this.#rows.push(row);
     this.#size += bytes;
-    return this.#size < frameBytesAim && this.#rows.length < frameRowsMax ? complete : [...complete, ...this.#flush()];
+    return this.#size < frameBytesTarget && this.#rows.length < frameRowsMax ? complete : [...complete, ...this.#flush()];
   }
 
   end(): readonly Bytes[] {
@@ -39,6 +39,6 @@ export class SnapshotWriter {
 
   #frame(value: unknown): Bytes {
     this.#frames++;
-    return frame(value);
+    return encodeSnapshotFrame(value);
   }
 }

@@ -8,7 +8,7 @@ const sharedMax = 1024;
 export class Authors {
   readonly #byRow: (string | undefined)[] = [];
   /** Each decoded command brings its own string, and a million rows should share one. */
-  readonly #shared = new BoundedMap<string, string>(sharedMax);
+  readonly #interned = new BoundedMap<string, string>(sharedMax);
 
   of(id: RowId): string | undefined {
     return id < this.#byRow.length ? this.#byRow[id] : undefined;
@@ -18,8 +18,8 @@ export class Authors {
   set(id: RowId, author: string | undefined): void {
     if (author === this.of(id)) return;
     while (this.#byRow.length < id) this.#byRow.push(undefined);
-    if (author !== undefined && this.#shared.get(author) === undefined) this.#shared.set(author, author);
-    this.#byRow[id] = author === undefined ? undefined : this.#shared.get(author);
+    if (author !== undefined && this.#interned.get(author) === undefined) this.#interned.set(author, author);
+    this.#byRow[id] = author === undefined ? undefined : this.#interned.get(author);
   }
 }
 
@@ -27,7 +27,7 @@ export class Authors {
 export type PackedAuthor = string | true;
 
 /** Packs or unpacks the authors of one snapshot, in order. An author is longer than many a row. */
-export class AuthorRuns {
+export class AuthorRunLengthCodec {
   #last: string | undefined;
 
   pack(author: string): PackedAuthor {
@@ -43,7 +43,7 @@ export class AuthorRuns {
 }
 
 /** Adds the author, if there is one, to a record that was just made. */
-export function signed(author: string | undefined, record: KvRecord): KvRecord {
+export function withAuthor(author: string | undefined, record: KvRecord): KvRecord {
   if (author !== undefined) (record as { author?: string }).author = author;
   return record;
 }

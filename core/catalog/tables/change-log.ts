@@ -7,7 +7,7 @@ import { changeBytesMax } from "../../types/work-limits.ts";
 import { ChangeQueue, type LoggedChange } from "./change-queue.ts";
 import {
   defaultRetention,
-  type Effect,
+  type RecordChange,
   type Leader,
   type LoggedKind,
   loggedKinds,
@@ -37,7 +37,7 @@ export interface ChangeLogHead {
   readonly lastTime: LeaderTime;
   /** In the order of `loggedKinds`. */
   readonly horizons: readonly (readonly [index: LogIndex, time: LeaderTime])[];
-  readonly departures?: SavedRemovals;
+  readonly removalLog?: SavedRemovals;
 }
 
 interface Track {
@@ -60,7 +60,7 @@ export class ChangeLog {
   firstTime: LeaderTime = 0;
   lastTime: LeaderTime = 0;
   /** These outlast the changes, whatever the retention. */
-  departures: RemovalLog | undefined;
+  removalLog: RemovalLog | undefined;
   readonly tracks: Readonly<Record<LoggedKind, Track>>;
   readonly #queues: readonly ChangeQueue[];
   readonly #watches: Watches;
@@ -92,7 +92,7 @@ export class ChangeLog {
    * Values count even if they are not kept. So a page of changes stays within its size when current
    * values are filled in.
    */
-  add(index: LogIndex, position: number, time: LeaderTime, effect: Effect, keepsValues: boolean, sharedKey?: string): void {
+  add(index: LogIndex, position: number, time: LeaderTime, effect: RecordChange, keepsValues: boolean, sharedKey?: string): void {
     const { changesMax, changesBytesMax } = this.retention;
     const track = this.#trackOf(effect);
     const bytes = changeBytes + bytesOf(effect);
@@ -142,9 +142,9 @@ export class ChangeLog {
     const horizons = this.#queues.map(({ horizon, horizonTime }) => [horizon, horizonTime] as const);
     const queues = this.#queues.map((queue) => queue.freeze());
     return {
-      head: { retention, leader, firstTime, lastTime, horizons, ...(this.departures && { departures: this.departures.save() }) },
+      head: { retention, leader, firstTime, lastTime, horizons, ...(this.removalLog && { removalLog: this.removalLog.save() }) },
       *changes() {
-        for (const queue of queues) for (let place = 0; place < queue.length; place++) yield queue.at(place);
+        for (const queue of queues) for (let position = 0; position < queue.length; position++) yield queue.at(position);
       },
       release() {
         for (const queue of queues) queue.release();
@@ -152,8 +152,8 @@ export class ChangeLog {
     };
   }
 
-  restoreHead({ retention, leader, firstTime, lastTime, horizons, departures }: ChangeLogHead): void {
-    this.departures = departures && new RemovalLog(departures);
+  restoreHead({ retention, leader, firstTime, lastTime, horizons, removalLog }: ChangeLogHead): void {
+    this.removalLog = removalLog && new RemovalLog(removalLog);
     this.retention = retention;
     this.leader = leader;
     this.firstTime = firstTime;
@@ -171,7 +171,7 @@ export class ChangeLog {
     position: number,
     time: LeaderTime,
     bytes: number,
-    effect: Effect,
+    effect: RecordChange,
     keepsValues: boolean,
     sharedKey?: string,
   ): void {
@@ -196,12 +196,12 @@ export class ChangeLog {
     if (service !== undefined) this.#watches.touch(topics.changesOfService(service));
   }
 
-  #trackOf({ kind }: Effect): Track {
+  #trackOf({ kind }: RecordChange): Track {
     return kind === "key" || kind === "tree" ? this.tracks.key : this.tracks[kind];
   }
 }
 
-function bytesOf(effect: Effect): number {
+function bytesOf(effect: RecordChange): number {
   if (effect.kind !== "key") return sizeOf(effect.before) + sizeOf(effect.after);
   const { before, after } = effect;
   return (

@@ -1,7 +1,7 @@
 /** The remembered changes of one kind, oldest first. */
 import type { RowId } from "../../structures/packed-rows.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { Cursor, Effect } from "../model/changes.ts";
+import type { Cursor, RecordChange } from "../model/changes.ts";
 import { RetainedKeys } from "./retained-keys.ts";
 import type { LeaderTime } from "../model/records.ts";
 
@@ -14,15 +14,15 @@ export type LoggedChange = readonly [
   position: number,
   time: LeaderTime,
   bytes: number,
-  effect: Effect,
+  effect: RecordChange,
   hasValues: boolean,
 ];
 
 /** The changes of one moment. Must be released. */
 export interface FrozenChanges {
   readonly length: number;
-  indexAt(place: number): LogIndex;
-  at(place: number): LoggedChange;
+  indexAt(position: number): LogIndex;
+  at(position: number): LoggedChange;
   release(): void;
 }
 
@@ -39,7 +39,7 @@ export class ChangeQueue {
   /** The slots from `#first` up to `#end` are in use. */
   #slots = new Float64Array(0);
   /** By slot. A change of a key has none, so that a write leaves no object behind. */
-  #effects: (Effect | undefined)[] = [];
+  #effects: (RecordChange | undefined)[] = [];
   /** True once a frozen reader has seen `#slots`. None of them may be written again then. */
   #isShared = false;
   #first = 0;
@@ -59,7 +59,7 @@ export class ChangeQueue {
     position: number,
     time: LeaderTime,
     bytes: number,
-    effect: Effect,
+    effect: RecordChange,
     keepsValues: boolean,
     sharedKey?: string,
   ): void {
@@ -132,10 +132,10 @@ export class ChangeQueue {
     const recordOf = (id: number) => (id === noRow ? undefined : read(id));
     return {
       length: effects.length,
-      indexAt: (place) => slots[(first + place) * slotLength + indexAt] as LogIndex,
-      at(place) {
-        const field = (offset: number): number => slots[(first + place) * slotLength + offset] as number;
-        const effect = effects[place] ?? { kind: "key", before: recordOf(field(beforeAt)), after: recordOf(field(afterAt)) };
+      indexAt: (position) => slots[(first + position) * slotLength + indexAt] as LogIndex,
+      at(position) {
+        const field = (offset: number): number => slots[(first + position) * slotLength + offset] as number;
+        const effect = effects[position] ?? { kind: "key", before: recordOf(field(beforeAt)), after: recordOf(field(afterAt)) };
         return [field(indexAt), field(positionAt), field(timeAt), field(bytesAt), effect, field(hasValuesAt) === 1];
       },
       release,

@@ -1,7 +1,7 @@
 /** The tables of connect-commands.ts. */
 import { servicesNamedBy } from "../../connect/config-entries.ts";
-import { statedLinks } from "../../connect/gateways.ts";
-import { type Ends, idOf, needsHttp, providersOf } from "../../connect/intentions.ts";
+import { configuredLinks } from "../../connect/gateways.ts";
+import { type IntentionEnds, idOf, needsHttp, jwtProvidersOf } from "../../connect/intentions.ts";
 import type { Journal } from "./journal.ts";
 import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQueryRecord } from "../model/connect-records.ts";
 import { caseInsensitiveKey, Table } from "./table.ts";
@@ -18,7 +18,7 @@ export function preparedQueryTable(journal: Journal): Table<PreparedQueryRecord,
 export function configEntryTable(journal: Journal): Table<ConfigEntryRecord, "named"> {
   return new Table(journal, ({ entry }) => caseInsensitiveKey(entry.Kind, entry.Name), {
     named: ({ entry }) =>
-      [...servicesNamedBy(entry), ...statedLinks(entry).map(({ Service }) => Service.Name)].map((name) =>
+      [...servicesNamedBy(entry), ...configuredLinks(entry).map(({ Service }) => Service.Name)].map((name) =>
         caseInsensitiveKey(name),
       ),
   });
@@ -30,13 +30,13 @@ export function intentionTable(journal: Journal): Table<IntentionRecord, Intenti
   return new Table<IntentionRecord, IntentionIndex>(journal, intentionKey, {
     id: (row) => idKey(idOf(row)),
     source: ({ source }) => caseInsensitiveKey(source.namespace, source.name),
-    provider: (row) => providersOf(row).map((name) => JSON.stringify(name)),
+    provider: (row) => jwtProvidersOf(row).map((name) => JSON.stringify(name)),
     needsHttp: (row) => (needsHttp(row) ? caseInsensitiveKey(row.destination.name) : undefined),
   });
 }
 
 /** The intentions of one destination are next to one another, however its name is spelled. */
-export function intentionKey({ source, destination }: Ends): string {
+export function intentionKey({ source, destination }: IntentionEnds): string {
   const names = [destination.namespace, destination.name, source.namespace, source.name] as const;
   const { Peer, SamenessGroup, Partition } = source.remote ?? {};
   return `${caseInsensitiveKey(...names)}\0${JSON.stringify([destination.namespace, source.namespace, source.name, Peer, SamenessGroup, Partition])}`;

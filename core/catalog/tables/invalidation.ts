@@ -12,7 +12,7 @@ import { caseInsensitiveKey } from "./table.ts";
 import { connectName, type Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
 
-export function markNode(tables: Tables, name: string, index: LogIndex): void {
+export function invalidateNode(tables: Tables, name: string, index: LogIndex): void {
   tables.bump(topics.nodes, index);
   tables.touch(topics.node(name));
   for (const service of tables.services.rows(caseInsensitiveKey(name))) {
@@ -25,7 +25,7 @@ export function markNode(tables: Tables, name: string, index: LogIndex): void {
  * Call this after a service row was added, changed or removed. The caller updates the index of the
  * service's name, which depends on the remaining instances.
  */
-export function markService(tables: Tables, service: ServiceRecord, index: LogIndex): void {
+export function invalidateService(tables: Tables, service: ServiceRecord, index: LogIndex): void {
   tables.bump(topics.services, index);
   tables.touch(topics.nodeServices(service.node));
   markInstance(tables, service, index);
@@ -48,7 +48,7 @@ function markInstance(tables: Tables, service: ServiceRecord, index: LogIndex): 
   }
 }
 
-export function markCheck(tables: Tables, check: CheckRecord, index: LogIndex): void {
+export function invalidateCheck(tables: Tables, check: CheckRecord, index: LogIndex): void {
   tables.bump(topics.checks, index);
   tables.touch(topics.nodeChecks(check.node));
   tables.touch(topics.checksInState(check.status));

@@ -21,7 +21,7 @@ import type { KvRecord, LeaderTime } from "../model/records.ts";
 const versionBytes = 512;
 
 /** The version that says that a key was deleted. No other record has the CreateIndex 0. */
-export function deletion(key: string, index: LogIndex, time: LeaderTime): KvRecord {
+export function deletionMarker(key: string, index: LogIndex, time: LeaderTime): KvRecord {
   return { key, value: emptyBytes, flags: 0, lockIndex: 0, session: undefined, createIndex: 0, modifyIndex: index, time };
 }
 
@@ -30,12 +30,12 @@ export function isDeletion(version: KvRecord): boolean {
 }
 
 /** `rules` has the longest prefix first. Undefined if none matches. */
-export function isEnabledBy(rules: readonly HistoryRule[], key: string): boolean | undefined {
+export function isHistoryEnabled(rules: readonly HistoryRule[], key: string): boolean | undefined {
   for (const rule of rules) if (key.startsWith(rule.prefix)) return rule.isEnabled;
   return undefined;
 }
 
-export function longestFirst(rules: readonly HistoryRule[]): readonly HistoryRule[] {
+export function sortByLongestPrefix(rules: readonly HistoryRule[]): readonly HistoryRule[] {
   return rules.toSorted((one, other) => other.prefix.length - one.prefix.length || (one.prefix < other.prefix ? -1 : 1));
 }
 
@@ -45,7 +45,7 @@ export function versionsMaxOf(
   key: string,
 ): number {
   const { prefixes, versionsMax, isOnByDefault } = changes.retention;
-  if ((isEnabledBy(history.rules, key) ?? isOnByDefault) !== true) return 0;
+  if ((isHistoryEnabled(history.rules, key) ?? isOnByDefault) !== true) return 0;
   for (const exception of prefixes) if (key.startsWith(exception.prefix)) return exception.versionsMax;
   return versionsMax;
 }

@@ -20,7 +20,7 @@ import { PackedRows, type RowId } from "../../structures/packed-rows.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { Journal } from "./journal.ts";
 import type { KvRecord } from "../model/records.ts";
-import { Authors, signed } from "./authors.ts";
+import { Authors, withAuthor } from "./authors.ts";
 
 /** The records at one moment. Must be released. */
 export interface FrozenKv {
@@ -42,7 +42,7 @@ export interface FrozenKv {
 /** The fields of a record that most keys do not use. */
 type Extras = Pick<KvRecord, "flags" | "lockIndex" | "session">;
 
-interface Grave {
+interface Tombstone {
   readonly index: LogIndex;
   readonly key: string;
 }
@@ -74,10 +74,10 @@ export class KvTable {
   readonly #bySession = new Map<string, Set<string> | OrderedMap<true>>();
   readonly #tombstones = new OrderedMap<LogIndex>();
   /**
-   * Tombstones in order of age, so that reaping does not have to search. `#graves[#reaped…]` are
-   * not reaped yet.
+   * Tombstones in order of age, so that reaping does not have to search.
+   * `#tombstoneQueue[#reaped…]` are not reaped yet.
    */
-  #graves: Grave[] = [];
+  #tombstoneQueue: Tombstone[] = [];
   #reaped = 0;
   #nameLength = 0;
   readonly #overlays = new Set<Map<RowId, KvRecord>>();
@@ -216,14 +216,14 @@ export class KvTable {
     return (this.#bySession.get(session)?.size ?? 0) > keysMax && this.heldBy(session, keysMax + 1).length > keysMax;
   }
 
-  bury(key: string, index: LogIndex): void {
+  addTombstone(key: string, index: LogIndex): void {
     const before = this.#tombstones.get(key);
     this.#tombstones.set(key, index);
-    this.#graves.push({ index, key });
+    this.#tombstoneQueue.push({ index, key });
     this.#nameLength += key.length;
     if (!this.#journal.open) return;
     this.#journal.record(() => {
-      this.#graves.pop();
+      this.#tombstoneQueue.pop();
       this.#nameLength -= key.length;
       if (before === undefined) this.#tombstones.delete(key);
       else this.#tombstones.set(key, before);
@@ -231,21 +231,21 @@ export class KvTable {
   }
 
   /** Sorts the tombstones by age. Call this after they were added in another order. */
-  orderGraves(): void {
-    this.#graves.sort((left, right) => left.index - right.index);
+  sortTombstones(): void {
+    this.#tombstoneQueue.sort((left, right) => left.index - right.index);
   }
 
   /** Forgets tombstones up to and including `index`. */
   reap(index: LogIndex): void {
-    for (; this.#reaped < this.#graves.length; this.#reaped++) {
-      const grave = this.#graves[this.#reaped] as Grave;
-      if (grave.index > index) break;
-      this.#nameLength -= grave.key.length;
+    for (; this.#reaped < this.#tombstoneQueue.length; this.#reaped++) {
+      const tombstone = this.#tombstoneQueue[this.#reaped] as Tombstone;
+      if (tombstone.index > index) break;
+      this.#nameLength -= tombstone.key.length;
       // If the key was deleted again since then, its newer tombstone stays.
-      if (this.#tombstones.get(grave.key) === grave.index) this.#tombstones.delete(grave.key);
+      if (this.#tombstones.get(tombstone.key) === tombstone.index) this.#tombstones.delete(tombstone.key);
     }
-    if (this.#reaped * 2 > this.#graves.length) {
-      this.#graves = this.#graves.slice(this.#reaped);
+    if (this.#reaped * 2 > this.#tombstoneQueue.length) {
+      this.#tombstoneQueue = this.#tombstoneQueue.slice(this.#reaped);
       this.#reaped = 0;
     }
   }
@@ -268,8 +268,8 @@ export class KvTable {
     this.#overlays.add(overlay);
     const ids = this.#ids.clone();
     // This array is only extended at its end, or replaced as a whole.
-    const graves = this.#graves;
-    const [from, to] = [this.#reaped, graves.length];
+    const tombstoneQueue = this.#tombstoneQueue;
+    const [from, to] = [this.#reaped, tombstoneQueue.length];
     const tombstones = this.#tombstones.clone();
     const read = (key: string, id: RowId): KvRecord => overlay.get(id) ?? this.#read(key, id);
     const secondOf = (id: RowId): LogIndex => this.#rows.secondOf(id);
@@ -280,7 +280,7 @@ export class KvTable {
       },
       *tombstones() {
         for (let at = from; at < to; at++) {
-          const { key, index } = graves[at] as Grave;
+          const { key, index } = tombstoneQueue[at] as Tombstone;
           // If the key was deleted again since then, its newer tombstone counts.
           if (tombstones.get(key) === index) yield [key, index] as const;
         }
@@ -311,7 +311,7 @@ export class KvTable {
 
   #read(key: string, id: RowId): KvRecord {
     const { flags, lockIndex, session } = this.#extras.get(id) ?? noExtras;
-    return signed(this.#authors.of(id), {
+    return withAuthor(this.#authors.of(id), {
       key,
       value: this.#rows.bytesOf(id),
       flags,

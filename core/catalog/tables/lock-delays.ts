@@ -27,8 +27,8 @@ export class LockDelays {
     return this.#keys.has(key);
   }
 
-  add(key: string, { index, duration: asked }: LockDelay): void {
-    const duration = Math.min(asked, lockDelayMax);
+  add(key: string, { index, duration: requested }: LockDelay): void {
+    const duration = Math.min(requested, lockDelayMax);
     if (!(duration > 0) || this.#keys.has(key)) return;
     const byDuration = this.#delays.get(index) ?? new Map<Millis, string[]>();
     const keys = byDuration.get(duration) ?? [];

@@ -2,12 +2,12 @@
 import type { LogIndex } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
 import { finish } from "../../types/steps.ts";
-import { atLeastOne, type Evaluation, type Selecting, type Topic } from "../model/queries.ts";
+import { nonZeroIndex, type Evaluation, type DeferredEvaluation, type Topic } from "../model/queries.ts";
 import type { Indexed } from "../model/records.ts";
 import type { Tables } from "./tables.ts";
 
 /** The row that replaces `before` at `index`. Undefined if the fields are the same. */
-export function successorOf<Fields extends object>(
+export function updatedRow<Fields extends object>(
   before: Indexed | undefined,
   fields: Fields,
   index: LogIndex,
@@ -17,10 +17,10 @@ export function successorOf<Fields extends object>(
 }
 
 /** An answer that only `topic` changes. */
-export function underTopic<Answer>(tables: Tables, topic: Topic, answer: Answer): Evaluation<Answer> {
-  return { index: atLeastOne(tables.maxIndex(topic)), answer, wakes: [topic], stales: [] };
+export function evaluationForTopic<Result>(tables: Tables, topic: Topic, result: Result): Evaluation<Result> {
+  return { index: nonZeroIndex(tables.maxIndex(topic)), result, watchTopics: [topic], invalidationTopics: [] };
 }
 
-export function finished<Answer>(selecting: Selecting<Answer>): Evaluation<Answer> {
-  return { ...selecting, answer: finish(selecting.answer) };
+export function finishEvaluation<Result>(selecting: DeferredEvaluation<Result>): Evaluation<Result> {
+  return { ...selecting, result: finish(selecting.result) };
 }

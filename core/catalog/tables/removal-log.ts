@@ -7,11 +7,11 @@
  * none.
  */
 import type { LogIndex } from "../../types/ids.ts";
-import type { Effect } from "../model/changes.ts";
-import type { Rows } from "../model/rows.ts";
+import type { RecordChange } from "../model/changes.ts";
+import type { RowLookup } from "../model/rows.ts";
 
 /** For each kind. A forgotten removal counts for every reader of its kind. */
-export const departuresMax = 1024;
+export const removalsMax = 1024;
 /** A removal with longer names is forgotten at once. */
 const namesLengthMax = 512;
 
@@ -19,15 +19,15 @@ const kinds = ["key", "tree", "node", "service", "check", "session"] as const;
 export type RemovalKind = (typeof kinds)[number];
 
 /** `name` is a key, a prefix or a node. `service` is "" if the row belongs to none. */
-type Departure = readonly [name: string, service: string, index: LogIndex];
+type Removal = readonly [name: string, service: string, index: LogIndex];
 /** In the order of `kinds`. */
-export type SavedRemovals = readonly (readonly [forgotten: LogIndex, kept: readonly Departure[]])[];
+export type SavedRemovals = readonly (readonly [forgotten: LogIndex, kept: readonly Removal[]])[];
 
 interface Track {
   /** Removals up to this index may be forgotten. */
   forgotten: LogIndex;
   /** The oldest first. */
-  readonly kept: Map<string, Departure>;
+  readonly kept: Map<string, Removal>;
 }
 
 export class RemovalLog {
@@ -41,7 +41,7 @@ export class RemovalLog {
   constructor(saved: SavedRemovals) {
     const tracks = saved.map(([forgotten, kept], at) => [
       kinds[at],
-      { forgotten, kept: new Map(kept.map((departure) => [keyOf(departure), departure])) },
+      { forgotten, kept: new Map(kept.map((removal) => [keyOf(removal), removal])) },
     ]);
     this.#tracks = Object.fromEntries(tracks);
   }
@@ -59,7 +59,7 @@ export class RemovalLog {
   }
 
   /** A node, service or check can leave a list by a mere change, such as of its status. */
-  note({ kind, before, after }: Effect, index: LogIndex, rows: Rows): void {
+  note({ kind, before, after }: RecordChange, index: LogIndex, rows: RowLookup): void {
     if (before === undefined) return;
     if (kind === "key" && after === undefined) this.#add(kind, [before.key, "", index]);
     if (kind === "tree") this.#add(kind, [before.prefix, "", index]);
@@ -73,21 +73,21 @@ export class RemovalLog {
     if (ofNode !== before.node || ofService !== service) this.#add(kind, [ofNode, ofService, index]);
   }
 
-  #add(kind: RemovalKind, departure: Departure): void {
+  #add(kind: RemovalKind, removal: Removal): void {
     const track = this.#tracks[kind];
-    const key = keyOf(departure);
+    const key = keyOf(removal);
     track.kept.delete(key);
-    track.kept.set(key, departure);
-    if (key.length > namesLengthMax) forget(track, departure);
-    else if (track.kept.size > departuresMax) forget(track, track.kept.values().next().value as Departure);
+    track.kept.set(key, removal);
+    if (key.length > namesLengthMax) forget(track, removal);
+    else if (track.kept.size > removalsMax) forget(track, track.kept.values().next().value as Removal);
   }
 }
 
-function forget(track: Track, departure: Departure): void {
-  track.kept.delete(keyOf(departure));
-  track.forgotten = Math.max(track.forgotten, departure[2]);
+function forget(track: Track, removal: Removal): void {
+  track.kept.delete(keyOf(removal));
+  track.forgotten = Math.max(track.forgotten, removal[2]);
 }
 
-function keyOf([name, service]: Departure): string {
+function keyOf([name, service]: Removal): string {
   return `${name.length} ${name}${service}`;
 }

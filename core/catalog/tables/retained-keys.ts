@@ -5,7 +5,7 @@
 import { hasOwnSlab, PackedRows, type RowId } from "../../structures/packed-rows.ts";
 import { emptyBytes } from "../../types/bytes.ts";
 import type { KvRecord } from "../model/records.ts";
-import { Authors, signed } from "./authors.ts";
+import { Authors, withAuthor } from "./authors.ts";
 
 /** Reads the records of one moment, also those that were removed since. Must be released. */
 export interface FrozenKeys {
@@ -40,7 +40,7 @@ export class RetainedKeys {
 
   read(id: RowId): KvRecord {
     const rows = this.#rows;
-    const record = signed(this.#authors.of(id), {
+    const record = withAuthor(this.#authors.of(id), {
       key: this.#keys[id] as string,
       value: rows.bytesOf(id),
       flags: 0,

@@ -1,7 +1,7 @@
 /**
  * The rows of recent lists, before any reader's permissions were applied. One change wakes the
  * watchers of all tokens. The first of them evaluates the list, and the others only filter it.
- * So they hold the same objects, by which core/agent/acl/shared-renderings.ts finds equal results.
+ * So they hold the same objects, by which core/agent/acl/shared-responses.ts finds equal results.
  */
 import { BoundedMap } from "../../types/bounded-map.ts";
 import type { LogIndex } from "../../types/ids.ts";

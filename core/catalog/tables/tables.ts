@@ -7,10 +7,10 @@
 import type { JoinCodeRecord } from "../model/join-code-records.ts";
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { listedTreesMax, type TreeLimits } from "../../types/work-limits.ts";
+import { itemizedTreeDeleteMax, type TreeLimits } from "../../types/work-limits.ts";
 import { copyAclTables, createAclTables } from "./acl-tables.ts";
 import { ChangeLog } from "./change-log.ts";
-import type { Effect } from "../model/changes.ts";
+import type { RecordChange } from "../model/changes.ts";
 import { Journal } from "./journal.ts";
 import { KvHistory } from "./kv-history.ts";
 import { KvTable } from "./kv-table.ts";
@@ -94,9 +94,9 @@ export class Tables {
   /** The author of the keys that it writes. */
   author: string | undefined;
   /** The records that the command has changed so far. */
-  effects: Effect[] = [];
+  effects: RecordChange[] = [];
   /** How many more keys of deleted trees the command may list among its effects. */
-  treeReadBudget: TreeLimits = listedTreesMax;
+  treeReadBudget: TreeLimits = itemizedTreeDeleteMax;
   #indexes = new OrderedMap<LogIndex>();
   /**
    * Index of the topic "kv". It is kept apart from the others because every write of a key raises
@@ -117,12 +117,12 @@ export class Tables {
     this.lastIndex = index;
     this.now = now;
     this.author = undefined;
-    this.treeReadBudget = listedTreesMax;
+    this.treeReadBudget = itemizedTreeDeleteMax;
     this.#watches.touch(topics.applied);
   }
 
   /** Notes that a record has changed. It is remembered if the command takes effect. */
-  note(effect: Effect): void {
+  note(effect: RecordChange): void {
     this.effects.push(effect);
     if (this.journal.open) this.journal.record(() => void this.effects.pop());
   }

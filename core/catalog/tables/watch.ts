@@ -18,7 +18,7 @@ import { foldCase } from "../../types/names.ts";
 
 export type Unwatch = () => void;
 /** `abandoned`: a snapshot has replaced the whole state, so indexes may have gone back. */
-export type Fire = (abandoned: boolean) => void;
+export type WatchCallback = (abandoned: boolean) => void;
 
 /**
  * The names of topics. Names of nodes and services are in lower case, because Consul ignores their
@@ -105,7 +105,7 @@ interface TopicState {
 }
 
 interface Watcher {
-  readonly fire: Fire;
+  readonly fire: WatchCallback;
   readonly watched: readonly TopicState[];
   due: boolean;
   /** Whether the state was replaced since it last fired. */
@@ -138,7 +138,7 @@ export class Watches {
    * Calls `fire` in each flush that follows a touch of one of `names`, until the returned function
    * is called.
    */
-  watch(names: readonly Topic[], fire: Fire): Unwatch {
+  watch(names: readonly Topic[], fire: WatchCallback): Unwatch {
     const watched = names.map((name) => this.#hold(name));
     const watcher: Watcher = { fire, watched, due: false, abandoned: false, active: true };
     for (const topic of watched) addWatcher(topic, watcher);

@@ -10,7 +10,7 @@ import { expandTemplate } from "./sockaddr.ts";
 
 export type ListenAddress = { readonly host: string; readonly port: number } | { readonly path: string };
 
-export type Expander = Pick<Host, "interfaces">;
+export type InterfaceSource = Pick<Host, "interfaces">;
 
 /** An IP literal without brackets, or the path of a Unix socket. */
 export type ExpandedAddress = { readonly host: string } | { readonly path: string };
@@ -19,8 +19,8 @@ export type ExpandedAddress = { readonly host: string } | { readonly path: strin
  * Splits a list of addresses at its spaces. If one address is invalid, adds a problem and returns
  * an empty list, so that the caller can go on and report further problems as well.
  */
-export function expandAddresses(key: string, text: string, host: Expander, problems: string[]): readonly ExpandedAddress[] {
-  const words = expandWords(key, text, host, problems);
+export function expandAddresses(key: string, text: string, host: InterfaceSource, errors: string[]): readonly ExpandedAddress[] {
+  const words = expandWords(key, text, host, errors);
   const addresses: ExpandedAddress[] = [];
   for (const word of words) {
     if (word.startsWith("unix://")) {
@@ -29,7 +29,7 @@ export function expandAddresses(key: string, text: string, host: Expander, probl
     }
     const bare = word.startsWith("[") && word.endsWith("]") ? word.slice(1, -1) : word;
     if (parseIp(bare) === undefined) {
-      problems.push(`${key}: invalid ip address: ${word}`);
+      errors.push(`${key}: invalid ip address: ${word}`);
       return [];
     }
     addresses.push({ host: bare });
@@ -41,17 +41,17 @@ export function expandAddresses(key: string, text: string, host: Expander, probl
  * Expands a setting that may hold at most one IP address. Returns undefined when it is empty or
  * invalid; an invalid one also adds a problem.
  */
-export function expandIp(key: string, text: string, host: Expander, problems: string[]): string | undefined {
-  const words = expandWords(key, text, host, problems);
+export function expandIp(key: string, text: string, host: InterfaceSource, errors: string[]): string | undefined {
+  const words = expandWords(key, text, host, errors);
   if (words.length > 1) {
-    problems.push(`${key}: multiple addresses found: ${words.join(" ")}`);
+    errors.push(`${key}: multiple addresses found: ${words.join(" ")}`);
     return undefined;
   }
   if (words[0]?.startsWith("unix://")) {
-    problems.push(`${key} cannot be a unix socket`);
+    errors.push(`${key} cannot be a unix socket`);
     return undefined;
   }
-  const address = expandAddresses(key, words.join(" "), host, problems)[0];
+  const address = expandAddresses(key, words.join(" "), host, errors)[0];
   return address !== undefined && "host" in address ? address.host : undefined;
 }
 
@@ -59,8 +59,8 @@ export function expandIp(key: string, text: string, host: Expander, problems: st
  * Fills in the templates of a setting that may hold a name. An entry with a provider stays as it
  * is, because its command may have braces of its own.
  */
-export function expandHost(key: string, text: string, host: Expander, problems: string[]): readonly string[] {
-  if (text.includes("{{") && !/^[^{]*=/.test(text)) return expandWords(key, text, host, problems);
+export function expandHost(key: string, text: string, host: InterfaceSource, errors: string[]): readonly string[] {
+  if (text.includes("{{") && !/^[^{]*=/.test(text)) return expandWords(key, text, host, errors);
   return text === "" ? [] : [text];
 }
 
@@ -68,22 +68,22 @@ export function expandHost(key: string, text: string, host: Expander, problems: 
  * Fills in templates that stand for one address within a longer text, such as a URL. Consul takes
  * these settings literally, so braces that call none of the Get functions stay as they are.
  */
-export function expandWithin(key: string, text: string, host: Expander, problems: string[]): string {
+export function expandEmbeddedAddress(key: string, text: string, host: InterfaceSource, errors: string[]): string {
   // A loop, a condition or a variable reaches over several pairs of braces.
   const isCompound = /\{\{[-\s]*(?:if\b|with\b|range\b|\$)[^}]*\bGet/.test(text);
   return text.replace(isCompound ? /\{\{.*\}\}/gs : /\{\{[-\s(]*Get.*?\}\}/gs, (template) => {
-    const known = problems.length;
-    const words = expandWords(key, template, host, problems);
-    if (words.length !== 1 && problems.length === known)
-      problems.push(`${key}: ${goQuote(template)} must find one address on this machine, but finds ${words.length}`);
+    const known = errors.length;
+    const words = expandWords(key, template, host, errors);
+    if (words.length !== 1 && errors.length === known)
+      errors.push(`${key}: ${goQuote(template)} must find one address on this machine, but finds ${words.length}`);
     return words[0] ?? "";
   });
 }
 
-function expandWords(key: string, text: string, host: Expander, problems: string[]): readonly string[] {
+function expandWords(key: string, text: string, host: InterfaceSource, errors: string[]): readonly string[] {
   const expanded = expandTemplate(text, host);
   if (expanded.kind === "text") return expanded.text.split(/\s+/).filter((word) => word !== "");
-  problems.push(`${key}: error parsing ${goQuote(text)}: ${expanded.problem}`);
+  errors.push(`${key}: error parsing ${goQuote(text)}: ${expanded.error}`);
   return [];
 }
 
@@ -99,16 +99,16 @@ export function formatListen(address: ListenAddress): string {
 
 const loopbackAndLink = ["127.0.0.0/8", "169.254.0.0/16", "::1/128", "fe80::/10"];
 
-export type Detected =
+export type AddressDetection =
   | { readonly kind: "found"; readonly address: string }
-  | { readonly kind: "problem"; readonly problem: string };
+  | { readonly kind: "error"; readonly error: string };
 
 /**
  * Finds the address to advertise when the agent binds to all interfaces: the only private IPv4
  * address, or the only public IPv6 address. Loopback addresses count only on a machine that has no
  * others.
  */
-export function detectAddress(family: 4 | 6, host: Expander): Detected {
+export function detectAddress(family: 4 | 6, host: InterfaceSource): AddressDetection {
   const all = host.interfaces();
   const outward = all.filter((entry) => !entry.internal);
   const candidates = (outward.length > 0 ? outward : all)
@@ -120,8 +120,8 @@ export function detectAddress(family: 4 | 6, host: Expander): Detected {
     });
   const kind = family === 4 ? "private IPv4" : "public IPv6";
   if (candidates.length > 1) {
-    return { kind: "problem", problem: `Multiple ${kind} addresses found. Please configure one with 'bind' and/or 'advertise'.` };
+    return { kind: "error", error: `Multiple ${kind} addresses found. Please configure one with 'bind' and/or 'advertise'.` };
   }
   const address = candidates[0];
-  return address === undefined ? { kind: "problem", problem: `No ${kind} address found` } : { kind: "found", address };
+  return address === undefined ? { kind: "error", error: `No ${kind} address found` } : { kind: "found", address };
 }

@@ -52,7 +52,7 @@ export function selector(verb: "include" | "exclude", by: string, wanted: string
 
 function matching(what: string, pattern: string, text: (entry: InterfaceAddress) => string): Test {
   const compiled = compileRegex(pattern);
-  if ("fault" in compiled) return fail(`Unable to compile ${what} regexp ${goQuote(pattern)}: ${compiled.fault}`);
+  if ("error" in compiled) return fail(`Unable to compile ${what} regexp ${goQuote(pattern)}: ${compiled.error}`);
   return (entry) => compiled.regex.test(text(entry));
 }
 
@@ -94,9 +94,9 @@ function flagTest(wanted: readonly string[]): Test {
   const unknown = wanted.find((flag) => !known(flag) && flag !== "down" && flag !== "forwardable");
   if (unknown !== undefined) return fail(`Unknown interface flag: ${goQuote(unknown)}`);
   const ofInterface = wanted.filter((flag) => interfaceFlags.includes(flag));
-  const asksInterface = ofInterface.length > 0 || wanted.includes("down");
+  const testsInterface = ofInterface.length > 0 || wanted.includes("down");
   return ({ ip, flags }) => {
-    if (asksInterface && ofInterface.every((flag) => (flags as readonly string[]).includes(flag))) return true;
+    if (testsInterface && ofInterface.every((flag) => (flags as readonly string[]).includes(flag))) return true;
     return wanted.some((flag) => {
       if (flag === "forwardable") return !inNetworks(ip, unforwardedBlocks);
       if (flag === "global unicast") return !inNetworks(ip, notGlobal);
@@ -125,7 +125,7 @@ const orders: Readonly<Record<string, Order>> = {
  * Some orders do not compare addresses of different families. The result then depends on the
  * algorithm, so this is Go's for short lists.
  */
-export function sorted(by: string, addresses: Addresses): Addresses {
+export function sortAddresses(by: string, addresses: Addresses): Addresses {
   const criteria = by.split(",").map((clause): Order => {
     const [, sign, name = ""] = /^\s*([+-]?)(.*?)\s*$/.exec(clause.toLowerCase()) as RegExpExecArray;
     const order = Object.hasOwn(orders, name) ? (orders[name] as Order) : fail(`unknown sort type: ${goQuote(clause)}`);
@@ -151,7 +151,7 @@ export function sorted(by: string, addresses: Addresses): Addresses {
 }
 
 /** Leaves out what repeats the entry before it. */
-export function unique(by: string, addresses: Addresses): Addresses {
+export function uniqueAddresses(by: string, addresses: Addresses): Addresses {
   const texts: Readonly<Record<string, (entry: InterfaceAddress) => string>> = {
     address: addressWithSize,
     name: ({ name }) => name,
@@ -162,7 +162,7 @@ export function unique(by: string, addresses: Addresses): Addresses {
 }
 
 /** Calculates with the address, within its family ("address") or its network ("network"). */
-export function calculated(operation: string, value: string, entry: InterfaceAddress): InterfaceAddress {
+export function applyAddressMath(operation: string, value: string, entry: InterfaceAddress): InterfaceAddress {
   const bits = entry.ip.length * 8;
   const hosts = 2n ** BigInt(bits - entry.prefixLength);
   const address = toNumber(entry.ip);

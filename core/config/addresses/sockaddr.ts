@@ -9,24 +9,34 @@ import { parseIp } from "../../go/ip.ts";
 import { executeTemplate, fail, TemplateError, type TemplateFunction, type TemplateValue } from "../../go/template.ts";
 import { goQuote } from "../../go/text.ts";
 import type { Host } from "../../ports/host.ts";
-import { type Addresses, attribute, calculated, type InterfaceAddress, selector, sorted, unique } from "./interface-addresses.ts";
+import {
+  type Addresses,
+  attribute,
+  applyAddressMath,
+  type InterfaceAddress,
+  selector,
+  sortAddresses,
+  uniqueAddresses,
+} from "./interface-addresses.ts";
 
-export type Expanded = { readonly kind: "text"; readonly text: string } | { readonly kind: "invalid"; readonly problem: string };
+export type TemplateExpansion =
+  | { readonly kind: "text"; readonly text: string }
+  | { readonly kind: "invalid"; readonly error: string };
 
 const templateLengthMax = 1024;
 
 /** Text without `{{` is returned unchanged. */
-export function expandTemplate(text: string, host: Pick<Host, "interfaces">): Expanded {
+export function expandTemplate(text: string, host: Pick<Host, "interfaces">): TemplateExpansion {
   if (!text.includes("{{")) return { kind: "text", text };
   if (text.length > templateLengthMax)
-    return { kind: "invalid", problem: `template is longer than ${templateLengthMax} characters` };
+    return { kind: "invalid", error: `template is longer than ${templateLengthMax} characters` };
   const all = allAddresses(host);
   const unprintable = 'a list of interfaces is no address: end with | attr "address" or | join "address" " "';
   try {
     const functionNamed = (name: string) => functionOver(all, name);
     return { kind: "text", text: executeTemplate(text, { data: all, functionNamed, field, unprintable }) };
   } catch (error) {
-    if (error instanceof TemplateError) return { kind: "invalid", problem: error.message };
+    if (error instanceof TemplateError) return { kind: "invalid", error: error.message };
     throw error;
   }
 }
@@ -49,11 +59,11 @@ type Work = (texts: readonly string[], list: Addresses, all: Addresses) => Templ
 
 const reachable = (all: Addresses): Addresses => all.filter(selector("include", "flags", "forwardable"));
 const ofPrivate = (order: string, all: Addresses): Addresses =>
-  sorted(order, reachable(all)).filter(selector("include", "rfc", "6890"));
+  sortAddresses(order, reachable(all)).filter(selector("include", "rfc", "6890"));
 const ofPublic = (order: string, all: Addresses): Addresses =>
-  sorted(order, reachable(all)).filter((entry) => !selector("include", "rfc", "6890")(entry));
+  sortAddresses(order, reachable(all)).filter((entry) => !selector("include", "rfc", "6890")(entry));
 const named = (pattern: string, all: Addresses): Addresses =>
-  sorted("type,size", all.filter(selector("include", "name", pattern)));
+  sortAddresses("type,size", all.filter(selector("include", "name", pattern)));
 const first = (list: Addresses): string => (list[0] === undefined ? "" : attribute("address", list[0]));
 const joined = (name: string, between: string, list: Addresses): string =>
   list.map((entry) => attribute(name, entry)).join(between);
@@ -79,11 +89,11 @@ const functions: Readonly<Record<string, readonly [texts: number, list: boolean,
       return list.filter((entry) => !matches(entry));
     },
   ],
-  sort: [1, true, ([by = ""], list) => sorted(by, list)],
-  unique: [1, true, ([by = ""], list) => unique(by, list)],
+  sort: [1, true, ([by = ""], list) => sortAddresses(by, list)],
+  unique: [1, true, ([by = ""], list) => uniqueAddresses(by, list)],
   limit: [1, true, ([count = ""], list) => list.slice(0, whole("limit", count, /^\d+$/))],
   offset: [1, true, ([count = ""], list) => from(whole("offset", count, /^[+-]?\d+$/), list)],
-  math: [2, true, ([operation = "", value = ""], list) => list.map((entry) => calculated(operation, value, entry))],
+  math: [2, true, ([operation = "", value = ""], list) => list.map((entry) => applyAddressMath(operation, value, entry))],
   attr: [1, true, ([name = ""], list) => (list[0] === undefined ? "" : attribute(name, list[0]))],
   Attr: [1, true, ([name = ""], list) => (list[0] === undefined ? "" : attribute(name, list[0]))],
   join: [2, true, ([name = "", between = ""], list) => joined(name, between, list)],

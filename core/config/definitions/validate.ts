@@ -2,46 +2,46 @@
  * Checks whether the values of a definition make sense together. Each function returns Consul's
  * error text, or undefined if there is no problem.
  */
-import { portsFault } from "../../catalog/model/ports.ts";
+import { validateServicePorts } from "../../catalog/model/ports.ts";
 import type { Weights } from "../../catalog/model/records.ts";
-import { nativeProblems, proxyProblems } from "../../connect/proxy-rules.ts";
+import { validateConnectNative, validateProxy } from "../../connect/proxy-rules.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
-import { errorList } from "../../go/text.ts";
-import { metaFault } from "../../catalog/model/validate-service.ts";
+import { formatMultiError } from "../../go/text.ts";
+import { validateMetadata } from "../../catalog/model/validate-service.ts";
 
 /** Reports only the first violation, so the rules stand in Consul's order. */
 export function validateServiceDefinition(service: ServiceDefinition): string | undefined {
   if (service.name === "") return "Missing service name";
   if (isAnyAddress(service.address)) return "Invalid service address";
-  const weights = service.weights === undefined ? undefined : weightsProblem(service.weights);
+  const weights = service.weights === undefined ? undefined : validateWeights(service.weights);
   if (weights !== undefined) return `Invalid Weights: ${weights}`;
-  const meta = metaFault(service.meta);
+  const meta = validateMetadata(service.meta);
   if (meta !== undefined) return `Invalid Service Meta: ${meta}`;
-  const ports = portsFault(service.port, service.ports);
+  const ports = validateServicePorts(service.port, service.ports);
   if (ports !== undefined) return ports;
-  const rules = [...proxyProblems(service), ...nativeProblems(service)];
-  if (rules.length > 0) return errorList(rules);
-  const sidecarMeta = metaFault(service.sidecar?.meta);
+  const rules = [...validateProxy(service), ...validateConnectNative(service)];
+  if (rules.length > 0) return formatMultiError(rules);
+  const sidecarMeta = validateMetadata(service.sidecar?.meta);
   if (sidecarMeta !== undefined) return `Invalid SidecarService: ${sidecarMeta}`;
   return [
-    ...service.checks.map((check) => serviceCheckProblem(check, "check")),
-    ...(service.sidecar?.checks ?? []).map((check) => serviceCheckProblem(check, "check in sidecar_service")),
-  ].find((problem) => problem !== undefined);
+    ...service.checks.map((check) => validateServiceCheck(check, "check")),
+    ...(service.sidecar?.checks ?? []).map((check) => validateServiceCheck(check, "check in sidecar_service")),
+  ].find((error) => error !== undefined);
 }
 
 /** Checks a definition from /v1/agent/check/register. */
 export function validateCheckDefinition(check: CheckDefinition): string | undefined {
   if (check.name === "") return "Missing check name";
   if (!isStatus(check.status)) return "Bad check status";
-  const problem = checkTypeProblem(check);
-  return problem === undefined ? undefined : `Invalid check: ${problem}`;
+  const error = validateCheckType(check);
+  return error === undefined ? undefined : `Invalid check: ${error}`;
 }
 
 /**
  * Checks whether the fields of a check form one of the known kinds (script, HTTP, TCP, gRPC, TTL,
  * alias). Callers add to the text whether the check stands alone or belongs to a service.
  */
-export function checkTypeProblem(check: CheckDefinition): string | undefined {
+export function validateCheckType(check: CheckDefinition): string | undefined {
   const { args, http, tcp, grpc, udp, h2ping, osService } = check;
   const byInterval = args.length > 0 || [http, tcp, grpc, udp, h2ping, osService].some((target) => target !== "");
   const alias = check.aliasNode !== "" || check.aliasService !== "";
@@ -63,16 +63,16 @@ export function checkTypeProblem(check: CheckDefinition): string | undefined {
 
 const weightMax = 65535;
 
-export function weightsProblem(weights: Weights): string | undefined {
+export function validateWeights(weights: Weights): string | undefined {
   if (weights.passing < 1) return "Passing must be greater than 0";
   if (weights.warning < 0) return "Warning must be greater or equal than 0";
   if (weights.passing > weightMax || weights.warning > weightMax) return `DNS Weight must be between 0 and ${weightMax}`;
   return undefined;
 }
 
-function serviceCheckProblem(check: CheckDefinition, named: string): string | undefined {
-  const problem = checkTypeProblem(check);
-  if (problem !== undefined) return `Invalid ${named}: ${problem}`;
+function validateServiceCheck(check: CheckDefinition, named: string): string | undefined {
+  const error = validateCheckType(check);
+  if (error !== undefined) return `Invalid ${named}: ${error}`;
   return isStatus(check.status) ? undefined : "Status for checks must 'passing', 'warning', 'critical'";
 }
 

@@ -7,7 +7,7 @@
  * case, but a key in the exact spelling takes precedence.
  */
 import { checkKeys, type DefinitionKeyRow, type DefinitionKeyType, serviceKeys } from "./definition-keys.ts";
-import { setOwn } from "../../go/text.ts";
+import { setOwnProperty } from "../../go/text.ts";
 import type { HclObject, HclValue } from "../../hcl/hcl.ts";
 import { configKeys, type KeyType } from "./keys.ts";
 
@@ -28,10 +28,10 @@ export type Setting =
   | Settings
   | readonly Settings[];
 
-export interface Decoded {
+export interface DecodedConfig {
   readonly settings: Settings;
   /** Values of a wrong type, sorted. Each is one line of Consul's "N error(s) decoding:". */
-  readonly problems: readonly string[];
+  readonly errors: readonly string[];
   /** Unknown keys, dotted and sorted. */
   readonly unknown: readonly string[];
   /** Keys with a value that has no effect, dotted and sorted. `settings` does not contain them. */
@@ -66,21 +66,21 @@ const checkSection: Section = grow(checkKeys);
 const serviceSection: Section = grow(serviceKeys);
 const configSection: Section = grow(configKeys);
 
-export function decodeConfig(raw: HclObject, options: DecodeOptions): Decoded {
+export function decodeConfig(raw: HclObject, options: DecodeOptions): DecodedConfig {
   return decodeWith(configSection, raw, options);
 }
 
 /** Decodes one service or one check that a program has given. */
-export function decodeDefinition(kind: "service" | "check", raw: HclObject): Decoded {
+export function decodeDefinition(kind: "service" | "check", raw: HclObject): DecodedConfig {
   return decodeWith(kind === "service" ? serviceSection : checkSection, raw, { format: "code" });
 }
 
-function decodeWith(section: Section, raw: HclObject, options: DecodeOptions): Decoded {
+function decodeWith(section: Section, raw: HclObject, options: DecodeOptions): DecodedConfig {
   const decoder = new Decoder(options);
   decoder.section(section, raw, "", "", decoder.settings);
   return {
     settings: decoder.settings,
-    problems: decoder.problems.sort(),
+    errors: decoder.errors.sort(),
     unknown: decoder.unknown.sort(),
     ignored: decoder.ignored.sort(),
   };
@@ -138,7 +138,7 @@ function sectionOf(node: KeyNode): Section {
 
 class Decoder {
   readonly settings: Settings = new Map();
-  readonly problems: string[] = [];
+  readonly errors: string[] = [];
   readonly unknown: string[] = [];
   readonly ignored: string[] = [];
   readonly #options: DecodeOptions;
@@ -273,7 +273,7 @@ class Decoder {
     const value = this.#map(raw, path);
     if (value === undefined) return undefined;
     const out: Record<string, Value> = {};
-    for (const [name, element] of Object.entries(value)) setOwn(out, name, decode(element, `${path}[${name}]`));
+    for (const [name, element] of Object.entries(value)) setOwnProperty(out, name, decode(element, `${path}[${name}]`));
     return out;
   }
 
@@ -282,7 +282,7 @@ class Decoder {
     if (value === null) return undefined;
     const wanted = goType === "string" ? "string" : goType === "bool" ? "boolean" : "number";
     if (typeof value === wanted) return value;
-    this.problems.push(`'${path}' expected type '${goType}', got unconvertible type '${this.#typeOf(value)}'`);
+    this.errors.push(`'${path}' expected type '${goType}', got unconvertible type '${this.#typeOf(value)}'`);
     return undefined;
   }
 
@@ -291,7 +291,7 @@ class Decoder {
     const value = unwrap(raw);
     if (value === null) return undefined;
     if (typeof value === "number") return Math.trunc(value) + 0;
-    this.problems.push(`'${path}' expected type '${goType}', got unconvertible type '${this.#typeOf(value)}'`);
+    this.errors.push(`'${path}' expected type '${goType}', got unconvertible type '${this.#typeOf(value)}'`);
     return undefined;
   }
 
@@ -299,7 +299,7 @@ class Decoder {
     const value = unwrap(raw);
     if (typeof value === "number" && value < 0) {
       const shown = this.#typeOf(value) === "int" ? String(value) : value.toFixed(6);
-      this.problems.push(`cannot parse '${path}', ${shown} overflows uint`);
+      this.errors.push(`cannot parse '${path}', ${shown} overflows uint`);
       return undefined;
     }
     return this.#integer(goType, raw, path);
@@ -308,7 +308,7 @@ class Decoder {
   #list(raw: HclValue, path: string): readonly HclValue[] {
     if (raw === null) return [];
     if (Array.isArray(raw)) return raw;
-    this.problems.push(`'${path}': source data must be an array or slice, got ${this.#kindOf(raw)}`);
+    this.errors.push(`'${path}': source data must be an array or slice, got ${this.#kindOf(raw)}`);
     return [];
   }
 
@@ -316,7 +316,7 @@ class Decoder {
     const value = unwrap(raw);
     if (value === null) return undefined;
     if (typeof value === "object" && !Array.isArray(value)) return value;
-    this.problems.push(`'${path}' expected a map, got '${this.#kindOf(value)}'`);
+    this.errors.push(`'${path}' expected a map, got '${this.#kindOf(value)}'`);
     return undefined;
   }
 
@@ -357,7 +357,11 @@ function unwrapAll(object: HclObject): HclObject {
   const out: HclObject = {};
   for (const [key, value] of Object.entries(object)) {
     const single = unwrap(value);
-    setOwn(out, key, typeof single === "object" && single !== null && !Array.isArray(single) ? unwrapAll(single) : single);
+    setOwnProperty(
+      out,
+      key,
+      typeof single === "object" && single !== null && !Array.isArray(single) ? unwrapAll(single) : single,
+    );
   }
   return out;
 }

@@ -374,7 +374,7 @@ const rows: readonly Row[] = [
 ];
 
 // biome-ignore format: a table reads best with one row per line
-const laterRows: readonly Row[] = [
+const newerVersionRows: readonly Row[] = [
   ["acl.tokens.config_file_service_registration", "string", "", "yes", "built"],
   ["acl.tokens.dns", "string", "", "yes", "built"],
   ["addresses.grpc_tls", "string", "", "no", "idle"],
@@ -494,7 +494,7 @@ function renamedRow([later, known, flag]: (typeof renamed)[number]): Row {
   return flag === undefined ? [later, type, none, reloadable, "renamed"] : [later, type, none, reloadable, "renamed", flag];
 }
 
-export const configKeys: readonly KeyRow[] = [...rows, ...laterRows, ...ownRows, ...renamed.map(renamedRow)].map(
+export const configKeys: readonly KeyRow[] = [...rows, ...newerVersionRows, ...ownRows, ...renamed.map(renamedRow)].map(
   ([key, type, fallback, reloadable, status, flag]) => ({
     key,
     type,

@@ -3,7 +3,7 @@
  * other values.
  */
 import type { Setting, Settings } from "./decode.ts";
-import { setOwn } from "../../go/text.ts";
+import { setOwnProperty } from "../../go/text.ts";
 
 /** Later sources win. Does not change the sources. */
 export function mergeSettings(sources: readonly Settings[]): Settings {
@@ -17,7 +17,7 @@ function merge(before: Setting | undefined, value: Setting): Setting {
   if (before instanceof Map && value instanceof Map) return mergeSettings([before, value]);
   if (isObject(before) && isObject(value)) {
     const out: Record<string, unknown> = {};
-    for (const source of [before, value]) for (const [key, inner] of Object.entries(source)) setOwn(out, key, inner);
+    for (const source of [before, value]) for (const [key, inner] of Object.entries(source)) setOwnProperty(out, key, inner);
     return out as Setting;
   }
   return value;

@@ -10,7 +10,7 @@
 import { AgentError } from "../../types/errors.ts";
 import type { Setting, Settings } from "./decode.ts";
 import { parseDuration } from "../../go/duration.ts";
-import { errorList, goQuote } from "../../go/text.ts";
+import { formatMultiError, goQuote } from "../../go/text.ts";
 import { configKeys, type KeyRow, renamedKeys } from "./keys.ts";
 
 /**
@@ -20,10 +20,10 @@ import { configKeys, type KeyRow, renamedKeys } from "./keys.ts";
  */
 export function reportUnsupported(given: Settings, warnings: string[]): void {
   const dangers = autoConfigDangers(given);
-  if (dangers.length > 0) throw new AgentError("config-invalid", { message: errorList(dangers) });
-  for (const { keys, missing } of gaps) {
-    const asking = keys.filter((key) => asksFor(key, given)).map((key) => nameGiven(key, given));
-    if (asking.length > 0) warnings.push(`${asking.join(", ")}: ${missing}`);
+  if (dangers.length > 0) throw new AgentError("config-invalid", { message: formatMultiError(dangers) });
+  for (const { keys, missing } of unsupportedKeyGroups) {
+    const enabledKeys = keys.filter((key) => isKeyEnabled(key, given)).map((key) => nameGiven(key, given));
+    if (enabledKeys.length > 0) warnings.push(`${enabledKeys.join(", ")}: ${missing}`);
   }
 }
 
@@ -34,7 +34,7 @@ interface Gap {
 }
 
 /** Every key of the status "unsupported" is in one of these. */
-export const gaps: readonly Gap[] = [
+export const unsupportedKeyGroups: readonly Gap[] = [
   {
     keys: ["connect.enable_mesh_gateway_wan_federation", "primary_gateways"],
     missing: "gateways carry no traffic, because that needs Envoy; the servers of all datacenters must reach each other",
@@ -107,9 +107,9 @@ function nameGiven(key: string, given: Settings): string {
 
 const rowsByKey: ReadonlyMap<string, KeyRow> = new Map(configKeys.map((row) => [row.key, row]));
 
-function asksFor(key: string, given: Settings): boolean {
+function isKeyEnabled(key: string, given: Settings): boolean {
   const value = given.get(key);
-  return value !== undefined && asks(rowsByKey.get(key) as KeyRow, value);
+  return value !== undefined && enablesFeature(rowsByKey.get(key) as KeyRow, value);
 }
 
 /** Keys for which more values than the default ask for nothing. */
@@ -119,7 +119,7 @@ const neutral: ReadonlyMap<string, (value: number) => boolean> = new Map([
   ["raft_protocol", (version) => version === 0 || version === 3],
 ]);
 
-function asks(row: KeyRow, value: Setting): boolean {
+function enablesFeature(row: KeyRow, value: Setting): boolean {
   const isNeutral = neutral.get(row.key);
   if (isNeutral !== undefined) return !isNeutral(value as number);
   if (Array.isArray(value)) return value.length > 0;

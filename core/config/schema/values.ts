@@ -1,37 +1,37 @@
 /**
  * Reads single values out of merged settings, by their key. A missing value reads as empty, 0 or
- * false. A wrong value is added to `problems` and reads as if it was missing.
+ * false. A wrong value is added to `errors` and reads as if it was missing.
  */
 import { parseDuration } from "../../go/duration.ts";
-import { errorList, goQuote } from "../../go/text.ts";
+import { formatMultiError, goQuote } from "../../go/text.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import {
   type ExpandedAddress,
-  type Expander,
+  type InterfaceSource,
   expandAddresses,
   expandHost,
   expandIp,
-  expandWithin,
+  expandEmbeddedAddress,
 } from "../addresses/addresses.ts";
 import type { Settings } from "./decode.ts";
 import { configKeys } from "./keys.ts";
 
 const durationKeys = configKeys.filter((row) => row.type === "duration").map((row) => row.key);
 
-export const findsNothing = (template: string): string => `${goQuote(template)} finds no address on this machine`;
+export const noAddressMessage = (template: string): string => `${goQuote(template)} finds no address on this machine`;
 
 export class Values {
-  /** All that is wrong with single values. {@link refuseProblems} reports them together. */
-  readonly problems: string[] = [];
+  /** All that is wrong with single values. {@link throwIfInvalid} reports them together. */
+  readonly errors: string[] = [];
   /** Templates that find nothing. As in Consul, such a setting counts as empty. */
   readonly emptyTemplates: Set<string> = new Set();
   readonly #settings: Settings;
-  readonly #host: Expander;
+  readonly #host: InterfaceSource;
   readonly #durations = new Map<string, Millis>();
 
-  constructor(settings: Settings, host: Expander) {
+  constructor(settings: Settings, host: InterfaceSource) {
     this.#settings = settings;
     this.#host = host;
     for (const key of durationKeys) {
@@ -66,41 +66,42 @@ export class Values {
   duration(shown: string, given: string): Millis {
     const parsed = parseDuration(given);
     if (parsed.kind === "duration") return parsed.millis;
-    this.problems.push(`${shown}: invalid duration: ${goQuote(given)}: ${parsed.problem}`);
+    this.errors.push(`${shown}: invalid duration: ${goQuote(given)}: ${parsed.error}`);
     return 0;
   }
 
   /** One IP address, with templates filled in. Undefined when there is none. */
   ip(key: string, given: string = this.text(key)): string | undefined {
-    const address = given === "" ? undefined : expandIp(key, given, this.#host, this.problems);
+    const address = given === "" ? undefined : expandIp(key, given, this.#host, this.errors);
     this.noteIfEmpty(key, given, address === undefined ? [] : [address]);
     return address;
   }
 
   /** Several addresses, with templates filled in. */
   addresses(key: string): readonly ExpandedAddress[] {
-    return this.noteIfEmpty(key, this.text(key), expandAddresses(key, this.text(key), this.#host, this.problems));
+    return this.noteIfEmpty(key, this.text(key), expandAddresses(key, this.text(key), this.#host, this.errors));
   }
 
   /** Addresses and names of others, with templates filled in. */
   hosts(key: string): readonly string[] {
-    return this.list(key).flatMap((text) => this.noteIfEmpty(key, text, expandHost(key, text, this.#host, this.problems)));
+    return this.list(key).flatMap((text) => this.noteIfEmpty(key, text, expandHost(key, text, this.#host, this.errors)));
   }
 
   /** Returns `found`, the addresses in `given`. */
   noteIfEmpty<Address>(key: string, given: string, found: readonly Address[]): readonly Address[] {
-    if (found.length === 0 && given.includes("{{")) this.emptyTemplates.add(`${key}: ${findsNothing(given)}`);
+    if (found.length === 0 && given.includes("{{")) this.emptyTemplates.add(`${key}: ${noAddressMessage(given)}`);
     return found;
   }
 
   /** A text with an address in it, such as a URL, with templates filled in. */
-  readonly filled = (key: string, given: string = this.text(key)): string => expandWithin(key, given, this.#host, this.problems);
+  readonly filled = (key: string, given: string = this.text(key)): string =>
+    expandEmbeddedAddress(key, given, this.#host, this.errors);
 
-  refuseProblems(): void {
-    if (this.problems.length > 0) throw refuse(errorList(this.problems));
+  throwIfInvalid(): void {
+    if (this.errors.length > 0) throw configError(formatMultiError(this.errors));
   }
 }
 
-export function refuse(message: string): AgentError {
+export function configError(message: string): AgentError {
   return new AgentError("config-invalid", { message });
 }

@@ -8,7 +8,7 @@ import type { JsonObject, StringMap } from "../../types/json.ts";
 const retryInterval: Millis = 5_000;
 
 /** Sending one twice does no harm. */
-interface Question {
+interface AgentRequest {
   readonly method: "GET" | "POST" | "PUT";
   readonly path: string;
   readonly query?: StringMap;
@@ -17,7 +17,7 @@ interface Question {
 
 export interface AgentLink {
   /** Settles in bounded time. Rejects unless the status is 200. */
-  readonly ask: (question: Question) => Promise<unknown>;
+  readonly send: (request: AgentRequest) => Promise<unknown>;
   /** Yields the present answer and then each new one, until `cancel`. May throw. */
   readonly watch: (path: string, cancel: Cancel) => AsyncIterable<unknown>;
   /** Hears the failures that are outlived. */
@@ -28,20 +28,20 @@ export interface AgentLink {
  * Waits for the first usable answer, and resolves with a function that returns the latest one.
  * Outlives every failure, so that a certificate is renewed once its token is fixed.
  */
-export function latestOf<Body>(
+export function watchLatest<Body>(
   { link, clock }: { readonly link: AgentLink; readonly clock: Clock },
   path: string,
   cancel: Cancel,
   isUsable: (body: Body) => boolean,
 ): Promise<() => Body> {
   let latest: Body;
-  async function follow(onAnswer: () => void): Promise<never> {
+  async function follow(onResponse: () => void): Promise<never> {
     while (!cancel.aborted) {
       try {
         for await (const body of link.watch(path, cancel)) {
           if (!body || !isUsable(body as Body)) throw rejected(`${path} has no certificate yet`);
           latest = body as Body;
-          onAnswer();
+          onResponse();
         }
       } catch (error) {
         link.report(error);
@@ -57,12 +57,12 @@ export function latestOf<Body>(
  * Lets equal questions share the request that is under way. A burst of connections would otherwise
  * exceed the agent's limit for one client.
  */
-export function sharing(ask: AgentLink["ask"]): AgentLink["ask"] {
+export function withSingleFlight(send: AgentLink["send"]): AgentLink["send"] {
   const underWay = new Map<string, Promise<unknown>>();
-  return (question) => {
-    const key = JSON.stringify(question);
-    const answer = underWay.get(key) ?? ask(question).finally(() => underWay.delete(key));
-    underWay.set(key, answer);
-    return answer;
+  return (request) => {
+    const key = JSON.stringify(request);
+    const response = underWay.get(key) ?? send(request).finally(() => underWay.delete(key));
+    underWay.set(key, response);
+    return response;
   };
 }

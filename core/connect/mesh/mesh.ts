@@ -16,7 +16,7 @@ import type { PeerCertificate } from "../../ports/streams.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { type AgentLink, latestOf, sharing } from "./link.ts";
+import { type AgentLink, watchLatest, withSingleFlight } from "./link.ts";
 import { type Destination, type Target, targetsOf } from "./targets.ts";
 
 /** For a connection, and again for its handshake. The same as in Consul. */
@@ -55,16 +55,16 @@ export function leafPath(service: string): string {
 export class Mesh {
   readonly service: string;
   readonly #options: MeshOptions;
-  readonly #ask: AgentLink["ask"];
+  readonly #send: AgentLink["send"];
   readonly #leaf: () => Leaf;
   readonly #roots: () => Roots;
 
   /** Waits for the certificates, and follows them until `cancel`. Rejects only if cancelled. */
   static async join(options: MeshOptions, service: string, cancel: Cancel): Promise<Mesh> {
     const [leaf, roots] = await Promise.all([
-      latestOf<Leaf>(options, leafPath(service), cancel, (body) => Boolean(body.CertPEM && body.PrivateKeyPEM)),
+      watchLatest<Leaf>(options, leafPath(service), cancel, (body) => Boolean(body.CertPEM && body.PrivateKeyPEM)),
       // Without roots, TLS would trust the system's root CAs.
-      latestOf<Roots>(options, "/v1/agent/connect/ca/roots", cancel, (body) => body.Roots?.length > 0),
+      watchLatest<Roots>(options, "/v1/agent/connect/ca/roots", cancel, (body) => body.Roots?.length > 0),
     ]);
     return new Mesh(options, service, leaf, roots);
   }
@@ -72,7 +72,7 @@ export class Mesh {
   private constructor(options: MeshOptions, service: string, leaf: () => Leaf, roots: () => Roots) {
     this.service = service;
     this.#options = options;
-    this.#ask = sharing(options.link.ask);
+    this.#send = withSingleFlight(options.link.send);
     this.#leaf = leaf;
     this.#roots = roots;
   }
@@ -91,7 +91,7 @@ export class Mesh {
 
   /** A few healthy instances, in the order in which to try them. May be empty. */
   find(destination: Destination): Promise<readonly Target[]> {
-    return targetsOf(this.#ask, this.#options.random, destination);
+    return targetsOf(this.#send, this.#options.random, destination);
   }
 
   /** Connects to the first target that proves its name. Rejects with the first failure. */
@@ -111,8 +111,8 @@ export class Mesh {
   async authorize(peer: PeerCertificate | undefined): Promise<Verdict> {
     const caller = this.#identify(peer);
     const body = { Target: this.service, ClientCertURI: serviceUri(caller) };
-    const answer = await this.#ask({ method: "POST", path: "/v1/agent/connect/authorize", body });
-    const { Authorized, Reason } = answer as { readonly Authorized: unknown; readonly Reason: string };
+    const response = await this.#send({ method: "POST", path: "/v1/agent/connect/authorize", body });
+    const { Authorized, Reason } = response as { readonly Authorized: unknown; readonly Reason: string };
     return { caller, isAllowed: Authorized === true, reason: Reason };
   }
 

@@ -38,10 +38,10 @@ interface Found {
 }
 
 /** Draws the instances of a service by their weights. A prepared query gives its own order. */
-export async function targetsOf(ask: AgentLink["ask"], random: Random, destination: Destination): Promise<readonly Target[]> {
+export async function targetsOf(send: AgentLink["send"], random: Random, destination: Destination): Promise<readonly Target[]> {
   const { kind, name, datacenter } = destination;
   const get = (path: string, query: object) =>
-    ask({ method: "GET", path, query: { ...query, stale: "", ...(datacenter !== "" && { dc: datacenter }) } });
+    send({ method: "GET", path, query: { ...query, stale: "", ...(datacenter !== "" && { dc: datacenter }) } });
   if (kind === "prepared_query") return firstOf((await get(`/v1/query/${name}/execute`, { connect: "true" })) as Found);
   const rows = (await get(`/v1/health/connect/${name}`, { passing: "1", cached: "" })) as readonly Row[];
   // Efraimidis and Spirakis, "Weighted random sampling with a reservoir".

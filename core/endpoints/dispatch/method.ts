@@ -1,6 +1,6 @@
 /** The common parts of all methods: a handler on the server, and a call on the client. */
 import type { AclApi } from "../../api/acl.ts";
-import type { Blocking, ReadOptions, StoreApi } from "../../api/store.ts";
+import type { BlockingOptions, ReadOptions, StoreApi } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Fields } from "../../codec/fields.ts";
 import type { Value } from "../../codec/msgpack.ts";
@@ -34,7 +34,7 @@ export interface Call<Reply> {
   /** Whether the client may send the request again if the reply was lost. */
   readonly repeatable: boolean;
   /** Set if the server shall wait for a change. */
-  readonly blocking?: Omit<Blocking, "cancel"> | undefined;
+  readonly blocking?: Omit<BlockingOptions, "cancel"> | undefined;
   /** Throws `Malformed`. */
   readonly result: (reply: Value) => Reply;
 }
@@ -72,7 +72,7 @@ export function argsOf(
   return { Datacenter: datacenter, ...carried, ...args };
 }
 
-export const done: CommandResult = { kind: "done" };
+export const doneResult: CommandResult = { kind: "done" };
 
 /**
  * Writes a command to the datacenter that `args` names. Rejects as `store.write` does, and with
@@ -85,6 +85,6 @@ export async function write({ store }: HandlerContext, command: Command, args: F
   return result;
 }
 
-export function refusing(message: string): RpcHandler {
+export function rejectingHandler(message: string): RpcHandler {
   return () => Promise.reject(rejected(message));
 }

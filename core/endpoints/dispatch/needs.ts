@@ -2,11 +2,11 @@
 import type { Permission } from "../../acl/authorizer.ts";
 import { permissionsTo } from "../../acl/operations.ts";
 import type { AclApi } from "../../api/acl.ts";
-import { demandAll } from "../../api/admit.ts";
+import { requirePermissions } from "../../api/admit.ts";
 import type { Fields } from "../../codec/fields.ts";
 import type { RpcHandler } from "../../rpc/server.ts";
 
-export type RpcNeeds =
+export type RpcPermissions =
   | "open" //     nothing: the token is not looked at
   | "store" //    the handler passes the token to the store, which decides
   | "inside" //   the handler checks the token, or passes it to an API that does
@@ -16,7 +16,7 @@ const inspect = () => permissionsTo.inspect;
 const operate = () => permissionsTo.operate;
 
 /** By method, or else by service. */
-const table: Readonly<Record<string, RpcNeeds>> = {
+const table: Readonly<Record<string, RpcPermissions>> = {
   Catalog: "store",
   "Catalog.ListDatacenters": "open",
   ConfigEntry: "store",
@@ -47,16 +47,16 @@ const table: Readonly<Record<string, RpcNeeds>> = {
 };
 
 /** Undefined if nobody has said who may call the method. */
-export function needsOf(method: string): RpcNeeds | undefined {
+export function permissionsForMethod(method: string): RpcPermissions | undefined {
   return table[method] ?? table[method.slice(0, method.indexOf("."))];
 }
 
 /** Puts the check in front of a handler. Without `stated` needs, the method requires acl:write. */
-export function checked(acl: AclApi, stated: RpcNeeds | undefined, handler: RpcHandler): RpcHandler {
-  const needs: RpcNeeds = stated ?? (() => [{ resource: "acl", action: "write" }]);
+export function withAclCheck(acl: AclApi, stated: RpcPermissions | undefined, handler: RpcHandler): RpcHandler {
+  const needs: RpcPermissions = stated ?? (() => [{ resource: "acl", action: "write" }]);
   if (typeof needs === "string") return handler;
   return async (args, call) => {
-    await demandAll(acl, args.text("Token"), needs(args));
+    await requirePermissions(acl, args.text("Token"), needs(args));
     return handler(args, call);
   };
 }

@@ -1,14 +1,14 @@
 /**
  * Methods that read. Each answers one kind of query, and defines how both sides write it.
  *
- *   client   query ──encode──► request          reply ──decodeAnswer──► answer
- *   server   request ──decode──► query          answer ──encodeAnswer──► reply (beside the meta)
+ *   client   query ──encode──► request          reply ──decodeResult──► answer
+ *   server   request ──decode──► query          answer ──encodeResult──► reply (beside the meta)
  *
  * `Datacenter` and the options are the same for all methods, so they are written elsewhere.
  */
 import { readKey } from "../../api/read-key.ts";
 import type { ReadMeta, ReadOptions, SharedRead } from "../../api/store.ts";
-import type { Answers, ItemOf, Query, QueryKind, QueryOf, Selection } from "../../catalog/model/queries.ts";
+import type { QueryResults, ItemOf, Query, QueryKind, QueryOf, Selection } from "../../catalog/model/queries.ts";
 import { Fields } from "../../codec/fields.ts";
 import { type Encodable, Encoded, encode, encodeList, type ItemEncoding, type Value } from "../../codec/msgpack.ts";
 import type { Unpacker } from "../../rpc/packed.ts";
@@ -17,8 +17,8 @@ import { assert } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
 import type { NamedHandler, HandlerContext } from "./method.ts";
 import { decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../wire/query-options.ts";
-import { requireLocal } from "../wire/records.ts";
-import { listOrNil, type Struct, structs } from "../wire/values.ts";
+import { requireNoPeer } from "../wire/records.ts";
+import { listOrNil, type Struct, structsField } from "../wire/values.ts";
 
 export interface ReadMethod<Kind extends QueryKind = QueryKind> {
   readonly method: string;
@@ -30,17 +30,17 @@ export interface ReadMethod<Kind extends QueryKind = QueryKind> {
    * text.
    */
   decode(fields: Fields, datacenter: string): QueryOf<Kind>;
-  encodeAnswer(answer: Answers[Kind], query: QueryOf<Kind>): Struct;
+  encodeResult(result: QueryResults[Kind], query: QueryOf<Kind>): Struct;
   /** Throws `Malformed`. */
-  decodeAnswer(fields: Fields, query: QueryOf<Kind>): Answers[Kind];
+  decodeResult(fields: Fields, query: QueryOf<Kind>): QueryResults[Kind];
   /**
    * Encodes and decodes a list item by item, so that a long one can be handled in turns. Only for
    * answers that are lists.
    */
   readonly list?: ListField<Kind>;
   /** Encodes an answer in turns that is no list, but has a long one. */
-  readonly encodeLong?: (answer: ItemOf<Kind>) => Steps<Struct>;
-  /** Makes a reply that is no plain struct, of the encoded fields of `encodeAnswer`. */
+  readonly encodeLong?: (result: ItemOf<Kind>) => Steps<Struct>;
+  /** Makes a reply that is no plain struct, of the encoded fields of `encodeResult`. */
   pack?(fields: EncodedReply["fields"], meta: Struct, query: QueryOf<Kind>): Encodable;
   /** Makes a plain struct of such a reply. Throws `Malformed`. */
   unpack?(values: Unpacker, query: QueryOf<Kind>): Steps<Encodable>;
@@ -57,9 +57,9 @@ export interface ListField<Kind extends QueryKind> extends ItemEncoding<ItemOf<K
    * Returns a function that sorts or filters the complete list on the client. Undefined if the list
    * is right as it arrives.
    */
-  readonly arrange?: (query: QueryOf<Kind>) => ((items: Answers[Kind]) => Answers[Kind]) | undefined;
+  readonly arrange?: (query: QueryOf<Kind>) => ((items: QueryResults[Kind]) => QueryResults[Kind]) | undefined;
   /** Makes the answer of its items. Undefined if the answer is the list itself. */
-  readonly whole?: (items: readonly ItemOf<Kind>[]) => Answers[Kind];
+  readonly whole?: (items: readonly ItemOf<Kind>[]) => QueryResults[Kind];
   /**
    * Receives the other fields of the reply. Throws the error that they contain, which a list cannot
    * show.
@@ -70,18 +70,22 @@ export interface ListField<Kind extends QueryKind> extends ItemEncoding<ItemOf<K
 type Filtered = Pick<Query, "kind"> & Pick<Selection, "filter">;
 
 /** The codec for a reply with a list of structs in the field `field`. */
-export function listAnswers<Item>(field: string, encodeItem: (item: Item) => Encodable, decodeStruct: (fields: Fields) => Item) {
+export function listResultCodec<Item>(
+  field: string,
+  encodeItem: (item: Item) => Encodable,
+  decodeStruct: (fields: Fields) => Item,
+) {
   return {
-    encodeAnswer: (found: readonly Item[], query: Filtered): Struct => ({
-      [field]: filteredList(found.map(encodeItem), query),
+    encodeResult: (found: readonly Item[], query: Filtered): Struct => ({
+      [field]: encodeFilteredList(found.map(encodeItem), query),
     }),
-    decodeAnswer: (fields: Fields): readonly Item[] => structs(fields, field).map(decodeStruct),
+    decodeResult: (fields: Fields): readonly Item[] => structsField(fields, field).map(decodeStruct),
     list: { field, encodeItem, decodeItem: (item: Value): Item => decodeStruct(new Fields(item)) },
   };
 }
 
 /** An empty list is nil, as Consul writes it, unless a filter was given. */
-export function filteredList(items: readonly Encodable[], query: Filtered): Encodable {
+export function encodeFilteredList(items: readonly Encodable[], query: Filtered): Encodable {
   return query.filter === undefined || query.filter === "" ? listOrNil(items) : items;
 }
 
@@ -92,7 +96,7 @@ export function readHandlers(served: HandlerContext, ...methods: readonly AnyRea
 }
 
 export function readHandler(served: HandlerContext, method: AnyReadMethod): RpcHandler {
-  return (args, call) => answerRead(served, method as unknown as ReadMethod, args, call);
+  return (args, call) => handleRead(served, method as unknown as ReadMethod, args, call);
 }
 
 /** The fields of one method's reply, encoded. */
@@ -105,7 +109,7 @@ interface EncodedReply {
  * Answers a read. The store shares the encoded reply: it is made once per change, however many
  * agents ask for it or wait for it.
  */
-async function answerRead(
+async function handleRead(
   { store, config }: HandlerContext,
   method: ReadMethod,
   args: Fields,
@@ -113,13 +117,13 @@ async function answerRead(
 ): Promise<Encodable> {
   const { consistency, token, minIndex, wait } = decodeQueryOptions(args);
   const options: ReadOptions = { consistency, datacenter: requestDatacenter(args), token };
-  const query = method.decode(requireLocal(args), config().datacenter);
+  const query = method.decode(requireNoPeer(args), config().datacenter);
   const { list, encodeLong } = method;
   const request: SharedRead<QueryKind, EncodedReply> = {
     key: readKey(query, options, ["rpc", method.method]),
     query,
     options,
-    render: (answer) => encodedReply(method.encodeAnswer(answer, query)),
+    render: (result) => encodedReply(method.encodeResult(result, query)),
     ...(encodeLong && { renderLong: (items) => encodedWhole(encodeLong, items) }),
     ...(list && { renderLong: (items) => encodedList(method, list, query, items) }),
   };
@@ -141,13 +145,13 @@ function* encodedList(
   items: Iterable<unknown>,
 ): Generator<undefined, EncodedReply, undefined> {
   const { length, list } = yield* encodeList(items as Iterable<never>, field);
-  // An empty list may have to be nil, which `encodeAnswer` decides.
-  return length === 0 ? encodedReply(method.encodeAnswer([], query)) : measured({ [field.field]: list });
+  // An empty list may have to be nil, which `encodeResult` decides.
+  return length === 0 ? encodedReply(method.encodeResult([], query)) : measured({ [field.field]: list });
 }
 
 /** Encodes the only item of an answer in turns. */
 function* encodedWhole(
-  encodeLong: (answer: never) => Steps<Struct>,
+  encodeLong: (result: never) => Steps<Struct>,
   items: Iterable<unknown>,
 ): Generator<undefined, EncodedReply, undefined> {
   let reply: EncodedReply | undefined;

@@ -21,7 +21,7 @@ const everywhere: ReadonlySet<string> = new Set(["Status.Ping", "Catalog.ListDat
  * Wraps each handler. The wrapped handler answers calls for this datacenter, and calls that name
  * none. It forwards all others.
  */
-export function forwarding(
+export function withDatacenterForwarding(
   handlers: ReadonlyMap<string, RpcHandler>,
   { datacenter: own, forward }: ForwardingOptions,
 ): ReadonlyMap<string, RpcHandler> {

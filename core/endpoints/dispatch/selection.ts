@@ -1,5 +1,5 @@
 /** The fields that select nodes, services and checks. */
-import type { Merging, Selection, ServiceSelection } from "../../catalog/model/queries.ts";
+import type { MergeDefaultsOption, Selection, ServiceSelection } from "../../catalog/model/queries.ts";
 import type { Fields } from "../../codec/fields.ts";
 import { encodeMap, listOrNil, stringMapField, type Struct } from "../wire/values.ts";
 import { rejected } from "../../types/errors.ts";
@@ -35,11 +35,11 @@ export function decodeFilter(fields: Fields): Pick<Selection, "filter"> {
   return filter === "" ? {} : { filter };
 }
 
-export function encodeMerging({ mergesDefaults }: Merging): Struct {
+export function encodeMergeCentralConfig({ mergesDefaults }: MergeDefaultsOption): Struct {
   return mergesDefaults ? { MergeCentralConfig: true } : {};
 }
 
-export function decodeMerging(fields: Fields): Merging {
+export function decodeMergeCentralConfig(fields: Fields): MergeDefaultsOption {
   return fields.flag("MergeCentralConfig") ? { mergesDefaults: true } : {};
 }
 
@@ -47,7 +47,7 @@ export function encodeServiceSelection(query: ServiceSelection, datacenter: stri
   const { service, tags = [], through } = query;
   return {
     ...encodeSelection(query, datacenter),
-    ...encodeMerging(query),
+    ...encodeMergeCentralConfig(query),
     Connect: through === "connect",
     Ingress: through === "ingress",
     ServiceAddress: "",
@@ -71,7 +71,7 @@ export function decodeServiceSelection(fields: Fields, datacenter: string): Serv
   return {
     service,
     ...decodeSelection(fields, datacenter),
-    ...decodeMerging(fields),
+    ...decodeMergeCentralConfig(fields),
     ...(tags.length === 0 ? {} : { tags }),
     ...(through === undefined ? {} : { through }),
   };

@@ -13,8 +13,17 @@ import { Fields } from "../../codec/fields.ts";
 import type { Encodable } from "../../codec/msgpack.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
 import type { JsonObject } from "../../types/json.ts";
-import { decodeJson, encodeJsonObject, encodeTime, millisField, nanoseconds, type Struct, structs, timeField } from "./values.ts";
-import { decodeIndexed } from "./records.ts";
+import {
+  decodeJson,
+  encodeJsonObject,
+  encodeTime,
+  millisField,
+  nanoseconds,
+  type Struct,
+  structsField,
+  timeField,
+} from "./values.ts";
+import { decodeRaftIndex } from "./records.ts";
 
 /** `one` begins the names of methods. All are names of fields. */
 export const wireNames = {
@@ -31,7 +40,7 @@ export function encodeAclRecord<Table extends AclTable>(table: Table, record: Ac
 
 /** Throws `Malformed`. The `secretHash` of a token is "". */
 export function decodeAclRecord<Table extends AclTable>(table: Table, fields: Fields): AclRecords[Table] {
-  return { ...readStruct(table, wireReader(fields)), ...decodeIndexed(fields) } as AclRecords[Table];
+  return { ...readStruct(table, wireReader(fields)), ...decodeRaftIndex(fields) } as AclRecords[Table];
 }
 
 /**
@@ -65,7 +74,7 @@ function wireReader(fields: Fields): StructReader {
     texts: (name) => fields.texts(name),
     flag: (name) => fields.flag(name),
     struct: (name) => wireReader(fields.fields(name)),
-    structs: (name) => structs(fields, name).map(wireReader),
+    structs: (name) => structsField(fields, name).map(wireReader),
     time(name) {
       const time = timeField(fields, name);
       return time && Math.floor(time);

@@ -10,22 +10,22 @@ import { decodeEntry, decodeStruct } from "../../connect/entry-decode.ts";
 import { millisOf } from "../../connect/entry-json.ts";
 import { entryShapes } from "../../connect/entry-schema.ts";
 import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
-import { packed, Unpacker } from "../../rpc/packed.ts";
+import { packValues, Unpacker } from "../../rpc/packed.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Json, JsonObject } from "../../types/json.ts";
-import { decodeJson, encodeJson, encodeTime, nanoseconds, type Struct, structs, timeField } from "./values.ts";
+import { decodeJson, encodeJson, encodeTime, nanoseconds, type Struct, structsField, timeField } from "./values.ts";
 import { enterpriseField } from "./records.ts";
 
 export function encodeEntryRecord({ entry, createIndex, modifyIndex }: ConfigEntryRecord): Encodable {
   const struct = {
-    ...encodeShaped(entryShapes[entry.Kind], entry),
+    ...encodeWithShape(entryShapes[entry.Kind], entry),
     Hash: hashOf(entry),
     CreateIndex: createIndex,
     ModifyIndex: modifyIndex,
   };
   if (entry.Kind === "mesh") return { ...struct, Kind: undefined };
   // Consul's servers compile chains with this copy of the protocol.
-  return entry.Kind === "proxy-defaults" ? packed({ ...struct, Protocol: String(entry.Config?.["protocol"] ?? "") }) : struct;
+  return entry.Kind === "proxy-defaults" ? packValues({ ...struct, Protocol: String(entry.Config?.["protocol"] ?? "") }) : struct;
 }
 
 /** An entry may not state its `kind`. Throws `Malformed`, also for a kind that is left out. */
@@ -33,7 +33,7 @@ export function decodeEntryRecord(value: Value, kind: string): ConfigEntryRecord
   const fields = new Fields(value instanceof Uint8Array ? new Unpacker(value).next() : value);
   const field = enterpriseField(fields);
   if (field !== undefined) throw new Malformed(`${field} is a feature of Consul Enterprise`);
-  const Sources = structs(fields, "Sources").map((source) => ({
+  const Sources = structsField(fields, "Sources").map((source) => ({
     ...(decodeJson(source.map) as JsonObject),
     LegacyCreateTime: timeField(source, "LegacyCreateTime") ?? null,
     LegacyUpdateTime: timeField(source, "LegacyUpdateTime") ?? null,
@@ -47,17 +47,17 @@ export function decodeEntryRecord(value: Value, kind: string): ConfigEntryRecord
 }
 
 /** The entry of an unpacked structs.ConfigEntryRequest. Throws `Malformed`. */
-export function requestedEntry(args: Fields): ConfigEntryRecord {
+export function decodeEntryRequest(args: Fields): ConfigEntryRecord {
   return decodeEntryRecord(args.value("Entry"), args.text("EntryKind"));
 }
 
 /** `value` is in the stored form. The wire has the empty fields, too. */
-export function encodeShaped({ fields }: StructShape, value: JsonObject): Struct {
+export function encodeWithShape({ fields }: StructShape, value: JsonObject): Struct {
   return Object.fromEntries(Object.entries(fields).map(([name, shape]) => [name, encodeField(shape, value[name])]));
 }
 
 /** Returns the stored form. Throws `Malformed`. */
-export function decodeShaped(shape: StructShape, value: Value): JsonObject {
+export function decodeWithShape(shape: StructShape, value: Value): JsonObject {
   return orMalformed(() => decodeStruct(shape, decodeJson(value), "agent"));
 }
 
@@ -65,7 +65,7 @@ function encodeField(shape: Shape, value: Json = zeroOf(shape)): Encodable {
   if (value === null) return null;
   switch (shape.kind) {
     case "struct":
-      return encodeShaped(shape, value as JsonObject);
+      return encodeWithShape(shape, value as JsonObject);
     case "list":
       return (value as readonly Json[]).map((item) => encodeField(shape.of, item));
     case "map":

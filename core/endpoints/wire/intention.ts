@@ -1,12 +1,12 @@
-/** structs.Intention. For Consul 1.8, pass an intention through `legacyView` first. */
+/** structs.Intention. For Consul 1.8, pass an intention through `toLegacyIntention` first. */
 import type { Indexed } from "../../catalog/model/records.ts";
 import type { IntentionRecord } from "../../catalog/model/connect-records.ts";
 import type { Fields } from "../../codec/fields.ts";
-import type { JwtDemand, Permission } from "../../connect/config-entries.ts";
+import type { JwtRequirement, Permission } from "../../connect/config-entries.ts";
 import { requestRulesShape } from "../../connect/entry-schema.ts";
 import type { IntentionDraft } from "../../connect/intention-rules.ts";
 import {
-  type Ends,
+  type IntentionEnds,
   endFields,
   endOf,
   type Intention,
@@ -15,7 +15,7 @@ import {
   readEnds,
 } from "../../connect/intentions.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
-import { decodeShaped, encodeShaped } from "./config-entry.ts";
+import { decodeWithShape, encodeWithShape } from "./config-entry.ts";
 import { encodeMap, encodeTime, type Struct, timeField } from "./values.ts";
 
 export function encodeIntention(intention: Intention & Partial<Indexed>): Struct {
@@ -25,7 +25,7 @@ export function encodeIntention(intention: Intention & Partial<Indexed>): Struct
     ID: intention.id,
     ...endFields(intention),
     Action: permissions.length > 0 ? "" : intention.action,
-    ...encodeShaped(requestRulesShape, { Permissions: permissions.length > 0 ? permissions : null, JWT: jwt }),
+    ...encodeWithShape(requestRulesShape, { Permissions: permissions.length > 0 ? permissions : null, JWT: jwt }),
     Description: intention.description,
     Meta: encodeMap(intention.meta),
     DefaultAddr: intention.defaultAddress,
@@ -55,10 +55,13 @@ export function decodeIntention(fields: Fields): IntentionRecord {
 
 export function decodeDraft(fields: Fields): IntentionDraft {
   const rules = new Map(["Permissions", "JWT"].map((name) => [name, fields.value(name)]));
-  const { Permissions = [], JWT } = decodeShaped(requestRulesShape, rules) as { Permissions?: Permission[]; JWT?: JwtDemand };
+  const { Permissions = [], JWT } = decodeWithShape(requestRulesShape, rules) as {
+    Permissions?: Permission[];
+    JWT?: JwtRequirement;
+  };
   return {
     id: fields.text("ID"),
-    ...decodeEnds(fields),
+    ...decodeSourceAndDestination(fields),
     sourceType: fields.text("SourceType"),
     action: fields.text("Action"),
     permissions: Permissions,
@@ -70,14 +73,14 @@ export function decodeDraft(fields: Fields): IntentionDraft {
   };
 }
 
-export function decodeEnds(fields: Fields): Ends {
+export function decodeSourceAndDestination(fields: Fields): IntentionEnds {
   return readEnds((name) => fields.text(name));
 }
 
-export function encodeEnd({ namespace, name }: IntentionEnd): Struct {
+export function encodeServiceName({ namespace, name }: IntentionEnd): Struct {
   return { Name: name, Namespace: namespace };
 }
 
-export function decodeEnd(fields: Fields): IntentionEnd {
+export function decodeServiceName(fields: Fields): IntentionEnd {
   return endOf(fields.text("Name"), fields.text("Namespace"));
 }

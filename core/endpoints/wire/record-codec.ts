@@ -6,7 +6,7 @@ import { recordReader } from "../../schema/read.ts";
 import type { Shape } from "../../schema/schema.ts";
 import { type AnyRecord, getter, type RecordShape } from "../../schema/table.ts";
 import { isEmpty, isObject, type Json } from "../../types/json.ts";
-import { decodeJson, encodeJson, millisField, nanoseconds, type Struct, structs } from "./values.ts";
+import { decodeJson, encodeJson, millisField, nanoseconds, type Struct, structsField } from "./values.ts";
 
 export function wireWriter<Row>({ fields }: RecordShape<Row>): (row: Row) => Struct {
   // The wire has its fields in this order, so the encoder need not sort each struct.
@@ -91,7 +91,7 @@ function presentReader(shape: Shape): ValueReader {
     case "list": {
       if (shape.of.kind !== "struct") return (fields, name) => fields.texts(name);
       const read = wireReader(shape.of);
-      return (fields, name) => structs(fields, name).map(read);
+      return (fields, name) => structsField(fields, name).map(read);
     }
     case "map": {
       if (shape.of.kind === "string") return (fields, name) => fields.textMap(name);

@@ -9,7 +9,7 @@ import type { Fields } from "../../codec/fields.ts";
 import { Float } from "../../codec/msgpack.ts";
 import type { CoordinateEntry } from "../../catalog/model/queries.ts";
 import type {
-  CheckedInstance,
+  CheckServiceNode,
   CheckFields,
   Indexed,
   KvRecord,
@@ -21,7 +21,7 @@ import type {
 } from "../../catalog/model/records.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import { emptyBytes } from "../../types/bytes.ts";
-import { exactText, filled, listOrNil, pointer, type Struct, structs } from "./values.ts";
+import { exactTextField, bytesOrNil, listOrNil, optionalStructField, type Struct, structsField } from "./values.ts";
 import { wireReader, wireWriter } from "./record-codec.ts";
 import { checkTable, localityTable, nodeTable, serviceTable, sessionTable } from "../../catalog/model/record-tables.ts";
 import { instanceNode, instanceService, serviceNode } from "../../catalog/model/record-variants.ts";
@@ -35,7 +35,7 @@ function encodeIndexed({ createIndex, modifyIndex }: Indexed): Struct {
   return { CreateIndex: createIndex, ModifyIndex: modifyIndex };
 }
 
-export function decodeIndexed(fields: Fields): Indexed {
+export function decodeRaftIndex(fields: Fields): Indexed {
   return { createIndex: fields.unsigned("CreateIndex"), modifyIndex: fields.unsigned("ModifyIndex") };
 }
 
@@ -52,12 +52,12 @@ export function encodeLocality(locality: Locality | undefined): Struct | undefin
 }
 
 export function decodeLocality(fields: Fields): { readonly locality: Locality } | undefined {
-  const given = pointer(fields, "Locality");
+  const given = optionalStructField(fields, "Locality");
   return given && { locality: readLocality(given) };
 }
 
 /** Throws `rejected` if a request or a row is about a peer. It must not count as a local one. */
-export function requireLocal(fields: Fields): Fields {
+export function requireNoPeer(fields: Fields): Fields {
   const other = ["PeerName", "SamenessGroup"].find((name) => fields.text(name) !== "");
   if (other !== undefined) throw rejected(`Cluster peerings are not supported by this server: leave out ${other}`);
   return fields;
@@ -110,14 +110,14 @@ export const encodeCheckFields = encodeCheck as Encoder<CheckFields & { readonly
 
 // ---- structs.CheckServiceNode
 
-export function encodeCheckedInstance({ node, service, checks }: CheckedInstance): Struct {
+export function encodeCheckServiceNode({ node, service, checks }: CheckServiceNode): Struct {
   return { Checks: listOrNil(checks.map(encodeCheck)), Node: encodeNode(node), Service: encodeService(service) };
 }
 
-export function decodeCheckedInstance(fields: Fields): CheckedInstance {
+export function decodeCheckServiceNode(fields: Fields): CheckServiceNode {
   const node = decodeNode(fields.fields("Node"));
   const service = decodeServiceRecord(fields.fields("Service"), node.node);
-  return { node, service, checks: structs(fields, "Checks").map(decodeCheck) };
+  return { node, service, checks: structsField(fields, "Checks").map(decodeCheck) };
 }
 
 // ---- structs.DirEntry
@@ -125,7 +125,7 @@ export function decodeCheckedInstance(fields: Fields): CheckedInstance {
 export function encodeKv(record: KvRecord): Struct {
   return {
     Key: record.key,
-    Value: filled(record.value),
+    Value: bytesOrNil(record.value),
     Flags: record.flags,
     LockIndex: record.lockIndex,
     Session: record.session ?? "",
@@ -135,12 +135,12 @@ export function encodeKv(record: KvRecord): Struct {
 
 export function decodeKv(fields: Fields): KvRecord {
   return {
-    key: exactText(fields, "Key"),
+    key: exactTextField(fields, "Key"),
     value: fields.bytes("Value") ?? emptyBytes,
     flags: fields.uint64("Flags"),
     lockIndex: fields.unsigned("LockIndex"),
     session: fields.text("Session") || undefined,
-    ...decodeIndexed(fields),
+    ...decodeRaftIndex(fields),
     time: 0,
   };
 }

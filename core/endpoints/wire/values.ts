@@ -1,6 +1,6 @@
 /** Values that occur in several of Consul's structs: durations, maps and free-form data. */
 import { Fields, textMapOf } from "../../codec/fields.ts";
-import { type Encodable, Float, isMap, Malformed, nearestInt64, type Value } from "../../codec/msgpack.ts";
+import { type Encodable, Float, isMap, Malformed, clampToInt64, type Value } from "../../codec/msgpack.ts";
 import { millisOfNanoseconds } from "../../go/duration.ts";
 import type { Json, JsonObject, StringMap } from "../../types/json.ts";
 import { type Bytes, strictText } from "../../types/bytes.ts";
@@ -12,7 +12,7 @@ export type Struct = { readonly [field: string]: Encodable };
 /** Converts a duration to nanoseconds, which Go stores as int64. */
 export function nanoseconds(millis: Millis): number | bigint {
   const whole = Math.round(millis * 1e6);
-  return Number.isSafeInteger(whole) ? whole : nearestInt64(BigInt(whole));
+  return Number.isSafeInteger(whole) ? whole : clampToInt64(BigInt(whole));
 }
 
 /** Reads a duration in nanoseconds. The result may have a fraction. */
@@ -24,7 +24,7 @@ export function millisField(fields: Fields, name: string): Millis {
  * Reads text that must come back as the same bytes, such as a key of the KV store. Throws
  * `Malformed` if the bytes are not UTF-8.
  */
-export function exactText(fields: Fields, name: string): string {
+export function exactTextField(fields: Fields, name: string): string {
   const bytes = fields.bytes(name);
   if (bytes === undefined) return "";
   const text = strictText(bytes);
@@ -50,7 +50,7 @@ export function listOrNil(items: readonly Encodable[]): Encodable {
   return items.length === 0 ? null : items;
 }
 
-export function filled(bytes: Bytes): Bytes | null {
+export function bytesOrNil(bytes: Bytes): Bytes | null {
   return bytes.length === 0 ? null : bytes;
 }
 
@@ -82,24 +82,24 @@ export function decodeJson(value: Value): Json {
 }
 
 /** Reads a list of structs. A nil item is an empty struct. */
-export function structs(fields: Fields, name: string): readonly Fields[] {
+export function structsField(fields: Fields, name: string): readonly Fields[] {
   return fields.list(name).map((item) => new Fields(item));
 }
 
 /** Reads a pointer to a struct. Returns undefined for nil. */
-export function pointer(fields: Fields, name: string): Fields | undefined {
+export function optionalStructField(fields: Fields, name: string): Fields | undefined {
   const value = fields.value(name);
   return value === null ? undefined : new Fields(value);
 }
 
 /** Decodes a reply that is only a list of texts. */
-export function textList(reply: Value): readonly string[] {
+export function decodeTextList(reply: Value): readonly string[] {
   return new Fields(new Map([["reply", reply]])).texts("reply");
 }
 
 /** Decodes a reply that is only a list of structs. */
-export function structList(reply: Value): readonly Fields[] {
-  return structs(new Fields(new Map([["reply", reply]])), "reply");
+export function decodeStructList(reply: Value): readonly Fields[] {
+  return structsField(new Fields(new Map([["reply", reply]])), "reply");
 }
 
 /** Seconds from the year 1, which is Go's zero time, to 1970. */

@@ -8,7 +8,7 @@
  *
  *   drafts.ts   checks of all records     tokens.ts   those of tokens     sources.ts   links, identities
  *   login-token.ts   the token of a login
- *   questions.ts     authorize, explain and suggest
+ *   permission-queries.ts     authorize, explain and suggest
  *   legacy.ts        tokens with rules of their own, as before Consul 1.4
  */
 import {
@@ -18,15 +18,15 @@ import {
   type AclRecords,
   type AclRow,
   type AclTable,
-  anonymous,
-  type Blocking,
-  bootstrapFault,
+  anonymousToken,
+  type BlockingOptions,
+  bootstrapResetMessage,
   type Caller,
   type Consistency,
   type Grants,
-  idFault,
-  isPrimary,
-  keepsTokens,
+  validateUuid,
+  isPrimaryDatacenter,
+  storesTokens,
   type NodeId,
   type ReadOptions,
   rejected,
@@ -35,7 +35,7 @@ import {
   type TokenRecord,
   topics,
   unknownToken,
-  waitOf,
+  effectiveWait,
 } from "../../../core/agent/internal.ts";
 import {
   type AgentConfig,
@@ -52,14 +52,14 @@ import {
   text,
   unreachable,
 } from "../../../core/plugin/mod.ts";
-import type { Logins } from "../login/login.ts";
-import { builtInPolicies, find, findBySecret, managementToken } from "../records.ts";
-import type { AclAdminApi, AclReplication, AclRequest, AclRequestOf, AclResults, LegacyRequest } from "../requests.ts";
+import type { Authenticator } from "../login/login.ts";
+import { builtInPolicies, findRecord, findBySecret, managementToken } from "../records.ts";
+import type { AclAdminApi, AclReplicationStatus, AclRequest, AclRequestOf, AclResults, LegacyRequest } from "../requests.ts";
 import { aclCall } from "../rpc/rpc.ts";
-import { checkedDraft, type DraftOptions } from "./drafts.ts";
-import { legacyToken, listLegacy } from "./legacy.ts";
-import { loginToken } from "./login-token.ts";
-import { checkChosenId, clonedToken } from "./tokens.ts";
+import { recordFromDraft, type DraftOptions } from "./drafts.ts";
+import { buildLegacyToken, listLegacyTokens } from "./legacy.ts";
+import { buildLoginToken } from "./login-token.ts";
+import { checkChosenId, cloneToken } from "./tokens.ts";
 
 export interface AclAdminOptions extends ServerContext {
   readonly config: AgentConfig;
@@ -70,7 +70,7 @@ export interface AclAdminOptions extends ServerContext {
   readonly crypto: Crypto;
   readonly logger: Logger;
   readonly routine: { initialize(): Promise<void> };
-  readonly replication: { status(): AclReplication | undefined };
+  readonly replication: { status(): AclReplicationStatus | undefined };
 }
 
 /** How often a write begins again because another one changed its record first. */
@@ -82,10 +82,10 @@ const resetFile = "acl-bootstrap-reset";
 
 export class AclAdmin implements AclAdminApi {
   readonly #options: AclAdminOptions & DraftOptions;
-  #logins: Promise<Logins> | undefined;
+  #logins: Promise<Authenticator> | undefined;
 
   constructor(options: AclAdminOptions) {
-    const load = async () => new (await import("../login/login.ts")).Logins(options.runtime);
+    const load = async () => new (await import("../login/login.ts")).Authenticator(options.runtime);
     this.#options = { ...options, logins: () => (this.#logins ??= load()) };
   }
 
@@ -100,9 +100,9 @@ export class AclAdmin implements AclAdminApi {
     if (datacenter && datacenter !== config.datacenter) return this.#forward(datacenter, request, options);
     if (request.kind === "self") return this.#self(request, options);
     await store.fresh("default");
-    if (!isPrimary(config) && this.#isGlobal(request, token))
+    if (!isPrimaryDatacenter(config) && this.#isGlobal(request, token))
       return this.#forward(config.acl.primaryDatacenter, request, options);
-    return this.#performHere(request, token || anonymous.secret, options.cancel);
+    return this.#performHere(request, token || anonymousToken.secret, options.cancel);
   }
 
   /** Undefined unless a token that is valid here has this secret. */
@@ -123,17 +123,17 @@ export class AclAdmin implements AclAdminApi {
   /**
    * Waits until the token passes `minIndex`, changes permissions or ends, or until timeout.
    */
-  async #ownChange(caller: Caller, { minIndex, wait, cancel }: Blocking): Promise<void> {
+  async #ownChange(caller: Caller, { minIndex, wait, cancel }: BlockingOptions): Promise<void> {
     const { catalog, acl, clock, config } = this.#options;
     // A datacenter without tokens of its own learns of changes through the permissions alone.
     const hasPassed = (): boolean =>
-      ((find(this.#options, "tokens", caller.accessor) ?? caller.grants?.token)?.modifyIndex ?? 0) > minIndex;
+      ((findRecord(this.#options, "tokens", caller.accessor) ?? caller.grants?.token)?.modifyIndex ?? 0) > minIndex;
     if (hasPassed() || cancel?.aborted === true) return;
     const waiting = new CancelSource();
     const end = (): void => waiting.abort();
     const watches = [acl.watch(caller, end), catalog.watches.watch([topics.acl("tokens")], () => hasPassed() && end())];
     cancel?.addEventListener("abort", end);
-    await pause(clock, waitOf(config, wait), waiting);
+    await pause(clock, effectiveWait(config, wait), waiting);
     cancel?.removeEventListener("abort", end);
     for (const unwatch of watches) unwatch();
   }
@@ -156,20 +156,20 @@ export class AclAdmin implements AclAdminApi {
       case "put":
         return this.#put(
           secret,
-          () => find(this.#options, request.table, request.record.id),
-          () => checkedDraft(this.#options, request),
+          () => findRecord(this.#options, request.table, request.record.id),
+          () => recordFromDraft(this.#options, request),
         );
       case "delete":
         return this.#delete(request, await this.#writer(secret));
       case "clone":
         await this.#writer(secret);
-        return this.#create(clonedToken(this.#options, request));
+        return this.#create(cloneToken(this.#options, request));
       case "login":
-        return this.#create(await loginToken(this.#options, request));
+        return this.#create(await buildLoginToken(this.#options, request));
       case "logout":
         return this.#logOut(secret);
       case "bootstrap":
-        if (!isPrimary(config))
+        if (!isPrimaryDatacenter(config))
           throw rejected(`ACL support disabled: bootstrap in the primary datacenter, ${config.acl.primaryDatacenter}`);
         if (!raft.isLeader()) return callLeader(aclCall(request, undefined));
         return this.#bootstrap(request.secret);
@@ -183,7 +183,7 @@ export class AclAdmin implements AclAdminApi {
       case "explain":
       case "suggest":
       case "denials":
-        return (await import("./questions.ts")).answer(this.#options, request, secret);
+        return (await import("./permission-queries.ts")).evaluatePermissionQuery(this.#options, request, secret);
       default:
         return unreachable(request);
     }
@@ -195,12 +195,12 @@ export class AclAdmin implements AclAdminApi {
     // An unauthenticated caller must not overtake the management token of the configuration at a
     // new leader.
     await routine.initialize();
-    const resetIndex = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).answer;
+    const resetIndex = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).result;
     if (resetIndex !== 0) {
       const found = Number.parseInt(text((await files.get(resetFile)) ?? emptyBytes), 10) || 0;
-      const fault = bootstrapFault(found, resetIndex);
-      if (found === 0) throw new AgentError("permission-denied", { message: fault });
-      if (found !== resetIndex) throw rejected(fault);
+      const error = bootstrapResetMessage(found, resetIndex);
+      if (found === 0) throw new AgentError("permission-denied", { message: error });
+      if (found !== resetIndex) throw rejected(error);
     }
     checkChosenId(this.#options, "SecretID", secret);
     const token = managementToken(this.#options, { description: "Bootstrap Token (Global Management)", secret });
@@ -217,17 +217,22 @@ export class AclAdmin implements AclAdminApi {
     const options = this.#options;
     await this.#writer(secret);
     if (request.kind === "legacyList") {
-      const listed = await listLegacy(options.store, { minIndex: 0, wait: 0, ...request.blocking, ...(cancel && { cancel }) });
+      const listed = await listLegacyTokens(options.store, {
+        minIndex: 0,
+        wait: 0,
+        ...request.blocking,
+        ...(cancel && { cancel }),
+      });
       await this.#writer(secret);
       return listed;
     }
     const current = () => findBySecret(options, request.secret);
     if (request.kind === "legacyPut") {
-      const row = async () => ({ table: "tokens", record: await legacyToken(options, request, current()) }) as const;
+      const row = async () => ({ table: "tokens", record: await buildLegacyToken(options, request, current()) }) as const;
       return ((await this.#put(secret, current, row)) as TokenRecord).secret;
     }
     const id = current()?.id;
-    if (id === anonymous.accessor)
+    if (id === anonymousToken.accessor)
       throw new AgentError("permission-denied", { message: "Permission denied: Cannot delete anonymous token" });
     if (id !== undefined) await this.#write({ kind: "aclDelete", table: "tokens", id });
     return undefined;
@@ -239,13 +244,13 @@ export class AclAdmin implements AclAdminApi {
    */
   #isGlobal(request: AclRequest, secret: string): boolean {
     const options = this.#options;
-    const local = (refusal: string): false => {
-      if (!keepsTokens(options.config)) throw rejected(refusal);
+    const local = (rejectReason: string): false => {
+      if (!storesTokens(options.config)) throw rejected(rejectReason);
       return false;
     };
     if (request.kind === "logout") return findBySecret(options, secret)?.isLocal !== true;
     if (request.kind === "clone" || (request.kind === "delete" && request.table === "tokens"))
-      return find(options, "tokens", request.id)?.isLocal !== true;
+      return findRecord(options, "tokens", request.id)?.isLocal !== true;
     if (request.kind === "put" && request.table === "tokens")
       return !request.record.isLocal || local("Local tokens are disabled");
     const table = "table" in request ? request.table : undefined;
@@ -287,20 +292,21 @@ export class AclAdmin implements AclAdminApi {
   }
 
   async #delete({ table, id }: AclRequestOf<"delete">, caller: Caller): Promise<void> {
-    const found = find(this.#options, table, id);
+    const found = findRecord(this.#options, table, id);
     if (table === "tokens") {
-      if (idFault(id) !== undefined) throw rejected("Accessor ID is missing or an invalid UUID");
-      if (id === anonymous.accessor) throw rejected("Delete operation not permitted on the anonymous token");
+      if (validateUuid(id) !== undefined) throw rejected("Accessor ID is missing or an invalid UUID");
+      if (id === anonymousToken.accessor) throw rejected("Delete operation not permitted on the anonymous token");
       if (found?.id === caller.accessor) throw rejected("Deletion of the request's authorization token is not permitted");
     }
     const builtIn = table === "policies" ? builtInPolicies.get(id) : undefined;
     if (builtIn !== undefined) throw rejected(`Delete operation not permitted on the builtin ${builtIn.name} policy`);
-    if (found !== undefined) await this.#write({ kind: "aclDelete", table, id, sparesGlobal: !isPrimary(this.#options.config) });
+    if (found !== undefined)
+      await this.#write({ kind: "aclDelete", table, id, sparesGlobal: !isPrimaryDatacenter(this.#options.config) });
   }
 
   async #logOut(secret: string): Promise<void> {
     const token = (await this.#options.acl.resolve(secret)).grants?.token;
-    if (token === undefined || token.id === anonymous.accessor) throw unknownToken();
+    if (token === undefined || token.id === anonymousToken.accessor) throw unknownToken();
     if (token.authMethod === "")
       throw new AgentError("permission-denied", { message: "Permission denied: token wasn't created via login" });
     await this.#write({ kind: "aclDelete", table: "tokens", id: token.id });
@@ -316,7 +322,7 @@ export class AclAdmin implements AclAdminApi {
   }
 
   #stored<Table extends AclTable>(table: Table, id: string): AclRecords[Table] {
-    const record = find(this.#options, table, id);
+    const record = findRecord(this.#options, table, id);
     if (record === undefined) throw rejected("The ACL record was written, but another request has already deleted it");
     return record;
   }

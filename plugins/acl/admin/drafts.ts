@@ -6,28 +6,28 @@ import {
   checkNewRules,
   formatDuration,
   goQuote,
-  hashed,
-  idFault,
-  isPrimary,
+  withHash,
+  validateUuid,
+  isPrimaryDatacenter,
   rejected,
 } from "../../../core/agent/internal.ts";
 import { type AgentConfig, inTurns, unreachable, uuid } from "../../../core/plugin/mod.ts";
-import type { Logins } from "../login/login.ts";
-import { builtInPolicies, find, namePatterns, type RecordOptions } from "../records.ts";
-import { allowedCharacters, checkedSources } from "./sources.ts";
-import { checkedToken, ttlFault } from "./tokens.ts";
+import type { Authenticator } from "../login/login.ts";
+import { builtInPolicies, findRecord, namePatterns, type RecordOptions } from "../records.ts";
+import { allowedCharactersMessage, normalizeRuleSources } from "./sources.ts";
+import { tokenFromDraft, validateTokenTtl } from "./tokens.ts";
 
 export interface DraftOptions extends RecordOptions {
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
   /** Loads the code at its first use. */
-  readonly logins: () => Promise<Logins>;
+  readonly logins: () => Promise<Authenticator>;
 }
 
 /** Reads the catalog only before it first waits, so the record fits the state at the call. */
-export async function checkedDraft(options: DraftOptions, draft: AclDraft): Promise<AclRow> {
+export async function recordFromDraft(options: DraftOptions, draft: AclDraft): Promise<AclRow> {
   switch (draft.table) {
     case "tokens":
-      return { table: draft.table, record: checkedToken(options, draft) };
+      return { table: draft.table, record: tokenFromDraft(options, draft) };
     case "policies":
       return { table: draft.table, record: await checkedPolicy(options, draft.record) };
     case "roles":
@@ -54,24 +54,24 @@ async function checkedPolicy(options: RecordOptions, draft: AclFields<"policies"
       throw rejected(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`);
   }
   await inTurns(options.clock, checkNewRules(draft.rules));
-  return hashed(options.crypto, { ...draft, id: before?.id ?? uuid(options.crypto) });
+  return withHash(options.crypto, { ...draft, id: before?.id ?? uuid(options.crypto) });
 }
 
 function checkedRole(options: RecordOptions, draft: AclFields<"roles">): AclFields<"roles"> {
   checkName("Role", draft.name);
   const id = replacedBy(options, "roles", "Role", draft)?.id ?? uuid(options.crypto);
-  return hashed(options.crypto, { ...draft, id, ...checkedSources(options, draft, { noun: "role", isLocal: false }) });
+  return withHash(options.crypto, { ...draft, id, ...normalizeRuleSources(options, draft, { noun: "role", isLocal: false }) });
 }
 
 async function checkedMethod(options: DraftOptions, draft: AclFields<"authMethods">): Promise<AclFields<"authMethods">> {
   checkName("Auth Method", draft.id);
-  const type = find(options, "authMethods", draft.id)?.type ?? draft.type;
+  const type = findRecord(options, "authMethods", draft.id)?.type ?? draft.type;
   if (draft.type !== "" && draft.type !== type) throw rejected("the Type field of an Auth Method is immutable");
-  const fault = draft.tokenTtlMax === 0 ? undefined : ttlFault(draft.tokenTtlMax);
-  if (fault !== undefined) throw rejected(`MaxTokenTTL ${formatDuration(draft.tokenTtlMax)} ${fault}`);
+  const error = draft.tokenTtlMax === 0 ? undefined : validateTokenTtl(draft.tokenTtlMax);
+  if (error !== undefined) throw rejected(`MaxTokenTTL ${formatDuration(draft.tokenTtlMax)} ${error}`);
   if (!["", "local", "global"].includes(draft.tokenLocality))
     throw rejected("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
-  if (draft.tokenLocality === "global" && !isPrimary(options.config))
+  if (draft.tokenLocality === "global" && !isPrimaryDatacenter(options.config))
     throw rejected("Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter");
   const method = { ...draft, type, tokenTtlMax: Math.floor(draft.tokenTtlMax) };
   await (await options.logins()).checkMethod(method);
@@ -84,7 +84,7 @@ async function checkedRule(options: DraftOptions, draft: AclFields<"bindingRules
   if (draft.authMethod !== "" && draft.authMethod !== authMethod)
     throw rejected("the AuthMethod field of an Binding Rule is immutable");
   if (authMethod === "") throw rejected("Invalid Binding Rule: no AuthMethod is set");
-  const method = find(options, "authMethods", authMethod);
+  const method = findRecord(options, "authMethods", authMethod);
   if (method === undefined) throw rejected(`cannot find auth method with name ${goQuote(authMethod)}`);
   const rule = { ...draft, authMethod, id: before?.id ?? uuid(options.crypto) };
   (await options.logins()).checkRule(rule, method);
@@ -93,7 +93,7 @@ async function checkedRule(options: DraftOptions, draft: AclFields<"bindingRules
 
 function checkName(noun: keyof typeof namePatterns, name: string): void {
   if (name === "") throw rejected(`Invalid ${noun}: no Name is set`);
-  if (!namePatterns[noun].test(name)) throw rejected(`Invalid ${noun}: invalid Name. ${allowedCharacters}`);
+  if (!namePatterns[noun].test(name)) throw rejected(`Invalid ${noun}: invalid Name. ${allowedCharactersMessage}`);
 }
 
 /** The record that a draft with an ID replaces. Undefined for a draft without one. */
@@ -104,8 +104,8 @@ function replacedBy<Table extends "policies" | "roles" | "bindingRules">(
   { id }: { readonly id: string },
 ) {
   if (id === "") return undefined;
-  if (idFault(id) !== undefined) throw rejected(`${noun} ID invalid UUID`);
-  const before = find(options, table, id);
+  if (validateUuid(id) !== undefined) throw rejected(`${noun} ID invalid UUID`);
+  const before = findRecord(options, table, id);
   if (before === undefined) throw rejected(`cannot find ${noun.toLowerCase()} ${id}`);
   return before;
 }

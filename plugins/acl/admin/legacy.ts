@@ -1,7 +1,7 @@
 /** Makes and lists the tokens of the API from before Consul 1.4. Throws with Consul's texts. */
 import {
   type AclFields,
-  type Blocking,
+  type BlockingOptions,
   checkNewRules,
   hiddenSecret,
   newToken,
@@ -10,15 +10,15 @@ import {
   type TokenRecord,
 } from "../../../core/agent/internal.ts";
 import { AgentError, inTurns, messageOf, type Steps, type StoreApi } from "../../../core/plugin/mod.ts";
-import { type LegacyDraft, type LegacyToken, legacyTokens } from "../legacy.ts";
-import { find, managementToken, type RecordOptions } from "../records.ts";
+import { type LegacyDraft, type LegacyToken, toLegacyTokens } from "../legacy.ts";
+import { findRecord, managementToken, type RecordOptions } from "../records.ts";
 import type { AclResults } from "../requests.ts";
 
 /** Consul's agents take the first three for built-in policies. */
 const reservedSecrets = ["allow", "deny", "manage", hiddenSecret];
 
 /** The token that replaces `before`, which has the draft's secret. */
-export async function legacyToken(
+export async function buildLegacyToken(
   options: RecordOptions,
   { secret, name, type, rules }: LegacyDraft,
   before: TokenRecord | undefined,
@@ -28,7 +28,8 @@ export async function legacyToken(
     throw rejected("Cannot use legacy endpoint to modify a non-legacy token");
   if (reservedSecrets.includes(secret))
     throw new AgentError("permission-denied", { message: "Permission denied: Cannot modify root ACL" });
-  if (find(options, "tokens", secret) !== undefined) throw rejected("Invalid Token: the ID is an AccessorID, which is public");
+  if (findRecord(options, "tokens", secret) !== undefined)
+    throw rejected("Invalid Token: the ID is an AccessorID, which is public");
   await inTurns(options.clock, checkNewRules(rules, "legacy")).catch((error: unknown) => {
     throw rejected(`ACL rule compilation failed: ${messageOf(error)}`);
   });
@@ -42,10 +43,13 @@ export async function legacyToken(
 }
 
 /** `store` checks no ACLs. The caller checks "acl:write" before and after the wait. */
-export async function listLegacy(store: Pick<StoreApi, "readShared">, blocking: Blocking): Promise<AclResults["legacyList"]> {
+export async function listLegacyTokens(
+  store: Pick<StoreApi, "readShared">,
+  blocking: BlockingOptions,
+): Promise<AclResults["legacyList"]> {
   const [query, options] = [{ kind: "aclTokens", isLocal: false }, { consistency: "default" }] as const;
   const { meta, rendered } = await store.readShared<"aclTokens", readonly LegacyToken[]>(
-    { key: readKey(query, options, ["rpc", "legacy"]), query, options, render: legacyTokens, renderLong: pickLegacy },
+    { key: readKey(query, options, ["rpc", "legacy"]), query, options, render: toLegacyTokens, renderLong: pickLegacy },
     blocking,
   );
   return { tokens: rendered, index: meta.index };
@@ -54,7 +58,7 @@ export async function listLegacy(store: Pick<StoreApi, "readShared">, blocking: 
 function* pickLegacy(tokens: Iterable<TokenRecord | undefined>): Steps<readonly LegacyToken[]> {
   const found: LegacyToken[] = [];
   for (const token of tokens) {
-    found.push(...legacyTokens([token]));
+    found.push(...toLegacyTokens([token]));
     yield;
   }
   return found;

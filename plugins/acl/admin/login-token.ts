@@ -2,10 +2,10 @@
 import { type AclFields, newToken, rejected, unknownToken } from "../../../core/agent/internal.ts";
 import { AgentError, deepEqual } from "../../../core/plugin/mod.ts";
 import { jsonStringMap } from "../../http/internal.ts";
-import { find, findByName } from "../records.ts";
+import { findRecord, findByName } from "../records.ts";
 import type { AclRequestOf } from "../requests.ts";
 import type { DraftOptions } from "./drafts.ts";
-import { checkedLinks, checkedSources } from "./sources.ts";
+import { resolveLinks, normalizeRuleSources } from "./sources.ts";
 
 /** A login needs no permission to write, so it may store only little. */
 const metaLengthMax = 4096;
@@ -13,28 +13,29 @@ const metaLengthMax = 4096;
 /**
  * Rejects with `permission-denied` if the method is unknown or would grant the bearer nothing.
  */
-export async function loginToken(
+export async function buildLoginToken(
   options: DraftOptions,
   { authMethod, bearer, meta, source }: AclRequestOf<"login">,
 ): Promise<AclFields<"tokens">> {
-  const terms = () => ({
-    method: find(options, "authMethods", authMethod),
-    rules: options.catalog.evaluate<"aclBindingRules">({ kind: "aclBindingRules", authMethod }).answer,
+  const readMethodAndRules = () => ({
+    method: findRecord(options, "authMethods", authMethod),
+    rules: options.catalog.evaluate<"aclBindingRules">({ kind: "aclBindingRules", authMethod }).result,
   });
-  const { method, rules } = terms();
+  const { method, rules } = readMethodAndRules();
   if (method === undefined) throw unknownToken();
   const noted = jsonStringMap(meta);
   if (noted.length > metaLengthMax) throw rejected(`Cannot log in: Meta may have at most ${metaLengthMax} characters`);
   const bound = await (await options.logins()).bind(method, rules, bearer, options.config.datacenter, source);
   // Verifying may take seconds, in which an operator may have withdrawn the trust.
-  if (!deepEqual({ method, rules }, terms())) throw rejected("Cannot log in: the auth method has just changed. Try again");
+  if (!deepEqual({ method, rules }, readMethodAndRules()))
+    throw rejected("Cannot log in: the auth method has just changed. Try again");
 
   const isLocal = method.tokenLocality !== "global";
   const existing = (table: "policies" | "roles") =>
     bound[table].filter(({ name }) => findByName(options, table, name) !== undefined);
   const links = {
-    ...checkedSources(options, { ...bound, policies: existing("policies") }, { noun: "token", isLocal }),
-    roles: checkedLinks(options, "roles", existing("roles")),
+    ...normalizeRuleSources(options, { ...bound, policies: existing("policies") }, { noun: "token", isLocal }),
+    roles: resolveLinks(options, "roles", existing("roles")),
   };
   if (Object.values(links).every((list) => list.length === 0))
     throw new AgentError("permission-denied", {

@@ -1,10 +1,10 @@
 /** Checks the links and identities of a token or a role. Throws `rejected` with Consul's texts. */
-import { goQuote, idLookupFault, type Link, rejected, type RuleSources, templates } from "../../../core/agent/internal.ts";
-import { find, findByName, type RecordOptions } from "../records.ts";
+import { goQuote, validateLookupId, type Link, rejected, type RuleSources, templates } from "../../../core/agent/internal.ts";
+import { findRecord, findByName, type RecordOptions } from "../records.ts";
 
 /** For each kind of link or identity. All rules of a token are compiled in one turn. */
 const sourcesMax = 1000;
-export const allowedCharacters = "Only alphanumeric characters, '-' and '_' are allowed";
+export const allowedCharactersMessage = "Only alphanumeric characters, '-' and '_' are allowed";
 
 interface Holder {
   readonly noun: "token" | "role";
@@ -14,23 +14,27 @@ interface Holder {
 }
 
 /** Returns the sources with complete links, and without duplicates. */
-export function checkedSources(options: RecordOptions, sources: RuleSources, { noun, isLocal, kept = [] }: Holder): RuleSources {
-  const policies = checkedLinks(options, "policies", sources.policies);
+export function normalizeRuleSources(
+  options: RecordOptions,
+  sources: RuleSources,
+  { noun, isLocal, kept = [] }: Holder,
+): RuleSources {
+  const policies = resolveLinks(options, "policies", sources.policies);
   for (const { service, datacenters } of bounded("service identities", sources.serviceIdentities)) {
     if (service === "") throw rejected(`Service identity is missing the service name field on this ${noun}`);
     const subject = `Service identity ${goQuote(service)}`;
     if (isLocal && datacenters.length > 0) throw rejected(`${subject} cannot specify a list of datacenters on a local token`);
-    if (!isIdentityName(service)) throw rejected(`${subject} has an invalid name. ${allowedCharacters}`);
+    if (!isIdentityName(service)) throw rejected(`${subject} has an invalid name. ${allowedCharactersMessage}`);
   }
   for (const { node, datacenter } of bounded("node identities", sources.nodeIdentities)) {
     if (node === "") throw rejected(`Node identity is missing the node name field on this ${noun}`);
     if (datacenter === "") throw rejected(`Node identity is missing the datacenter field on this ${noun}`);
     if (!isIdentityName(node) && !kept.some((known) => known.node === node))
-      throw rejected(`Node identity has an invalid name. ${allowedCharacters}`);
+      throw rejected(`Node identity has an invalid name. ${allowedCharactersMessage}`);
   }
   for (const templated of bounded("templated policies", sources.templatedPolicies)) {
-    const fault = templateFault(templated);
-    if (fault !== undefined) throw rejected(fault);
+    const error = validateTemplatedPolicy(templated);
+    if (error !== undefined) throw rejected(error);
   }
   return {
     policies,
@@ -41,13 +45,13 @@ export function checkedSources(options: RecordOptions, sources: RuleSources, { n
 }
 
 /** A link with an ID names that record, whatever its name says. */
-export function checkedLinks(options: RecordOptions, table: "policies" | "roles", links: readonly Link[]): readonly Link[] {
+export function resolveLinks(options: RecordOptions, table: "policies" | "roles", links: readonly Link[]): readonly Link[] {
   const noun = table === "roles" ? "role" : "policy";
   const complete = ({ id, name }: Link): Link => {
-    const fault = id === "" ? undefined : idLookupFault(id);
-    if (fault !== undefined)
-      throw rejected(`Error looking up ${noun} for id ${goQuote(id)}: failed acl ${noun} lookup: index error: ${fault}`);
-    const found = id === "" ? findByName(options, table, name) : find(options, table, id);
+    const error = id === "" ? undefined : validateLookupId(id);
+    if (error !== undefined)
+      throw rejected(`Error looking up ${noun} for id ${goQuote(id)}: failed acl ${noun} lookup: index error: ${error}`);
+    const found = id === "" ? findByName(options, table, name) : findRecord(options, table, id);
     if (found === undefined) throw rejected(`No such ACL ${noun} with ${id === "" ? "name" : "ID"} ${goQuote(id || name)}`);
     return { id: found.id, name: found.name };
   };
@@ -78,12 +82,18 @@ export function isIdentityName(name: string): boolean {
 }
 
 /** The reason why a templated policy cannot be used; undefined if it can. */
-export function templateFault({ template, name }: { readonly template: string; readonly name: string }): string | undefined {
+export function validateTemplatedPolicy({
+  template,
+  name,
+}: {
+  readonly template: string;
+  readonly name: string;
+}): string | undefined {
   const found = templates.get(template);
   if (found === undefined) {
     return `no such ACL templated policy with Name ${goQuote(template)}; use one of ${[...templates.keys()].join(", ")}`;
   }
   if (!found.takesName || isIdentityName(name)) return undefined;
-  const problem = `${goQuote(name)} is an invalid name. Only lowercase alphanumeric characters, '-' and '_' are allowed`;
-  return `validation error for templated policy ${goQuote(template)}: ${name === "" ? "name is required" : problem}`;
+  const error = `${goQuote(name)} is an invalid name. Only lowercase alphanumeric characters, '-' and '_' are allowed`;
+  return `validation error for templated policy ${goQuote(template)}: ${name === "" ? "name is required" : error}`;
 }

@@ -5,18 +5,18 @@ import {
   formatDuration,
   goQuote,
   hasExpired,
-  hashed,
-  idFault,
-  idLookupFault,
+  withHash,
+  validateUuid,
+  validateLookupId,
   newToken,
   rejected,
   type TokenRecord,
   unknownToken,
 } from "../../../core/agent/internal.ts";
 import type { EpochMillis, Millis } from "../../../core/plugin/mod.ts";
-import { find, findBySecret, type RecordOptions, reservedPrefix } from "../records.ts";
+import { findRecord, findBySecret, type RecordOptions, reservedIdPrefix } from "../records.ts";
 import type { AclRequestOf } from "../requests.ts";
-import { checkedLinks, checkedSources } from "./sources.ts";
+import { resolveLinks, normalizeRuleSources } from "./sources.ts";
 
 type Token = AclFields<"tokens">;
 type Draft = Extract<AclDraft, { readonly table: "tokens" }>;
@@ -25,11 +25,11 @@ const ttlMin: Millis = 60_000;
 /** About the longest duration of Go, which is the limit since Consul 1.16. */
 const ttlMax: Millis = 292 * 8760 * 3_600_000;
 
-export function checkedToken(options: RecordOptions, draft: Draft): Token {
+export function tokenFromDraft(options: RecordOptions, draft: Draft): Token {
   return draft.isNew === true || draft.record.id === "" ? created(options, draft) : replaced(options, draft);
 }
 
-export function clonedToken(options: RecordOptions, { id, description }: AclRequestOf<"clone">): Token {
+export function cloneToken(options: RecordOptions, { id, description }: AclRequestOf<"clone">): Token {
   const original = findValid(options, id);
   if (original === undefined) throw unknownToken();
   if (original.authMethod !== "") throw rejected("Cannot clone a token created from an auth method");
@@ -42,23 +42,23 @@ export function clonedToken(options: RecordOptions, { id, description }: AclRequ
 /** Checks an accessor or a secret that the user chose. Neither may be the other of any token. */
 export function checkChosenId(options: RecordOptions, field: "AccessorID" | "SecretID", id: string): void {
   if (id === "") return;
-  if (idFault(id) !== undefined) throw rejected(`Invalid Token: ${field} is not a valid UUID`);
-  if ((find(options, "tokens", id) ?? findBySecret(options, id)) !== undefined)
+  if (validateUuid(id) !== undefined) throw rejected(`Invalid Token: ${field} is not a valid UUID`);
+  if ((findRecord(options, "tokens", id) ?? findBySecret(options, id)) !== undefined)
     throw rejected(`Invalid Token: ${field} is already in use`);
-  if (id.startsWith(reservedPrefix))
-    throw rejected(`Invalid Token: UUIDs with the prefix ${goQuote(reservedPrefix)} are reserved`);
+  if (id.startsWith(reservedIdPrefix))
+    throw rejected(`Invalid Token: UUIDs with the prefix ${goQuote(reservedIdPrefix)} are reserved`);
 }
 
 /** Says which limit the lifetime of a token breaks, as the end of a sentence. */
-export function ttlFault(ttl: Millis): string | undefined {
+export function validateTokenTtl(ttl: Millis): string | undefined {
   if (ttl > ttlMax) return `cannot be more than ${formatDuration(ttlMax)}`;
   return ttl < ttlMin ? `cannot be less than ${formatDuration(ttlMin)}` : undefined;
 }
 
 function created(options: RecordOptions, draft: Draft): Token {
   const { record } = draft;
-  const fault = record.id === "" ? undefined : idLookupFault(record.id);
-  if (fault !== undefined) throw rejected(`Failed acl token lookup by accessor: failed acl token lookup: index error: ${fault}`);
+  const error = record.id === "" ? undefined : validateLookupId(record.id);
+  if (error !== undefined) throw rejected(`Failed acl token lookup by accessor: failed acl token lookup: index error: ${error}`);
   checkChosenId(options, "AccessorID", record.id);
   checkChosenId(options, "SecretID", record.secret);
   if (record.id !== "" && record.id.toLowerCase() === record.secret.toLowerCase())
@@ -74,8 +74,8 @@ function expiryOf({ record, ttl = 0 }: Draft, now: EpochMillis): EpochMillis | u
   const expires = ttl > 0 ? now + Math.floor(ttl) : record.expires;
   if (expires === undefined) return undefined;
   if (expires < now) throw rejected("ExpirationTime cannot be before CreateTime");
-  const fault = ttlFault(expires - now);
-  if (fault !== undefined) throw rejected(`ExpirationTime ${fault} in the future (was ${formatDuration(expires - now)})`);
+  const error = validateTokenTtl(expires - now);
+  if (error !== undefined) throw rejected(`ExpirationTime ${error} in the future (was ${formatDuration(expires - now)})`);
   return expires;
 }
 
@@ -90,17 +90,17 @@ function replaced(options: RecordOptions, { record, ttl = 0 }: Draft): Token {
   if (ttl !== 0 || (record.expires ?? before.expires) !== before.expires)
     throw rejected(`Cannot change expiration time of ${id}`);
   const { createIndex: _created, modifyIndex: _modified, legacy: _upgraded, ...kept } = before;
-  return hashed(options.crypto, { ...kept, description, ...linksOf(options, record, before.nodeIdentities) });
+  return withHash(options.crypto, { ...kept, description, ...linksOf(options, record, before.nodeIdentities) });
 }
 
 function linksOf(options: RecordOptions, token: Token, kept: Token["nodeIdentities"] = []) {
   return {
-    ...checkedSources(options, token, { noun: "token", isLocal: token.isLocal, kept }),
-    roles: checkedLinks(options, "roles", token.roles),
+    ...normalizeRuleSources(options, token, { noun: "token", isLocal: token.isLocal, kept }),
+    roles: resolveLinks(options, "roles", token.roles),
   };
 }
 
 function findValid(options: RecordOptions, id: string): TokenRecord | undefined {
-  const token = find(options, "tokens", id);
+  const token = findRecord(options, "tokens", id);
   return hasExpired(token, options.clock) ? undefined : token;
 }

@@ -1,17 +1,17 @@
 /** The leader writes the built-in records of ACLs, and deletes the tokens that have expired. */
 import {
-  anonymous,
+  anonymousToken,
   type Catalog,
   hasExpired,
-  hashed,
-  isPrimary,
+  withHash,
+  isPrimaryDatacenter,
   newToken,
   type ServerContext,
   topics,
   type Unwatch,
 } from "../../../core/agent/internal.ts";
 import { type AgentConfig, type Logger, messageOf, type Millis, type Timer } from "../../../core/plugin/mod.ts";
-import { builtInPolicies, find, findBySecret, managementToken, type RecordOptions } from "../records.ts";
+import { builtInPolicies, findRecord, findBySecret, managementToken, type RecordOptions } from "../records.ts";
 import type { AclReplicator } from "./replication.ts";
 
 interface AclRoutineOptions extends RecordOptions {
@@ -28,7 +28,7 @@ const roundPauseMin: Millis = 1000;
 /** Expiry is wall time, which may jump. */
 const roundPauseMax: Millis = 60_000;
 
-export class AclRoutine {
+export class AclLeaderRoutine {
   readonly #options: AclRoutineOptions;
   #unwatch: Unwatch | undefined;
   #timer: Timer | undefined;
@@ -42,23 +42,27 @@ export class AclRoutine {
   async initialize(): Promise<void> {
     const options = this.#options;
     const { config, catalog, crypto, raft, logger } = options;
-    if (!config.acl.isEnabled || !isPrimary(config)) return;
+    if (!config.acl.isEnabled || !isPrimaryDatacenter(config)) return;
     // All are proposed in one turn, so that no request comes between them.
     const writes: Promise<unknown>[] = [];
     for (const policy of builtInPolicies.values())
-      if (find(options, "policies", policy.id) === undefined)
-        writes.push(raft.write({ kind: "aclPut", table: "policies", index: 0, record: hashed(crypto, policy) }));
+      if (findRecord(options, "policies", policy.id) === undefined)
+        writes.push(raft.write({ kind: "aclPut", table: "policies", index: 0, record: withHash(crypto, policy) }));
     const secret = config.acl.initialManagement;
     if (secret !== "" && findBySecret(options, secret) === undefined) {
       const token = managementToken(options, { description: "Initial Management Token", secret });
-      const isFirst = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).answer === 0;
+      const isFirst = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).result === 0;
       writes.push(
         raft.write(isFirst ? { kind: "aclBootstrap", token, resetIndex: 0 } : { kind: "aclPut", table: "tokens", record: token }),
       );
       logger.log("info", "creating the management token of the configuration", { accessorID: token.id });
     }
-    if (find(options, "tokens", anonymous.accessor) === undefined) {
-      const record = newToken(options, { id: anonymous.accessor, secret: anonymous.secret, description: "Anonymous Token" });
+    if (findRecord(options, "tokens", anonymousToken.accessor) === undefined) {
+      const record = newToken(options, {
+        id: anonymousToken.accessor,
+        secret: anonymousToken.secret,
+        description: "Anonymous Token",
+      });
       writes.push(raft.write({ kind: "aclPut", table: "tokens", index: 0, record }));
     }
     await Promise.all(writes);
@@ -107,7 +111,7 @@ export class AclRoutine {
   /** Global tokens belong to the primary datacenter. */
   #expiring(rowsMax: number) {
     const { config, catalog } = this.#options;
-    const localities = isPrimary(config) ? [true, false] : [true];
-    return localities.flatMap((isLocal) => catalog.evaluate<"aclExpiring">({ kind: "aclExpiring", isLocal, rowsMax }).answer);
+    const localities = isPrimaryDatacenter(config) ? [true, false] : [true];
+    return localities.flatMap((isLocal) => catalog.evaluate<"aclExpiring">({ kind: "aclExpiring", isLocal, rowsMax }).result);
   }
 }

@@ -12,13 +12,13 @@ import {
   type AclCommand,
   type AclRecords,
   type AclRow,
-  anonymous,
+  anonymousToken,
   batchCall,
   type Call,
-  changeOf,
+  waitForChange,
   hashSecret,
   hiddenSecret,
-  isPrimary,
+  isPrimaryDatacenter,
   type LogIndex,
   type ReadOptions,
   Replication,
@@ -31,8 +31,8 @@ import {
   writeAll,
 } from "../../../core/agent/internal.ts";
 import { AgentError, type StoreApi } from "../../../core/plugin/mod.ts";
-import { find, findByName, type RecordOptions } from "../records.ts";
-import type { AclReplication } from "../requests.ts";
+import { findRecord, findByName, type RecordOptions } from "../records.ts";
+import type { AclReplicationStatus } from "../requests.ts";
 
 type Primary = Pick<StoreApi, "read" | "readShared"> & { call<Reply>(call: Call<Reply>, options: ReadOptions): Promise<Reply> };
 
@@ -69,13 +69,13 @@ export class AclReplicator {
 
   constructor(options: AclReplicatorOptions) {
     this.#config = options.config;
-    this.#replication = new Replication(options, "ACL", (asking) => new AclCopy(options, asking));
+    this.#replication = new Replication(options, "ACL", (readOptions) => new AclCopy(options, readOptions));
   }
 
   /** Undefined if this datacenter copies nothing. */
-  status(): AclReplication | undefined {
+  status(): AclReplicationStatus | undefined {
     const { isEnabled, primaryDatacenter: source, replicatesTokens: includesTokens } = this.#config.acl;
-    if (!isEnabled || isPrimary(this.#config)) return undefined;
+    if (!isEnabled || isPrimaryDatacenter(this.#config)) return undefined;
     return { indexes: { policies: 0, roles: 0, tokens: 0 }, ...this.#replication.status(), source, includesTokens };
   }
 
@@ -92,15 +92,15 @@ class AclCopy implements ReplicationRound<CopiedTable> {
   readonly tables: readonly CopiedTable[];
   readonly #options: AclReplicatorOptions;
   readonly #primary: Primary;
-  readonly #asking: ReplicationReadOptions;
+  readonly #readOptions: ReplicationReadOptions;
   /** A record that cannot be stored fails the round at its end, so that it holds up no other. */
-  #fault: string | undefined;
+  #deferredError: string | undefined;
 
-  constructor(options: AclReplicatorOptions, asking: ReplicationReadOptions) {
+  constructor(options: AclReplicatorOptions, readOptions: ReplicationReadOptions) {
     this.tables = options.config.acl.replicatesTokens ? ["policies", "roles", "tokens"] : ["policies", "roles"];
     this.#options = options;
-    this.#primary = options.datacenters.store(asking.datacenter);
-    this.#asking = asking;
+    this.#primary = options.datacenters.store(readOptions.datacenter);
+    this.#readOptions = readOptions;
   }
 
   async update(): Promise<Readonly<Record<CopiedTable, LogIndex>>> {
@@ -113,34 +113,34 @@ class AclCopy implements ReplicationRound<CopiedTable> {
     await this.#putTokens(tokens.changed);
     await this.#delete("roles", roles.gone);
     await this.#delete("policies", policies.gone);
-    this.#throwFault();
+    this.#throwDeferredError();
     return { policies: policies.index, roles: roles.index, tokens: tokens.index };
   }
 
   changeOf(table: CopiedTable, minIndex: LogIndex): Promise<unknown> {
-    return changeOf(this.#primary, lists[table], minIndex, this.#asking);
+    return waitForChange(this.#primary, lists[table], minIndex, this.#readOptions);
   }
 
   /** The lists of Consul's servers lack rules and secrets, so changed records are read again. */
   async #compare<Table extends CopiedTable>(table: Table): Promise<Difference<Table>> {
     const { store, clock } = this.#options;
-    const theirs = await this.#primary.read<ListKind>(lists[table], this.#asking);
+    const theirs = await this.#primary.read<ListKind>(lists[table], this.#readOptions);
     const ours = await store.read<ListKind>(lists[table], { consistency: "stale" });
     const turns = new Turns(clock);
     const unmatched = new Map<string, Copied>();
-    for (const record of ours.answer) {
+    for (const record of ours.result) {
       unmatched.set(record.id, record);
       if (turns.over) await turns.next();
     }
     const wanted: string[] = [];
-    for (const record of theirs.answer) {
+    for (const record of theirs.result) {
       if (isCurrent(unmatched.get(record.id), record)) unmatched.delete(record.id);
       else if (record.id !== "") wanted.push(record.id); // a token from before 1.4 may have no ID
       if (turns.over) await turns.next();
     }
     const changed: AclRecords[Table][] = [];
     for (let at = 0; at < wanted.length; at += fetchedMax[table]) {
-      const records = await this.#primary.call(batchCall(table, wanted.slice(at, at + fetchedMax[table])), this.#asking);
+      const records = await this.#primary.call(batchCall(table, wanted.slice(at, at + fetchedMax[table])), this.#readOptions);
       // A token that was recreated under its ID ends first, which frees its old secret.
       for (const record of records) if (birthOf(unmatched.get(record.id)) === birthOf(record)) unmatched.delete(record.id);
       changed.push(...records);
@@ -156,25 +156,26 @@ class AclCopy implements ReplicationRound<CopiedTable> {
     });
     await this.#write(records, (record) => put(table, record));
     // Later records may link to the one that is missing.
-    this.#throwFault();
+    this.#throwDeferredError();
   }
 
   /** The anonymous token comes last, because it tells the servers that the copy is complete. */
   async #putTokens(tokens: readonly TokenRecord[]): Promise<void> {
     for (const isLast of [false, true])
       await this.#write(
-        tokens.filter(({ id }) => (id === anonymous.accessor) === isLast),
+        tokens.filter(({ id }) => (id === anonymousToken.accessor) === isLast),
         (token) => this.#tokenCommand(token),
       );
   }
 
   /** The placeholder for a secret must never become one (CVE-2019-8336). */
   #tokenCommand(token: TokenRecord): AclCommand | undefined {
-    const before = find(this.#options, "tokens", token.id);
+    const before = findRecord(this.#options, "tokens", token.id);
     const secret = token.secret === hiddenSecret ? before?.secret : token.secret;
     if (before?.isLocal || token.isLocal)
-      this.#fault = `Cannot replicate the token ${token.id}: a local token has its AccessorID`;
-    else if (!secret) this.#fault = 'The replication token may not read the secrets of tokens. It needs the rule acl = "write"';
+      this.#deferredError = `Cannot replicate the token ${token.id}: a local token has its AccessorID`;
+    else if (!secret)
+      this.#deferredError = 'The replication token may not read the secrets of tokens. It needs the rule acl = "write"';
     else return this.#storing({ ...token, secret, secretHash: hashSecret(this.#options.crypto, secret) }, before);
     return undefined;
   }
@@ -184,8 +185,8 @@ class AclCopy implements ReplicationRound<CopiedTable> {
    * on the day when this datacenter becomes the primary one.
    */
   #storing(token: TokenRecord, before: TokenRecord | undefined): AclCommand {
-    if (token.id !== anonymous.accessor || before !== undefined) return put("tokens", token);
-    const { answer: resetIndex } = this.#options.catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" });
+    if (token.id !== anonymousToken.accessor || before !== undefined) return put("tokens", token);
+    const { result: resetIndex } = this.#options.catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" });
     return { kind: "aclBootstrap", token, resetIndex };
   }
 
@@ -195,11 +196,11 @@ class AclCopy implements ReplicationRound<CopiedTable> {
 
   async #write<Item>(items: readonly Item[], commandOf: (item: Item) => AclCommand | undefined): Promise<void> {
     const { raft, clock } = this.#options;
-    this.#fault = (await writeAll({ raft, clock }, items, commandOf, this.#asking.cancel)) ?? this.#fault;
+    this.#deferredError = (await writeAll({ raft, clock }, items, commandOf, this.#readOptions.cancel)) ?? this.#deferredError;
   }
 
-  #throwFault(): void {
-    if (this.#fault !== undefined) throw new AgentError("rejected", { message: this.#fault });
+  #throwDeferredError(): void {
+    if (this.#deferredError !== undefined) throw new AgentError("rejected", { message: this.#deferredError });
   }
 }
 

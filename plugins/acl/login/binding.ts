@@ -6,17 +6,17 @@ import {
   type AclFields,
   compileFilter,
   filterBudget,
-  filtered,
+  filterInSteps,
   goQuote,
   type Link,
   type Predicate,
   type RuleSources,
-  serverPrefix,
+  filterErrorPrefix,
 } from "../../../core/agent/internal.ts";
 import { AgentError, messageOf, type Steps } from "../../../core/plugin/mod.ts";
 import { namePatterns } from "../records.ts";
-import { type Facts, refuse, type Validator } from "./validator.ts";
-import { isIdentityName, templateFault } from "../admin/sources.ts";
+import { type IdentityAttributes, throwRejected, type Validator } from "./validator.ts";
+import { isIdentityName, validateTemplatedPolicy } from "../admin/sources.ts";
 
 export type BindingRule = Omit<AclFields<"bindingRules">, "id" | "description">;
 export type StoredRule = BindingRule & { readonly id: string };
@@ -35,16 +35,16 @@ const validTargets = new Map<string, (target: Target) => boolean>([
   ["node", ({ name }) => isIdentityName(name)],
   ["role", ({ name }) => namePatterns.Role.test(name)],
   ["policy", ({ name }) => namePatterns.Policy.test(name)],
-  ["templated-policy", ({ name, variable }) => templateFault({ template: name, name: variable }) === undefined],
+  ["templated-policy", ({ name, variable }) => validateTemplatedPolicy({ template: name, name: variable }) === undefined],
 ]);
 
 /** Throws `rejected`, in Consul's words. */
 export function checkRule(rule: BindingRule, method: Schema): void {
-  const invalid = (problem: string): never => refuse(`Invalid Binding Rule: ${problem}`);
+  const invalid = (reason: string): never => throwRejected(`Invalid Binding Rule: ${reason}`);
   try {
     compileSelector(rule, method);
   } catch (error) {
-    refuse(`invalid Binding Rule: Selector is invalid: ${messageOf(error).replace(serverPrefix, "")}`);
+    throwRejected(`invalid Binding Rule: Selector is invalid: ${messageOf(error).replace(filterErrorPrefix, "")}`);
   }
   if (rule.bindType === "") invalid("no BindType is set");
   if (rule.bindName === "") invalid("no BindName is set");
@@ -52,11 +52,11 @@ export function checkRule(rule: BindingRule, method: Schema): void {
   const isTemplated = rule.bindType === "templated-policy";
   if (!isTemplated && rule.bindVariable !== "") invalid("BindVars is only allowed with the BindType templated-policy");
   const samples = new Map(method.variables.map((variable) => [variable, "sample"]));
-  const target = targetOf(rule, samples, (problem) => invalid(`invalid BindName: ${problem}`));
+  const target = targetOf(rule, samples, (reason) => invalid(`invalid BindName: ${reason}`));
   if (isValid(target)) return;
   invalid(
     isTemplated
-      ? `invalid BindName or BindVars: ${templateFault({ template: target.name, name: target.variable })}`
+      ? `invalid BindName or BindVars: ${validateTemplatedPolicy({ template: target.name, name: target.variable })}`
       : "invalid BindName",
   );
 }
@@ -65,14 +65,19 @@ export function checkRule(rule: BindingRule, method: Schema): void {
  * Adds up the rules that match. Throws `rejected` if a selector cannot be evaluated, or if a rule
  * yields an invalid name.
  */
-export function* bindAll(rules: readonly StoredRule[], method: Schema, facts: Facts, datacenter: string): Steps<Bindings> {
+export function* applyBindingRules(
+  rules: readonly StoredRule[],
+  method: Schema,
+  facts: IdentityAttributes,
+  datacenter: string,
+): Steps<Bindings> {
   const variables = variablesOf(method, facts);
   const targets = new Map<string, Target>();
-  for (const rule of yield* filtered(rules, (each) => selects(each, method, facts))) {
+  for (const rule of yield* filterInSteps(rules, (each) => selects(each, method, facts))) {
     const subject = `${goQuote(rule.bindType)} bind name for bind target`;
-    const target = targetOf(rule, variables, (problem) => refuse(`cannot compute ${subject}: ${problem}`));
+    const target = targetOf(rule, variables, (reason) => throwRejected(`cannot compute ${subject}: ${reason}`));
     if (validTargets.get(target.type)?.(target) !== true)
-      refuse(`computed ${subject} is invalid: ${goQuote(target.variable || target.name)}`);
+      throwRejected(`computed ${subject} is invalid: ${goQuote(target.variable || target.name)}`);
     targets.set(JSON.stringify(target), target);
   }
   const of = (type: string): Target[] => [...targets.values()].filter((target) => target.type === type);
@@ -85,26 +90,26 @@ export function* bindAll(rules: readonly StoredRule[], method: Schema, facts: Fa
   };
 }
 
-function compileSelector({ selector }: BindingRule, { fields }: Schema): Predicate<Facts> | undefined {
+function compileSelector({ selector }: BindingRule, { fields }: Schema): Predicate<IdentityAttributes> | undefined {
   return compileFilter(selector, fields, filterBudget(false));
 }
 
 /** Any error denies the login, because the rule may be the one that binds a policy that denies. */
-function selects(rule: StoredRule, method: Schema, facts: Facts): boolean {
+function selects(rule: StoredRule, method: Schema, facts: IdentityAttributes): boolean {
   try {
     return compileSelector(rule, method)?.(facts) ?? true;
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
     // The bearer is told no part of the selector, which takes `acl:read`.
-    const reason = error.message.startsWith(serverPrefix)
+    const reason = error.message.startsWith(filterErrorPrefix)
       ? "it is not valid for this auth method. An operator must update or delete the rule"
       : "it takes too long for these claims";
-    return refuse(`cannot evaluate the selector of the binding rule ${rule.id}: ${reason}`);
+    return throwRejected(`cannot evaluate the selector of the binding rule ${rule.id}: ${reason}`);
   }
 }
 
 /** Values are in lower case, as the names of identities must be. A missing fact is "". */
-function variablesOf(method: Schema, facts: Facts): ReadonlyMap<string, string> {
+function variablesOf(method: Schema, facts: IdentityAttributes): ReadonlyMap<string, string> {
   const variables = new Map(method.variables.map((variable) => [variable, ""]));
   for (const [raft, named] of Object.entries(facts)) {
     for (const [name, fact] of Object.entries(named)) {
@@ -120,7 +125,7 @@ function variablesOf(method: Schema, facts: Facts): ReadonlyMap<string, string> 
 }
 
 /** Replaces each variable once, so a value cannot bring in another variable. */
-function targetOf(rule: BindingRule, variables: ReadonlyMap<string, string>, fail: (problem: string) => never): Target {
+function targetOf(rule: BindingRule, variables: ReadonlyMap<string, string>, fail: (reason: string) => never): Target {
   const fill = (pattern: string): string =>
     pattern.replace(/\$\{(?:\s*([\w.-]+)\s*\})?/g, (_, variable: string | undefined, at: number) => {
       if (variable === undefined) return fail("parse error: syntax error");

@@ -1,9 +1,9 @@
 /** Checks the claims of a JWT whose signature is good, and turns them into facts. */
 import { list, map, type RecordShape, struct, text } from "../../../core/agent/internal.ts";
 import { type EpochMillis, isObject, type Json, type JsonObject, type Millis, type StringMap } from "../../../core/plugin/mod.ts";
-import { type Facts, refuse } from "./validator.ts";
+import { type IdentityAttributes, throwRejected } from "./validator.ts";
 
-export interface Expectations {
+export interface ExpectedClaims {
   /** `iss` must equal each of these. */
   readonly issuers: readonly string[];
   /** `aud` must have one of these. If there are none, the JWT must not be meant for anybody. */
@@ -16,35 +16,35 @@ export interface Expectations {
 }
 
 /** Throws `rejected`, in Consul's words. */
-export function checkClaims(claims: JsonObject, expected: Expectations, now: EpochMillis): void {
+export function checkClaims(claims: JsonObject, expected: ExpectedClaims, now: EpochMillis): void {
   const issued = timeOf(claims, "iat");
   const start = timeOf(claims, "nbf");
   const end = timeOf(claims, "exp");
-  if (issued === 0 && start === 0 && end === 0) refuse("no issue time, notbefore, or expiration time encoded in token");
+  if (issued === 0 && start === 0 && end === 0) throwRejected("no issue time, notbefore, or expiration time encoded in token");
   const audiences = listOf(valueAt(claims, "aud"));
   if (audiences.length > 0 && expected.audiences.length === 0)
-    refuse("error validating claims: audience claim found in JWT but no audiences are bound");
+    throwRejected("error validating claims: audience claim found in JWT but no audiences are bound");
   if (expected.issuers.some((issuer) => issuer !== valueAt(claims, "iss"))) invalid("invalid issuer claim (iss)");
   if (now + expected.clockSkew < (start || issued || end - expected.notBeforeLeeway)) invalid("token not valid yet (nbf)");
   if (now - expected.clockSkew > (end || Math.max(issued, start) + expected.expirationLeeway)) invalid("token is expired (exp)");
   if (now + expected.clockSkew < issued) invalid("token issued in the future (iat)");
   if (expected.audiences.length > 0 && !expected.audiences.some((audience) => audiences.includes(audience))) {
-    refuse("error validating claims: aud claim does not match any bound audience");
+    throwRejected("error validating claims: aud claim does not match any bound audience");
   }
 }
 
-function invalid(problem: string): never {
-  return refuse(`error validating claims: square/go-jose/jwt: validation failed, ${problem}`);
+function invalid(reason: string): never {
+  return throwRejected(`error validating claims: square/go-jose/jwt: validation failed, ${reason}`);
 }
 
 /** 0 if the claim is missing. */
 function timeOf(claims: JsonObject, claim: string): EpochMillis {
   const seconds = valueAt(claims, claim) ?? 0;
-  return typeof seconds === "number" ? seconds * 1000 : refuse(`error validating claims: ${claim} is not a number`);
+  return typeof seconds === "number" ? seconds * 1000 : throwRejected(`error validating claims: ${claim} is not a number`);
 }
 
 /** Both groups are maps, as in Consul, so a selector can ask whether a claim is there. */
-export const claimFields: RecordShape<Facts> = struct({
+export const claimFields: RecordShape<IdentityAttributes> = struct({
   // Without the option, a rule for the addresses of a domain would select every bearer without one.
   value: { ...map(text), matchesNeedsKey: true },
   list: map(list(text)),
@@ -54,7 +54,10 @@ export const claimFields: RecordShape<Facts> = struct({
  * Both mappings lead from a claim to the name of a fact. As in Consul, a claim that is missing or
  * null gives no fact, and lists lose their empty elements.
  */
-export function factsOf(claims: JsonObject, mappings: { readonly value: StringMap; readonly list: StringMap }): Facts {
+export function mapClaims(
+  claims: JsonObject,
+  mappings: { readonly value: StringMap; readonly list: StringMap },
+): IdentityAttributes {
   const mapped = <Fact>(mapping: StringMap, read: (claim: string, value: Json) => Fact) =>
     Object.fromEntries(
       Object.entries(mapping).flatMap(([claim, name]) => {
@@ -83,9 +86,9 @@ function listOf(value: Json): readonly Json[] {
 }
 
 function scalarText(claim: string, value: Json): string {
-  const problem = `error converting claim '${claim}' to string`;
+  const reason = `error converting claim '${claim}' to string`;
   // Rounding would give two subjects the same name.
-  if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) refuse(`${problem}: the number is too large`);
+  if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) throwRejected(`${reason}: the number is too large`);
   if (value === null || typeof value !== "object") return String(value ?? "");
-  return refuse(`${problem} from unknown type ${isObject(value) ? "map[string]" : "[]"}interface {}`);
+  return throwRejected(`${reason} from unknown type ${isObject(value) ? "map[string]" : "[]"}interface {}`);
 }

@@ -1,7 +1,7 @@
 /** Asks the system behind an auth method for JSON. */
 import { goQuote, jsonBodyMax, parseJson } from "../../../core/agent/internal.ts";
 import { type Bytes, isObject, type JsonObject, type Millis, text, utf8 } from "../../../core/plugin/mod.ts";
-import { type LoginPorts, refuse } from "./validator.ts";
+import { type LoginPorts, throwRejected } from "./validator.ts";
 
 const timeout: Millis = 10_000;
 const responseBytesMax = 1024 * 1024;
@@ -17,7 +17,7 @@ interface JsonRequest {
 
 /** Follows no redirect, because one could lead the bearer elsewhere, or away from TLS. */
 export async function fetchJson({ httpClient }: LoginPorts, { url, ca, bearer, body }: JsonRequest): Promise<JsonObject> {
-  if (httpClient === undefined) refuse("this runtime cannot make HTTP requests; use JWTValidationPubKeys");
+  if (httpClient === undefined) throwRejected("this runtime cannot make HTTP requests; use JWTValidationPubKeys");
   const response = await httpClient.request({
     url,
     timeout,
@@ -30,12 +30,12 @@ export async function fetchJson({ httpClient }: LoginPorts, { url, ca, bearer, b
     ...(body === undefined ? { method: "GET" } : { method: "POST", body: utf8(JSON.stringify(body)) }),
     ...(ca !== "" && { tls: { caPem: [ca] } }),
   });
-  if (response.status < 200 || response.status > 299) refuse(`${goQuote(url)} answered with status ${response.status}`);
-  return objectIn(response.body) ?? refuse(`${goQuote(url)} did not answer with a JSON object`);
+  if (response.status < 200 || response.status > 299) throwRejected(`${goQuote(url)} answered with status ${response.status}`);
+  return tryParseJsonObject(response.body) ?? throwRejected(`${goQuote(url)} did not answer with a JSON object`);
 }
 
 /** Undefined unless the bytes are a JSON object. The parser's error would show some of them. */
-export function objectIn(bytes: Bytes): JsonObject | undefined {
+export function tryParseJsonObject(bytes: Bytes): JsonObject | undefined {
   try {
     const value = parseJson(text(bytes), { extent: "document", limits: jsonBodyMax });
     return isObject(value) ? value : undefined;

@@ -1,12 +1,12 @@
 /** Auth methods of the type "jwt": the bearer is a JSON Web Token that a known key has signed. */
 import { goQuote } from "../../../core/agent/internal.ts";
 import type { JsonObject, Millis, StringMap } from "../../../core/plugin/mod.ts";
-import { checkClaims, claimFields, type Expectations, factsOf } from "./claims.ts";
-import { objectIn } from "./fetch.ts";
+import { checkClaims, claimFields, type ExpectedClaims, mapClaims } from "./claims.ts";
+import { tryParseJsonObject } from "./fetch.ts";
 import { KeySet, keysMax } from "./key-set.ts";
-import { Settings } from "./settings.ts";
-import { algorithms, hasCertificate, hasPublicKey, type PublicKey, verifiedPayload } from "./signatures.ts";
-import { type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
+import { AuthMethodConfig } from "./settings.ts";
+import { algorithms, hasCertificate, hasPublicKey, type PublicKey, verifyJwt } from "./signatures.ts";
+import { type LoginPorts, withErrorPrefix, throwRejected, type Validator } from "./validator.ts";
 
 const keys = [
   "JWTValidationPubKeys",
@@ -30,7 +30,7 @@ const clockSkewDefault: Millis = 60_000;
 
 /** Throws `rejected` if the Config is wrong. */
 export function jwtValidator(ports: LoginPorts, config: JsonObject): Validator {
-  const settings = new Settings(config, keys);
+  const settings = new AuthMethodConfig(config, keys);
   const pems = settings.texts("JWTValidationPubKeys");
   const source = sourceOf(settings);
   const published = source && new KeySet(ports, source);
@@ -43,60 +43,61 @@ export function jwtValidator(ports: LoginPorts, config: JsonObject): Validator {
     async check() {
       await checkPems(pems);
       if (source === undefined) return;
-      await prefixed(`error checking ${source.key}`, async () => {
-        if (source.ca !== "" && !(await hasCertificate(source.ca))) refuse("could not parse CA PEM value successfully");
+      await withErrorPrefix(`error checking ${source.key}`, async () => {
+        if (source.ca !== "" && !(await hasCertificate(source.ca))) throwRejected("could not parse CA PEM value successfully");
         await published?.refresh();
       });
     },
     async verify(bearer, charge) {
       const jwt = bearer.trim();
-      if (jwt === "") refuse("missing jwt");
-      if (jwt.split(".").length !== 3) refuse("error parsing token: square/go-jose: compact JWS format must have three parts");
-      const signedBy = (known: readonly PublicKey[]) => charge.measure(() => verifiedPayload(jwt, known, allowed));
+      if (jwt === "") throwRejected("missing jwt");
+      if (jwt.split(".").length !== 3)
+        throwRejected("error parsing token: square/go-jose: compact JWS format must have three parts");
+      const signedBy = (known: readonly PublicKey[]) => charge.measure(() => verifyJwt(jwt, known, allowed));
       const payload =
         (await signedBy(published?.known() ?? pems)) ??
         (await signedBy((await published?.refresh()) ?? [])) ??
-        refuse("no known key successfully validated the token signature");
-      const claims = objectIn(payload) ?? refuse("error parsing token: its claims are not a JSON object");
+        throwRejected("no known key successfully validated the token signature");
+      const claims = tryParseJsonObject(payload) ?? throwRejected("error parsing token: its claims are not a JSON object");
       checkClaims(claims, expected, ports.clock.wall());
-      return factsOf(claims, mappings);
+      return mapClaims(claims, mappings);
     },
   };
 }
 
 async function checkPems(pems: readonly string[]): Promise<void> {
-  if (pems.length > keysMax) refuse(`JWTValidationPubKeys has more than ${keysMax} keys`);
+  if (pems.length > keysMax) throwRejected(`JWTValidationPubKeys has more than ${keysMax} keys`);
   for (const [at, pem] of pems.entries()) {
     if (await hasPublicKey(pem)) continue;
-    refuse(
+    throwRejected(
       `error parsing public key JWTValidationPubKeys[${at}]: data does not contain any valid RSA, ECDSA, or ED25519 public keys`,
     );
   }
 }
 
 /** Undefined if the Config itself has the keys. */
-function sourceOf(settings: Settings<Key>) {
+function sourceOf(settings: AuthMethodConfig<Key>) {
   const sources = (["JWKS", "OIDCDiscovery"] as const).map((kind) => {
     const key = `${kind}URL` as const;
     return { kind, key, url: settings.text(key), ca: settings.text(`${kind}CACert`), isIssuer: kind === "OIDCDiscovery" };
   });
   const given = sources.filter(({ url }) => url !== "");
   if (given.length + Math.sign(settings.texts("JWTValidationPubKeys").length) !== 1) {
-    refuse(`exactly one of 'JWTValidationPubKeys', 'JWKSURL', or 'OIDCDiscoveryURL' must be set for type "jwt"`);
+    throwRejected(`exactly one of 'JWTValidationPubKeys', 'JWKSURL', or 'OIDCDiscoveryURL' must be set for type "jwt"`);
   }
   for (const { kind, key, url, ca } of sources) {
-    if (url === "" && ca !== "") refuse(`'${kind}CACert' should not be set unless '${key}' is set`);
+    if (url === "" && ca !== "") throwRejected(`'${kind}CACert' should not be set unless '${key}' is set`);
   }
   return given[0];
 }
 
-function algorithmsOf(settings: Settings<Key>): readonly string[] {
+function algorithmsOf(settings: AuthMethodConfig<Key>): readonly string[] {
   const given = settings.texts("JWTSupportedAlgs");
-  for (const algorithm of given) if (!algorithms.includes(algorithm)) refuse(`Invalid supported algorithm: ${algorithm}`);
+  for (const algorithm of given) if (!algorithms.includes(algorithm)) throwRejected(`Invalid supported algorithm: ${algorithm}`);
   return given.length > 0 ? given : algorithms;
 }
 
-function expectationsOf(settings: Settings<Key>): Expectations {
+function expectationsOf(settings: AuthMethodConfig<Key>): ExpectedClaims {
   // 0 selects the default, so a negative value stands for none.
   const leeway = (key: Key, missing: Millis): Millis => Math.max(0, settings.duration(key) || missing);
   return {
@@ -108,11 +109,11 @@ function expectationsOf(settings: Settings<Key>): Expectations {
   };
 }
 
-function mappingOf(settings: Settings<Key>, key: Key): StringMap {
+function mappingOf(settings: AuthMethodConfig<Key>, key: Key): StringMap {
   const mapping = settings.textMap(key);
   const names = new Set<string>();
   for (const name of Object.values(mapping)) {
-    if (names.has(name)) refuse(`${key} contains multiple mappings for key ${goQuote(name)}`);
+    if (names.has(name)) throwRejected(`${key} contains multiple mappings for key ${goQuote(name)}`);
     names.add(name);
   }
   return mapping;

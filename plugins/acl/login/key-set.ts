@@ -2,7 +2,7 @@
 import { goQuote } from "../../../core/agent/internal.ts";
 import { isObject, type JsonObject, type Millis } from "../../../core/plugin/mod.ts";
 import { fetchJson } from "./fetch.ts";
-import { type LoginPorts, prefixed, refuse } from "./validator.ts";
+import { type LoginPorts, withErrorPrefix, throwRejected } from "./validator.ts";
 
 /** A key that the issuer has withdrawn stops working within this time. */
 const ageMax: Millis = 5 * 60_000;
@@ -45,8 +45,8 @@ export class KeySet {
   async #fetch(at: Millis): Promise<Keys> {
     const { ca, isIssuer } = this.#source;
     const url = isIssuer ? await this.#discover() : this.#source.url;
-    const { keys } = await prefixed("fetching keys", () => fetchJson(this.#ports, { url, ca }));
-    if (!Array.isArray(keys) || keys.length > keysMax) refuse(`${goQuote(url)} has no list of up to ${keysMax} keys`);
+    const { keys } = await withErrorPrefix("fetching keys", () => fetchJson(this.#ports, { url, ca }));
+    if (!Array.isArray(keys) || keys.length > keysMax) throwRejected(`${goQuote(url)} has no list of up to ${keysMax} keys`);
     this.#known = { at, keys: keys.filter(isObject) };
     return this.#known.keys;
   }
@@ -55,9 +55,9 @@ export class KeySet {
     const { url, ca } = this.#source;
     const document = `${url.replace(/\/$/, "")}/.well-known/openid-configuration`;
     const { issuer, jwks_uri: keys } = await fetchJson(this.#ports, { url: document, ca });
-    if (issuer !== url) refuse(`oidc: issuer did not match the issuer returned by provider, expected ${goQuote(url)}`);
-    if (typeof keys !== "string") refuse(`${goQuote(document)} has no jwks_uri`);
-    if (/^https:/i.test(url) && !/^https:/i.test(keys)) refuse(`${goQuote(document)} names a jwks_uri without TLS`);
+    if (issuer !== url) throwRejected(`oidc: issuer did not match the issuer returned by provider, expected ${goQuote(url)}`);
+    if (typeof keys !== "string") throwRejected(`${goQuote(document)} has no jwks_uri`);
+    if (/^https:/i.test(url) && !/^https:/i.test(keys)) throwRejected(`${goQuote(document)} names a jwks_uri without TLS`);
     return keys;
   }
 }

@@ -13,10 +13,10 @@
  */
 import { type AclFields, type Charge, TimeBudget, unauthenticatedShare } from "../../../core/agent/internal.ts";
 import { AgentError, inTurns, type JsonObject, type Millis } from "../../../core/plugin/mod.ts";
-import { bindAll, type BindingRule, type Bindings, checkRule, type StoredRule } from "./binding.ts";
+import { applyBindingRules, type BindingRule, type Bindings, checkRule, type StoredRule } from "./binding.ts";
 import { jwtValidator } from "./jwt.ts";
 import { kubernetesValidator } from "./kubernetes.ts";
-import { type Facts, type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
+import { type IdentityAttributes, type LoginPorts, withErrorPrefix, throwRejected, type Validator } from "./validator.ts";
 
 type Method = Pick<AclFields<"authMethods">, "id" | "type" | "config">;
 
@@ -32,7 +32,7 @@ const bearerCharactersMax = 64 * 1024;
 const verifyingCost: Millis = 10;
 
 /** All methods throw `rejected`, in Consul's words. */
-export class Logins {
+export class Authenticator {
   readonly #ports: LoginPorts;
   readonly #unauthenticatedTime: TimeBudget;
   /** By the immutable Config, so that fetched keys last until their method changes. */
@@ -45,7 +45,7 @@ export class Logins {
 
   /** Checks the type and the Config. Fetches the keys if the Config names their address. */
   checkMethod(method: Method): Promise<void> {
-    return prefixed("Invalid Auth Method", () => this.#validatorOf(method).check());
+    return withErrorPrefix("Invalid Auth Method", () => this.#validatorOf(method).check());
   }
 
   checkRule(rule: BindingRule, method: Method): void {
@@ -54,14 +54,14 @@ export class Logins {
 
   /** Verifies the bearer, and adds up all rules that match it. Links have only their name. */
   async bind(method: Method, rules: readonly StoredRule[], bearer: string, datacenter: string, source = ""): Promise<Bindings> {
-    if (bearer.length > bearerCharactersMax) refuse(`The bearer token is longer than ${bearerCharactersMax} characters`);
+    if (bearer.length > bearerCharactersMax) throwRejected(`The bearer token is longer than ${bearerCharactersMax} characters`);
     const opened = this.#open(method);
     const facts = await this.#unauthenticatedTime.spend(source, verifyingCost, (charge) => this.#verify(opened, bearer, charge));
     const own = rules.filter(({ authMethod }) => authMethod.toLowerCase() === method.id.toLowerCase());
-    return inTurns(this.#ports.clock, bindAll(own, opened.validator, facts, datacenter));
+    return inTurns(this.#ports.clock, applyBindingRules(own, opened.validator, facts, datacenter));
   }
 
-  async #verify(opened: Opened, bearer: string, charge: Charge): Promise<Facts> {
+  async #verify(opened: Opened, bearer: string, charge: Charge): Promise<IdentityAttributes> {
     if (opened.pending >= pendingPerMethodMax) {
       throw new AgentError("rate-limited", { message: "Too many logins wait for this auth method. Try again shortly" });
     }
@@ -84,7 +84,7 @@ export class Logins {
   #validatorOf({ type, config }: Method): Validator {
     if (type === "jwt") return jwtValidator(this.#ports, config);
     if (type === "kubernetes") return kubernetesValidator(this.#ports, config);
-    return refuse("Type should be one of: [jwt kubernetes]");
+    return throwRejected("Type should be one of: [jwt kubernetes]");
   }
 }
 

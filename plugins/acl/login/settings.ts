@@ -1,9 +1,9 @@
 /** Reads the Config of an auth method. As in Consul, the case of its keys does not matter. */
 import { isObject, type Json, type JsonObject, type Millis, parseDuration, type StringMap } from "../../../core/plugin/mod.ts";
-import { refuse } from "./validator.ts";
+import { throwRejected } from "./validator.ts";
 
 /** A missing value is empty or 0. Throws `rejected` for an unknown key or a wrong type. */
-export class Settings<Key extends string> {
+export class AuthMethodConfig<Key extends string> {
   readonly #values: ReadonlyMap<string, Json>;
 
   constructor(config: JsonObject, keys: readonly Key[]) {
@@ -33,7 +33,7 @@ export class Settings<Key extends string> {
     const value = this.#get(key) ?? 0;
     if (typeof value === "number") return value / 1e6;
     const parsed = parseDuration(textOf(key, value));
-    return parsed.kind === "duration" ? parsed.millis : undecodable(`error decoding '${key}': ${parsed.problem}`);
+    return parsed.kind === "duration" ? parsed.millis : undecodable(`error decoding '${key}': ${parsed.error}`);
   }
 
   #get(key: Key): Json | undefined {
@@ -45,6 +45,6 @@ function textOf(key: string, value: Json): string {
   return typeof value === "string" ? value : undecodable(`'${key}' expected type 'string'`);
 }
 
-function undecodable(problem: string): never {
-  return refuse(`error decoding config: 1 error(s) decoding:\n\n* ${problem}`);
+function undecodable(reason: string): never {
+  return throwRejected(`error decoding config: 1 error(s) decoding:\n\n* ${reason}`);
 }

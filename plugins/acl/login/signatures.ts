@@ -12,11 +12,7 @@ export const algorithms = ["RS256", "ES256", "ES384", "ES512", "EdDSA", "RS384",
 export type PublicKey = string | JsonObject;
 
 /** The payload of a JWT; undefined unless one of the keys has signed it. */
-export async function verifiedPayload(
-  jwt: string,
-  keys: readonly PublicKey[],
-  allowed: readonly string[],
-): Promise<Bytes | undefined> {
+export async function verifyJwt(jwt: string, keys: readonly PublicKey[], allowed: readonly string[]): Promise<Bytes | undefined> {
   for (const key of keys) {
     const find = typeof key === "string" ? ({ alg }: { alg: string }) => importPem(key, alg) : createLocalJWKSet({ keys: [key] });
     const verified = await compactVerify(jwt, find, { algorithms: [...allowed] }).catch(() => undefined);

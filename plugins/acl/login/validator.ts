@@ -5,28 +5,28 @@ import { AgentError, type Runtime } from "../../../core/plugin/mod.ts";
 export type LoginPorts = Pick<Runtime, "clock" | "httpClient">;
 
 /** The verified facts about a bearer, by group and name, as in `serviceaccount.namespace`. */
-export type Facts = Readonly<Record<string, Readonly<Record<string, string | readonly string[]>>>>;
+export type IdentityAttributes = Readonly<Record<string, Readonly<Record<string, string | readonly string[]>>>>;
 
 export interface Validator {
   /** The fields that selectors may use. */
-  readonly fields: RecordShape<Facts>;
+  readonly fields: RecordShape<IdentityAttributes>;
   /** The names that a bind name may use, such as "value.team". */
   readonly variables: readonly string[];
   /** Rejects if the keys or certificates of the Config cannot be used. */
   check(): Promise<void>;
-  verify(bearer: string, charge: Pick<Charge, "measure">): Promise<Facts>;
+  verify(bearer: string, charge: Pick<Charge, "measure">): Promise<IdentityAttributes>;
 }
 
-export function refuse(message: string): never {
+export function throwRejected(message: string): never {
   throw new AgentError("rejected", { message });
 }
 
 /** Puts `context` before the text of an `AgentError` of the work. */
-export async function prefixed<Value>(context: string, work: () => Promise<Value>): Promise<Value> {
+export async function withErrorPrefix<Value>(context: string, work: () => Promise<Value>): Promise<Value> {
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
-    return refuse(`${context}: ${error.message}`);
+    return throwRejected(`${context}: ${error.message}`);
   }
 }

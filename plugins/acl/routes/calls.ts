@@ -1,5 +1,5 @@
 /** The way of a request to the administration of ACLs, and of its result back. */
-import { type Blocking, type LogIndex, type Rpc, waitOf } from "../../../core/agent/internal.ts";
+import { type BlockingOptions, type LogIndex, type Rpc, effectiveWait } from "../../../core/agent/internal.ts";
 import type { Json } from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,
@@ -18,8 +18,12 @@ export interface RouteContext extends ApiContext {
   readonly rpc: Pick<Rpc, "call">;
 }
 
-export function perform<Request extends AclRequest>({ agent, admin }: RouteContext, request: HttpRequest, asked: Request) {
-  return admin.perform(asked, parseWriteOptions(request, agent));
+export function performAclRequest<Request extends AclRequest>(
+  { agent, admin }: RouteContext,
+  request: HttpRequest,
+  aclRequest: Request,
+) {
+  return admin.perform(aclRequest, parseWriteOptions(request, agent));
 }
 
 export function reply({ agent }: ApiContext, request: HttpRequest, body: Json, headers: readonly string[] = []): HttpReply {
@@ -27,10 +31,10 @@ export function reply({ agent }: ApiContext, request: HttpRequest, body: Json, h
 }
 
 /** The field `blocking` of a request that may wait. */
-export function waitingOf({ agent }: ApiContext, blocking: Blocking | undefined) {
-  return blocking && { blocking: { minIndex: blocking.minIndex, wait: waitOf(agent.config, blocking.wait) } };
+export function blockingFieldOf({ agent }: ApiContext, blocking: BlockingOptions | undefined) {
+  return blocking && { blocking: { minIndex: blocking.minIndex, wait: effectiveWait(agent.config, blocking.wait) } };
 }
 
-export function headersAt(index: LogIndex): readonly string[] {
+export function headersAtIndex(index: LogIndex): readonly string[] {
   return metaHeaders({ index, knownLeader: true, lastContact: 0 });
 }

@@ -17,20 +17,20 @@ import {
   custom,
   decodeAs,
   type Decoded,
-  fields,
-  flag,
+  asStruct,
+  asBoolean,
   type GoFields,
   type GoType,
   HttpError,
   jsonValue,
-  list,
+  asStructList,
   map,
-  number,
+  asNumber,
   slice,
   string,
   struct,
-  textOf,
-  textsOf,
+  asString,
+  asStrings,
   timeJson,
   uint64,
   zeroTime,
@@ -45,7 +45,7 @@ export function recordJson<Table extends AclTable>(table: Table, record: AclReco
 }
 
 /** A record in a list, without the rules of a policy and the configuration of an auth method. */
-export function listedJson(table: AclTable, record: AclRecords[AclTable]): JsonObject {
+export function listItemJson(table: AclTable, record: AclRecords[AclTable]): JsonObject {
   const { Rules, Config: _config, ...listed } = recordJson(table, record);
   if (!("rules" in record)) return Rules === undefined ? listed : { ...listed, Legacy: true };
   return { ID: record.id, Name: record.name, Description: record.description, Datacenters: null, ...listed };
@@ -74,15 +74,15 @@ export function decodeBody(body: Bytes, type: GoType, failure: string): StructRe
 }
 
 function jsonReader(value: Decoded): StructReader {
-  const given = fields(value) ?? {};
+  const given = asStruct(value) ?? {};
   return {
-    text: (name) => textOf(given[name]),
-    texts: (name) => textsOf(given[name]),
-    flag: (name) => flag(given[name]),
+    text: (name) => asString(given[name]),
+    texts: (name) => asStrings(given[name]),
+    flag: (name) => asBoolean(given[name]),
     struct: (name) => jsonReader(given[name]),
-    structs: (name) => list(given[name]).map(jsonReader),
+    structs: (name) => asStructList(given[name]).map(jsonReader),
     time: (name) => given[name] as EpochMillis | undefined,
-    duration: (name) => number(given[name]),
+    duration: (name) => asNumber(given[name]),
     // Clients send back the hash that they read. The server computes its own.
     hash: () => "",
     json: (name) => (given[name] ?? {}) as JsonObject,
@@ -102,15 +102,20 @@ const duration = custom(any, (value) => {
   if (value === null || value === "") return 0;
   if (typeof value === "number" && Math.abs(value) < 2 ** 63) return value / 1e6;
   const parsed = parseDuration(typeof value === "string" ? value : JSON.stringify(value));
-  if (parsed.kind === "invalid") throw new JsonError(parsed.problem);
+  if (parsed.kind === "invalid") throw new JsonError(parsed.error);
   return parsed.millis;
 });
 
-const enterprise = { neutral: "default", refusal: "this is a feature of Consul Enterprise" };
-const laterFields = { Namespace: enterprise, Partition: enterprise, AuthMethodNamespace: enterprise, NamespaceRules: enterprise };
+const enterprise = { neutral: "default", rejectReason: "this is a feature of Consul Enterprise" };
+const unsupportedFields = {
+  Namespace: enterprise,
+  Partition: enterprise,
+  AuthMethodNamespace: enterprise,
+  NamespaceRules: enterprise,
+};
 
 function record(name: string, own: GoFields): GoType {
-  return struct(`structs.${name}`, { ...own, Description: string, CreateIndex: uint64, ModifyIndex: uint64 }, laterFields);
+  return struct(`structs.${name}`, { ...own, Description: string, CreateIndex: uint64, ModifyIndex: uint64 }, unsupportedFields);
 }
 
 const links = (name: string): GoType => slice(struct(`structs.${name}`, { ID: string, Name: string }));
@@ -165,6 +170,6 @@ export const recordBodies: Readonly<Record<AclTable, GoType>> = {
 export const loginBody = struct(
   "structs.ACLLoginParams",
   { AuthMethod: string, BearerToken: string, Meta: map(string) },
-  laterFields,
+  unsupportedFields,
 );
 export const bootstrapBody = struct("api.BootstrapRequest", { BootstrapSecret: string });

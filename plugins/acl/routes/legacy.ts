@@ -15,9 +15,9 @@ import {
   textReply,
   uint64,
 } from "../../http/internal.ts";
-import { type LegacyDraft, legacyTokens, readLegacy, writeLegacy } from "../legacy.ts";
+import { type LegacyDraft, toLegacyTokens, decodeLegacyDraft, encodeLegacyToken } from "../legacy.ts";
 import type { AclResults } from "../requests.ts";
-import { headersAt, perform, reply, type RouteContext, waitingOf } from "./calls.ts";
+import { headersAtIndex, performAclRequest, reply, type RouteContext, blockingFieldOf } from "./calls.ts";
 import { badRequest, decodeBody } from "./json.ts";
 import { parametersOf } from "./reads.ts";
 
@@ -30,7 +30,7 @@ const body = struct("structs.ACL", {
   ModifyIndex: uint64,
 });
 
-export const handlers = {
+export const legacyRouteHandlers = {
   create: async (context, request) => put(context, request, await draftOf(request)),
 
   async update(context, request) {
@@ -40,7 +40,7 @@ export const handlers = {
   },
 
   async "destroy/"(context, request) {
-    await perform(context, request, { kind: "legacyDelete", secret: secretIn(request) });
+    await performAclRequest(context, request, { kind: "legacyDelete", secret: secretIn(request) });
     return reply(context, request, true);
   },
 
@@ -59,7 +59,7 @@ export const handlers = {
     return listReply(
       context,
       request,
-      await context.admin.perform({ kind: "legacyList", ...waitingOf(context, blocking) }, options),
+      await context.admin.perform({ kind: "legacyList", ...blockingFieldOf(context, blocking) }, options),
     );
   },
 
@@ -68,25 +68,25 @@ export const handlers = {
   async "rules/translate/"(context, request) {
     if (request.rest === "") throw badRequest("Missing token ID");
     const { options } = parametersOf(context, request, "tokens");
-    const { meta, answer } = await context.agent.store.read<"aclToken">({ kind: "aclToken", id: request.rest }, options);
-    if (answer === undefined) throw unknownToken();
-    if (!answer.legacy?.rules) throw new HttpError(500, "The specified token does not have any rules set");
-    return withIndex(await translated(context, answer.legacy.rules), meta.index);
+    const { meta, result } = await context.agent.store.read<"aclToken">({ kind: "aclToken", id: request.rest }, options);
+    if (result === undefined) throw unknownToken();
+    if (!result.legacy?.rules) throw new HttpError(500, "The specified token does not have any rules set");
+    return withIndex(await translated(context, result.legacy.rules), meta.index);
   },
 } satisfies Record<string, (context: RouteContext, request: HttpRequest) => Promise<HttpReply>>;
 
 async function draftOf(request: HttpRequest): Promise<LegacyDraft> {
   const given = await request.body(jsonBodyBytesMax);
-  const draft = readLegacy(decodeBody(given.length === 0 ? utf8("{}") : given, body, "Request decode failed"));
+  const draft = decodeLegacyDraft(decodeBody(given.length === 0 ? utf8("{}") : given, body, "Request decode failed"));
   return { ...draft, type: draft.type || "client" };
 }
 
 async function put(context: RouteContext, request: HttpRequest, draft: LegacyDraft): Promise<HttpReply> {
-  return reply(context, request, { ID: await perform(context, request, { kind: "legacyPut", ...draft }) });
+  return reply(context, request, { ID: await performAclRequest(context, request, { kind: "legacyPut", ...draft }) });
 }
 
-function withIndex(answer: HttpReply, index: LogIndex): HttpReply {
-  return { ...answer, headers: [...answer.headers, ...headersAt(index)] };
+function withIndex(response: HttpReply, index: LogIndex): HttpReply {
+  return { ...response, headers: [...response.headers, ...headersAtIndex(index)] };
 }
 
 function secretIn({ rest }: HttpRequest): string {
@@ -97,18 +97,18 @@ function secretIn({ rest }: HttpRequest): string {
 /** Needs no permission, because the path has the token's secret. */
 async function named(context: RouteContext, request: HttpRequest): Promise<AclResults["legacyList"]> {
   const { options, blocking } = readParameters(request, context.agent);
-  const asked = { kind: "self", ...waitingOf(context, blocking) } as const;
-  const { token, index } = await context.admin.perform(asked, { ...options, token: secretIn(request) });
-  return { tokens: legacyTokens([token]), index };
+  const aclRequest = { kind: "self", ...blockingFieldOf(context, blocking) } as const;
+  const { token, index } = await context.admin.perform(aclRequest, { ...options, token: secretIn(request) });
+  return { tokens: toLegacyTokens([token]), index };
 }
 
 async function listReply({ agent, clock }: RouteContext, request: HttpRequest, { tokens, index }: AclResults["legacyList"]) {
   const items: string[] = [];
   await inTurns(
     clock,
-    visitAll(tokens, (token) => items.push(jsonInOrder(writeLegacy(token)))),
+    visitAll(tokens, (token) => items.push(jsonInOrder(encodeLegacyToken(token)))),
   );
-  return jsonReply(`[${items.join()}]`, isPretty(request, agent), 200, headersAt(index));
+  return jsonReply(`[${items.join()}]`, isPretty(request, agent), 200, headersAtIndex(index));
 }
 
 async function translated({ clock }: RouteContext, rules: string): Promise<HttpReply> {

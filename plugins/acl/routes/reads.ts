@@ -5,11 +5,11 @@ import {
   aclRecordQuery,
   type AclRecords,
   type AclTable,
-  keepsTokens,
+  storesTokens,
   type QueryOf,
   readKey,
   type TokenRecord,
-  withOneFilter,
+  requireSingleFilter,
 } from "../../../core/agent/internal.ts";
 import {
   type ApiContext,
@@ -20,18 +20,18 @@ import {
   jsonInOrder,
   jsonReply,
   metaHeaders,
-  notBlocking,
+  nonBlockingOptions,
   type ReadParameters,
   readParameters,
   rendered,
   serveShared,
   textReply,
 } from "../../http/internal.ts";
-import { expansionCall, expansionOf } from "../expansion.ts";
+import { expansionCall, expandToken } from "../expansion.ts";
 import type { RouteContext } from "./calls.ts";
-import { listedJson, recordJson } from "./json.ts";
+import { listItemJson, recordJson } from "./json.ts";
 
-const shared = { showConsistency: false, errorsCarryIndex: true } as const;
+const commonOptions = { showConsistency: false, errorsCarryIndex: true } as const;
 
 /** Clients look for the status or for the last three words. Consul 1.21 has 403 for a token. */
 function missing(noun: string): HttpReply {
@@ -47,7 +47,7 @@ export function readRecord(
 ): Promise<HttpReply> {
   const { status, body, headers } = missing(noun);
   return serveShared<AclRecordKind>(context, request, {
-    ...shared,
+    ...commonOptions,
     parameters: parametersOf(context, request, table),
     query,
     render: (record, meta, pretty) =>
@@ -68,24 +68,24 @@ export function readList(context: ApiContext, request: HttpRequest, table: AclTa
     bindingRules: { kind: "aclBindingRules", authMethod },
   };
   const query = queries[table];
-  const write = (record: AclRecords[AclTable]): string => jsonInOrder(listedJson(table, record));
+  const write = (record: AclRecords[AclTable]): string => jsonInOrder(listItemJson(table, record));
   return serveShared<AclListKind>(context, request, {
-    ...shared,
+    ...commonOptions,
     parameters: parametersOf(context, request, table),
-    query: query.kind === "aclTokens" ? withOneFilter(query) : query,
+    query: query.kind === "aclTokens" ? requireSingleFilter(query) : query,
     list: { write },
   });
 }
 
 /** Answers `?expanded`. The token is read first, because only that read can block. */
-export async function readExpanded(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
+export async function readExpandedToken(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
   const { store, config, tokens } = context.agent;
   const { options, blocking } = parametersOf(context, request, "tokens");
   const query = { kind: "aclToken", id: request.rest } as const;
-  const { cancel: _, ...asked } = options;
+  const { cancel: _, ...readOptions } = options;
   const { meta, rendered: found } = await store.readShared<"aclToken", { readonly token: TokenRecord | undefined }>(
-    { key: readKey(query, asked, ["http", "expanded"]), query, options: asked, render: (token) => ({ token }) },
-    blocking ?? notBlocking(request),
+    { key: readKey(query, readOptions, ["http", "expanded"]), query, options: readOptions, render: (token) => ({ token }) },
+    blocking ?? nonBlockingOptions(request),
   );
   const { token } = found;
   if (token === undefined) {
@@ -94,7 +94,7 @@ export async function readExpanded(context: RouteContext, request: HttpRequest):
   }
   const { policies, roles, defaultPolicy, downPolicy, resolvedBy } =
     (await context.rpc.call(expansionCall(token.id), { ...options, token: tokens.toSend(options.token) })) ??
-    (await expansionOf(token, { store, config }, options));
+    (await expandToken(token, { store, config }, options));
   const expanded = {
     ExpandedPolicies: policies.map((policy) => recordJson("policies", policy)),
     ExpandedRoles: roles.length === 0 ? null : roles.map((role) => recordJson("roles", role)),
@@ -112,6 +112,6 @@ export async function readExpanded(context: RouteContext, request: HttpRequest):
 export function parametersOf({ agent }: ApiContext, request: HttpRequest, table: AclTable): ReadParameters {
   const { config } = agent;
   const parameters = readParameters(request, agent);
-  if (table !== "tokens" || !config.server || keepsTokens(config) || parameters.options.datacenter) return parameters;
+  if (table !== "tokens" || !config.server || storesTokens(config) || parameters.options.datacenter) return parameters;
   return { ...parameters, options: { ...parameters.options, datacenter: config.acl.primaryDatacenter } };
 }

@@ -13,11 +13,11 @@ import {
   textReply,
   timeJson,
 } from "../../http/internal.ts";
-import { writeReplication } from "../requests.ts";
-import { headersAt, perform, reply, type RouteContext, waitingOf } from "./calls.ts";
+import { encodeReplicationStatus } from "../requests.ts";
+import { headersAtIndex, performAclRequest, reply, type RouteContext, blockingFieldOf } from "./calls.ts";
 import { aclExplainRoutes } from "./explain.ts";
 import { badRequest, bootstrapBody, decodeBody, loginBody, recordBodies, recordJson } from "./json.ts";
-import { readExpanded, readList, readRecord } from "./reads.ts";
+import { readExpandedToken, readList, readRecord } from "./reads.ts";
 import { aclTemplateRoutes } from "./templates.ts";
 
 /** A table with its paths, and with the words that Consul's errors have for it. */
@@ -100,14 +100,18 @@ function recordRoutes(context: RouteContext): readonly Route[] {
     route("bootstrap", ["PUT"], "open", (request) => bootstrap(context, request), bootstrapBody),
     route("login", ["POST"], "open", (request) => login(context, request), loginBody),
     route("logout", ["POST"], "inside", async (request) => {
-      await perform(context, request, { kind: "logout" });
+      await performAclRequest(context, request, { kind: "logout" });
       return reply(context, request, true);
     }),
     route("replication", ["GET"], "open", async (request) =>
-      reply(context, request, writeReplication(await perform(context, request, { kind: "replication" }), timeJson)),
+      reply(
+        context,
+        request,
+        encodeReplicationStatus(await performAclRequest(context, request, { kind: "replication" }), timeJson),
+      ),
     ),
     ...legacyRoutes.map(([path, method, needs]) =>
-      route(path, [method], needs, async (request) => (await import("./legacy.ts")).handlers[path](context, request)),
+      route(path, [method], needs, async (request) => (await import("./legacy.ts")).legacyRouteHandlers[path](context, request)),
     ),
   ];
 }
@@ -121,11 +125,11 @@ async function onRecord(context: RouteContext, request: HttpRequest, collection:
     return table === "tokens" && id.endsWith(cloneSuffix) ? clone(context, request) : put(context, request, collection);
   if (id === "") throw badRequest(`Missing ${noun} ${table === "authMethods" ? "name" : "ID"}`);
   if (method === "DELETE") {
-    await perform(context, request, { kind: "delete", table, id });
+    await performAclRequest(context, request, { kind: "delete", table, id });
     return reply(context, request, true);
   }
   const isExpanded = table === "tokens" && request.query.has("expanded") && request.query.get("expanded") !== "false";
-  return isExpanded ? readExpanded(context, request) : readRecord(context, request, collection);
+  return isExpanded ? readExpandedToken(context, request) : readRecord(context, request, collection);
 }
 
 async function put(context: RouteContext, request: HttpRequest, collection: Collection): Promise<HttpReply> {
@@ -137,27 +141,31 @@ async function put(context: RouteContext, request: HttpRequest, collection: Coll
     throw badRequest(`Cannot specify the ID when creating a new ${noun}`);
   if (!isNew && id !== request.rest) throw badRequest(`${struct} ${collection.id} in URL and payload do not match`);
   const draft = { ...given, isNew, record: { ...given.record, id } } as AclDraft;
-  return reply(context, request, recordJson(table, await perform(context, request, { kind: "put", ...draft })));
+  return reply(context, request, recordJson(table, await performAclRequest(context, request, { kind: "put", ...draft })));
 }
 
 async function clone(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
   const { description } = (await draftOf(request, tokens)).record;
-  const token = await perform(context, request, { kind: "clone", id: request.rest.slice(0, -cloneSuffix.length), description });
+  const token = await performAclRequest(context, request, {
+    kind: "clone",
+    id: request.rest.slice(0, -cloneSuffix.length),
+    description,
+  });
   return reply(context, request, recordJson("tokens", token));
 }
 
 async function self(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
   const { options, blocking } = readParameters(request, context.agent);
-  const waiting = waitingOf(context, blocking);
+  const waiting = blockingFieldOf(context, blocking);
   const { token, index } = await context.admin.perform({ kind: "self", ...waiting }, options);
   if (token === undefined) throw unknownToken();
-  return reply(context, request, recordJson("tokens", token), headersAt(index));
+  return reply(context, request, recordJson("tokens", token), headersAtIndex(index));
 }
 
 async function bootstrap(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
   const body = await request.body(jsonBodyBytesMax);
   const secret = body.length === 0 ? "" : decodeBody(body, bootstrapBody, "Request decoding failed").text("BootstrapSecret");
-  const token = await perform(context, request, { kind: "bootstrap", secret }).catch((error: unknown) => {
+  const token = await performAclRequest(context, request, { kind: "bootstrap", secret }).catch((error: unknown) => {
     // In Consul, the agent adds these words, and not the server.
     const isUsedUp = error instanceof AgentError && error.code === "permission-denied";
     throw isUsedUp ? new HttpError(403, `Permission denied: ${error.message}`) : error;
@@ -171,7 +179,7 @@ async function login(context: RouteContext, request: HttpRequest): Promise<HttpR
   return reply(
     context,
     request,
-    recordJson("tokens", await perform(context, request, { kind: "login", ...given, source: request.from.host })),
+    recordJson("tokens", await performAclRequest(context, request, { kind: "login", ...given, source: request.from.host })),
   );
 }
 

@@ -11,20 +11,20 @@ import {
   type Route,
   string,
   struct,
-  textOf,
+  asString,
 } from "../../http/internal.ts";
 import { rulesText } from "../explain.ts";
-import { templateFault } from "../admin/sources.ts";
+import { validateTemplatedPolicy } from "../admin/sources.ts";
 
 const variables = struct("structs.ACLTemplatedPolicyVariables", { Name: string });
 const nameSchema = { type: "object", properties: { name: { type: "string", minLength: 1 } }, required: ["name"] };
 
 export function aclTemplateRoutes(context: ApiContext): readonly Route[] {
-  const route = (method: Method, path: string, answer: (request: HttpRequest) => object): Route => ({
+  const route = (method: Method, path: string, respond: (request: HttpRequest) => object): Route => ({
     path,
     methods: [method],
     needs: { resource: "acl", action: "read" },
-    handle: async (request) => jsonReply(JSON.stringify(await answer(request)), isPretty(request, context.agent)),
+    handle: async (request) => jsonReply(JSON.stringify(await respond(request)), isPretty(request, context.agent)),
   });
   return [
     route("GET", "/v1/acl/templated-policies", () =>
@@ -45,9 +45,9 @@ function described(name: string): object {
 async function preview(request: HttpRequest): Promise<object> {
   const template = request.rest;
   const { takesName, rules } = templateOf(template);
-  const name = takesName ? textOf((await readBody(request, variables, { unknownFields: "refuse" }))["Name"]) : "";
-  const fault = templateFault({ template, name });
-  if (fault !== undefined) throw new HttpError(400, fault);
+  const name = takesName ? asString((await readBody(request, variables, { unknownFields: "refuse" }))["Name"]) : "";
+  const error = validateTemplatedPolicy({ template, name });
+  if (error !== undefined) throw new HttpError(400, error);
   const Description = `synthetic policy generated from templated policy: ${template}`;
   return {
     ID: "",

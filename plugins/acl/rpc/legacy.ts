@@ -1,49 +1,49 @@
 /** The methods of ACL behind the API from before Consul 1.4. */
 import {
   type Call,
-  decodeIndexed,
+  decodeRaftIndex,
   decodeQueryOptions,
   encodeList,
   Fields,
   type NamedHandler,
   readCall,
-  refusing,
+  rejectingHandler,
   rejected,
-  structs,
+  structsField,
   type Value,
   writeCall,
 } from "../../../core/agent/internal.ts";
 import { type Clock, inTurns } from "../../../core/plugin/mod.ts";
-import { legacyTokens, readLegacy, writeLegacy } from "../legacy.ts";
+import { toLegacyTokens, decodeLegacyDraft, encodeLegacyToken } from "../legacy.ts";
 import type { AclAdminApi, AclResults, LegacyRequest } from "../requests.ts";
-import { metaAt } from "./reads.ts";
+import { queryMetaAt } from "./reads.ts";
 
 export function legacyCall(request: LegacyRequest): Call<unknown> {
   if (request.kind === "legacyList") return { ...readCall("ACL.List", {}, decodeList), blocking: request.blocking };
   if (request.kind === "legacyDelete")
     return writeCall("ACL.Apply", { Op: "delete", ACL: { ID: request.secret } }, () => undefined);
-  return writeCall("ACL.Apply", { Op: "set", ACL: writeLegacy(request) }, (reply) =>
+  return writeCall("ACL.Apply", { Op: "set", ACL: encodeLegacyToken(request) }, (reply) =>
     new Fields(new Map([["ID", reply]])).text("ID"),
   );
 }
 
 function decodeList(reply: Value): AclResults["legacyList"] {
   const fields = new Fields(reply);
-  const tokens = structs(fields, "ACLs").map((token) => ({ ...readLegacy(token), ...decodeIndexed(token) }));
+  const tokens = structsField(fields, "ACLs").map((token) => ({ ...decodeLegacyDraft(token), ...decodeRaftIndex(token) }));
   return { tokens, index: fields.unsigned("Index") };
 }
 
 export function legacyHandlers(admin: AclAdminApi, clock: Clock): readonly NamedHandler[] {
   const listed = async ({ tokens, index }: AclResults["legacyList"]) => ({
-    ...metaAt(index),
-    ACLs: (await inTurns(clock, encodeList(tokens, { encodeItem: writeLegacy }))).list,
+    ...queryMetaAt(index),
+    ACLs: (await inTurns(clock, encodeList(tokens, { encodeItem: encodeLegacyToken }))).list,
   });
-  const tooOld = refusing("Agents from before Consul 1.4 cannot use these servers' ACLs: upgrade them first");
+  const tooOld = rejectingHandler("Agents from before Consul 1.4 cannot use these servers' ACLs: upgrade them first");
   return [
     [
       "ACL.Apply",
       async (args, { cancel }) => {
-        const [draft, options] = [readLegacy(args.fields("ACL")), { token: args.text("Token"), cancel }];
+        const [draft, options] = [decodeLegacyDraft(args.fields("ACL")), { token: args.text("Token"), cancel }];
         if (args.text("Op") === "set") return admin.perform({ kind: "legacyPut", ...draft }, options);
         if (args.text("Op") !== "delete") throw rejected("Invalid ACL Operation");
         await admin.perform({ kind: "legacyDelete", secret: draft.secret }, options);
@@ -56,7 +56,7 @@ export function legacyHandlers(admin: AclAdminApi, clock: Clock): readonly Named
         const { consistency, minIndex, wait } = decodeQueryOptions(args);
         const options = { token: args.text("ACL"), consistency, cancel };
         const { token, index } = await admin.perform({ kind: "self", blocking: { minIndex, wait } }, options);
-        return listed({ tokens: legacyTokens([token]), index });
+        return listed({ tokens: toLegacyTokens([token]), index });
       },
     ],
     [

@@ -5,14 +5,14 @@ import {
   type AclRecords,
   type BatchTable,
   decodeQueryOptions,
-  denial,
+  permissionDeniedError,
   encodeAclRecord,
   encodeList,
   encodeQueryMeta,
   Fields,
   type HandlerContext,
   hiddenSecret,
-  keepsTokens,
+  storesTokens,
   type LogIndex,
   type NamedHandler,
   readHandler,
@@ -25,7 +25,7 @@ import {
   wireNames,
 } from "../../../core/agent/internal.ts";
 import { type Clock, inTurns, utf8 } from "../../../core/plugin/mod.ts";
-import { encodeExpansion, expansionOf } from "../expansion.ts";
+import { encodeExpansion, expandToken } from "../expansion.ts";
 import type { AclAdminApi, GrantsSource } from "../requests.ts";
 
 export function aclReadHandlers(
@@ -58,12 +58,12 @@ function tokenHandler(served: HandlerContext): RpcHandler {
     if (args.flag("AllowMissing")) return reply;
     const { consistency, token } = decodeQueryOptions(args);
     const options = { consistency, token, datacenter: requestDatacenter(args), cancel: call.cancel };
-    const { answer } = await served.store.read<"aclToken">({ kind: "aclToken", id: args.text("TokenID") }, options);
-    if (answer === undefined) throw rejected("token does not exist: ACL not found");
+    const { result } = await served.store.read<"aclToken">({ kind: "aclToken", id: args.text("TokenID") }, options);
+    if (result === undefined) throw rejected("token does not exist: ACL not found");
     const config = served.config();
     const whole = { ...reply, SourceDatacenter: options.datacenter || config.datacenter };
     if (!args.flag("Expanded")) return whole;
-    return { ...whole, ...encodeExpansion(await expansionOf(answer, { store: served.store, config }, options)) };
+    return { ...whole, ...encodeExpansion(await expandToken(result, { store: served.store, config }, options)) };
   };
 }
 
@@ -76,14 +76,14 @@ function batchHandler(
   return async (args, { cancel }) => {
     const { consistency, token } = decodeQueryOptions(args);
     const ids = args.texts(names.ids);
-    const { meta, answer } = await store.read<AclListKind>(kind === "aclTokens" ? { kind, ids } : { kind }, {
+    const { meta, result } = await store.read<AclListKind>(kind === "aclTokens" ? { kind, ids } : { kind }, {
       consistency,
       token,
       cancel,
       datacenter: requestDatacenter(args),
     });
     const wanted = new Set(ids);
-    const found = (answer as readonly AclRecords[BatchTable][]).filter(({ id }) => wanted.has(id));
+    const found = (result as readonly AclRecords[BatchTable][]).filter(({ id }) => wanted.has(id));
     const { list } = await inTurns(clock, encodeList(found, { encodeItem: (record) => encodeAclRecord(table, record) }));
     // Without this flag, Consul's secondary datacenters would store the placeholder as a secret.
     const isRedacted = found.some((record) => "secret" in record && record.secret === hiddenSecret);
@@ -95,7 +95,7 @@ function batchHandler(
 function whereTokensAre({ config }: HandlerContext, handler: RpcHandler): RpcHandler {
   return (args, call) =>
     handler(
-      keepsTokens(config()) ? args : new Fields(new Map(args.map).set("Datacenter", utf8(config().acl.primaryDatacenter))),
+      storesTokens(config()) ? args : new Fields(new Map(args.map).set("Datacenter", utf8(config().acl.primaryDatacenter))),
       call,
     );
 }
@@ -106,7 +106,7 @@ function ownTokenHandler(admin: AclAdminApi, datacenter: string): RpcHandler {
     const options = { token: args.text("TokenID"), consistency, cancel };
     const { token, index } = await admin.perform({ kind: "self", blocking: { minIndex, wait } }, options);
     return {
-      ...metaAt(index),
+      ...queryMetaAt(index),
       Token: token === undefined ? null : encodeAclRecord("tokens", token),
       SourceDatacenter: datacenter,
     };
@@ -122,12 +122,12 @@ function resolveHandler(source: GrantsSource, table: "policies" | "roles"): RpcH
     const wanted = new Set(args.texts(names.ids));
     const found = grants[table].filter(({ id }) => wanted.has(id));
     // A denial tells the agent that its copy of the token is out of date.
-    if (found.length < wanted.size) throw denial(grants.token.id, { resource: "acl", action: "read" });
-    return { ...metaAt(grants.token.modifyIndex), [names.many]: found.map((record) => encodeAclRecord(table, record)) };
+    if (found.length < wanted.size) throw permissionDeniedError(grants.token.id, { resource: "acl", action: "read" });
+    return { ...queryMetaAt(grants.token.modifyIndex), [names.many]: found.map((record) => encodeAclRecord(table, record)) };
   };
 }
 
 /** An answer about one token has that token's own index, which reveals nothing about others. */
-export function metaAt(index: LogIndex): Struct {
+export function queryMetaAt(index: LogIndex): Struct {
   return encodeQueryMeta({ index, knownLeader: true, lastContact: 0 });
 }

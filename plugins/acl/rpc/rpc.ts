@@ -15,7 +15,7 @@ import {
   type NamedHandler,
   ownTokenCall,
   readCall,
-  refusing,
+  rejectingHandler,
   type RpcMethod,
   timeField,
   type Value,
@@ -25,14 +25,14 @@ import {
 import { type Clock, unreachable } from "../../../core/plugin/mod.ts";
 import {
   type AclAdminApi,
-  type AclReplication,
+  type AclReplicationStatus,
   type AclRequest,
   type AclResults,
   type GrantsSource,
-  writeReplication,
+  encodeReplicationStatus,
 } from "../requests.ts";
 import { legacyCall, legacyHandlers } from "./legacy.ts";
-import { questionCall, questionHandlers } from "./questions.ts";
+import { permissionQueryCall, permissionQueryHandlers } from "./permission-queries.ts";
 import { aclReadHandlers } from "./reads.ts";
 
 /** The call for a request. `secret` is the token with which it will be sent. */
@@ -75,7 +75,7 @@ export function aclCall(request: AclRequest, secret = ""): Call<unknown> {
     case "explain":
     case "suggest":
     case "denials":
-      return questionCall(request);
+      return permissionQueryCall(request);
     default:
       return unreachable(request);
   }
@@ -92,14 +92,14 @@ export function aclMethods(
   const { acl } = served.config();
   const handlers: readonly NamedHandler[] = [
     ...requestHandlers(admin),
-    ...questionHandlers(admin),
+    ...permissionQueryHandlers(admin),
     ...aclReadHandlers(served, admin),
     ...legacyHandlers(admin, served.clock),
   ];
   return handlers.map(([name, handle]) => ({
     name,
     needs: openMethods.includes(name) ? "open" : "inside",
-    handle: acl.isEnabled ? handle : refusing("ACL support disabled"),
+    handle: acl.isEnabled ? handle : rejectingHandler("ACL support disabled"),
   }));
 }
 
@@ -154,12 +154,12 @@ function requestHandlers(admin: AclAdminApi): readonly NamedHandler[] {
     handler(
       "ReplicationStatus",
       () => ({ kind: "replication" }),
-      (status) => writeReplication(status, encodeTime),
+      (status) => encodeReplicationStatus(status, encodeTime),
     ),
   ];
 }
 
-function decodeReplication(fields: Fields): AclReplication | undefined {
+function decodeReplication(fields: Fields): AclReplicationStatus | undefined {
   if (!fields.flag("Enabled")) return undefined;
   return {
     isRunning: fields.flag("Running"),

@@ -1,10 +1,10 @@
 /** Calls of AWS's services, with Signature Version 4. */
 import { AwsV4Signer } from "aws4fetch";
 import type { Json, StringMap } from "../../../core/plugin/mod.ts";
-import { badAnswer, type Caller, fetchBytes, type ProviderRequest, workFor } from "../request.ts";
-import { encodeForm, type Form, formHeaders, misconfigured, pageBytesMax, throttledBy } from "./cloud.ts";
+import { badResponseError, type FetchContext, fetchBytes, type ProviderRequest, runCancellableSteps } from "../request.ts";
+import { encodeForm, type Form, formHeaders, throwConfigError, pageBytesMax, throttleMatcher } from "./cloud.ts";
 import { fieldAt } from "./fields.ts";
-import { variable } from "./environment.ts";
+import { firstEnv } from "./environment.ts";
 import { parseXml } from "./xml.ts";
 
 export interface AwsCredentials {
@@ -13,7 +13,7 @@ export interface AwsCredentials {
   readonly sessionToken?: string;
 }
 
-export interface AwsCaller extends Caller {
+export interface AwsContext extends FetchContext {
   readonly region: string;
   /** Without them, requests are not signed. */
   readonly credentials?: AwsCredentials;
@@ -22,19 +22,22 @@ export interface AwsCaller extends Caller {
 
 type Service = "ec2" | "ecs" | "sts";
 
-const isThrottled = throttledBy(400, /Throttl|RequestLimitExceeded/);
+const isThrottled = throttleMatcher(400, /Throttl|RequestLimitExceeded/);
 
 /** Calls an action of the Query protocol, and returns the content of `<ACTIONResponse>`. */
-export async function callAction(caller: AwsCaller, service: Service, form: Form & { Action: string }): Promise<Json> {
+export async function callAction(caller: AwsContext, service: Service, form: Form & { Action: string }): Promise<Json> {
   const request = await signedRequest(caller, service, formHeaders, encodeForm(form));
-  const answer = fieldAt(await workFor(caller, parseXml(await fetchBytes(caller, request))), `${form.Action}Response`);
-  if (answer === undefined) throw badAnswer(request, `is not the XML of a ${form.Action}Response`);
-  return answer;
+  const response = fieldAt(
+    await runCancellableSteps(caller, parseXml(await fetchBytes(caller, request))),
+    `${form.Action}Response`,
+  );
+  if (response === undefined) throw badResponseError(request, `is not the XML of a ${form.Action}Response`);
+  return response;
 }
 
 /** A POST to the service's endpoint in the caller's region. */
 export async function signedRequest(
-  caller: AwsCaller,
+  caller: AwsContext,
   service: Service,
   headers: StringMap,
   body: string,
@@ -47,18 +50,18 @@ export async function signedRequest(
   return { ...request, url: signed.url.href, headers: Object.fromEntries(signed.headers) };
 }
 
-function endpointOf(caller: AwsCaller, service: Service): string {
-  const { region, endpoint = variable(caller, `AWS_ENDPOINT_URL_${service.toUpperCase()}`, "AWS_ENDPOINT_URL") } = caller;
+function endpointOf(caller: AwsContext, service: Service): string {
+  const { region, endpoint = firstEnv(caller, `AWS_ENDPOINT_URL_${service.toUpperCase()}`, "AWS_ENDPOINT_URL") } = caller;
   // The region becomes part of the name of the host that gets the credentials.
-  if (!/^[a-z0-9-]{1,63}$/.test(region)) misconfigured(`${JSON.stringify(region)} is no region such as us-east-1`);
+  if (!/^[a-z0-9-]{1,63}$/.test(region)) throwConfigError(`${JSON.stringify(region)} is no region such as us-east-1`);
   if (endpoint !== undefined) return endpoint.includes("://") ? endpoint : `https://${endpoint}`;
   const [ipv4, dualStack] = region.startsWith("cn-")
     ? ["amazonaws.com.cn", "api.amazonwebservices.com.cn"]
     : ["amazonaws.com", "api.aws"];
-  return `https://${service}.${region}.${isSwitchedOn(caller, "AWS_USE_DUALSTACK_ENDPOINT") ? dualStack : ipv4}/`;
+  return `https://${service}.${region}.${isEnvTrue(caller, "AWS_USE_DUALSTACK_ENDPOINT") ? dualStack : ipv4}/`;
 }
 
 /** Whether the environment variable `name` is "true", in any case. */
-export function isSwitchedOn(caller: Caller, name: string): boolean {
-  return variable(caller, name)?.toLowerCase() === "true";
+export function isEnvTrue(caller: FetchContext, name: string): boolean {
+  return firstEnv(caller, name)?.toLowerCase() === "true";
 }

@@ -1,25 +1,25 @@
 /** ~/.aws/config and ~/.aws/credentials. Libraries for INI would split a profile's name at dots. */
-import type { Caller } from "../request.ts";
-import { misconfigured } from "./cloud.ts";
-import { ifPresent, inHome, readText, variable } from "./environment.ts";
+import type { FetchContext } from "../request.ts";
+import { throwConfigError } from "./cloud.ts";
+import { pathIfExists, homePath, readText, firstEnv } from "./environment.ts";
 
 export type Profile = Readonly<Record<string, string | undefined>>;
 
-export function currentProfileName(caller: Caller): string {
-  return variable(caller, "AWS_PROFILE", "AWS_DEFAULT_PROFILE") ?? "default";
+export function currentProfileName(caller: FetchContext): string {
+  return firstEnv(caller, "AWS_PROFILE", "AWS_DEFAULT_PROFILE") ?? "default";
 }
 
 /** The settings from both files. Rejects if a profile other than "default" has none. */
-export async function readProfile(caller: Caller, name: string): Promise<Profile> {
+export async function readProfile(caller: FetchContext, name: string): Promise<Profile> {
   const read = async (override: string, usual: string): Promise<string> => {
-    const path = await ifPresent(caller, variable(caller, override) ?? inHome(caller, usual));
+    const path = await pathIfExists(caller, firstEnv(caller, override) ?? homePath(caller, usual));
     return path === undefined ? "" : readText(caller, path);
   };
   const settings = [
     ...settingsIn(await read("AWS_CONFIG_FILE", ".aws/config"), name),
     ...settingsIn(await read("AWS_SHARED_CREDENTIALS_FILE", ".aws/credentials"), name),
   ];
-  if (settings.length === 0 && name !== "default") misconfigured(`AWS's shared files have no profile ${name}`);
+  if (settings.length === 0 && name !== "default") throwConfigError(`AWS's shared files have no profile ${name}`);
   return Object.fromEntries(settings);
 }
 

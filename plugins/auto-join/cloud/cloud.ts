@@ -10,7 +10,7 @@
  *   kubeconfig.ts        the way to Kubernetes' API server
  */
 import { AgentError, type HttpClientResponse, type Json, type Steps, text } from "../../../core/plugin/mod.ts";
-import { badAnswer, type Caller, fetchJson, type ProviderRequest, workFor } from "../request.ts";
+import { badResponseError, type FetchContext, fetchJson, type ProviderRequest, runCancellableSteps } from "../request.ts";
 import { fieldAt, listAt } from "./fields.ts";
 
 /** Azure lets nobody choose the size of its pages, and they have several megabytes. */
@@ -18,7 +18,7 @@ export const pageBytesMax = 16 * 1024 * 1024;
 const errorBytesMax = 4096;
 const pagesMax = 200;
 /** No further page is read after this many results. */
-export const pickedMax = 10_000;
+export const pagedResultsMax = 10_000;
 
 export interface Page {
   readonly items: readonly Json[];
@@ -27,8 +27,8 @@ export interface Page {
 }
 
 /** Reads all pages, and returns what `pick` finds in their items. Only one page is in memory. */
-export async function pickFromPages(
-  caller: Caller,
+export async function collectFromPages(
+  caller: FetchContext,
   read: (next: string | undefined) => Promise<Page>,
   pick: (item: Json) => readonly (string | undefined)[],
 ): Promise<readonly string[]> {
@@ -42,8 +42,8 @@ export async function pickFromPages(
   let next: string | undefined;
   for (let count = 0; count < pagesMax; count++) {
     const page = await read(next);
-    await workFor(caller, pickFrom(page));
-    if (page.next === undefined || picked.length >= pickedMax) return picked;
+    await runCancellableSteps(caller, pickFrom(page));
+    if (page.next === undefined || picked.length >= pagedResultsMax) return picked;
     if (page.next === next) throw new AgentError("rejected", { message: "the server repeats the same page" });
     next = page.next;
   }
@@ -52,19 +52,19 @@ export async function pickFromPages(
 
 /** Reads a page whose items are in the field `list`. Rejects if there is no such list. */
 export async function fetchPage(
-  caller: Caller,
+  caller: FetchContext,
   request: ProviderRequest,
   list: string,
-  nextIn: (answer: Json) => string | undefined,
+  nextIn: (response: Json) => string | undefined,
 ): Promise<Page> {
-  const answer = await fetchJson(caller, { ...request, bytesMax: pageBytesMax });
-  if (!Array.isArray(fieldAt(answer, list))) throw badAnswer(request, `has no list "${list}"`);
-  return { items: listAt(answer, list), next: nextIn(answer) };
+  const response = await fetchJson(caller, { ...request, bytesMax: pageBytesMax });
+  if (!Array.isArray(fieldAt(response, list))) throw badResponseError(request, `has no list "${list}"`);
+  return { items: listAt(response, list), next: nextIn(response) };
 }
 
 /** For clouds that throttle with the status of other errors, and tell them apart in the body. */
-export function throttledBy(status: number, code: RegExp): (answer: HttpClientResponse) => boolean {
-  return (answer) => answer.status === status && code.test(text(answer.body.subarray(0, errorBytesMax)));
+export function throttleMatcher(status: number, code: RegExp): (response: HttpClientResponse) => boolean {
+  return (response) => response.status === status && code.test(text(response.body.subarray(0, errorBytesMax)));
 }
 
 export type Form = Readonly<Record<string, string | number | undefined>>;
@@ -85,6 +85,6 @@ export function urlOf(base: string, path: readonly string[], query: Form = {}): 
 }
 
 /** Throws `config-invalid`. */
-export function misconfigured(message: string): never {
+export function throwConfigError(message: string): never {
   throw new AgentError("config-invalid", { message });
 }

@@ -1,9 +1,9 @@
 /** The places of this machine where clouds keep credentials. */
 import { emptyBytes, type Json, messageOf, type Millis, type ProcessCommand, text } from "../../../core/plugin/mod.ts";
 import { readCredential } from "../files.ts";
-import { need } from "../needs.ts";
-import type { Caller } from "../request.ts";
-import { misconfigured } from "./cloud.ts";
+import { requireCapability } from "../needs.ts";
+import type { FetchContext } from "../request.ts";
+import { throwConfigError } from "./cloud.ts";
 
 const commandTimeMax: Millis = 20_000;
 const errorBytesMax = 400;
@@ -13,32 +13,32 @@ const outputBytesMax = 64 * 1024;
  * For requests to a metadata service. A proxy would answer with its own machine's credentials, or
  * see ours. Outside a cloud nobody answers, hence the short wait.
  */
-export const toMetadata = { withoutProxy: true, timeout: 5000, bytesMax: 64 * 1024 } as const;
+export const metadataRequestOptions = { withoutProxy: true, timeout: 5000, bytesMax: 64 * 1024 } as const;
 
 /** The first of these environment variables that is not empty. */
-export function variable({ runtime }: Caller, ...names: readonly string[]): string | undefined {
+export function firstEnv({ runtime }: FetchContext, ...names: readonly string[]): string | undefined {
   return names.map((name) => runtime.host?.env[name]).find(Boolean);
 }
 
-export function isWindows({ runtime }: Caller): boolean {
+export function isWindows({ runtime }: FetchContext): boolean {
   return runtime.host?.platform.startsWith("win") === true;
 }
 
 /** Undefined if the user has no home directory. */
-export function inHome(caller: Caller, path: string): string | undefined {
-  const home = variable(caller, "HOME", "USERPROFILE");
+export function homePath(caller: FetchContext, path: string): string | undefined {
+  const home = firstEnv(caller, "HOME", "USERPROFILE");
   return home && `${home}/${path}`;
 }
 
 /** `path`, if a file can be seen there. A service often has a home that it may not enter. */
-export async function ifPresent({ runtime }: Caller, path: string | undefined): Promise<string | undefined> {
+export async function pathIfExists({ runtime }: FetchContext, path: string | undefined): Promise<string | undefined> {
   const found = path === undefined ? undefined : await runtime.host?.stat(path).catch(() => undefined);
   return found?.kind === "file" ? path : undefined;
 }
 
 /** Without the white space at its end. Rejects if the file is missing or too long. */
-export async function readText({ runtime }: Caller, path: string): Promise<string> {
-  if ((await runtime.host?.stat(path)) === undefined) misconfigured(`there is no file ${path}`);
+export async function readText({ runtime }: FetchContext, path: string): Promise<string> {
+  if ((await runtime.host?.stat(path)) === undefined) throwConfigError(`there is no file ${path}`);
   return (await readCredential(runtime, path)).trimEnd();
 }
 
@@ -47,28 +47,28 @@ export function parseSecretJson(json: string, source: string): Json {
   try {
     return JSON.parse(json) as Json;
   } catch {
-    return misconfigured(`${source} is not JSON`);
+    return throwConfigError(`${source} is not JSON`);
   }
 }
 
 /** Runs a program that prints credentials as JSON. Errors call it `name`. */
-export async function askProgram(
-  { runtime, signal }: Caller,
+export async function runCredentialProcess(
+  { runtime, signal }: FetchContext,
   name: string,
   command: Pick<ProcessCommand, "argv" | "env">,
 ): Promise<Json> {
-  const result = await need(runtime, "processes").run(
+  const result = await requireCapability(runtime, "processes").run(
     { ...command, timeout: commandTimeMax, outputBytesMax, errorBytesMax },
     signal,
   );
-  if (result.kind === "failed") misconfigured(`cannot run ${name}: ${messageOf(result.error)}`);
-  if (result.kind === "timeout") misconfigured(`${name} did not end within ${commandTimeMax / 1000} s`);
-  if (result.kind === "signalled") misconfigured(`${name} was ended by ${result.signal}`);
+  if (result.kind === "failed") throwConfigError(`cannot run ${name}: ${messageOf(result.error)}`);
+  if (result.kind === "timeout") throwConfigError(`${name} did not end within ${commandTimeMax / 1000} s`);
+  if (result.kind === "signalled") throwConfigError(`${name} was ended by ${result.signal}`);
   if (result.code === 0) return parseSecretJson(text(result.output), `the output of ${name}`);
-  return misconfigured(`${name} ended with code ${result.code}: ${text(result.errors ?? emptyBytes)}`);
+  return throwConfigError(`${name} ended with code ${result.code}: ${text(result.errors ?? emptyBytes)}`);
 }
 
 /** For `catch` at the last of several sources: puts `advice` before that source's error. */
-export function advise(advice: string): (error: unknown) => never {
-  return (error) => misconfigured(`${advice} (${messageOf(error)})`);
+export function rethrowWithHint(advice: string): (error: unknown) => never {
+  return (error) => throwConfigError(`${advice} (${messageOf(error)})`);
 }

@@ -26,6 +26,6 @@ export function listAt(value: Json | undefined, ...path: readonly string[]): rea
 }
 
 /** The first of `items` that has `wanted` in its field `name`. */
-export function itemWith(items: readonly Json[], name: string, wanted: string | undefined): Json | undefined {
+export function findByField(items: readonly Json[], name: string, wanted: string | undefined): Json | undefined {
   return items.find((item) => textAt(item, name) === wanted);
 }

@@ -2,11 +2,20 @@
 import { SignJWT } from "jose/jwt/sign";
 import { importPKCS8 } from "jose/key/import";
 import type { Json } from "../../../core/plugin/mod.ts";
-import { type Caller, fetchText, type ProviderRequest } from "../request.ts";
-import { type Form, misconfigured } from "./cloud.ts";
+import { type FetchContext, fetchText, type ProviderRequest } from "../request.ts";
+import { type Form, throwConfigError } from "./cloud.ts";
 import { textAt } from "./fields.ts";
-import { fetchToken, redeem } from "./oauth.ts";
-import { advise, ifPresent, inHome, isWindows, parseSecretJson, readText, toMetadata, variable } from "./environment.ts";
+import { fetchToken, exchangeGrant } from "./oauth.ts";
+import {
+  rethrowWithHint,
+  pathIfExists,
+  homePath,
+  isWindows,
+  parseSecretJson,
+  readText,
+  metadataRequestOptions,
+  firstEnv,
+} from "./environment.ts";
 
 const scope = "https://www.googleapis.com/auth/compute.readonly";
 const assertionSeconds = 3600;
@@ -14,28 +23,32 @@ const assertionSeconds = 3600;
 const skewSeconds = 10;
 
 /** An access token from `file`, from the usual files, or from the metadata service. */
-export async function googleToken(caller: Caller, file: string | undefined): Promise<string> {
+export async function googleToken(caller: FetchContext, file: string | undefined): Promise<string> {
   const ofGcloud = "gcloud/application_default_credentials.json";
-  const usual = isWindows(caller) ? `${variable(caller, "APPDATA")}/${ofGcloud}` : inHome(caller, `.config/${ofGcloud}`);
-  const path = file ?? variable(caller, "GOOGLE_APPLICATION_CREDENTIALS") ?? (await ifPresent(caller, usual));
+  const usual = isWindows(caller) ? `${firstEnv(caller, "APPDATA")}/${ofGcloud}` : homePath(caller, `.config/${ofGcloud}`);
+  const path = file ?? firstEnv(caller, "GOOGLE_APPLICATION_CREDENTIALS") ?? (await pathIfExists(caller, usual));
   if (path === undefined)
     return fetchToken(caller, metadata(caller, "instance/service-accounts/default/token")).catch(
-      advise("found no credentials. Set credentials_file, or give this machine a service account"),
+      rethrowWithHint("found no credentials. Set credentials_file, or give this machine a service account"),
     );
   const credentials = parseSecretJson(await readText(caller, path), path);
   const url = textAt(credentials, "token_uri") ?? "https://oauth2.googleapis.com/token";
-  return redeem(caller, url, await grantOf(caller, credentials, { path, url }));
+  return exchangeGrant(caller, url, await grantOf(caller, credentials, { path, url }));
 }
 
 /** The project that this machine runs in. */
-export function ownProject(caller: Caller): Promise<string> {
+export function detectProject(caller: FetchContext): Promise<string> {
   return fetchText(caller, metadata(caller, "project/project-id")).catch(
-    advise("cannot determine the project. Set project_name"),
+    rethrowWithHint("cannot determine the project. Set project_name"),
   );
 }
 
-async function grantOf({ runtime }: Caller, credentials: Json, { path, url }: { path: string; url: string }): Promise<Form> {
-  const field = (name: string): string => textAt(credentials, name) ?? misconfigured(`${path} has no ${name}`);
+async function grantOf(
+  { runtime }: FetchContext,
+  credentials: Json,
+  { path, url }: { path: string; url: string },
+): Promise<Form> {
+  const field = (name: string): string => textAt(credentials, name) ?? throwConfigError(`${path} has no ${name}`);
   const type = field("type");
   if (type === "authorized_user")
     return {
@@ -44,16 +57,20 @@ async function grantOf({ runtime }: Caller, credentials: Json, { path, url }: { 
       client_secret: field("client_secret"),
       refresh_token: field("refresh_token"),
     };
-  if (type !== "service_account") misconfigured(`${path} has the type ${type}. Use service_account or authorized_user`);
-  const key = await importPKCS8(field("private_key"), "RS256").catch(advise(`the private_key in ${path} is no RSA key`));
+  if (type !== "service_account") throwConfigError(`${path} has the type ${type}. Use service_account or authorized_user`);
+  const key = await importPKCS8(field("private_key"), "RS256").catch(rethrowWithHint(`the private_key in ${path} is no RSA key`));
   const iat = Math.floor(runtime.clock.wall() / 1000) - skewSeconds;
   const claims = new SignJWT({ iss: field("client_email"), aud: url, scope, iat, exp: iat + assertionSeconds });
   const assertion = await claims.setProtectedHeader({ alg: "RS256", typ: "JWT" }).sign(key);
   return { grant_type: "urn:ietf:params:oauth:grant-type:jwt-bearer", assertion };
 }
 
-function metadata(caller: Caller, path: string): ProviderRequest {
+function metadata(caller: FetchContext, path: string): ProviderRequest {
   // The name metadata.google.internal may not resolve where DNS goes through this very agent.
-  const host = variable(caller, "GCE_METADATA_HOST") ?? "169.254.169.254";
-  return { ...toMetadata, url: `http://${host}/computeMetadata/v1/${path}`, headers: { "metadata-flavor": "Google" } };
+  const host = firstEnv(caller, "GCE_METADATA_HOST") ?? "169.254.169.254";
+  return {
+    ...metadataRequestOptions,
+    url: `http://${host}/computeMetadata/v1/${path}`,
+    headers: { "metadata-flavor": "Google" },
+  };
 }

@@ -9,11 +9,11 @@ import {
   toBase64,
   utf8,
 } from "../../../core/plugin/mod.ts";
-import type { Caller, ProviderRequest } from "../request.ts";
-import { misconfigured } from "./cloud.ts";
-import { fieldAt, itemWith, listAt, textAt } from "./fields.ts";
-import { bearer } from "./oauth.ts";
-import { askProgram, ifPresent, inHome, isWindows, readText, variable } from "./environment.ts";
+import type { FetchContext, ProviderRequest } from "../request.ts";
+import { throwConfigError } from "./cloud.ts";
+import { fieldAt, findByField, listAt, textAt } from "./fields.ts";
+import { bearerHeaders } from "./oauth.ts";
+import { runCredentialProcess, pathIfExists, homePath, isWindows, readText, firstEnv } from "./environment.ts";
 
 const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount";
 
@@ -30,13 +30,13 @@ interface Identity {
 }
 
 /** A request for the server's root, with credentials. `path` is a kubeconfig that must exist. */
-export async function apiServer(caller: Caller, path: string | undefined): Promise<ProviderRequest> {
+export async function apiServerRequest(caller: FetchContext, path: string | undefined): Promise<ProviderRequest> {
   const files = await Promise.all((path === undefined ? await usualPaths(caller) : [path]).map((one) => readConfig(caller, one)));
   const current = files.map(({ value }) => textAt(value, "current-context")).find(Boolean);
-  if (current === undefined) return path === undefined ? fromPod(caller) : misconfigured(`${path} has no current-context`);
+  if (current === undefined) return path === undefined ? fromPod(caller) : throwConfigError(`${path} has no current-context`);
   const context = sectionOf(files, "context", current).value;
   const cluster = sectionOf(files, "cluster", textAt(context, "cluster") ?? "");
-  const url = textAt(cluster.value, "server") ?? misconfigured(`the cluster in ${cluster.path} has no server`);
+  const url = textAt(cluster.value, "server") ?? throwConfigError(`the cluster in ${cluster.path} has no server`);
   // Like kubectl, sends no credentials without TLS.
   if (/^http:/i.test(url)) return { url };
   const [user, serverName] = [textAt(context, "user"), textAt(cluster.value, "tls-server-name")];
@@ -47,28 +47,31 @@ export async function apiServer(caller: Caller, path: string | undefined): Promi
     skipVerify: fieldAt(cluster.value, "insecure-skip-tls-verify") === true,
     ...(authority && { caPem: [authority] }),
     ...(serverName && { serverName }),
-    ...(certificatePem && { certificatePem, keyPem: keyPem ?? misconfigured(`the user ${user} has a certificate, but no key`) }),
+    ...(certificatePem && {
+      certificatePem,
+      keyPem: keyPem ?? throwConfigError(`the user ${user} has a certificate, but no key`),
+    }),
   };
   return { url, headers, tls };
 }
 
-async function fromPod(caller: Caller): Promise<ProviderRequest> {
+async function fromPod(caller: FetchContext): Promise<ProviderRequest> {
   const host =
-    variable(caller, "KUBERNETES_SERVICE_HOST") ??
-    misconfigured("found no kubeconfig with a current-context, and not running in a pod. Set kubeconfig");
+    firstEnv(caller, "KUBERNETES_SERVICE_HOST") ??
+    throwConfigError("found no kubeconfig with a current-context, and not running in a pod. Set kubeconfig");
   return {
-    url: `https://${formatAddress({ host, port: Number(variable(caller, "KUBERNETES_SERVICE_PORT") ?? 443) })}`,
-    headers: bearer(await readText(caller, `${serviceAccount}/token`)),
+    url: `https://${formatAddress({ host, port: Number(firstEnv(caller, "KUBERNETES_SERVICE_PORT") ?? 443) })}`,
+    headers: bearerHeaders(await readText(caller, `${serviceAccount}/token`)),
     tls: { caPem: [await readText(caller, `${serviceAccount}/ca.crt`)] },
   };
 }
 
-async function usualPaths(caller: Caller): Promise<readonly string[]> {
-  const paths = variable(caller, "KUBECONFIG")?.split(isWindows(caller) ? ";" : ":") ?? [inHome(caller, ".kube/config")];
-  return (await Promise.all(paths.map((path) => ifPresent(caller, path)))).filter((path) => path !== undefined);
+async function usualPaths(caller: FetchContext): Promise<readonly string[]> {
+  const paths = firstEnv(caller, "KUBECONFIG")?.split(isWindows(caller) ? ";" : ":") ?? [homePath(caller, ".kube/config")];
+  return (await Promise.all(paths.map((path) => pathIfExists(caller, path)))).filter((path) => path !== undefined);
 }
 
-async function readConfig(caller: Caller, path: string): Promise<Section> {
+async function readConfig(caller: FetchContext, path: string): Promise<Section> {
   const yaml = await readText(caller, path);
   const { loadAll, YAMLException } = await import("js-yaml");
   try {
@@ -76,41 +79,41 @@ async function readConfig(caller: Caller, path: string): Promise<Section> {
   } catch (error) {
     // The library's message quotes lines, which may hold a token.
     const line = error instanceof YAMLException ? error.mark?.line : undefined;
-    return misconfigured(`${path} is not YAML${line === undefined ? "" : `, at line ${line + 1}`}`);
+    return throwConfigError(`${path} is not YAML${line === undefined ? "" : `, at line ${line + 1}`}`);
   }
 }
 
 /** The first file that has the name wins. */
 function sectionOf(files: readonly Section[], kind: "context" | "cluster" | "user", name: string): Section {
   for (const { path, value } of files) {
-    const found = itemWith(listAt(value, `${kind}s`), "name", name);
+    const found = findByField(listAt(value, `${kind}s`), "name", name);
     if (found !== undefined) return { path, value: fieldAt(found, kind) };
   }
-  return misconfigured(`there is no ${kind} "${name}" in ${files.map(({ path }) => path).join(", ")}`);
+  return throwConfigError(`there is no ${kind} "${name}" in ${files.map(({ path }) => path).join(", ")}`);
 }
 
-async function identityOf(caller: Caller, user: Section, cluster: Section): Promise<Identity> {
+async function identityOf(caller: FetchContext, user: Section, cluster: Section): Promise<Identity> {
   const { path, value } = user;
   for (const field of ["auth-provider", "as"])
-    if (fieldAt(value, field)) misconfigured(`"${field}" in ${path} is not supported. Use a token, a certificate or exec`);
+    if (fieldAt(value, field)) throwConfigError(`"${field}" in ${path} is not supported. Use a token, a certificate or exec`);
   const exec = fieldAt(value, "exec");
   if (isObject(exec)) return identityFromProgram(caller, { path, value: exec }, cluster);
   const token = (await fileOf(caller, user, "tokenFile")) ?? textAt(value, "token");
   const [name, password = ""] = [textAt(value, "username"), textAt(value, "password")];
   const basic = name === undefined ? {} : { authorization: `Basic ${toBase64(utf8(`${name}:${password}`))}` };
   return {
-    headers: token === undefined ? basic : bearer(token),
+    headers: token === undefined ? basic : bearerHeaders(token),
     certificatePem: await pemOf(caller, user, "client-certificate"),
     keyPem: await pemOf(caller, user, "client-key"),
   };
 }
 
 /** The protocol client.authentication.k8s.io, which EKS, GKE and AKS use. */
-async function identityFromProgram(caller: Caller, exec: Section, cluster: Section): Promise<Identity> {
+async function identityFromProgram(caller: FetchContext, exec: Section, cluster: Section): Promise<Identity> {
   const { path, value } = exec;
-  const command = textAt(value, "command") ?? misconfigured(`exec in ${path} has no command`);
+  const command = textAt(value, "command") ?? throwConfigError(`exec in ${path} has no command`);
   const spec = { interactive: false, cluster: fieldAt(value, "provideClusterInfo") === true ? cluster.value : undefined };
-  const answer = await askProgram(caller, command, {
+  const output = await runCredentialProcess(caller, command, {
     argv: [/[\\/]/.test(command) ? resolvedIn(exec, command) : command, ...listAt(value, "args").map(String)],
     env: {
       ...Object.fromEntries(listAt(value, "env").map((item) => [textAt(item, "name"), textAt(item, "value") ?? ""])),
@@ -118,20 +121,20 @@ async function identityFromProgram(caller: Caller, exec: Section, cluster: Secti
     },
   });
   const [token, certificatePem, keyPem] = ["token", "clientCertificateData", "clientKeyData"].map((name) =>
-    textAt(answer, "status", name),
+    textAt(output, "status", name),
   );
-  if (token === undefined && certificatePem === undefined) misconfigured(`${command} returned no credentials`);
-  return { headers: token === undefined ? {} : bearer(token), certificatePem, keyPem };
+  if (token === undefined && certificatePem === undefined) throwConfigError(`${command} returned no credentials`);
+  return { headers: token === undefined ? {} : bearerHeaders(token), certificatePem, keyPem };
 }
 
-async function pemOf(caller: Caller, section: Section, field: string): Promise<string | undefined> {
+async function pemOf(caller: FetchContext, section: Section, field: string): Promise<string | undefined> {
   const data = textAt(section.value, `${field}-data`);
   if (data === undefined) return fileOf(caller, section, field);
   const decoded = fromBase64(data);
-  return "bytes" in decoded ? text(decoded.bytes) : misconfigured(`${field}-data in ${section.path} is not base64`);
+  return "bytes" in decoded ? text(decoded.bytes) : throwConfigError(`${field}-data in ${section.path} is not base64`);
 }
 
-async function fileOf(caller: Caller, section: Section, field: string): Promise<string | undefined> {
+async function fileOf(caller: FetchContext, section: Section, field: string): Promise<string | undefined> {
   const path = textAt(section.value, field);
   return path && readText(caller, resolvedIn(section, path));
 }

@@ -1,22 +1,22 @@
 /** Access tokens of OAuth 2 (RFC 6749). */
 import type { StringMap } from "../../../core/plugin/mod.ts";
-import { badAnswer, type Caller, fetchJson, type ProviderRequest } from "../request.ts";
+import { badResponseError, type FetchContext, fetchJson, type ProviderRequest } from "../request.ts";
 import { encodeForm, type Form, formHeaders } from "./cloud.ts";
 import { textAt } from "./fields.ts";
 
 /** The headers that present `token`. */
-export function bearer(token: string): StringMap {
+export function bearerHeaders(token: string): StringMap {
   return { authorization: `Bearer ${token}` };
 }
 
 /** Rejects if the answer has no token. */
-export async function fetchToken(caller: Caller, request: ProviderRequest): Promise<string> {
+export async function fetchToken(caller: FetchContext, request: ProviderRequest): Promise<string> {
   const token = textAt(await fetchJson(caller, request), "access_token");
-  if (token === undefined) throw badAnswer(request, "has no access_token");
+  if (token === undefined) throw badResponseError(request, "has no access_token");
   return token;
 }
 
 /** Trades `grant` for a token. */
-export function redeem(caller: Caller, url: string, grant: Form): Promise<string> {
+export function exchangeGrant(caller: FetchContext, url: string, grant: Form): Promise<string> {
   return fetchToken(caller, { url, headers: formHeaders, body: encodeForm(grant) });
 }

@@ -35,11 +35,11 @@ export async function announce(
   const records = recordsOf(instance);
   const answers = new RateLimit(answersAtOnceMax, clock.monotonic());
   const links = await openLinks(runtime, interfaces, ({ id, isResponse, questions }, from, link) => {
-    const asked = questions.find(({ name, type }) => records.some((record) => isAnswer(record, name, typeNames.get(type))));
-    if (isResponse || asked === undefined || !answers.take(clock.monotonic(), answersPerSecondMax, answersAtOnceMax)) return;
+    const matched = questions.find(({ name, type }) => records.some((record) => isAnswer(record, name, typeNames.get(type))));
+    if (isResponse || matched === undefined || !answers.take(clock.monotonic(), answersPerSecondMax, answersAtOnceMax)) return;
     if (from.port === mdnsPort) return link.send(response({ answers: records }));
     // A plain resolver expects its own ID and question, at its own port.
-    const question = { name: asked.name, type: typeNames.get(asked.type) as RecordType };
+    const question = { name: matched.name, type: typeNames.get(matched.type) as RecordType };
     link.send(response({ id, questions: [question], answers: records }), from);
   });
   const close = (): void => {

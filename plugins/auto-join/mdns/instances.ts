@@ -1,6 +1,6 @@
 /** The instances of one service, put together from records that may come in several packets. */
 import { type Address, type DecodedDnsRecord, dnsRecordTypes, formatAddress, type StringMap } from "../../../core/plugin/mod.ts";
-import { isLoopback, isWithin } from "./mdns.ts";
+import { isLoopback, isInNetworks } from "./mdns.ts";
 
 const instancesMax = 256;
 /** No address, groups, and link-local addresses, whose zone a record cannot tell. */
@@ -44,7 +44,7 @@ export class DiscoveredInstances {
     for (const record of records) {
       if (record.ttlSeconds === 0) continue; // a goodbye
       if (record.kind !== "address") this.#describe(record);
-      else if (!isWithin(record.address, unreachable) && (isLocal || !isLoopback(record.address)))
+      else if (!isInNetworks(record.address, unreachable) && (isLocal || !isLoopback(record.address)))
         hosts.set(record.name, { [record.address.includes(":") ? 6 : 4]: record.address, ...hosts.get(record.name) });
     }
     for (const instance of this.#instances.values())

@@ -24,7 +24,7 @@ import {
   RateLimit,
   type Runtime,
 } from "../../../core/plugin/mod.ts";
-import { need } from "../needs.ts";
+import { requireCapability } from "../needs.ts";
 
 export const mdnsPort = 5353;
 const groups = { 4: "224.0.0.251", 6: "ff02::fb" };
@@ -36,13 +36,13 @@ const usualPacketBytes = 512;
 const linksMax = 32;
 const loopback = ["127.0.0.0/8", "::1/128"];
 
-export interface Link {
+export interface MulticastLink {
   /** Sends to the whole group, unless `to` is given. */
   send(payload: Bytes, to?: Address): void;
   close(): Promise<void>;
 }
 
-type Receive = (message: DnsMessage, from: Address, link: Link) => void;
+type Receive = (message: DnsMessage, from: Address, link: MulticastLink) => void;
 
 /**
  * The addresses of the interface on which `self` can be reached. So an agent on loopback stays
@@ -61,32 +61,37 @@ export async function openLinks(
   runtime: Runtime,
   interfaces: readonly NetworkAddress[],
   receive: Receive,
-): Promise<readonly Link[]> {
+): Promise<readonly MulticastLink[]> {
   const distinct = [...new Map(interfaces.map((via) => [`${via.family} ${via.name}`, via])).values()].slice(0, linksMax);
-  const links: Link[] = [];
-  let problem = "no network interface is up";
+  const links: MulticastLink[] = [];
+  let reason = "no network interface is up";
   for (const via of distinct) {
     const own = interfaces.filter(({ name, family }) => name === via.name && family === via.family);
     const networks = own.map(({ address, prefixLength }) => `${address}/${prefixLength}`);
     try {
       links.push(await openLink(runtime, via, networks, receive));
     } catch (error) {
-      problem = messageOf(error);
+      reason = messageOf(error);
     }
   }
-  if (links.length === 0) throw new AgentError("not-supported", { message: `cannot use multicast: ${problem}` });
+  if (links.length === 0) throw new AgentError("not-supported", { message: `cannot use multicast: ${reason}` });
   return links;
 }
 
-async function openLink(runtime: Runtime, via: NetworkAddress, networks: readonly string[], receive: Receive): Promise<Link> {
+async function openLink(
+  runtime: Runtime,
+  via: NetworkAddress,
+  networks: readonly string[],
+  receive: Receive,
+): Promise<MulticastLink> {
   const group = { host: groups[via.family], port: mdnsPort };
   const reads = new RateLimit(packetsPerSecondMax, runtime.clock.monotonic());
-  let link: Link | undefined;
-  const socket = await need(runtime, "datagrams").joinGroup?.(group, via, ({ from, payload, receivedAt }) => {
+  let link: MulticastLink | undefined;
+  const socket = await requireCapability(runtime, "datagrams").joinGroup?.(group, via, ({ from, payload, receivedAt }) => {
     // Senders beyond the link must neither name addresses nor use the agent as a reflector
     // (RFC 6762, section 11).
     const [, zone = via.name] = from.host.split("%");
-    if (link === undefined || payload.length > packetBytesMax || zone !== via.name || !isWithin(from.host, networks)) return;
+    if (link === undefined || payload.length > packetBytesMax || zone !== via.name || !isInNetworks(from.host, networks)) return;
     for (let counted = 0; counted <= payload.length; counted += usualPacketBytes)
       if (!reads.take(receivedAt, packetsPerSecondMax, packetsPerSecondMax)) return;
     receive(decodeDnsMessage(payload), from, link);
@@ -98,11 +103,11 @@ async function openLink(runtime: Runtime, via: NetworkAddress, networks: readonl
 }
 
 export function isLoopback(host: string): boolean {
-  return isWithin(host, loopback);
+  return isInNetworks(host, loopback);
 }
 
 /** Parses networks such as "10.0.0.0/8" once, instead of for each packet. */
-export function isWithin(host: string, networks: readonly string[]): boolean {
+export function isInNetworks(host: string, networks: readonly string[]): boolean {
   const ip = parseSocketIp(host);
   return ip !== undefined && inNetworks(ip, networks);
 }

@@ -19,7 +19,7 @@ import {
   randomBetween,
 } from "../../../core/plugin/mod.ts";
 import { readCredential } from "../files.ts";
-import { need } from "../needs.ts";
+import { requireCapability } from "../needs.ts";
 import { callRendezvous, type RendezvousCall } from "../rendezvous/client.ts";
 
 const renewalsPerLease = 3;
@@ -55,11 +55,11 @@ An agent also registers itself. -atlas-join is short for this entry.`,
     if (agent === undefined) return;
     let failures = 0;
     for (let isFirst = true; !cancel.aborted; isFirst = false) {
-      const answer = call(options, context, { method: "PUT", path: "/lease", body: registrationOf(agent, pool), cancel });
-      registering.set(context, answer);
+      const response = call(options, context, { method: "PUT", path: "/lease", body: registrationOf(agent, pool), cancel });
+      registering.set(context, response);
       let delay = Math.min(renewPauseMin * 2 ** failures, retryPauseMax);
       try {
-        delay = renewPause(await answer);
+        delay = renewPause(await response);
         if (isFirst || failures > 0) logger.log("info", "Registered at the rendezvous server", { cluster: pool.toUpperCase() });
         failures = 0;
         // Clusters that formed apart, while the rendezvous server was away, find each other this
@@ -102,7 +102,7 @@ async function call(
   if (!/^[!-~]+$/.test(token)) throw failure('token or ATLAS_TOKEN must be the output of "consul rendezvous token create"');
   const trust = caFile === undefined ? {} : { tls: { caPem: [await readCredential(runtime, caFile)] } };
   const path = `/v1/infrastructures/${infrastructure}${request.path}`;
-  return callRendezvous(need(runtime, "httpClient"), { ...request, ...trust, endpoint, token, path });
+  return callRendezvous(requireCapability(runtime, "httpClient"), { ...request, ...trust, endpoint, token, path });
 }
 
 function failure(message: string): AgentError {

@@ -1,12 +1,12 @@
 import type { DiscoveryOptions, DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
-import { type AwsCaller, callAction, signedRequest } from "../cloud/aws-api.ts";
+import { type AwsContext, callAction, signedRequest } from "../cloud/aws-api.ts";
 import { awsCredentials } from "../cloud/aws-credentials.ts";
-import { ownRegion } from "../cloud/aws-metadata.ts";
+import { detectRegion } from "../cloud/aws-metadata.ts";
 import { currentProfileName, readProfile } from "../cloud/aws-profiles.ts";
-import { fetchPage, type Page, pickedMax, pickFromPages } from "../cloud/cloud.ts";
-import { itemWith, listAt, textAt } from "../cloud/fields.ts";
-import { advise, variable } from "../cloud/environment.ts";
-import type { Caller } from "../request.ts";
+import { fetchPage, type Page, pagedResultsMax, collectFromPages } from "../cloud/cloud.ts";
+import { findByField, listAt, textAt } from "../cloud/fields.ts";
+import { rethrowWithHint, firstEnv } from "../cloud/environment.ts";
+import type { FetchContext } from "../request.ts";
 
 const instancesPerPage = 500;
 /** The most that DescribeTasks takes. */
@@ -38,18 +38,18 @@ Needs ec2:DescribeInstances, or ecs:ListClusters, ecs:ListTasks and ecs:Describe
 };
 
 /** The machine's own region comes first, because go-discover knows no other. */
-function usualRegion(caller: Caller): Promise<string> {
-  return ownRegion(caller).catch(
+function usualRegion(caller: FetchContext): Promise<string> {
+  return detectRegion(caller).catch(
     async (error: unknown) =>
-      variable(caller, "AWS_REGION", "AWS_DEFAULT_REGION") ??
+      firstEnv(caller, "AWS_REGION", "AWS_DEFAULT_REGION") ??
       (await readProfile(caller, currentProfileName(caller))).region ??
-      advise("cannot determine the region. Set region")(error),
+      rethrowWithHint("cannot determine the region. Set region")(error),
   );
 }
 
-function findInstances(caller: AwsCaller, options: DiscoveryOptions): Promise<readonly string[]> {
+function findInstances(caller: AwsContext, options: DiscoveryOptions): Promise<readonly string[]> {
   const read = async (next: string | undefined): Promise<Page> => {
-    const answer = await callAction(caller, "ec2", {
+    const response = await callAction(caller, "ec2", {
       Action: "DescribeInstances",
       Version: "2016-11-15",
       "Filter.1.Name": `tag:${options.tag_key}`,
@@ -59,10 +59,10 @@ function findInstances(caller: AwsCaller, options: DiscoveryOptions): Promise<re
       MaxResults: instancesPerPage,
       NextToken: next,
     });
-    const items = listAt(answer, "reservationSet").flatMap((reservation) => listAt(reservation, "instancesSet"));
-    return { items, next: textAt(answer, "nextToken") };
+    const items = listAt(response, "reservationSet").flatMap((reservation) => listAt(reservation, "instancesSet"));
+    return { items, next: textAt(response, "nextToken") };
   };
-  return pickFromPages(caller, read, (instance) => {
+  return collectFromPages(caller, read, (instance) => {
     if (options.addr_type === "private_v4") return [textAt(instance, "privateIpAddress")];
     if (options.addr_type === "public_v4") return [textAt(instance, "ipAddress")];
     const addresses = listAt(instance, "networkInterfaceSet").flatMap((card) => listAt(card, "ipv6AddressesSet"));
@@ -70,7 +70,7 @@ function findInstances(caller: AwsCaller, options: DiscoveryOptions): Promise<re
   });
 }
 
-async function findTasks(caller: AwsCaller, options: DiscoveryOptions): Promise<readonly string[]> {
+async function findTasks(caller: AwsContext, options: DiscoveryOptions): Promise<readonly string[]> {
   let found: readonly string[] = [];
   for (const cluster of options.ecs_cluster === undefined ? await allClusters(caller) : [options.ecs_cluster]) {
     const read = async (nextToken: string | undefined): Promise<Page> => {
@@ -80,34 +80,34 @@ async function findTasks(caller: AwsCaller, options: DiscoveryOptions): Promise<
       const { items } = await callEcs(caller, "DescribeTasks", { cluster, tasks: listed.items, include: ["TAGS"] });
       return { items, next: listed.next };
     };
-    found = found.concat(await pickFromPages(caller, read, (task) => (isWanted(task, options) ? [addressOf(task)] : [])));
-    if (found.length >= pickedMax) break;
+    found = found.concat(await collectFromPages(caller, read, (task) => (isWanted(task, options) ? [addressOf(task)] : [])));
+    if (found.length >= pagedResultsMax) break;
   }
   return found;
 }
 
-function allClusters(caller: AwsCaller): Promise<readonly string[]> {
+function allClusters(caller: AwsContext): Promise<readonly string[]> {
   const read = (nextToken: string | undefined): Promise<Page> => callEcs(caller, "ListClusters", { nextToken });
-  return pickFromPages(caller, read, (arn) => [textAt(arn)]);
+  return collectFromPages(caller, read, (arn) => [textAt(arn)]);
 }
 
 function isWanted(task: Json, options: DiscoveryOptions): boolean {
-  const tag = itemWith(listAt(task, "tags"), "key", options.tag_key);
+  const tag = findByField(listAt(task, "tags"), "key", options.tag_key);
   return tag !== undefined && textAt(tag, "value") === options.tag_value && textAt(task, "desiredStatus") === "RUNNING";
 }
 
 function addressOf(task: Json): string | undefined {
   const details = listAt(task, "attachments").flatMap((attachment) => listAt(attachment, "details"));
-  return textAt(itemWith(details, "name", "privateIPv4Address"), "value");
+  return textAt(findByField(details, "name", "privateIPv4Address"), "value");
 }
 
 const ecsLists = { ListClusters: "clusterArns", ListTasks: "taskArns", DescribeTasks: "tasks" };
 
-async function callEcs(caller: AwsCaller, action: keyof typeof ecsLists, input: object): Promise<Page> {
+async function callEcs(caller: AwsContext, action: keyof typeof ecsLists, input: object): Promise<Page> {
   const headers = {
     "content-type": "application/x-amz-json-1.1",
     "x-amz-target": `AmazonEC2ContainerServiceV20141113.${action}`,
   };
   const request = await signedRequest(caller, "ecs", headers, JSON.stringify(input));
-  return fetchPage(caller, request, ecsLists[action], (answer) => textAt(answer, "nextToken"));
+  return fetchPage(caller, request, ecsLists[action], (response) => textAt(response, "nextToken"));
 }

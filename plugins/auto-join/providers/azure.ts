@@ -1,8 +1,8 @@
 import type { DiscoveryOptions, DiscoveryProvider } from "../../../core/plugin/mod.ts";
-import { type Caller, linkedPage, type ProviderRequest } from "../request.ts";
-import { fetchPage, type Form, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
-import { bearer, fetchToken, redeem } from "../cloud/oauth.ts";
-import { advise, readText, toMetadata, variable } from "../cloud/environment.ts";
+import { type FetchContext, linkedPageRequest, type ProviderRequest } from "../request.ts";
+import { fetchPage, type Form, throwConfigError, type Page, collectFromPages, urlOf } from "../cloud/cloud.ts";
+import { bearerHeaders, fetchToken, exchangeGrant } from "../cloud/oauth.ts";
+import { rethrowWithHint, readText, metadataRequestOptions, firstEnv } from "../cloud/environment.ts";
 import { listAt, textAt } from "../cloud/fields.ts";
 
 /** The version in which Azure documents the interfaces of scale sets. */
@@ -30,17 +30,19 @@ Needs Microsoft.Network/networkInterfaces/read or Microsoft.Compute/virtualMachi
     const endpoint = options.endpoint as string;
     const subscription =
       options.subscription_id ??
-      variable(caller, "ARM_SUBSCRIPTION_ID", "AZURE_SUBSCRIPTION_ID") ??
-      misconfigured("set subscription_id or ARM_SUBSCRIPTION_ID");
+      firstEnv(caller, "ARM_SUBSCRIPTION_ID", "AZURE_SUBSCRIPTION_ID") ??
+      throwConfigError("set subscription_id or ARM_SUBSCRIPTION_ID");
     const first = {
       url: urlOf(endpoint, ["subscriptions", subscription, ...scopeOf(options), "networkInterfaces"], {
         "api-version": apiVersion,
       }),
-      headers: bearer(await azureToken(caller, options, endpoint)),
+      headers: bearerHeaders(await azureToken(caller, options, endpoint)),
     };
     const read = (link: string | undefined): Promise<Page> =>
-      fetchPage(caller, link === undefined ? first : linkedPage(first, link), "value", (answer) => textAt(answer, "nextLink"));
-    return pickFromPages(caller, read, (card) => {
+      fetchPage(caller, link === undefined ? first : linkedPageRequest(first, link), "value", (response) =>
+        textAt(response, "nextLink"),
+      );
+    return collectFromPages(caller, read, (card) => {
       if (options.tag_name !== undefined && textAt(card, "tags", options.tag_name) !== options.tag_value) return [];
       return listAt(card, "properties", "ipConfigurations").map((one) => textAt(one, "properties", "privateIPAddress"));
     });
@@ -56,28 +58,31 @@ function scopeOf({
   if (tag && value && !group && !set) return ["providers", "Microsoft.Network"];
   if (group && set && !tag && !value)
     return ["resourceGroups", group, "providers", "Microsoft.Compute", "virtualMachineScaleSets", set];
-  return misconfigured("set either tag_name and tag_value, or resource_group and vm_scale_set");
+  return throwConfigError("set either tag_name and tag_value, or resource_group and vm_scale_set");
 }
 
 /** A token for the API at `endpoint`: by a secret, a workload identity or a managed identity. */
-async function azureToken(caller: Caller, options: DiscoveryOptions, endpoint: string): Promise<string> {
-  const tenant = options.tenant_id ?? variable(caller, "ARM_TENANT_ID", "AZURE_TENANT_ID");
-  const client = options.client_id ?? variable(caller, "ARM_CLIENT_ID", "AZURE_CLIENT_ID");
+async function azureToken(caller: FetchContext, options: DiscoveryOptions, endpoint: string): Promise<string> {
+  const tenant = options.tenant_id ?? firstEnv(caller, "ARM_TENANT_ID", "AZURE_TENANT_ID");
+  const client = options.client_id ?? firstEnv(caller, "ARM_CLIENT_ID", "AZURE_CLIENT_ID");
   const proof = await proofOfClient(caller, options);
   if (proof === undefined)
     return fetchToken(caller, managedIdentity(caller, { resource: urlOf(endpoint, [""]), client_id: client })).catch(
-      advise("found no credentials. Set tenant_id, client_id and secret_access_key, or give this machine a managed identity"),
+      rethrowWithHint(
+        "found no credentials. Set tenant_id, client_id and secret_access_key, or give this machine a managed identity",
+      ),
     );
-  if (tenant === undefined || client === undefined) misconfigured("a secret or a federated token needs tenant_id and client_id");
-  const authority = variable(caller, "AZURE_AUTHORITY_HOST") ?? "https://login.microsoftonline.com";
+  if (tenant === undefined || client === undefined)
+    throwConfigError("a secret or a federated token needs tenant_id and client_id");
+  const authority = firstEnv(caller, "AZURE_AUTHORITY_HOST") ?? "https://login.microsoftonline.com";
   const grant = { grant_type: "client_credentials", client_id: client, scope: urlOf(endpoint, [".default"]), ...proof };
-  return redeem(caller, urlOf(authority, [tenant, "oauth2", "v2.0", "token"]), grant);
+  return exchangeGrant(caller, urlOf(authority, [tenant, "oauth2", "v2.0", "token"]), grant);
 }
 
-async function proofOfClient(caller: Caller, options: DiscoveryOptions): Promise<Form | undefined> {
-  const secret = options.secret_access_key ?? variable(caller, "ARM_CLIENT_SECRET", "AZURE_CLIENT_SECRET");
+async function proofOfClient(caller: FetchContext, options: DiscoveryOptions): Promise<Form | undefined> {
+  const secret = options.secret_access_key ?? firstEnv(caller, "ARM_CLIENT_SECRET", "AZURE_CLIENT_SECRET");
   if (secret !== undefined) return { client_secret: secret };
-  const file = variable(caller, "AZURE_FEDERATED_TOKEN_FILE");
+  const file = firstEnv(caller, "AZURE_FEDERATED_TOKEN_FILE");
   if (file === undefined) return undefined;
   return {
     client_assertion_type: "urn:ietf:params:oauth:client-assertion-type:jwt-bearer",
@@ -86,14 +91,14 @@ async function proofOfClient(caller: Caller, options: DiscoveryOptions): Promise
 }
 
 /** App Service and Container Apps name their own endpoint; virtual machines have a fixed one. */
-function managedIdentity(caller: Caller, query: Form): ProviderRequest {
-  const [endpoint, secret] = [variable(caller, "IDENTITY_ENDPOINT"), variable(caller, "IDENTITY_HEADER")];
+function managedIdentity(caller: FetchContext, query: Form): ProviderRequest {
+  const [endpoint, secret] = [firstEnv(caller, "IDENTITY_ENDPOINT"), firstEnv(caller, "IDENTITY_HEADER")];
   if (endpoint !== undefined && secret !== undefined)
     return {
-      ...toMetadata,
+      ...metadataRequestOptions,
       url: urlOf(endpoint, [], { "api-version": "2019-08-01", ...query }),
       headers: { "x-identity-header": secret },
     };
   const url = urlOf("http://169.254.169.254/metadata/identity/oauth2/token", [], { "api-version": "2018-02-01", ...query });
-  return { ...toMetadata, url, headers: { metadata: "true" } };
+  return { ...metadataRequestOptions, url, headers: { metadata: "true" } };
 }

@@ -1,9 +1,9 @@
 /** `provider=consul`: the instances of a service in the catalog of another Consul. */
 import type { DiscoveryOptions, DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
-import { accessKeys, credentialsOf } from "../access-keys.ts";
+import { credentialOptionKeys, credentialsOf } from "../access-keys.ts";
 import { valuesAt } from "../json-path.ts";
 import { parsePort, withPort } from "../port-key.ts";
-import { badAnswer, fetchJson } from "../request.ts";
+import { badResponseError, fetchJson } from "../request.ts";
 
 /** Servers register this service themselves, with their RPC port instead of their gossip port. */
 const serversService = "consul";
@@ -21,14 +21,15 @@ By default it finds the servers of that Consul. For the WAN pool, WAN addresses 
     datacenter: { help: "Default: that of the agent at the address." },
     passing: { help: "Only instances whose checks all pass.", default: "false", oneOf: ["true", "false"] },
     port: { help: "The gossip port. Default: that of each instance; for the service consul, this agent's own." },
-    ...accessKeys,
+    ...credentialOptionKeys,
   },
 
   async discover(options, signal, { runtime, pool }) {
     const port = parsePort(options["port"]);
     const request = { url: urlOf(options), ...(await credentialsOf(options, runtime)) };
     const instances = await fetchJson({ runtime, signal }, request);
-    if (!Array.isArray(instances)) throw badAnswer(request, "is not a list of instances. Set address to Consul's HTTP API");
+    if (!Array.isArray(instances))
+      throw badResponseError(request, "is not a list of instances. Set address to Consul's HTTP API");
     return instances.slice(0, instancesMax).flatMap((instance: Json) => {
       const first = (paths: readonly string[]) => paths.flatMap((path) => valuesAt(instance, path)).find(Boolean);
       const host = first(fields[pool].host);

@@ -1,9 +1,9 @@
-import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
-import { itemWith, listAt, textAt } from "../cloud/fields.ts";
-import { bearer } from "../cloud/oauth.ts";
-import { variable } from "../cloud/environment.ts";
+import { fetchPage, throwConfigError, type Page, collectFromPages, urlOf } from "../cloud/cloud.ts";
+import { findByField, listAt, textAt } from "../cloud/fields.ts";
+import { bearerHeaders } from "../cloud/oauth.ts";
+import { firstEnv } from "../cloud/environment.ts";
 import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
-import { linkedPage } from "../request.ts";
+import { linkedPageRequest } from "../request.ts";
 
 const dropletsPerPage = 200;
 
@@ -18,16 +18,16 @@ Needs a token with the scope droplet:read.`,
   },
   discover({ tag_name, region, api_token }, signal, { runtime }) {
     const caller = { runtime, signal };
-    const token = api_token ?? variable(caller, "DIGITALOCEAN_TOKEN", "DIGITALOCEAN_ACCESS_TOKEN");
+    const token = api_token ?? firstEnv(caller, "DIGITALOCEAN_TOKEN", "DIGITALOCEAN_ACCESS_TOKEN");
     const first = {
       url: urlOf("https://api.digitalocean.com/v2", ["droplets"], { tag_name, per_page: dropletsPerPage }),
-      headers: bearer(token ?? misconfigured("set api_token or DIGITALOCEAN_TOKEN")),
+      headers: bearerHeaders(token ?? throwConfigError("set api_token or DIGITALOCEAN_TOKEN")),
     };
     const read = (link = first.url): Promise<Page> =>
-      fetchPage(caller, linkedPage(first, link), "droplets", (answer) => textAt(answer, "links", "pages", "next"));
-    return pickFromPages(caller, read, (droplet) => {
+      fetchPage(caller, linkedPageRequest(first, link), "droplets", (response) => textAt(response, "links", "pages", "next"));
+    return collectFromPages(caller, read, (droplet) => {
       if (region !== undefined && textAt(droplet, "region", "slug") !== region) return [];
-      return [textAt(itemWith(listAt(droplet, "networks", "v4"), "type", "private"), "ip_address")];
+      return [textAt(findByField(listAt(droplet, "networks", "v4"), "type", "private"), "ip_address")];
     });
   },
 };

@@ -1,7 +1,7 @@
 /** `provider=dns`: the A and AAAA records of a name. */
 import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { parsePort, withPort } from "../port-key.ts";
-import { openResolver, serverKey } from "../resolver.ts";
+import { openResolver, dnsServerOption } from "../resolver.ts";
 
 export const provider: DiscoveryProvider = {
   name: "dns",
@@ -9,7 +9,7 @@ export const provider: DiscoveryProvider = {
   keys: {
     name: { help: "The name, such as consul.example.com.", required: true },
     port: { help: "The gossip port of the agents. Default: this agent's own." },
-    server: serverKey,
+    server: dnsServerOption,
   },
 
   async discover({ name = "", port: given, server }, signal, { runtime }) {

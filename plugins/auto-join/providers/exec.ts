@@ -8,7 +8,7 @@ import {
   text,
 } from "../../../core/plugin/mod.ts";
 import { listBytesMax, parseAddressList } from "../address-list.ts";
-import { need } from "../needs.ts";
+import { requireCapability } from "../needs.ts";
 
 /** Shorter than the limit for all providers, so that the error can blame the command. */
 const runTimeMax: Millis = 25_000;
@@ -29,7 +29,7 @@ and CONSUL_JOIN_NODE.`,
       ...(agent && { CONSUL_JOIN_DATACENTER: agent.config.datacenter, CONSUL_JOIN_NODE: agent.config.nodeName }),
     };
     // Not $SHELL: the account of a service has nologin there.
-    const result = await need(runtime, "processes").run(
+    const result = await requireCapability(runtime, "processes").run(
       { argv: ["/bin/sh", "-c", command], env, timeout: runTimeMax, outputBytesMax: listBytesMax, errorBytesMax },
       signal,
     );

@@ -1,14 +1,22 @@
 import { type DiscoveryOptions, type DiscoveryProvider, isObject, type Json } from "../../../core/plugin/mod.ts";
-import { type Form, misconfigured, type Page, pageBytesMax, pickFromPages, throttledBy, urlOf } from "../cloud/cloud.ts";
+import {
+  type Form,
+  throwConfigError,
+  type Page,
+  pageBytesMax,
+  collectFromPages,
+  throttleMatcher,
+  urlOf,
+} from "../cloud/cloud.ts";
 import { fieldAt, listAt, textAt } from "../cloud/fields.ts";
-import { googleToken, ownProject } from "../cloud/google-credentials.ts";
-import { bearer } from "../cloud/oauth.ts";
-import { badAnswer, fetchJson } from "../request.ts";
+import { googleToken, detectProject } from "../cloud/google-credentials.ts";
+import { bearerHeaders } from "../cloud/oauth.ts";
+import { badResponseError, fetchJson } from "../request.ts";
 
 const projects = "https://compute.googleapis.com/compute/v1/projects";
 /** Leaves out the metadata of instances, which can have half a megabyte for each. */
 const fields = "kind,nextPageToken,items/*/instances(tags,labels,networkInterfaces)";
-const isThrottled = throttledBy(403, /rateLimitExceeded/i);
+const isThrottled = throttleMatcher(403, /rateLimitExceeded/i);
 
 export const provider: DiscoveryProvider = {
   name: "gce",
@@ -26,35 +34,35 @@ Needs compute.instances.list, and compute.zones.list for zone_pattern.`,
     const caller = { runtime, signal };
     const { tag_value: tag, label_key: label, zone_pattern: pattern } = options;
     if ((label === undefined) !== (options.label_value === undefined) || (tag ?? label) === undefined)
-      misconfigured("set tag_value, or label_key and label_value, or all three");
-    const project = options.project_name ?? (await ownProject(caller));
-    const headers = bearer(await googleToken(caller, options.credentials_file));
+      throwConfigError("set tag_value, or label_key and label_value, or all three");
+    const project = options.project_name ?? (await detectProject(caller));
+    const headers = bearerHeaders(await googleToken(caller, options.credentials_file));
     const pagesOf =
-      (path: readonly string[], query: Form, itemsIn: (answer: Json) => readonly Json[]) =>
+      (path: readonly string[], query: Form, itemsIn: (response: Json) => readonly Json[]) =>
       async (pageToken: string | undefined): Promise<Page> => {
         const url = urlOf(projects, [project, ...path], { ...query, pageToken });
-        const answer = await fetchJson(caller, { url, headers, bytesMax: pageBytesMax, isThrottled });
+        const response = await fetchJson(caller, { url, headers, bytesMax: pageBytesMax, isThrottled });
         // Google leaves out an empty list.
-        if (textAt(answer, "kind")?.endsWith("List") !== true) throw badAnswer({ url }, "has no list");
-        return { items: itemsIn(answer), next: textAt(answer, "nextPageToken") };
+        if (textAt(response, "kind")?.endsWith("List") !== true) throw badResponseError({ url }, "has no list");
+        return { items: itemsIn(response), next: textAt(response, "nextPageToken") };
       };
 
     let zones: readonly string[] | undefined;
     if (pattern !== undefined) {
-      const matching = pagesOf(["zones"], { filter: `name eq ${pattern}` }, (answer) => listAt(answer, "items"));
-      zones = await pickFromPages(caller, matching, (zone) => [textAt(zone, "name")]);
-      if (zones.length === 0) misconfigured(`no zone matches the zone_pattern ${pattern}`);
+      const matching = pagesOf(["zones"], { filter: `name eq ${pattern}` }, (response) => listAt(response, "items"));
+      zones = await collectFromPages(caller, matching, (zone) => [textAt(zone, "name")]);
+      if (zones.length === 0) throwConfigError(`no zone matches the zone_pattern ${pattern}`);
     }
     // One list for all zones saves more than a hundred requests.
-    const instances = pagesOf(["aggregated", "instances"], { fields, returnPartialSuccess: "true" }, (answer) =>
-      instancesIn(answer, zones),
+    const instances = pagesOf(["aggregated", "instances"], { fields, returnPartialSuccess: "true" }, (response) =>
+      instancesIn(response, zones),
     );
-    return pickFromPages(caller, instances, (instance) => (isWanted(instance, options) ? [addressOf(instance)] : []));
+    return collectFromPages(caller, instances, (instance) => (isWanted(instance, options) ? [addressOf(instance)] : []));
   },
 };
 
-function instancesIn(answer: Json, zones: readonly string[] | undefined): readonly Json[] {
-  const byZone = fieldAt(answer, "items");
+function instancesIn(response: Json, zones: readonly string[] | undefined): readonly Json[] {
+  const byZone = fieldAt(response, "items");
   if (!isObject(byZone)) return [];
   return (zones?.map((zone) => `zones/${zone}`) ?? Object.keys(byZone)).flatMap((zone) => listAt(byZone, zone, "instances"));
 }

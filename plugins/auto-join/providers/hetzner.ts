@@ -1,8 +1,8 @@
 import type { DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
-import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
+import { fetchPage, throwConfigError, type Page, collectFromPages, urlOf } from "../cloud/cloud.ts";
 import { fieldAt, listAt, textAt } from "../cloud/fields.ts";
-import { bearer } from "../cloud/oauth.ts";
-import { variable } from "../cloud/environment.ts";
+import { bearerHeaders } from "../cloud/oauth.ts";
+import { firstEnv } from "../cloud/environment.ts";
 
 const serversPerPage = 50;
 
@@ -18,16 +18,16 @@ Needs a token that may read.`,
   },
   discover(options, signal, { runtime }) {
     const caller = { runtime, signal };
-    const { label_selector, location = variable(caller, "HCLOUD_LOCATION") } = options;
-    const headers = bearer(
-      options.api_token ?? variable(caller, "HCLOUD_TOKEN") ?? misconfigured("set api_token or HCLOUD_TOKEN"),
+    const { label_selector, location = firstEnv(caller, "HCLOUD_LOCATION") } = options;
+    const headers = bearerHeaders(
+      options.api_token ?? firstEnv(caller, "HCLOUD_TOKEN") ?? throwConfigError("set api_token or HCLOUD_TOKEN"),
     );
-    const endpoint = variable(caller, "HCLOUD_ENDPOINT") ?? "https://api.hetzner.cloud/v1";
+    const endpoint = firstEnv(caller, "HCLOUD_ENDPOINT") ?? "https://api.hetzner.cloud/v1";
     const read = (page: string | undefined): Promise<Page> => {
       const url = urlOf(endpoint, ["servers"], { label_selector, status: "running", per_page: serversPerPage, page });
-      return fetchPage(caller, { url, headers }, "servers", (answer) => textAt(answer, "meta", "pagination", "next_page"));
+      return fetchPage(caller, { url, headers }, "servers", (response) => textAt(response, "meta", "pagination", "next_page"));
     };
-    return pickFromPages(caller, read, (server) =>
+    return collectFromPages(caller, read, (server) =>
       location === undefined || locationOf(server) === location ? [addressOf(server, options.address_type)] : [],
     );
   },

@@ -1,8 +1,8 @@
 /** `provider=http`: a URL answers with JSON that has the addresses somewhere in it. */
-import { accessKeys, credentialsOf } from "../access-keys.ts";
+import { credentialOptionKeys, credentialsOf } from "../access-keys.ts";
 import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { valuesAt } from "../json-path.ts";
-import { badAnswer, fetchJson } from "../request.ts";
+import { badResponseError, fetchJson } from "../request.ts";
 
 const redirectsMax = 5;
 
@@ -15,7 +15,7 @@ field=servers.ip reads {"servers": [{"ip": "10.0.0.1"}, {"ip": "10.0.0.2"}]}.`,
   keys: {
     url: { help: "The http:// or https:// URL to get.", required: true, isAddress: true },
     field: { help: "The path to the addresses, with dots. A list on the way stands for all of its items." },
-    ...accessKeys,
+    ...credentialOptionKeys,
   },
 
   async discover(options, signal, { runtime }) {
@@ -23,9 +23,9 @@ field=servers.ip reads {"servers": [{"ip": "10.0.0.1"}, {"ip": "10.0.0.2"}]}.`,
     const request = { url, redirectsMax, ...(await credentialsOf(options, runtime)) };
     const values = valuesAt(await fetchJson({ runtime, signal }, request), field);
     const addresses = values.filter((value) => typeof value === "string");
-    if (addresses.length === 0 && field !== "") throw badAnswer(request, `has no strings in the field ${field}`);
+    if (addresses.length === 0 && field !== "") throw badResponseError(request, `has no strings in the field ${field}`);
     if (addresses.length === 0 && values.length > 0)
-      throw badAnswer(request, "is not a list of strings. Name the field with the addresses, as in field=servers.ip");
+      throw badResponseError(request, "is not a list of strings. Name the field with the addresses, as in field=servers.ip");
     return addresses;
   },
 };

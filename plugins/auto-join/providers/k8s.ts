@@ -1,7 +1,7 @@
 import { type DiscoveryProvider, formatAddress, type Json, parseBool } from "../../../core/plugin/mod.ts";
-import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
-import { itemWith, listAt, textAt } from "../cloud/fields.ts";
-import { apiServer } from "../cloud/kubeconfig.ts";
+import { fetchPage, throwConfigError, type Page, collectFromPages, urlOf } from "../cloud/cloud.ts";
+import { findByField, listAt, textAt } from "../cloud/fields.ts";
+import { apiServerRequest } from "../cloud/kubeconfig.ts";
 
 const podsPerPage = 100;
 const portAnnotation = "consul.hashicorp.com/auto-join-port";
@@ -21,20 +21,20 @@ Needs the permission to list pods.`,
   async discover(options, signal, { runtime }) {
     const caller = { runtime, signal };
     const onHost = parseBool(options.host_network as string);
-    if ("error" in onHost) misconfigured("host_network must be true or false");
-    const server = await apiServer(caller, options.kubeconfig);
+    if ("error" in onHost) throwConfigError("host_network must be true or false");
+    const server = await apiServerRequest(caller, options.kubeconfig);
     const path = ["api", "v1", "namespaces", options.namespace as string, "pods"];
     const query = { labelSelector: options.label_selector, fieldSelector: options.field_selector, limit: podsPerPage };
     const read = (next: string | undefined): Promise<Page> => {
       const url = urlOf(server.url, path, { ...query, continue: next });
-      return fetchPage(caller, { ...server, url }, "items", (answer) => textAt(answer, "metadata", "continue"));
+      return fetchPage(caller, { ...server, url }, "items", (response) => textAt(response, "metadata", "continue"));
     };
-    return pickFromPages(caller, read, (pod) => (isReady(pod) ? [addressOf(pod, onHost.value)] : []));
+    return collectFromPages(caller, read, (pod) => (isReady(pod) ? [addressOf(pod, onHost.value)] : []));
   },
 };
 
 function isReady(pod: Json): boolean {
-  const ready = itemWith(listAt(pod, "status", "conditions"), "type", "Ready");
+  const ready = findByField(listAt(pod, "status", "conditions"), "type", "Ready");
   return textAt(pod, "status", "phase") === "Running" && (ready === undefined || textAt(ready, "status") === "True");
 }
 
@@ -44,6 +44,6 @@ function addressOf(pod: Json, onHost: boolean): string | undefined {
   const wanted = textAt(pod, "metadata", "annotations", portAnnotation);
   if (host === undefined || wanted === undefined) return host;
   const ports = listAt(pod, "spec", "containers").flatMap((container) => listAt(container, "ports"));
-  const port = Number(textAt(itemWith(ports, "name", wanted), onHost ? "hostPort" : "containerPort") ?? wanted);
+  const port = Number(textAt(findByField(ports, "name", wanted), onHost ? "hostPort" : "containerPort") ?? wanted);
   return port > 0 ? formatAddress({ host, port }) : undefined;
 }

@@ -21,7 +21,7 @@ import {
 import { announce } from "../mdns/announce.ts";
 import { type BrowseQuery, DiscoveredInstances, type Question } from "../mdns/instances.ts";
 import { interfacesFor, mdnsPort, openLinks } from "../mdns/mdns.ts";
-import { need } from "../needs.ts";
+import { requireCapability } from "../needs.ts";
 
 /** Shorter than the limit for all providers. */
 const timeoutMax: Millis = 25_000;
@@ -45,7 +45,7 @@ Anybody on the LAN can answer, so set a gossip key on a network that you share.`
     const [service, timeout, self] = [serviceOf(options), timeoutOf(options), selfOf(context)];
     const families = ([6, 4] as const).filter((family) => flagOf(options, `v${family}`));
     if (families.length === 0) throw invalid("v4 and v6 cannot both be false");
-    const interfaces = interfacesFor(need(runtime, "host"), self);
+    const interfaces = interfacesFor(requireCapability(runtime, "host"), self);
     const others = await browse(runtime, interfaces, { service, tags: tagsOf(context), families, self, timeout }, signal);
     if (others.length > 0) return others;
     // The first server finds itself, as it does in a list of all servers. It goes on looking.
@@ -60,7 +60,7 @@ Anybody on the LAN can answer, so set a gossip key on a network that you share.`
     const self = selfOf(context);
     if (self === undefined) return;
     const instance = { service: serviceOf(options), tags: tagsOf(context), address: self };
-    await announce(runtime, interfacesFor(need(runtime, "host"), self), instance, signal);
+    await announce(runtime, interfacesFor(requireCapability(runtime, "host"), self), instance, signal);
   },
 };
 
@@ -112,24 +112,24 @@ async function browse(
   sought: BrowseQuery & { readonly timeout: Millis },
   cancel: Cancel,
 ): Promise<readonly string[]> {
-  const heard = new DiscoveredInstances(sought);
+  const discovered = new DiscoveredInstances(sought);
   const links = await openLinks(runtime, interfaces, ({ isResponse, answers, extras }, from) => {
-    if (isResponse && from.port === mdnsPort) heard.add([...answers, ...extras], from);
+    if (isResponse && from.port === mdnsPort) discovered.add([...answers, ...extras], from);
   });
-  const ask = ({ name, type }: Question): void => {
+  const sendQuery = ({ name, type }: Question): void => {
     const query = encodeDnsQuery(name, type)?.fill(0, 2, 4); // without the flag for recursion
     if (query !== undefined) for (const link of links) link.send(query.slice());
   };
   let found: readonly string[] = [];
   for (let waited = 0, repeatAt = 0; waited < sought.timeout && !cancel.aborted; waited += roundTime) {
     if (waited >= repeatAt) {
-      ask({ name: sought.service, type: dnsRecordTypes.PTR });
+      sendQuery({ name: sought.service, type: dnsRecordTypes.PTR });
       repeatAt = 2 * repeatAt + repeatMin;
     }
-    for (const question of heard.missing().slice(0, followUpsMax)) ask(question);
+    for (const question of discovered.missing().slice(0, followUpsMax)) sendQuery(question);
     await pause(runtime.clock, Math.min(roundTime, sought.timeout - waited), cancel);
     const before = found.length;
-    found = heard.addresses();
+    found = discovered.addresses();
     if (before > 0 && found.length === before) break;
   }
   await Promise.all(links.map((link) => link.close()));

@@ -1,7 +1,7 @@
 /** `provider=srv`: hosts and ports from SRV records (RFC 2782). */
 import { AgentError, type DiscoveryOptions, type DiscoveryProvider, mapConcurrently } from "../../../core/plugin/mod.ts";
 import { parsePort, withPort } from "../port-key.ts";
-import { openResolver, serverKey } from "../resolver.ts";
+import { openResolver, dnsServerOption } from "../resolver.ts";
 
 const targetsMax = 64;
 const targetAddressesMax = 8;
@@ -19,7 +19,7 @@ Priorities and weights play no part, because an agent joins many targets.`,
     domain: { help: "The domain, such as example.com." },
     name: { help: "The whole name, instead of service and domain." },
     port: { help: "The gossip port of the agents. Default: the port of each record." },
-    server: serverKey,
+    server: dnsServerOption,
   },
 
   async discover(options, signal, { runtime }) {

@@ -21,7 +21,7 @@ export interface RendezvousCall extends Pick<HttpClientRequest, "method" | "tls"
 }
 
 const timeout: Millis = 10_000;
-const answerBytesMax = 64 * 1024;
+const responseBytesMax = 64 * 1024;
 const reasonLengthMax = 300;
 
 /**
@@ -35,13 +35,13 @@ export async function callRendezvous(client: HttpClient, call: RendezvousCall): 
     headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
     ...(body && { body: utf8(JSON.stringify(body)) }),
     timeout,
-    responseBytesMax: answerBytesMax,
+    responseBytesMax,
     closeAfter: true,
     ...rest,
   });
-  const answer = response.truncated ? undefined : objectIn(text(response.body));
-  if (answer !== undefined && response.status < 300) return answer;
-  const error = answer?.["error"];
+  const parsed = response.truncated ? undefined : objectIn(text(response.body));
+  if (parsed !== undefined && response.status < 300) return parsed;
+  const error = parsed?.["error"];
   const reason = typeof error === "string" ? error : "This is not a rendezvous server. Check the endpoint and its proxy.";
   const shown = oneLine(token === "" ? reason : reason.replaceAll(token, "hidden"), reasonLengthMax);
   throw new AgentError("rejected", { message: `${shown} (status ${response.status})` });

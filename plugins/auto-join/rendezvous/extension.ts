@@ -3,4 +3,4 @@ export { fileStorage } from "./file-storage.ts";
 export { createRendezvous, type Rendezvous, type RendezvousOptions } from "./rendezvous.ts";
 export { durableObjectStorage, memoryStorage, type RendezvousStorage } from "./storage.ts";
 export { callRendezvous, type RendezvousCall } from "./client.ts";
-export type { TokenView } from "./tokens.ts";
+export type { TokenInfo } from "./tokens.ts";

@@ -3,22 +3,22 @@
  * so the rendezvous server sees neither its secret nor the gossip key. Each use gets its own token.
  */
 import { infrastructureNamePattern } from "../../../core/config/atlas-names.ts";
-import { openRequest, type ProvenRequest, type RedeemAnswer, redeemPath } from "../../../core/acl/join-code-exchange.ts";
+import { openRequest, type AuthenticatedRequest, type RedeemResponse, redeemPath } from "../../../core/acl/join-code-exchange.ts";
 import {
-  joinCodeIdForm,
+  joinCodeIdPattern,
   type JoinCodeRecord,
   joinCodesMax,
-  listed,
+  toListedJoinCode,
   statusOf,
-  termsFault,
+  validateJoinCodeLimits,
   tooManyJoinCodes,
   withUse,
 } from "../../../core/catalog/model/join-code-records.ts";
 import type { WebCrypto } from "../../../core/ports/web-crypto.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
-import type { App, Parts } from "./parts.ts";
-import { bodyOf, refusal, textField } from "./request.ts";
+import type { App, RouteDependencies } from "./parts.ts";
+import { bodyOf, httpException, textField } from "./request.ts";
 import { openTable, type Table } from "./table.ts";
 import type { Tokens } from "./tokens.ts";
 
@@ -34,16 +34,22 @@ interface Records {
    * By code and claim. A repeated request gets the same answer, so a replay makes no new token.
    * Only the new agent can open an answer.
    */
-  readonly answers: Table<RedeemAnswer>;
+  readonly responses: Table<RedeemResponse>;
   readonly tokens: Tokens;
 }
 
-export async function joinCodeRoutes(app: App, { storage, now, audit, serially }: Parts, tokens: Tokens): Promise<void> {
-  const records: Records = { codes: await openTable(storage, "invites"), answers: await openTable(storage, "answers"), tokens };
+export async function joinCodeRoutes(
+  app: App,
+  { storage, now, audit, serially }: RouteDependencies,
+  tokens: Tokens,
+): Promise<void> {
+  const records: Records = { codes: await openTable(storage, "invites"), responses: await openTable(storage, "answers"), tokens };
   const { rows } = records.codes;
   await dropOrphans(records);
   app.get("/v1/admin/invites", (context) =>
-    context.json({ invites: [...rows.values()].map((row) => ({ ...listed(row, now()), Infrastructure: row.infrastructure })) }),
+    context.json({
+      invites: [...rows.values()].map((row) => ({ ...toListedJoinCode(row, now()), Infrastructure: row.infrastructure })),
+    }),
   );
   app.post("/v1/admin/invites", async (context) => {
     const row = rowOf(await bodyOf(context), now());
@@ -59,69 +65,69 @@ export async function joinCodeRoutes(app: App, { storage, now, audit, serially }
   });
   app.post(redeemPath, async (context) => {
     const body = await bodyOf(context);
-    const id = textField(body, "ID", joinCodeIdForm, "12 hex digits");
+    const id = textField(body, "ID", joinCodeIdPattern, "12 hex digits");
     const request = await openRequest(crypto as WebCrypto, rows.get(id), textField(body, "Sealed", /^[\da-f]+$/, "in hex"));
-    const answer = request === undefined ? { Denied: "unknown" } : await serially(() => redeem(records, id, request, now()));
+    const response = request === undefined ? { Denied: "unknown" } : await serially(() => redeem(records, id, request, now()));
     const who = { code_id: id, node: request?.use.node ?? "", from: context.env.from };
-    if ("Denied" in answer) audit("join code denied", { ...who, reason: answer.Denied });
+    if ("Denied" in response) audit("join code denied", { ...who, reason: response.Denied });
     else audit("join code redeemed", who);
-    return context.json(answer);
+    return context.json(response);
   });
 }
 
 /** Counts first, so that no crash leaves a token that was not counted. */
 async function redeem(
-  { codes, answers, tokens }: Records,
+  { codes, responses, tokens }: Records,
   id: string,
-  request: ProvenRequest,
+  request: AuthenticatedRequest,
   now: EpochMillis,
-): Promise<RedeemAnswer> {
+): Promise<RedeemResponse> {
   const { claim, node } = request.use;
   const before = codes.rows.get(id);
   const row = withUse(before, request.use, now);
   if (typeof row === "string") return { Denied: row };
   if (row !== before) await codes.put(id, row);
-  const given = answers.rows.get(`${id}-${claim}`);
+  const given = responses.rows.get(`${id}-${claim}`);
   if (given !== undefined) return given;
   const { infrastructure, deposit } = row;
   const { token, id: tokenId } = await tokens.create({ infrastructure, description: `${node}, by the join code ${id}` });
-  const answer = await request.answer({ infrastructure, token, deposit });
-  await answers.put(`${id}-${claim}`, answer).catch(async (error: unknown) => {
+  const response = await request.respond({ infrastructure, token, deposit });
+  await responses.put(`${id}-${claim}`, response).catch(async (error: unknown) => {
     // Otherwise each retry on a full disk would leave another token.
     await tokens.revoke(tokenId);
     throw error;
   });
-  return answer;
+  return response;
 }
 
 async function add(records: Records, row: Row, now: EpochMillis): Promise<void> {
   const { rows } = records.codes;
-  if (rows.has(row.id)) throw refusal(409, "A join code with this ID exists.");
+  if (rows.has(row.id)) throw httpException(409, "A join code with this ID exists.");
   for (const old of [...rows.values()]) if (statusOf(old, now) === "expired") await remove(records, old.id);
-  if (rows.size >= joinCodesMax) throw refusal(409, `${tooManyJoinCodes}.`);
+  if (rows.size >= joinCodesMax) throw httpException(409, `${tooManyJoinCodes}.`);
   await records.codes.put(row.id, row);
 }
 
-async function remove({ codes, answers }: Records, id: string): Promise<void> {
+async function remove({ codes, responses }: Records, id: string): Promise<void> {
   const row = codes.rows.get(id);
-  if (row === undefined) throw refusal(404, 'No join code has this ID. "consul rendezvous invite -list" shows the IDs.');
+  if (row === undefined) throw httpException(404, 'No join code has this ID. "consul rendezvous invite -list" shows the IDs.');
   await codes.delete(id);
-  for (const { claim } of row.uses) await answers.delete(`${id}-${claim}`);
+  for (const { claim } of row.uses) await responses.delete(`${id}-${claim}`);
 }
 
 /** Finishes a removal that a crash has interrupted. */
-async function dropOrphans({ codes, answers }: Records): Promise<void> {
-  for (const key of [...answers.rows.keys()]) if (!codes.rows.has(key.slice(0, key.indexOf("-")))) await answers.delete(key);
+async function dropOrphans({ codes, responses }: Records): Promise<void> {
+  for (const key of [...responses.rows.keys()]) if (!codes.rows.has(key.slice(0, key.indexOf("-")))) await responses.delete(key);
 }
 
 function rowOf(body: JsonObject, now: EpochMillis): Row {
   const { ttl, usesMax } = body;
-  if (typeof ttl !== "number" || typeof usesMax !== "number") throw refusal(400, "ttl and usesMax must be numbers.");
-  const fault = termsFault({ ttl, usesMax });
-  if (fault !== undefined) throw refusal(400, `${fault}.`);
+  if (typeof ttl !== "number" || typeof usesMax !== "number") throw httpException(400, "ttl and usesMax must be numbers.");
+  const error = validateJoinCodeLimits({ ttl, usesMax });
+  if (error !== undefined) throw httpException(400, `${error}.`);
   const key = (name: string): string => textField(body, name, /^[\da-f]{64}$/, "64 hex digits");
   return {
-    id: textField(body, "id", joinCodeIdForm, "12 hex digits"),
+    id: textField(body, "id", joinCodeIdPattern, "12 hex digits"),
     requestKey: key("requestKey"),
     verifier: key("verifier"),
     expires: now + ttl,

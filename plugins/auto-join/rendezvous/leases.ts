@@ -3,8 +3,8 @@ import type { Context } from "hono";
 import { parseSocketIp } from "../../../core/go/ip.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
-import type { App, Parts } from "./parts.ts";
-import { bearerOf, bodyOf, refusal, textField } from "./request.ts";
+import type { App, RouteDependencies } from "./parts.ts";
+import { bearerOf, bodyOf, httpException, textField } from "./request.ts";
 import { hashOf } from "./secrets.ts";
 import type { Table } from "./table.ts";
 import type { Tokens } from "./tokens.ts";
@@ -37,7 +37,7 @@ const sweptPerWriteMax = 2;
 const inspectedPerWriteMax = 64;
 
 export class Leases {
-  readonly #parts: Parts;
+  readonly #parts: RouteDependencies;
   readonly #tokens: Tokens;
   readonly #table: Table<Lease>;
   /** The rows of each infrastructure, by ID, so that no renewal reads those of all others. */
@@ -47,7 +47,7 @@ export class Leases {
   /** The wall time at which the monotonic clock showed 0, as it seemed at the start. */
   readonly #origin: EpochMillis;
 
-  constructor(parts: Parts, tokens: Tokens, table: Table<Lease>) {
+  constructor(parts: RouteDependencies, tokens: Tokens, table: Table<Lease>) {
     this.#parts = parts;
     this.#tokens = tokens;
     this.#table = table;
@@ -112,7 +112,10 @@ export class Leases {
     const isFull = (rows: Rows | undefined, max: number): boolean =>
       (rows?.size ?? 0) >= max && this.#current(rows).length >= max;
     if (isFull(this.#byInfrastructure.get(infrastructure), leasesPerInfrastructureMax) || isFull(this.#table.rows, leasesMax))
-      throw refusal(409, "The rendezvous server has no room for another lease. The agent can still join those that are listed.");
+      throw httpException(
+        409,
+        "The rendezvous server has no room for another lease. The agent can still join those that are listed.",
+      );
   }
 
   #current(rows: Rows = new Map()): readonly Lease[] {
@@ -130,7 +133,7 @@ export class Leases {
   }
 }
 
-export function leaseRoutes(app: App, { audit, serially, limits }: Parts, tokens: Tokens, leases: Leases): void {
+export function leaseRoutes(app: App, { audit, serially, limits }: RouteDependencies, tokens: Tokens, leases: Leases): void {
   const authorize = async (context: Context): Promise<Pick<Registration, "infrastructure" | "tokenId">> => {
     const infrastructure = `${context.req.param("owner")}/${context.req.param("name")}`;
     return { infrastructure, tokenId: await tokens.authorize({ token: bearerOf(context), infrastructure }) };

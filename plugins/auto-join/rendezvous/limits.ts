@@ -4,7 +4,7 @@ import { BoundedMap } from "../../../core/types/bounded-map.ts";
 import { RateLimit } from "../../../core/time/rate-limit.ts";
 import { toHex } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { refusal } from "./request.ts";
+import { httpException } from "./request.ts";
 
 export const defaultLimits = {
   /** In milliseconds. Agents renew after a third of it. */
@@ -33,22 +33,22 @@ export function rateLimiter(limits: Limits, monotonic: () => Millis): (from: str
     const rate = clients.get(client) ?? new RateLimit(limits.requestBurst, elapsed);
     clients.set(client, rate);
     if (!rate.take(elapsed, limits.requestsPerSecond, limits.requestBurst))
-      throw refusal(429, "Too many requests from your address. Try again in a second.");
+      throw httpException(429, "Too many requests from your address. Try again in a second.");
   };
 }
 
 type Serially = <Result>(change: () => Promise<Result>, kind?: "revocation") => Promise<Result>;
 
 /** Slots beyond the limit. Without them, a thief could keep a token alive by filling the queue. */
-const placesForRevocations = 16;
+const revocationSlots = 16;
 
 /** Returns a function that runs one change at a time, and throws 503 if too many wait. */
 export function writeQueue({ waitingWritesMax }: Limits): Serially {
   let last: Promise<unknown> = Promise.resolve();
   let waiting = 0;
   return (change, kind) => {
-    if (waiting >= waitingWritesMax + (kind === "revocation" ? placesForRevocations : 0))
-      throw refusal(503, "The rendezvous server's storage is busy. Try again later.");
+    if (waiting >= waitingWritesMax + (kind === "revocation" ? revocationSlots : 0))
+      throw httpException(503, "The rendezvous server's storage is busy. Try again later.");
     waiting++;
     const result = last.then(change).finally(() => waiting--);
     last = result.catch(() => undefined);

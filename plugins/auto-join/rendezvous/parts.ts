@@ -11,7 +11,7 @@ import type { RendezvousStorage } from "./storage.ts";
 export type App = Hono<{ Bindings: { readonly from: string } }>;
 
 /** The parts that all routes share. */
-export interface Parts {
+export interface RouteDependencies {
   readonly storage: RendezvousStorage;
   readonly limits: Limits;
   /** Wall time, for what outlasts the process. */

@@ -20,8 +20,8 @@ import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { leaseRoutes, Leases } from "./leases.ts";
 import { joinCodeRoutes } from "./join-codes.ts";
 import { defaultLimits, type Limits, rateLimiter, writeQueue } from "./limits.ts";
-import type { App, Parts } from "./parts.ts";
-import { bearerOf, refusal } from "./request.ts";
+import type { App, RouteDependencies } from "./parts.ts";
+import { bearerOf, httpException } from "./request.ts";
 import { hashOf, isStrongSecret, matchesHash } from "./secrets.ts";
 import type { RendezvousStorage } from "./storage.ts";
 import { openTable } from "./table.ts";
@@ -32,11 +32,11 @@ export interface RendezvousOptions {
   /** Opens /v1/admin/. At least 16 characters. Without it, those routes refuse everybody. */
   readonly adminToken?: string | undefined;
   /** Default: one line of JSON on the console. */
-  readonly audit?: Parts["audit"];
+  readonly audit?: RouteDependencies["audit"];
   readonly limits?: Partial<Limits>;
-  readonly now?: Parts["now"];
+  readonly now?: RouteDependencies["now"];
   /** Default: `performance.now`. */
-  readonly monotonic?: Parts["monotonic"];
+  readonly monotonic?: RouteDependencies["monotonic"];
 }
 
 export interface Rendezvous {
@@ -55,7 +55,7 @@ export async function createRendezvous(options: RendezvousOptions): Promise<Rend
   }
   const limits = { ...defaultLimits, ...options.limits };
   const audit = options.audit ?? ((event, fields) => console.log(JSON.stringify({ event, ...fields })));
-  const parts: Parts = { storage, limits, now, monotonic, audit, serially: writeQueue(limits) };
+  const parts: RouteDependencies = { storage, limits, now, monotonic, audit, serially: writeQueue(limits) };
   const app = guardedApp(parts, adminToken && (await hashOf(adminToken)));
   const tokens = new Tokens(parts, await openTable(storage, "tokens"));
   leaseRoutes(app, parts, tokens, new Leases(parts, tokens, await openTable(storage, "leases")));
@@ -66,7 +66,7 @@ export async function createRendezvous(options: RendezvousOptions): Promise<Rend
   return { fetch: async (request, from) => app.fetch(request, { from: typeof from === "string" ? from : "unknown" }) };
 }
 
-function guardedApp({ limits, monotonic, audit }: Parts, adminHash: string | undefined): App {
+function guardedApp({ limits, monotonic, audit }: RouteDependencies, adminHash: string | undefined): App {
   const app: App = new Hono();
   const admit = rateLimiter(limits, monotonic);
   app.use((context, next) => {
@@ -77,7 +77,8 @@ function guardedApp({ limits, monotonic, audit }: Parts, adminHash: string | und
   const tooLarge = { error: `The body may have at most ${bodyBytesMax} bytes.` };
   app.use(bodyLimit({ maxSize: bodyBytesMax, onError: (context) => context.json(tooLarge, 413) }));
   app.use("/v1/admin/*", async (context, next) => {
-    if (!(await matchesHash(bearerOf(context), adminHash))) throw refusal(401, "This needs the rendezvous server's admin token.");
+    if (!(await matchesHash(bearerOf(context), adminHash)))
+      throw httpException(401, "This needs the rendezvous server's admin token.");
     return next();
   });
   app.notFound((context) => context.json({ error: "This rendezvous server for Consul agents has no such route." }, 404));

@@ -4,7 +4,7 @@ import { HTTPException } from "hono/http-exception";
 import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";
 
 /** Throw it: the client gets `{ "error": message }`. */
-export function refusal(status: HTTPException["status"], message: string): HTTPException {
+export function httpException(status: HTTPException["status"], message: string): HTTPException {
   return new HTTPException(status, { message });
 }
 
@@ -15,13 +15,13 @@ export function bearerOf(context: Context): string {
 
 export async function bodyOf(context: Context): Promise<JsonObject> {
   const body = await context.req.json<Json>().catch(() => null);
-  if (!isObject(body)) throw refusal(400, "The body must be a JSON object.");
+  if (!isObject(body)) throw httpException(400, "The body must be a JSON object.");
   return body;
 }
 
 /** `expected` completes the sentence "NAME must be …". A missing field counts as "". */
 export function textField(fields: JsonObject, name: string, form: { test(text: string): boolean }, expected: string): string {
   const value = fields[name] ?? "";
-  if (typeof value !== "string" || !form.test(value)) throw refusal(400, `${name} must be ${expected}.`);
+  if (typeof value !== "string" || !form.test(value)) throw httpException(400, `${name} must be ${expected}.`);
   return value;
 }

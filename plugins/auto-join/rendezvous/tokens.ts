@@ -1,36 +1,37 @@
 /** A token is `ID.SECRET`, and opens one infrastructure. Logs and lists show the ID. */
 import { infrastructureNamePattern } from "../../../core/config/atlas-names.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
-import type { App, Parts } from "./parts.ts";
-import { bodyOf, refusal, textField } from "./request.ts";
+import type { App, RouteDependencies } from "./parts.ts";
+import { bodyOf, httpException, textField } from "./request.ts";
 import { hashOf, matchesHash, randomHex } from "./secrets.ts";
 import type { Table } from "./table.ts";
 
-export interface TokenView {
+export interface TokenInfo {
   readonly id: string;
   readonly infrastructure: string;
   readonly description: string;
   readonly createdAt: EpochMillis;
 }
 
-type TokenTable = Table<TokenView & { readonly hash: string }>;
+type TokenTable = Table<TokenInfo & { readonly hash: string }>;
 
 const idBytes = 8;
 const secretBytes = 24;
 
 export class Tokens {
-  readonly #parts: Parts;
+  readonly #parts: RouteDependencies;
   readonly #table: TokenTable;
 
-  constructor(parts: Parts, table: TokenTable) {
+  constructor(parts: RouteDependencies, table: TokenTable) {
     this.#parts = parts;
     this.#table = table;
   }
 
   /** Call it within `serially`. The result is the only place that ever has the token itself. */
-  async create(wanted: Pick<TokenView, "infrastructure" | "description">): Promise<TokenView & { readonly token: string }> {
+  async create(wanted: Pick<TokenInfo, "infrastructure" | "description">): Promise<TokenInfo & { readonly token: string }> {
     const { limits, now } = this.#parts;
-    if (this.#table.rows.size >= limits.tokensMax) throw refusal(409, `There are ${limits.tokensMax} tokens. Revoke some first.`);
+    if (this.#table.rows.size >= limits.tokensMax)
+      throw httpException(409, `There are ${limits.tokensMax} tokens. Revoke some first.`);
     const view = { id: randomHex(idBytes), ...wanted, createdAt: now() };
     const token = `${view.id}.${randomHex(secretBytes)}`;
     await this.#table.put(view.id, { ...view, hash: await hashOf(token) });
@@ -39,7 +40,7 @@ export class Tokens {
 
   /** Call it within `serially`. */
   async revoke(id: string): Promise<void> {
-    if (!this.has(id)) throw refusal(404, 'No token has this ID. "consul rendezvous token list" shows the IDs.');
+    if (!this.has(id)) throw httpException(404, 'No token has this ID. "consul rendezvous token list" shows the IDs.');
     await this.#table.delete(id);
   }
 
@@ -48,7 +49,7 @@ export class Tokens {
   }
 
   /** The oldest first. */
-  list(): readonly TokenView[] {
+  list(): readonly TokenInfo[] {
     return [...this.#table.rows.values()].map(({ hash, ...view }) => view).sort((a, b) => a.createdAt - b.createdAt);
   }
 
@@ -57,12 +58,12 @@ export class Tokens {
     const row = this.#table.rows.get(token.slice(0, 2 * idBytes));
     if ((await matchesHash(token, row?.hash)) && row?.infrastructure === infrastructure) return row.id;
     const mend = 'The admin of the rendezvous server makes one with "consul rendezvous token create".';
-    throw refusal(401, `The token is unknown, revoked, or for another infrastructure. ${mend}`);
+    throw httpException(401, `The token is unknown, revoked, or for another infrastructure. ${mend}`);
   }
 }
 
 /** @internal */
-export function tokenRoutes(app: App, { audit, serially }: Parts, tokens: Tokens): void {
+export function tokenRoutes(app: App, { audit, serially }: RouteDependencies, tokens: Tokens): void {
   app.get("/v1/admin/tokens", (context) => context.json({ tokens: tokens.list() }));
   app.post("/v1/admin/tokens", async (context) => {
     const body = await bodyOf(context);

@@ -12,7 +12,7 @@
 import type { Fields } from "../api/fields.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 
-export interface Kind {
+export interface AclKindDescriptor {
   /** The word in commands and in the API's paths: "auth-method". */
   readonly word: string;
   /** The path of the list, below /v1/acl/. */
@@ -28,7 +28,7 @@ export interface Kind {
 }
 
 /** "auth method". */
-export const nounOf = ({ word }: Kind): string => word.replace("-", " ");
+export const nounOf = ({ word }: AclKindDescriptor): string => word.replace("-", " ");
 
 export const descriptionFlag = { description: textFlag("A note for people.", "string") };
 export const noMergeFlag = { "no-merge": switchFlag("Empty every field that no flag gives, instead of keeping it.") };

@@ -1,9 +1,9 @@
 /** The five kinds of ACL records. Most layouts end with an empty line, as Consul's do. */
-import { anonymous, readOnlyPolicyId } from "../../../core/acl/acl.ts";
+import { anonymousToken, readOnlyPolicyId } from "../../../core/acl/acl.ts";
 import { indentJson, jsonValue } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
-import type { Kind } from "./acl.ts";
-import { block, labelled, metaOf, picked, sourceLines } from "./print.ts";
+import type { AclKindDescriptor } from "./acl.ts";
+import { indentedBlock, labelledLines, metaOf, pickFields, grantLines } from "./print.ts";
 import { type Fields, fieldsOf, textOf } from "../api/fields.ts";
 
 /** The columns at which values begin. */
@@ -11,14 +11,14 @@ const widths = { usual: 14, authMethod: 15, token: 18 };
 
 /** The named fields, followed by those of -meta. */
 function head(record: Fields, withMeta: boolean, ...names: readonly string[]): readonly string[] {
-  return labelled(widths.usual, { ...picked(record, ...names), ...metaOf(record, withMeta) });
+  return labelledLines(widths.usual, { ...pickFields(record, ...names), ...metaOf(record, withMeta) });
 }
 
-export const tokens: Kind = {
+export const tokens: AclKindDescriptor = {
   word: "token",
   plural: "tokens",
   key: "AccessorID",
-  builtIn: new Map([["anonymous", anonymous.accessor]]),
+  builtIn: new Map([["anonymous", anonymousToken.accessor]]),
   show: (token, withMeta) => [...tokenLines(token, withMeta), ""],
   // A list is often shown to others, so it leaves the secrets out.
   showInList: ({ SecretID: _, ...token }, withMeta, at) => [
@@ -36,8 +36,8 @@ function tokenLines(token: Fields, withMeta: boolean): readonly string[] {
   };
   const values = { AccessorID, SecretID, Description, Local, ...origin, Legacy, ...metaOf(token, withMeta) };
   return [
-    ...labelled(widths.token, values),
-    ...sourceLines(token),
+    ...labelledLines(widths.token, values),
+    ...grantLines(token),
     ...(token["Rules"] ? ["Rules:", ...textOf(token["Rules"]).split("\n")] : []),
   ];
 }
@@ -51,7 +51,7 @@ function goTime(time: ExactJson | undefined): string | undefined {
     .replace(/([+-]\d\d):(\d\d)$/, " $1$2 $1$2");
 }
 
-export const policies: Kind = {
+export const policies: AclKindDescriptor = {
   word: "policy",
   plural: "policies",
   key: "ID",
@@ -64,44 +64,45 @@ export const policies: Kind = {
     "Rules:",
     textOf(policy["Rules"]),
   ],
-  showInList: (policy, withMeta) => block(policy["Name"], head(policy, withMeta, "ID", "Description", "Datacenters")),
+  showInList: (policy, withMeta) => indentedBlock(policy["Name"], head(policy, withMeta, "ID", "Description", "Datacenters")),
 };
 
-export const roles: Kind = {
+export const roles: AclKindDescriptor = {
   word: "role",
   plural: "roles",
   key: "ID",
-  show: (role, withMeta) => [...head(role, withMeta, "ID", "Name", "Description"), ...sourceLines(role), ""],
-  showInList: (role, withMeta) => block(role["Name"], [...head(role, withMeta, "ID", "Description"), ...sourceLines(role)]),
+  show: (role, withMeta) => [...head(role, withMeta, "ID", "Name", "Description"), ...grantLines(role), ""],
+  showInList: (role, withMeta) =>
+    indentedBlock(role["Name"], [...head(role, withMeta, "ID", "Description"), ...grantLines(role)]),
 };
 
-export const authMethods: Kind = {
+export const authMethods: AclKindDescriptor = {
   word: "auth-method",
   plural: "auth-methods",
   key: "Name",
   show(method, withMeta) {
     const { Name, Type, DisplayName, Description = "", MaxTokenTTL, TokenLocality, Config = null } = method;
     const values = { Name, Type, DisplayName, Description, MaxTokenTTL, TokenLocality, ...metaOf(method, withMeta) };
-    return [...labelled(widths.authMethod, values), "Config:", indentJson(jsonValue(Config), "  ")];
+    return [...labelledLines(widths.authMethod, values), "Config:", indentJson(jsonValue(Config), "  ")];
   },
   showInList(method, withMeta) {
     const { Name, Type, DisplayName, Description = "" } = method;
-    return block(Name, labelled(widths.usual, { Type, DisplayName, Description, ...metaOf(method, withMeta) }));
+    return indentedBlock(Name, labelledLines(widths.usual, { Type, DisplayName, Description, ...metaOf(method, withMeta) }));
   },
 };
 
-export const bindingRules: Kind = {
+export const bindingRules: AclKindDescriptor = {
   word: "binding-rule",
   plural: "binding-rules",
   key: "ID",
   show: (rule, withMeta) => [...head(rule, false, "ID"), ...ruleLines(rule, withMeta), ""],
-  showInList: (rule, withMeta) => block(rule["ID"], ruleLines(rule, withMeta)),
+  showInList: (rule, withMeta) => indentedBlock(rule["ID"], ruleLines(rule, withMeta)),
 };
 
 function ruleLines(rule: Fields, withMeta: boolean): readonly string[] {
   const variables = Object.values(fieldsOf(rule["BindVars"])).map((name) => `Name: ${name}`);
   return [
     ...head(rule, withMeta, "AuthMethod", "Description", "BindType", "BindName", "Selector"),
-    ...block("BindVars", variables),
+    ...indentedBlock("BindVars", variables),
   ];
 }

@@ -18,7 +18,7 @@ export async function legacyRulesOf(api: Api, id: string, isSecret: boolean): Pr
   return rules;
 }
 
-export function translated(rules: string): string {
+export function translateLegacyRules(rules: string): string {
   try {
     return finish(translateRules(rules));
   } catch (error) {

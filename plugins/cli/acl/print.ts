@@ -2,7 +2,7 @@
 import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 import { fromBase64, toHex } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
-import { type Call, CommandError, say } from "../command.ts";
+import { type Call, CommandError, printLine } from "../command.ts";
 import { switchFlag } from "../flags.ts";
 import { type Fields, fieldsOf, listOf, textOf } from "../api/fields.ts";
 
@@ -17,12 +17,12 @@ type Print = <Value extends ExactJson>(value: Value, show: (value: Value, withMe
  * Throws for an unknown format. Call it before a write, so that no secret is made and then lost.
  * The function that it returns gives the exit code.
  */
-export function printer({ context, flags: { format, meta } }: Call<typeof printFlags>): Print {
+export function createPrinter({ context, flags: { format, meta } }: Call<typeof printFlags>): Print {
   if (format !== "pretty" && format !== "json") throw new CommandError(`Unknown format: ${format}`);
   return (value, show) => {
     // A terminal would obey the control characters in an untrusted description.
     const output = format === "json" ? indentJson(jsonInOrder(value)) : show(value, meta).join("\n").replace(controls, "\ufffd");
-    if (output !== "") say(context, output);
+    if (output !== "") printLine(context, output);
     return 0;
   };
 }
@@ -30,19 +30,19 @@ export function printer({ context, flags: { format, meta } }: Call<typeof printF
 const controls = /(?![\n\t]|\r\n)\p{Cc}/gu;
 
 /** Lines of "Label:   value", with the values from column `width` on. Undefined gives no line. */
-export function labelled(width: number, values: Readonly<Record<string, ExactJson | undefined>>): readonly string[] {
+export function labelledLines(width: number, values: Readonly<Record<string, ExactJson | undefined>>): readonly string[] {
   return Object.entries(values).flatMap(([label, value]) =>
     value === undefined ? [] : `${label}:`.padEnd(width) + textOf(value),
   );
 }
 
 /** The named fields in this order, with "" for missing ones. */
-export function picked(record: Fields, ...names: readonly string[]): Fields {
+export function pickFields(record: Fields, ...names: readonly string[]): Fields {
   return Object.fromEntries(names.map((name) => [name, record[name] ?? ""]));
 }
 
 /** A heading with indented lines, or nothing if there are none. */
-export function block(heading: ExactJson | undefined, lines: readonly string[]): readonly string[] {
+export function indentedBlock(heading: ExactJson | undefined, lines: readonly string[]): readonly string[] {
   return lines.length === 0 ? [] : [`${textOf(heading)}:`, ...lines.map((line) => `   ${line}`)];
 }
 
@@ -58,13 +58,7 @@ export function metaOf({ Hash, CreateIndex = 0, ModifyIndex = 0 }: Fields, withM
 }
 
 /** The policies, roles, identities and templated policies of a token or a role. */
-export function sourceLines({
-  Policies,
-  Roles,
-  ServiceIdentities,
-  NodeIdentities,
-  TemplatedPolicies,
-}: Fields): readonly string[] {
+export function grantLines({ Policies, Roles, ServiceIdentities, NodeIdentities, TemplatedPolicies }: Fields): readonly string[] {
   const link = ({ ID, Name }: Fields) => `${ID} - ${Name}`;
   const service = ({ ServiceName, Datacenters }: Fields) => `${ServiceName} (Datacenters: ${textOf(Datacenters) || "all"})`;
   const node = ({ NodeName, Datacenter }: Fields) => `${NodeName} (Datacenter: ${Datacenter})`;
@@ -74,10 +68,10 @@ export function sourceLines({
     `   Datacenters: ${textOf(Datacenters) || "all"}`,
   ];
   return [
-    ...block("Policies", listOf(Policies).map(link)),
-    ...block("Roles", listOf(Roles).map(link)),
-    ...block("Service Identities", listOf(ServiceIdentities).map(service)),
-    ...block("Node Identities", listOf(NodeIdentities).map(node)),
-    ...block("Templated Policies", listOf(TemplatedPolicies).flatMap(templated)),
+    ...indentedBlock("Policies", listOf(Policies).map(link)),
+    ...indentedBlock("Roles", listOf(Roles).map(link)),
+    ...indentedBlock("Service Identities", listOf(ServiceIdentities).map(service)),
+    ...indentedBlock("Node Identities", listOf(NodeIdentities).map(node)),
+    ...indentedBlock("Templated Policies", listOf(TemplatedPolicies).flatMap(templated)),
   ];
 }

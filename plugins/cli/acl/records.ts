@@ -5,7 +5,7 @@ import type { QueryParameters } from "../../../core/go/url.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { type Api, readBody } from "../api/api.ts";
 import { CommandError, orFail } from "../command.ts";
-import { type Kind, nounOf } from "./acl.ts";
+import { type AclKindDescriptor, nounOf } from "./acl.ts";
 import { type Fields, fieldsOf, listOf, textOf } from "../api/fields.ts";
 
 const uuidLength = 36;
@@ -15,18 +15,22 @@ export async function send(api: Api, method: "PUT" | "POST", path: string, body:
   return fieldsOf(readBody(await api.request({ method, path: `/v1/acl/${path}`, body: utf8(jsonInOrder(body)) })));
 }
 
-export async function listRecords(api: Api, kind: Pick<Kind, "plural">, query: QueryParameters = {}): Promise<readonly Fields[]> {
+export async function listRecords(
+  api: Api,
+  kind: Pick<AclKindDescriptor, "plural">,
+  query: QueryParameters = {},
+): Promise<readonly Fields[]> {
   return listOf(await api.getJson(`/v1/acl/${kind.plural}`, query));
 }
 
-export async function readRecord(api: Api, kind: Kind, key: string, query: QueryParameters = {}): Promise<Fields> {
+export async function readRecord(api: Api, kind: AclKindDescriptor, key: string, query: QueryParameters = {}): Promise<Fields> {
   return fieldsOf(
     await orFail(`Error reading ${nounOf(kind)} ${goQuote(key)}`, api.getJson(`/v1/acl/${kind.word}/${key}`, query)),
   );
 }
 
 /** The whole ID of the only record whose ID begins with `prefix`. */
-export async function completeId(api: Api, kind: Kind, prefix: string): Promise<string> {
+export async function completeId(api: Api, kind: AclKindDescriptor, prefix: string): Promise<string> {
   const known = prefix.length === uuidLength ? prefix : kind.builtIn?.get(prefix);
   if (known !== undefined) return known;
   const failure = `Error determining ${nounOf(kind)} ID`;
@@ -40,7 +44,7 @@ export async function completeId(api: Api, kind: Kind, prefix: string): Promise<
 /** The ID of a policy or a role. If both are given, `id` decides, and `name` is its new name. */
 export async function findId(
   api: Api,
-  kind: Kind,
+  kind: AclKindDescriptor,
   { id, name }: { readonly id: string; readonly name: string },
 ): Promise<string> {
   if (id !== "") return completeId(api, kind, id);

@@ -2,14 +2,14 @@
 import { goQuote } from "../../../core/go/text.ts";
 import { CommandError } from "../command.ts";
 import { type FlagValues, listFlag } from "../flags.ts";
-import type { Kind } from "./acl.ts";
+import type { AclKindDescriptor } from "./acl.ts";
 import { policies, roles } from "./kinds.ts";
 import { completeId } from "./records.ts";
 import { templatedPoliciesOf, templateFlags } from "./templates.ts";
 import type { AclCall } from "./verbs.ts";
 import { type Fields, fieldsOf, listOf } from "../api/fields.ts";
 
-export const sourceFlags = {
+export const grantFlags = {
   "policy-name": listFlag("A policy, by its name.", "name"),
   "policy-id": listFlag("A policy, by the beginning of its ID.", "id"),
   "service-identity": listFlag("The permissions of this service: to register itself, and to find others.", "service[:dc,dc]"),
@@ -23,17 +23,17 @@ export const roleFlags = {
 };
 
 /** Lists by the name of their field. Empty ones are left out, as older agents do not know all. */
-export type Sources = Readonly<Record<string, readonly Fields[]>>;
+export type GrantLists = Readonly<Record<string, readonly Fields[]>>;
 
-type SourceCall = AclCall<typeof sourceFlags> & { readonly flags: Partial<FlagValues<typeof roleFlags>> };
+type SourceCall = AclCall<typeof grantFlags> & { readonly flags: Partial<FlagValues<typeof roleFlags>> };
 
-export async function sourcesOf(call: SourceCall): Promise<Sources> {
+export async function grantListsOf(call: SourceCall): Promise<GrantLists> {
   const { api, flags } = call;
-  const links = async (kind: Kind, names: readonly string[] = [], prefixes: readonly string[] = []) => [
+  const links = async (kind: AclKindDescriptor, names: readonly string[] = [], prefixes: readonly string[] = []) => [
     ...names.map((Name) => ({ Name })),
     ...(await Promise.all(prefixes.map(async (prefix) => ({ ID: await completeId(api, kind, prefix) })))),
   ];
-  const lists: Sources = {
+  const lists: GrantLists = {
     ServiceIdentities: flags["service-identity"].map(serviceIdentity),
     NodeIdentities: flags["node-identity"].map(nodeIdentity),
     TemplatedPolicies: await templatedPoliciesOf(call.context, flags),
@@ -66,7 +66,7 @@ const identities: Readonly<Record<string, (entry: Fields) => unknown>> = {
 };
 
 /** The lists after an update: those that `keeps` names are extended, and the others replaced. */
-export function updatedSources(before: Fields, given: Sources, keeps: (list: string) => boolean): Sources {
+export function updateGrantLists(before: Fields, given: GrantLists, keeps: (list: string) => boolean): GrantLists {
   const lists = Object.entries(identities).filter(([list]) => list in before || list in given);
   return Object.fromEntries(
     lists.map(([list, identity]) => {

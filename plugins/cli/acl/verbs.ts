@@ -2,15 +2,15 @@
 import { goQuote } from "../../../core/go/text.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, type LoadedCommand, orFail, refuseArguments, say } from "../command.ts";
+import { type Call, CommandError, type LoadedCommand, orFail, refuseArguments, printLine } from "../command.ts";
 import { type Flags, type FlagValues, textFlag } from "../flags.ts";
-import { type Kind, nounOf } from "./acl.ts";
-import { printer, printFlags } from "./print.ts";
+import { type AclKindDescriptor, nounOf } from "./acl.ts";
+import { createPrinter, printFlags } from "./print.ts";
 import { findId, listRecords, readRecord, send } from "./records.ts";
 import { type Fields, textOf } from "../api/fields.ts";
 
 /** A call with its way to the agent, and to the terminal. */
-export type AclCall<Own extends Flags> = Call<Own> & { readonly api: Api; readonly print: ReturnType<typeof printer> };
+export type AclCall<Own extends Flags> = Call<Own> & { readonly api: Api; readonly print: ReturnType<typeof createPrinter> };
 
 interface Verb<Own extends Flags> {
   readonly description: string;
@@ -20,7 +20,7 @@ interface Verb<Own extends Flags> {
 }
 
 /** The flags that choose one record. `find` resolves with its key. */
-export interface Chooser<Own extends Flags> {
+export interface RecordSelector<Own extends Flags> {
   readonly flags: Own;
   readonly example: string;
   readonly find: (call: AclCall<Own>) => Promise<string>;
@@ -43,13 +43,13 @@ export function aclCommand<Own extends Flags>(
       // The command line was parsed with the flags above.
       const call = untyped as unknown as Call<typeof sharedFlags> & Call<Own>;
       refuseArguments(call.args);
-      return run({ ...call, print: printer(call), api: await openApi(call) });
+      return run({ ...call, print: createPrinter(call), api: await openApi(call) });
     },
   };
 }
 
-export function creating<Own extends Flags>(
-  kind: Kind,
+export function defineCreateCommand<Own extends Flags>(
+  kind: AclKindDescriptor,
   verb: Verb<Own>,
   fields: (call: AclCall<Own>) => Promise<Fields>,
 ): LoadedCommand {
@@ -59,7 +59,10 @@ export function creating<Own extends Flags>(
   });
 }
 
-export function reading<Own extends Flags>(kind: Kind, { flags, example, find }: Chooser<Own>): LoadedCommand {
+export function defineReadCommand<Own extends Flags>(
+  kind: AclKindDescriptor,
+  { flags, example, find }: RecordSelector<Own>,
+): LoadedCommand {
   const verb = { description: `Shows one ${nounOf(kind)}. Needs acl:read.`, examples: { "Show it": example }, flags };
   return aclCommand(`${kind.word} read`, verb, async (call) =>
     call.print(await readRecord(call.api, kind, await find(call)), kind.show),
@@ -67,9 +70,9 @@ export function reading<Own extends Flags>(kind: Kind, { flags, example, find }:
 }
 
 /** The API replaces a whole record, so the fields from `changes` are laid over the current ones. */
-export function updating<Own extends Flags>(
-  kind: Kind,
-  verb: Verb<Own> & Pick<Chooser<NoInfer<Own>>, "find">,
+export function defineUpdateCommand<Own extends Flags>(
+  kind: AclKindDescriptor,
+  verb: Verb<Own> & Pick<RecordSelector<NoInfer<Own>>, "find">,
   changes: (call: AclCall<Own>, before: Fields) => Promise<Fields>,
 ): LoadedCommand {
   return aclCommand(`${kind.word} update`, verb, async (call) => {
@@ -81,20 +84,24 @@ export function updating<Own extends Flags>(
 }
 
 /** `effect` is a sentence about the consequences. */
-export function deleting<Own extends Flags>(kind: Kind, { flags, example, find }: Chooser<Own>, effect: string): LoadedCommand {
+export function defineDeleteCommand<Own extends Flags>(
+  kind: AclKindDescriptor,
+  { flags, example, find }: RecordSelector<Own>,
+  effect: string,
+): LoadedCommand {
   const noun = nounOf(kind);
   const verb = { description: `Deletes one ${noun}. ${effect}`, examples: { "Delete it": example }, flags };
   return aclCommand(`${kind.word} delete`, verb, async (call) => {
     const key = await find(call);
     await orFail(`Error deleting ${noun} ${goQuote(key)}`, call.api.delete(`/v1/acl/${kind.word}/${key}`));
-    say(call.context, `${noun.charAt(0).toUpperCase()}${noun.slice(1)} ${goQuote(key)} deleted successfully`);
+    printLine(call.context, `${noun.charAt(0).toUpperCase()}${noun.slice(1)} ${goQuote(key)} deleted successfully`);
     return 0;
   });
 }
 
 /** `query` turns the flags into parameters that narrow the list. */
-export function listing<Own extends Flags>(
-  kind: Kind,
+export function defineListCommand<Own extends Flags>(
+  kind: AclKindDescriptor,
   flags: Own,
   query?: (flags: FlagValues<Own>) => Record<string, string>,
 ): LoadedCommand {
@@ -110,7 +117,7 @@ export function listing<Own extends Flags>(
 }
 
 /** Throws unless each of these flags has a value. */
-export function demandFlags<Name extends string>(
+export function requireFlags<Name extends string>(
   flags: Readonly<Record<NoInfer<Name>, string>>,
   ...names: readonly Name[]
 ): void {
@@ -119,12 +126,12 @@ export function demandFlags<Name extends string>(
 }
 
 /** The changes of an update: all `fields` with -no-merge, and else those that are not empty. */
-export function merged(flags: { readonly "no-merge": boolean }, fields: Fields): Fields {
+export function fieldsToUpdate(flags: { readonly "no-merge": boolean }, fields: Fields): Fields {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => flags["no-merge"] || textOf(value) !== ""));
 }
 
 const idOrName = { id: textFlag("Its ID, or the beginning of it.", "id"), name: textFlag("Its name.", "name") };
 
-export function byIdOrName(kind: Kind): Chooser<typeof idOrName> {
+export function byIdOrName(kind: AclKindDescriptor): RecordSelector<typeof idOrName> {
   return { flags: idOrName, example: "-name=shop", find: ({ api, flags }) => findId(api, kind, flags) };
 }

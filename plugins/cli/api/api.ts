@@ -7,9 +7,9 @@ import type { HttpClientRequest, HttpClientResponse } from "../../../core/ports/
 import { type Bytes, strictText, text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import type { WatchAnswer } from "../../watches/extension.ts";
+import type { WatchResponse } from "../../watches/extension.ts";
 import { type ClientSettings, clientSettings, type SharedFlagValues } from "../client-settings.ts";
-import { complain } from "../command.ts";
+import { printError } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
@@ -124,7 +124,7 @@ export class Api {
   /** Sends a request. Rejects with {@link ApiError} unless the status is 200. */
   async request(request: ApiRequest): Promise<HttpClientResponse> {
     const response = await this.send(request);
-    if (response.status !== 200) throw unexpected(response);
+    if (response.status !== 200) throw unexpectedResponseError(response);
     this.#deniesByDefault = response.headers["x-consul-default-acl-policy"] === "deny";
     if (response.truncated) throw new ApiError(`The response exceeds ${request.responseBytesMax} bytes`);
     return response;
@@ -134,11 +134,11 @@ export class Api {
   explainEmptyList(permission: string): void {
     if (!this.#deniesByDefault) return;
     const remedy = this.#settings.token === "" ? giveToken : `Try: consul acl explain ${permission} NAME`;
-    complain(this.#context, `ACLs hide the rows for which the token lacks ${permission}. ${remedy}`);
+    printError(this.#context, `ACLs hide the rows for which the token lacks ${permission}. ${remedy}`);
   }
 
   /** Sends one query of a watch. */
-  async poll(path: string, query: QueryParameters, cancel: Cancel): Promise<WatchAnswer> {
+  async poll(path: string, query: QueryParameters, cancel: Cancel): Promise<WatchResponse> {
     const { status, headers, body } = await this.send({ method: "GET", path, query, cancel });
     return { status, index: headers["x-consul-index"], body };
   }
@@ -160,14 +160,14 @@ export class Api {
   }
 }
 
-export function unexpected(response: HttpClientResponse): ApiError {
+export function unexpectedResponseError(response: HttpClientResponse): ApiError {
   const reason = text(response.body);
-  const remedy = remedyForAnswer(response, reason);
+  const remedy = hintForResponse(response, reason);
   return new ApiError(`Unexpected response code: ${response.status} (${reason})${remedy}`, response.status);
 }
 
 /** A further line for an unexpected answer, or "". */
-function remedyForAnswer({ headers: { location } }: HttpClientResponse, reason: string): string {
+function hintForResponse({ headers: { location } }: HttpClientResponse, reason: string): string {
   if (location !== undefined)
     return `\nThe redirect to ${location} was not followed, because it may point to a different resource. Check the name and -http-addr.`;
   if (reason.includes("anonymous token lacks permission")) return `\n${giveToken}`;

@@ -13,4 +13,4 @@ export const listOf = (value: ExactJson | undefined): readonly Fields[] => (Arra
 export const textOf = (value: ExactJson | undefined): string => (Array.isArray(value) ? value.join(", ") : String(value ?? ""));
 
 /** A field of an answer as text. "" if it is missing or null. */
-export const field = (answer: ExactJson | undefined, name: string): string => String(fieldsOf(answer)[name] ?? "");
+export const field = (json: ExactJson | undefined, name: string): string => String(fieldsOf(json)[name] ?? "");

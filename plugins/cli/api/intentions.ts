@@ -1,5 +1,12 @@
 /** Intentions by ID, which every version of Consul understands, and by names if they have none. */
-import { type Ends, type IntentionEnd, parseEnd, readEnds, sameEnd, sameEnds } from "../../../core/connect/intentions.ts";
+import {
+  type IntentionEnds,
+  type IntentionEnd,
+  parseEnd,
+  readEnds,
+  sameEnd,
+  sameEnds,
+} from "../../../core/connect/intentions.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
@@ -10,7 +17,7 @@ import { fieldsOf } from "./fields.ts";
 
 export const intentionsPath = "/v1/connect/intentions";
 
-export interface ApiIntention extends Ends {
+export interface ApiIntention extends IntentionEnds {
   readonly id: string;
   /** "allow", "deny", or the number of permissions in words. */
   readonly action: string;
@@ -31,21 +38,21 @@ export function intentionsFrom(json: ExactJson | undefined): readonly ApiIntenti
   return Array.isArray(json) ? json.map(intentionFrom) : [];
 }
 
-export async function findIntention(api: Api, ends: Ends): Promise<ApiIntention | undefined> {
+export async function findIntention(api: Api, ends: IntentionEnds): Promise<ApiIntention | undefined> {
   return intentionsFrom(await api.getJson(intentionsPath)).find((intention) => sameEnds(intention, ends));
 }
 
 type Address = readonly [path: string, query: QueryParameters];
 
-export function addressOf({ id, source, destination }: Ends & { readonly id: string }): Address {
+export function addressOf({ id, source, destination }: IntentionEnds & { readonly id: string }): Address {
   if (id !== "") return [`${intentionsPath}/${id}`, {}];
-  return [`${intentionsPath}/exact`, { source: endText(source), destination: endText(destination) }];
+  return [`${intentionsPath}/exact`, { source: intentionEndText(source), destination: intentionEndText(destination) }];
 }
 
 /**
  * Where other intentions of the destination have no ID, Consul refuses to create one with an ID.
  */
-export async function createIntention(api: Api, ends: Ends, body: Bytes): Promise<void> {
+export async function createIntention(api: Api, ends: IntentionEnds, body: Bytes): Promise<void> {
   const all = intentionsFrom(await api.getJson(intentionsPath));
   const isByNames = all.some(({ id, destination }) => id === "" && sameEnd("destination", destination, ends.destination));
   if (!isByNames) return void (await api.post(intentionsPath, {}, body));
@@ -59,20 +66,20 @@ export async function addressFromArguments(api: Api, args: readonly string[]): P
   if (args.length !== 2) throw new CommandError("Error: command requires exactly 1 or 2 arguments");
   const [source, destination] = args.map(parseEnd);
   const found = source && destination && (await orFail("Error", findIntention(api, { source, destination })));
-  if (found === undefined) throw new CommandError(`Error: Intention ${withEnds(args)} not found.`);
+  if (found === undefined) throw new CommandError(`Error: Intention ${sourceAndDestinationText(args)} not found.`);
   return addressOf(found);
 }
 
-export function withEnds([source = "", destination = ""]: readonly string[]): string {
+export function sourceAndDestinationText([source = "", destination = ""]: readonly string[]): string {
   return `with source ${goQuote(source)} and destination ${goQuote(destination)}`;
 }
 
-export function endText({ namespace, name, remote }: IntentionEnd): string {
+export function intentionEndText({ namespace, name, remote }: IntentionEnd): string {
   const local = namespace === "default" ? name : `${namespace}/${name}`;
   return remote?.Peer ? `peer:${remote.Peer}/${local}` : local;
 }
 
 /** "web => db (allow)" */
 export function intentionLine({ source, destination, action }: ApiIntention): string {
-  return `${endText(source)} => ${endText(destination)} (${action})`;
+  return `${intentionEndText(source)} => ${intentionEndText(destination)} (${action})`;
 }

@@ -2,7 +2,7 @@
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { type Bytes, fromBase64, text } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { type Api, ApiError, readBody, unexpected } from "./api.ts";
+import { type Api, ApiError, readBody, unexpectedResponseError } from "./api.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { type Fields, listOf } from "./fields.ts";
@@ -25,18 +25,18 @@ export async function readPairs(api: Api, key: string, query: QueryParameters): 
   return response === undefined ? [] : listOf(readBody(response)).map(pairOf);
 }
 
-export interface Watched {
+export interface WatchPairsResult {
   readonly pairs: readonly KvPair[];
   /** The index for the next blocking read. It is text because it has 64 bits. */
   readonly index: string;
 }
 
 /** Like {@link readPairs}, as a blocking query if `query` contains `index` and `wait`. */
-export async function watchPairs(api: Api, key: string, query: QueryParameters, cancel: Cancel): Promise<Watched> {
+export async function watchPairs(api: Api, key: string, query: QueryParameters, cancel: Cancel): Promise<WatchPairsResult> {
   const response = await api.send({ method: "GET", path: `/v1/kv/${key}`, query, cancel });
   const index = response.headers["x-consul-index"] ?? "0";
   if (response.status === 404) return { pairs: [], index };
-  if (response.status !== 200) throw unexpected(response);
+  if (response.status !== 200) throw unexpectedResponseError(response);
   return { pairs: listOf(readBody(response)).map(pairOf), index };
 }
 
@@ -54,7 +54,7 @@ export async function readKeys(api: Api, prefix: string, separator: string): Pro
 async function readKv(api: Api, key: string, query: QueryParameters): Promise<HttpClientResponse | undefined> {
   const response = await api.send({ method: "GET", path: `/v1/kv/${key}`, query });
   if (response.status === 404) return undefined;
-  if (response.status !== 200) throw unexpected(response);
+  if (response.status !== 200) throw unexpectedResponseError(response);
   return response;
 }
 

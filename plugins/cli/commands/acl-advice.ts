@@ -1,6 +1,6 @@
 /** `consul acl explain` and `consul acl suggest`, which Consul does not have. */
 import { tokens } from "../acl/kinds.ts";
-import { block, labelled, printer, printFlags } from "../acl/print.ts";
+import { indentedBlock, labelledLines, createPrinter, printFlags } from "../acl/print.ts";
 import { completeId } from "../acl/records.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
@@ -57,16 +57,16 @@ async function report(
   call: Call<typeof flags>,
   verb: string,
   query: Record<string, string>,
-  show: (answer: Fields) => readonly string[],
+  show: (response: Fields) => readonly string[],
 ): Promise<Fields> {
-  const print = printer({ ...call, flags: { ...call.flags, meta: false } });
+  const print = createPrinter({ ...call, flags: { ...call.flags, meta: false } });
   const api = await openApi(call);
   const given = call.flags["accessor-id"];
   const accessor = given === "" ? "" : await completeId(api, tokens, given);
-  const asked = api.getJson(`/v1/acl/${verb}`, { ...query, accessor });
-  const answer = fieldsOf(await orFail(`Failed to ${verb}`, asked));
-  print(answer, show);
-  return answer;
+  const pending = api.getJson(`/v1/acl/${verb}`, { ...query, accessor });
+  const response = fieldsOf(await orFail(`Failed to ${verb}`, pending));
+  print(response, show);
+  return response;
 }
 
 const labelWidth = 13;
@@ -74,15 +74,15 @@ const labelWidth = 13;
 function explanationLines({ AccessorID, Allow, Reason, Rule, Sources, WouldAllow, Notes }: Fields): readonly string[] {
   const sources = listOf(Sources).map(({ Kind, Name, Role }) => `${Kind} "${Name}"${Role ? ` of role "${Role}"` : ""}`);
   return [
-    ...labelled(labelWidth, {
+    ...labelledLines(labelWidth, {
       Decision: Allow === true ? "allowed" : "denied",
       AccessorID,
       Reason,
       Rule: Rule || undefined,
       From: sources.length > 0 ? sources : undefined,
     }),
-    ...block("This would allow it", linesOf(WouldAllow)),
-    ...block("Notes", linesOf(Notes)),
+    ...indentedBlock("This would allow it", linesOf(WouldAllow)),
+    ...indentedBlock("Notes", linesOf(Notes)),
   ];
 }
 

@@ -5,7 +5,17 @@ import { text } from "../../../core/types/bytes.ts";
 import { isObject, withoutEmpty } from "../../../core/types/json.ts";
 import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { authMethods } from "../acl/kinds.ts";
-import { type AclCall, type Chooser, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
+import {
+  type AclCall,
+  type RecordSelector,
+  defineCreateCommand,
+  defineDeleteCommand,
+  requireFlags,
+  defineListCommand,
+  fieldsToUpdate,
+  defineReadCommand,
+  defineUpdateCommand,
+} from "../acl/verbs.ts";
 import { CommandError, orFail } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
 import { textFlag } from "../flags.ts";
@@ -13,7 +23,7 @@ import { type Fields, fieldsOf } from "../api/fields.ts";
 
 const nameFlag = { name: textFlag("The name of the auth method.", "name") };
 
-const chooser: Chooser<typeof nameFlag> = {
+const chooser: RecordSelector<typeof nameFlag> = {
   flags: nameFlag,
   example: "-name=ci",
   async find({ flags }) {
@@ -58,7 +68,7 @@ async function fields({ context, flags }: AclCall<typeof methodFlags>, kept: Fie
 }
 
 export const commands = {
-  create: creating(
+  create: defineCreateCommand(
     authMethods,
     {
       description: "Creates an auth method. A login through it succeeds only if one of its binding rules matches.",
@@ -66,12 +76,12 @@ export const commands = {
       flags: { type: textFlag("The kind of credentials.", "jwt|kubernetes"), ...methodFlags },
     },
     async (call) => {
-      demandFlags(call.flags, "type", "name");
+      requireFlags(call.flags, "type", "name");
       return { Name: call.flags.name, Type: call.flags.type, ...(await fields(call, {})) };
     },
   ),
-  read: reading(authMethods, chooser),
-  update: updating(
+  read: defineReadCommand(authMethods, chooser),
+  update: defineUpdateCommand(
     authMethods,
     {
       description: "Changes an auth method. The tokens of earlier logins stay as they are.",
@@ -79,8 +89,8 @@ export const commands = {
       flags: { ...methodFlags, ...noMergeFlag },
       find: chooser.find,
     },
-    async (call, { Config }) => merged(call.flags, await fields(call, call.flags["no-merge"] ? {} : fieldsOf(Config))),
+    async (call, { Config }) => fieldsToUpdate(call.flags, await fields(call, call.flags["no-merge"] ? {} : fieldsOf(Config))),
   ),
-  delete: deleting(authMethods, chooser, "Its binding rules and the tokens of its logins are deleted with it."),
-  list: listing(authMethods, {}),
+  delete: defineDeleteCommand(authMethods, chooser, "Its binding rules and the tokens of its logins are deleted with it."),
+  list: defineListCommand(authMethods, {}),
 };

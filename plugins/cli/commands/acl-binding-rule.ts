@@ -3,7 +3,16 @@ import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { bindingRules } from "../acl/kinds.ts";
 import { completeId } from "../acl/records.ts";
 import { variablesOf } from "../acl/templates.ts";
-import { type Chooser, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
+import {
+  type RecordSelector,
+  defineCreateCommand,
+  defineDeleteCommand,
+  requireFlags,
+  defineListCommand,
+  fieldsToUpdate,
+  defineReadCommand,
+  defineUpdateCommand,
+} from "../acl/verbs.ts";
 import { CommandError } from "../command.ts";
 import { type FlagValues, textFlag } from "../flags.ts";
 import type { Fields } from "../api/fields.ts";
@@ -11,7 +20,7 @@ import type { Fields } from "../api/fields.ts";
 const idFlag = { id: textFlag("The ID of the binding rule, or the beginning of it.", "id") };
 const methodFlag = { method: textFlag("The name of the auth method.", "name") };
 
-const chooser: Chooser<typeof idFlag> = {
+const chooser: RecordSelector<typeof idFlag> = {
   flags: idFlag,
   example: "-id=6ec6d523",
   async find({ api, flags }) {
@@ -35,7 +44,7 @@ function fields(flags: FlagValues<typeof ruleFlags>): Fields {
 }
 
 export const commands = {
-  create: creating(
+  create: defineCreateCommand(
     bindingRules,
     {
       description: "Creates a binding rule. A login gets the permissions of all rules of its auth method that match.",
@@ -45,12 +54,12 @@ export const commands = {
       flags: { ...methodFlag, ...ruleFlags },
     },
     async ({ flags }) => {
-      demandFlags(flags, "method", "bind-type", "bind-name");
+      requireFlags(flags, "method", "bind-type", "bind-name");
       return { AuthMethod: flags.method, ...fields(flags) };
     },
   ),
-  read: reading(bindingRules, chooser),
-  update: updating(
+  read: defineReadCommand(bindingRules, chooser),
+  update: defineUpdateCommand(
     bindingRules,
     {
       description: "Changes a binding rule. The tokens of earlier logins stay as they are.",
@@ -64,11 +73,11 @@ export const commands = {
       const dropsVariables = "BindVars" in before && (flags["no-merge"] || (type !== "" && type !== before["BindType"]));
       return {
         ...(dropsVariables && { BindVars: null }),
-        ...merged(flags, fields({ ...flags, "bind-type": type })),
+        ...fieldsToUpdate(flags, fields({ ...flags, "bind-type": type })),
         ...(given.has("selector") && { Selector: flags.selector }),
       };
     },
   ),
-  delete: deleting(bindingRules, chooser, "The tokens of earlier logins keep their permissions."),
-  list: listing(bindingRules, methodFlag, ({ method }) => (method === "" ? {} : { authmethod: method })),
+  delete: defineDeleteCommand(bindingRules, chooser, "The tokens of earlier logins keep their permissions."),
+  list: defineListCommand(bindingRules, methodFlag, ({ method }) => (method === "" ? {} : { authmethod: method })),
 };

@@ -1,7 +1,7 @@
 /** `consul acl bootstrap`: makes the first management token. */
 import { text } from "../../../core/types/bytes.ts";
 import { tokens } from "../acl/kinds.ts";
-import { printer, printFlags } from "../acl/print.ts";
+import { createPrinter, printFlags } from "../acl/print.ts";
 import { send } from "../acl/records.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
@@ -23,7 +23,7 @@ the leader's data directory, and run it again.`,
   flags: { ...printFlags, ...clientAndServerFlags },
   async run(call) {
     const { context, args } = call;
-    const print = printer(call);
+    const print = createPrinter(call);
     if (args.length > 1) throw new CommandError(`Too many arguments (expected 0 or 1, got ${args.length})`);
     const [file] = args;
     const secret = file && text(await readDataArgument(context, file === "-" ? file : `@${file}`)).trim();

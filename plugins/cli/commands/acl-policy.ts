@@ -2,8 +2,18 @@
 import { text } from "../../../core/types/bytes.ts";
 import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { policies } from "../acl/kinds.ts";
-import { legacyRulesOf, translated } from "../acl/legacy.ts";
-import { type AclCall, byIdOrName, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
+import { legacyRulesOf, translateLegacyRules } from "../acl/legacy.ts";
+import {
+  type AclCall,
+  byIdOrName,
+  defineCreateCommand,
+  defineDeleteCommand,
+  requireFlags,
+  defineListCommand,
+  fieldsToUpdate,
+  defineReadCommand,
+  defineUpdateCommand,
+} from "../acl/verbs.ts";
 import { CommandError } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
 import { listFlag, switchFlag, textFlag } from "../flags.ts";
@@ -24,7 +34,7 @@ async function fields({ context, flags: given }: AclCall<typeof flags>): Promise
 }
 
 export const commands = {
-  create: creating(
+  create: defineCreateCommand(
     policies,
     {
       description: "Creates a policy. It has no effect until a token or a role links to it.",
@@ -39,16 +49,16 @@ export const commands = {
       },
     },
     async (call) => {
-      demandFlags(call.flags, "name");
+      requireFlags(call.flags, "name");
       const { rules, "from-token": from, "token-secret": isSecret } = call.flags;
       if (from === "") return fields(call);
       if (rules !== "") throw new CommandError("Cannot specify both -rules and -from-token");
       const legacy = await legacyRulesOf(call.api, text(await readDataArgument(call.context, from)), isSecret);
-      return { ...(await fields(call)), Rules: translated(legacy) };
+      return { ...(await fields(call)), Rules: translateLegacyRules(legacy) };
     },
   ),
-  read: reading(policies, chooser),
-  update: updating(
+  read: defineReadCommand(policies, chooser),
+  update: defineUpdateCommand(
     policies,
     {
       description: "Changes a policy, and with it the permissions of all tokens that link to it.",
@@ -56,8 +66,8 @@ export const commands = {
       flags: { ...chooser.flags, ...flags, ...noMergeFlag },
       find: chooser.find,
     },
-    async (call) => merged(call.flags, await fields(call)),
+    async (call) => fieldsToUpdate(call.flags, await fields(call)),
   ),
-  delete: deleting(policies, chooser, "Tokens and roles that link to it lose its rules."),
-  list: listing(policies, {}),
+  delete: defineDeleteCommand(policies, chooser, "Tokens and roles that link to it lose its rules."),
+  list: defineListCommand(policies, {}),
 };

@@ -1,16 +1,25 @@
 /** `consul acl role`: named sets of policies and identities. */
 import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { roles } from "../acl/kinds.ts";
-import { sourceFlags, sourcesOf, updatedSources } from "../acl/sources.ts";
+import { grantFlags, grantListsOf, updateGrantLists } from "../acl/sources.ts";
 import { replacesTemplates, templateUpdateFlags } from "../acl/templates.ts";
-import { byIdOrName, creating, deleting, demandFlags, listing, merged, reading, updating } from "../acl/verbs.ts";
+import {
+  byIdOrName,
+  defineCreateCommand,
+  defineDeleteCommand,
+  requireFlags,
+  defineListCommand,
+  fieldsToUpdate,
+  defineReadCommand,
+  defineUpdateCommand,
+} from "../acl/verbs.ts";
 import { CommandError } from "../command.ts";
 
 const chooser = byIdOrName(roles);
-const flags = { name: chooser.flags.name, ...descriptionFlag, ...sourceFlags };
+const flags = { name: chooser.flags.name, ...descriptionFlag, ...grantFlags };
 
 export const commands = {
-  create: creating(
+  create: defineCreateCommand(
     roles,
     {
       description: "Creates a role. A token with the role has the permissions of all its policies and identities.",
@@ -18,8 +27,8 @@ export const commands = {
       flags,
     },
     async (call) => {
-      demandFlags(call.flags, "name");
-      const sources = await sourcesOf(call);
+      requireFlags(call.flags, "name");
+      const sources = await grantListsOf(call);
       if (Object.keys(sources).length === 0)
         throw new CommandError(
           "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, or -node-identity at least once",
@@ -27,8 +36,8 @@ export const commands = {
       return { Name: call.flags.name, Description: call.flags.description, ...sources };
     },
   ),
-  read: reading(roles, chooser),
-  update: updating(
+  read: defineReadCommand(roles, chooser),
+  update: defineUpdateCommand(
     roles,
     {
       description: "Changes a role. Policies and identities are added to the present ones, unless -no-merge is given.",
@@ -40,11 +49,11 @@ export const commands = {
       const { flags } = call;
       const keeps = (list: string) => !flags["no-merge"] && !(list === "TemplatedPolicies" && replacesTemplates(flags));
       return {
-        ...merged(flags, { Name: flags.name, Description: flags.description }),
-        ...updatedSources(before, await sourcesOf(call), keeps),
+        ...fieldsToUpdate(flags, { Name: flags.name, Description: flags.description }),
+        ...updateGrantLists(before, await grantListsOf(call), keeps),
       };
     },
   ),
-  delete: deleting(roles, chooser, "Tokens that link to it lose its permissions."),
-  list: listing(roles, {}),
+  delete: defineDeleteCommand(roles, chooser, "Tokens that link to it lose its permissions."),
+  list: defineListCommand(roles, {}),
 };

@@ -3,7 +3,7 @@ import { goQuote } from "../../../core/go/text.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
 
 /** The API's name for each type. Every version of Consul knows "agent_master". */
@@ -34,7 +34,7 @@ or "recovery" (formerly "master") for access to this agent without servers.`,
     const body = utf8(JSON.stringify({ Token: text(await readDataArgument(context, token)).trim() }));
     const api = await openApi(call);
     await orFail(`Failed to set ACL token ${goQuote(type)}`, api.put(`/v1/agent/token/${paths.get(type)}`, {}, body));
-    say(context, `ACL token ${goQuote(type)} set successfully`);
+    printLine(context, `ACL token ${goQuote(type)} set successfully`);
     return 0;
   },
 });

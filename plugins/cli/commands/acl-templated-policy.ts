@@ -1,10 +1,10 @@
 /** `consul acl templated-policy`: built-in policies that take a name. */
 import { goQuote } from "../../../core/go/text.ts";
 import { policies } from "../acl/kinds.ts";
-import { block, labelled } from "../acl/print.ts";
+import { indentedBlock, labelledLines } from "../acl/print.ts";
 import { send } from "../acl/records.ts";
 import { templatedPoliciesOf, templateFlags } from "../acl/templates.ts";
-import { aclCommand, demandFlags } from "../acl/verbs.ts";
+import { aclCommand, requireFlags } from "../acl/verbs.ts";
 import { CommandError, orFail } from "../command.ts";
 import { textFlag } from "../flags.ts";
 import { type Fields, fieldsOf, textOf } from "../api/fields.ts";
@@ -14,8 +14,10 @@ const labelWidth = 17;
 
 function show({ TemplateName, Description, Schema, Template }: Fields, withMeta: boolean): readonly string[] {
   return [
-    ...labelled(labelWidth, { Name: TemplateName, Description, "Input variables": Schema ? "name" : "None" }),
-    ...block("Example usage", [`consul acl token create -templated-policy ${TemplateName}${Schema ? " -var name:api" : ""}`]),
+    ...labelledLines(labelWidth, { Name: TemplateName, Description, "Input variables": Schema ? "name" : "None" }),
+    ...indentedBlock("Example usage", [
+      `consul acl token create -templated-policy ${TemplateName}${Schema ? " -var name:api" : ""}`,
+    ]),
     ...(withMeta ? ["Schema:", textOf(Schema), "Raw Template:", textOf(Template)] : []),
   ];
 }
@@ -37,7 +39,7 @@ export const commands = {
       flags: { name },
     },
     async ({ api, flags, print }) => {
-      demandFlags(flags, "name");
+      requireFlags(flags, "name");
       const read = api.getJson(`/v1/acl/templated-policy/name/${flags.name}`);
       return print(fieldsOf(await orFail(`Error reading templated policy ${goQuote(flags.name)}`, read)), show);
     },

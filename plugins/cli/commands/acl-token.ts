@@ -3,11 +3,19 @@ import { formatDuration } from "../../../core/go/duration.ts";
 import { withoutEmpty } from "../../../core/types/json.ts";
 import { descriptionFlag } from "../acl/acl.ts";
 import { roles, tokens } from "../acl/kinds.ts";
-import { block } from "../acl/print.ts";
+import { indentedBlock } from "../acl/print.ts";
 import { completeId, readRecord, send } from "../acl/records.ts";
-import { roleFlags, sourceFlags, sourcesOf, updatedSources } from "../acl/sources.ts";
+import { roleFlags, grantFlags, grantListsOf, updateGrantLists } from "../acl/sources.ts";
 import { templateUpdateFlags } from "../acl/templates.ts";
-import { type AclCall, aclCommand, type Chooser, creating, deleting, listing, updating } from "../acl/verbs.ts";
+import {
+  type AclCall,
+  aclCommand,
+  type RecordSelector,
+  defineCreateCommand,
+  defineDeleteCommand,
+  defineListCommand,
+  defineUpdateCommand,
+} from "../acl/verbs.ts";
 import { CommandError, orFail } from "../command.ts";
 import { listFlag, switchFlag, textFlag } from "../flags.ts";
 import { type Fields, listOf, textOf } from "../api/fields.ts";
@@ -17,7 +25,7 @@ const idFlags = {
   id: textFlag("The name of -accessor-id before Consul 1.15.", "id"),
 };
 
-const chooser: Chooser<typeof idFlags> = {
+const chooser: RecordSelector<typeof idFlags> = {
   flags: idFlags,
   example: "-accessor-id=7475a56f",
   async find({ api, flags }) {
@@ -27,7 +35,7 @@ const chooser: Chooser<typeof idFlags> = {
   },
 };
 
-const create = creating(
+const create = defineCreateCommand(
   tokens,
   {
     description: "Creates a token. Requests carry its SecretID; its AccessorID names it in lists, logs and errors.",
@@ -37,7 +45,7 @@ const create = creating(
     },
     flags: {
       ...descriptionFlag,
-      ...sourceFlags,
+      ...grantFlags,
       ...roleFlags,
       accessor: textFlag("The AccessorID. Default: a random one.", "uuid"),
       secret: textFlag("The SecretID. Default: a random one.", "uuid"),
@@ -47,7 +55,7 @@ const create = creating(
   },
   async (call) => {
     const { accessor, secret, description, local, "expires-ttl": ttl } = call.flags;
-    const sources = await sourcesOf(call);
+    const sources = await grantListsOf(call);
     if (Object.keys(sources).length === 0)
       throw new CommandError(
         "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, or -node-identity at least once",
@@ -84,15 +92,15 @@ function showExpanded(token: Fields, withMeta: boolean): readonly string[] {
   if (AgentACLDefaultPolicy === undefined) throw new CommandError("This agent cannot expand tokens: Consul can since 1.12");
   return [
     ...tokens.show(token, withMeta),
-    ...block(
+    ...indentedBlock(
       "Its Roles",
       listOf(ExpandedRoles).flatMap((role, at) => roles.showInList(role, withMeta, at)),
     ),
-    ...block(
+    ...indentedBlock(
       "Its Rules",
-      listOf(ExpandedPolicies).flatMap(({ Name, Rules }) => block(Name, textOf(Rules).trim().split(/\r?\n/))),
+      listOf(ExpandedPolicies).flatMap(({ Name, Rules }) => indentedBlock(Name, textOf(Rules).trim().split(/\r?\n/))),
     ),
-    ...block(`Defaults of ${ResolvedByAgent}`, [
+    ...indentedBlock(`Defaults of ${ResolvedByAgent}`, [
       `Default Policy: ${AgentACLDefaultPolicy}`,
       `Down Policy:    ${AgentACLDownPolicy}`,
     ]),
@@ -102,7 +110,7 @@ function showExpanded(token: Fields, withMeta: boolean): readonly string[] {
 const updateFlags = {
   ...idFlags,
   ...descriptionFlag,
-  ...sourceFlags,
+  ...grantFlags,
   ...roleFlags,
   ...templateUpdateFlags,
   "append-policy-name": listFlag("Add this policy.", "name"),
@@ -136,17 +144,17 @@ async function changes(call: AclCall<typeof updateFlags>, before: Fields): Promi
   };
   const names = ["policy-name", "policy-id", "role-name", "role-id", "service-identity", "node-identity"] as const;
   const joined = Object.fromEntries(names.map((name) => [name, [...flags[name], ...flags[`append-${name}`]]]));
-  const sources = await sourcesOf({ ...call, flags: { ...flags, ...joined } });
+  const sources = await grantListsOf({ ...call, flags: { ...flags, ...joined } });
   // A script for Consul 1.8 takes permissions away by leaving them out, and must still do so.
   const keepsUnnamed = ["accessor-id", "append-", "replace-"].some(has);
   return {
     ...withoutEmpty({ Description: flags.description }),
     ...(flags["upgrade-legacy"] && { Rules: "" }),
-    ...updatedSources(before, sources, (list) => extended[list] || (keepsUnnamed && !(list in sources))),
+    ...updateGrantLists(before, sources, (list) => extended[list] || (keepsUnnamed && !(list in sources))),
   };
 }
 
-const update = updating(
+const update = defineUpdateCommand(
   tokens,
   {
     description: `
@@ -180,6 +188,6 @@ export const commands = {
   read,
   update,
   clone,
-  delete: deleting(tokens, chooser, "Requests that wait with it end at once."),
-  list: listing(tokens, {}),
+  delete: defineDeleteCommand(tokens, chooser, "Requests that wait with it end at once."),
+  list: defineListCommand(tokens, {}),
 };

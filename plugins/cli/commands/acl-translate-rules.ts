@@ -1,9 +1,9 @@
 /** `consul acl translate-rules`: rules from before Consul 1.4 in today's syntax. */
 import { text } from "../../../core/types/bytes.ts";
-import { legacyRulesOf, translated } from "../acl/legacy.ts";
+import { legacyRulesOf, translateLegacyRules } from "../acl/legacy.ts";
 import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, say } from "../command.ts";
+import { CommandError, defineCommand, printLine } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
 import { switchFlag } from "../flags.ts";
 
@@ -26,7 +26,10 @@ export const command = defineCommand({
     if (argument === undefined) throw new CommandError("Error! Missing TRANSLATE argument");
     if (more.length > 0) throw new CommandError(`Error! Too many arguments: expected 1 got ${call.args.length}`);
     const given = text(await readDataArgument(call.context, argument));
-    say(call.context, translated(isAccessor || isSecret ? await legacyRulesOf(await openApi(call), given, isSecret) : given));
+    printLine(
+      call.context,
+      translateLegacyRules(isAccessor || isSecret ? await legacyRulesOf(await openApi(call), given, isSecret) : given),
+    );
     return 0;
   },
 });

@@ -1,9 +1,9 @@
 /** `consul catalog`: lists datacenters, nodes and services. */
 import { openApi } from "../api/api.ts";
 import { allSharedFlags, clientAndServerFlags } from "../client-flags.ts";
-import { complain, defineCommand, orFail, refuseArguments, say } from "../command.ts";
+import { printError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
-import { record, table } from "../table.ts";
+import { formatRecord, formatTable } from "../table.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 import { field, type Fields, listOf } from "../api/fields.ts";
 
@@ -15,8 +15,8 @@ const datacenters = defineCommand({
   async run(call) {
     refuseArguments(call.args);
     const api = await openApi(call);
-    const answer = await orFail("Error listing datacenters", api.getJson("/v1/catalog/datacenters"));
-    for (const name of Array.isArray(answer) ? answer : []) say(call.context, String(name));
+    const response = await orFail("Error listing datacenters", api.getJson("/v1/catalog/datacenters"));
+    for (const name of Array.isArray(response) ? response : []) printLine(call.context, String(name));
     return 0;
   },
 });
@@ -46,27 +46,27 @@ const nodes = defineCommand({
       ...(flags.near !== "" && { near: flags.near }),
       "node-meta": Object.entries(flags["node-meta"]).map(([key, value]) => `${key}:${value}`),
     };
-    const answer =
+    const response =
       flags.service === ""
         ? await orFail("Error listing nodes", api.getJson("/v1/catalog/nodes", query))
         : await orFail("Error listing nodes for service", api.getJson(`/v1/catalog/service/${flags.service}`, query));
-    const nodes = listOf(answer);
+    const nodes = listOf(response);
     if (nodes.length === 0) {
-      complain(context, "No nodes match the given query - try expanding your search.");
+      printError(context, "No nodes match the given query - try expanding your search.");
       api.explainEmptyList(flags.service === "" ? "node:read" : "service:read");
       return 0;
     }
     const header = ["Node", "ID", "Address", "DC", ...(flags.detailed ? ["TaggedAddresses", "Meta"] : [])];
-    say(context, table([header, ...nodes.map((node) => row(node, flags.detailed))]));
+    printLine(context, formatTable([header, ...nodes.map((node) => row(node, flags.detailed))]));
     return 0;
   },
 });
 
 function row(node: Fields, detailed: boolean): string[] {
   const id = field(node, "ID");
-  const shared = [field(node, "Node"), detailed ? id : id.slice(0, 8), field(node, "Address"), field(node, "Datacenter")];
+  const common = [field(node, "Node"), detailed ? id : id.slice(0, 8), field(node, "Address"), field(node, "Datacenter")];
   // In answers of /v1/catalog/service the node's metadata is called NodeMeta.
-  return detailed ? [...shared, pairs(node["TaggedAddresses"]), pairs(node["NodeMeta"] ?? node["Meta"])] : shared;
+  return detailed ? [...common, pairs(node["TaggedAddresses"]), pairs(node["NodeMeta"] ?? node["Meta"])] : common;
 }
 
 function pairs(json: ExactJson | undefined): string {
@@ -102,28 +102,29 @@ const services = defineCommand({
         ? tagsByName(await orFail("Error listing services", api.getJson("/v1/catalog/services", query)))
         : tagsOfNode(await orFail("Error listing services for node", api.getJson(`/v1/catalog/node/${flags.node}`, query)));
     if (services.size === 0) {
-      complain(context, "No services match the given query - try expanding your search.");
+      printError(context, "No services match the given query - try expanding your search.");
       api.explainEmptyList("service:read");
       return 0;
     }
     const names = [...services.keys()].sort();
-    if (!flags.tags) for (const name of names) say(context, name);
-    else say(context, record(names.map((name) => [name, [...(services.get(name) ?? [])].sort().join(",")])).trimEnd());
+    if (!flags.tags) for (const name of names) printLine(context, name);
+    else
+      printLine(context, formatRecord(names.map((name) => [name, [...(services.get(name) ?? [])].sort().join(",")])).trimEnd());
     return 0;
   },
 });
 
-function tagsByName(answer: ExactJson): Map<string, readonly string[]> {
-  return new Map(isObject(answer) ? Object.entries(answer).map(([name, tags]) => [name, strings(tags)]) : []);
+function tagsByName(response: ExactJson): Map<string, readonly string[]> {
+  return new Map(isObject(response) ? Object.entries(response).map(([name, tags]) => [name, strings(tags)]) : []);
 }
 
 /**
  * The answer lists instances. Instances with the same name become one row that has the tags of all
  * of them.
  */
-function tagsOfNode(answer: ExactJson): Map<string, readonly string[]> {
+function tagsOfNode(response: ExactJson): Map<string, readonly string[]> {
   const services = new Map<string, readonly string[]>();
-  const instances = isObject(answer) && isObject(answer["Services"]) ? Object.values(answer["Services"]) : [];
+  const instances = isObject(response) && isObject(response["Services"]) ? Object.values(response["Services"]) : [];
   for (const instance of instances) {
     if (!isObject(instance)) continue;
     const name = String(instance["Service"] ?? "");

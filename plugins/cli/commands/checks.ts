@@ -1,12 +1,12 @@
 /** `consul checks`: lists health checks, shows how their runs went, and runs them. */
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { openApi, readBody } from "../api/api.ts";
-import { agentPath, nodeFlag, orExplain } from "../api/repair.ts";
+import { agentPath, nodeFlag, orFailWithHint } from "../api/repair.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, complain, defineCommand, refuseArguments, say } from "../command.ts";
-import { record, table } from "../table.ts";
+import { type Call, CommandError, printError, defineCommand, refuseArguments, printLine } from "../command.ts";
+import { formatRecord, formatTable } from "../table.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { ownRequest } from "../../../core/api/repair.ts";
+import { httpRequestOf } from "../../../core/api/repair.ts";
 import { field } from "../api/fields.ts";
 
 const list = defineCommand({
@@ -26,7 +26,7 @@ const list = defineCommand({
     const { context, flags, args } = call;
     refuseArguments(args);
     const api = await openApi(call);
-    const found = await orExplain(
+    const found = await orFailWithHint(
       "Error listing checks",
       api.getJson("/v1/health/since", { node: flags.node, service: flags.service }),
     );
@@ -35,8 +35,8 @@ const list = defineCommand({
       .filter((check) => !flags.failing || field(check, "Status") !== "passing")
       .sort((left, right) => rank(left) - rank(right))
       .map((check) => ["Node", "CheckID", "ServiceID", "Status", "Since"].map((name) => field(check, name) || "-"));
-    if (rows.length === 0) complain(context, "No checks match the given query.");
-    else say(context, table([["Node", "Check", "Service", "Status", "Since"], ...rows]));
+    if (rows.length === 0) printError(context, "No checks match the given query.");
+    else printLine(context, formatTable([["Node", "Check", "Service", "Status", "Since"], ...rows]));
     if (Array.isArray(found) && found.length === 0) api.explainEmptyList("node:read");
     return 0;
   },
@@ -73,14 +73,14 @@ async function reportCheck(call: Call<typeof checkFlags>, kind: "check/runs" | "
   if (id === undefined || call.args.length > 1)
     throw new CommandError("Name one check by its ID. `consul checks list` shows the IDs.");
   const api = await openApi(call);
-  const asked = api.request({ method: ownRequest({ kind, id }).method, path: agentPath(call.flags.node, `${kind}/${id}`) });
-  const runs = await orExplain(`Error ${kind === "check/run" ? "running" : "reading"} the check`, asked.then(readBody));
+  const pending = api.request({ method: httpRequestOf({ kind, id }).method, path: agentPath(call.flags.node, `${kind}/${id}`) });
+  const runs = await orFailWithHint(`Error ${kind === "check/run" ? "running" : "reading"} the check`, pending.then(readBody));
   const definition = isObject(runs) ? runs["Definition"] : undefined;
   const rows = [
     ...["CheckID", "Status", "Since", "FailuresInARow", "LastRun", "NextRun"].map((name) => [name, field(runs, name)]),
     ...["Type", "Method", "Target", "Interval", "Timeout", "TTL"].map((name) => [name, field(definition, name)]),
     ["Output", field(runs, "Output").trimEnd()],
   ];
-  say(call.context, record(rows.filter(([, value]) => value !== "")));
+  printLine(call.context, formatRecord(rows.filter(([, value]) => value !== "")));
   return field(runs, "Status");
 }

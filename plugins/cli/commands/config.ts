@@ -7,7 +7,7 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import { type ExactJson, isObject, type JsonObject } from "../../../core/types/json.ts";
 import { openApi, readBody } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { readDataArgument } from "../data-argument.ts";
 import { type FlagValues, switchFlag, textFlag } from "../flags.ts";
@@ -41,7 +41,7 @@ const write = defineCommand({
     const written = api.put("/v1/config", conditionOf(flags), utf8(jsonInOrder(entry))).then(readBody);
     if (!(await orFail(`Error writing config entry ${path}`, written)))
       throw new CommandError(`Config entry not updated: ${path}`);
-    say(context, `Config entry written: ${path}`);
+    printLine(context, `Config entry written: ${path}`);
     return 0;
   },
 });
@@ -55,7 +55,7 @@ const read = defineCommand({
     const path = pathOf(call.flags);
     const api = await openApi(call);
     const entry = await orFail(`Error reading config entry ${path}`, api.getJson(`/v1/config/${path}`));
-    say(call.context, indentJson(jsonInOrder(withoutBlanks(entry))));
+    printLine(call.context, indentJson(jsonInOrder(withoutBlanks(entry))));
     return 0;
   },
 });
@@ -74,7 +74,7 @@ const list = defineCommand({
     const api = await openApi(call);
     const listed = api.getJson(`/v1/config/${kind}`, filter === "" ? {} : { filter });
     const entries = await orFail(`Error listing config entries for kind "${kind}"`, listed);
-    for (const entry of Array.isArray(entries) ? entries : []) say(call.context, String(entry["Name"] ?? kind));
+    for (const entry of Array.isArray(entries) ? entries : []) printLine(call.context, String(entry["Name"] ?? kind));
     return 0;
   },
 });
@@ -98,7 +98,7 @@ const remove = defineCommand({
     const deleted = api.delete(`/v1/config/${path}`, conditionOf(flags)).then(readBody);
     if (!(await orFail(`Error deleting config entry ${path}`, deleted)))
       throw new CommandError(`Config entry not deleted: ${path}`);
-    say(context, `Config entry deleted: ${path}`);
+    printLine(context, `Config entry deleted: ${path}`);
     return 0;
   },
 });

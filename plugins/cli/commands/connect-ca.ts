@@ -3,7 +3,7 @@ import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 import { isObject } from "../../../core/types/json.ts";
 import { openOperatorApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
 import { type Bytes, text, utf8 } from "../../../core/types/bytes.ts";
 import { switchFlag, textFlag } from "../flags.ts";
@@ -17,10 +17,10 @@ Shows the configuration of the mesh's certificate authority as JSON. It holds a 
   flags: clientAndServerFlags,
   async run(call) {
     const api = await openOperatorApi(call);
-    const answer = await orFail("Error querying CA configuration", api.getJson("/v1/connect/ca/configuration"));
+    const response = await orFail("Error querying CA configuration", api.getJson("/v1/connect/ca/configuration"));
     // The output is the input of set-config, and one forced rotation must not force the next.
-    const shown = Object.entries(fieldsOf(answer)).filter(([key]) => key !== "ForceWithoutCrossSigning");
-    say(call.context, indentJson(jsonInOrder(Object.fromEntries(shown)), "\t"));
+    const shown = Object.entries(fieldsOf(response)).filter(([key]) => key !== "ForceWithoutCrossSigning");
+    printLine(call.context, indentJson(jsonInOrder(Object.fromEntries(shown)), "\t"));
     return 0;
   },
 });
@@ -44,7 +44,7 @@ Replaces the configuration of the mesh's certificate authority. A change of Priv
     const file = await orFail("Error reading config file", call.context.host.readFile(path));
     const body = await orFail("Error parsing config file", bodyOf(file, call.flags["force-without-cross-signing"]));
     await orFail("Error setting CA configuration", api.put("/v1/connect/ca/configuration", {}, body));
-    say(call.context, "Configuration updated!");
+    printLine(call.context, "Configuration updated!");
     return 0;
   },
 });

@@ -1,13 +1,13 @@
 /** `consul connect expose`: adds a service to an ingress gateway, and lets the gateway call it. */
 import type { ConfigEntry, Listener } from "../../../core/connect/config-entries.ts";
-import { endFields, type Ends, type IntentionEnd, parseEnd } from "../../../core/connect/intentions.ts";
+import { endFields, type IntentionEnds, type IntentionEnd, parseEnd } from "../../../core/connect/intentions.ts";
 import { jsonInOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { type Api, ApiError, openOperatorApi, readBody } from "../api/api.ts";
 import { addressOf, createIntention, findIntention } from "../api/intentions.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { textFlag } from "../flags.ts";
 
 const flags = {
@@ -50,10 +50,10 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const written = await orFail("Error writing ingress config entry", api.put("/v1/config", { cas: String(ModifyIndex) }, entry));
   if (readBody(written) !== true)
     throw new CommandError("Ingress config entry was changed while attempting to update, please try again.");
-  say(context, `Successfully updated config entry for ingress service ${goQuote(ends.source.name)}`);
+  printLine(context, `Successfully updated config entry for ingress service ${goQuote(ends.source.name)}`);
 
   const outcome = (await allow(api, ends)) ? "Successfully set up intention" : "Intention already exists";
-  say(context, `${outcome} for ${goQuote(flags["ingress-gateway"])} -> ${goQuote(flags.service)}`);
+  printLine(context, `${outcome} for ${goQuote(flags["ingress-gateway"])} -> ${goQuote(flags.service)}`);
   return 0;
 }
 
@@ -80,7 +80,7 @@ function withService(call: Call<typeof flags>, listeners: readonly Listener[], n
     throw new CommandError(`Listener on port ${flags.port} already configured with conflicting protocol ${goQuote(Protocol)}`);
   const known = Services.find(({ Name }) => Name === name);
   if (known !== undefined)
-    say(context, `Updating service definition for ${goQuote(flags.service)} on listener with port ${flags.port}`);
+    printLine(context, `Updating service definition for ${goQuote(flags.service)} on listener with port ${flags.port}`);
   const services = replaced(Services, known, { Name: name, Hosts: flags.host });
   return replaced(listeners, listener, { ...listener, Port: flags.port, Protocol, Services: services });
 }
@@ -91,7 +91,7 @@ function replaced<Item>(items: readonly Item[], before: Item | undefined, after:
 }
 
 /** False if an intention between exactly these ends allows the calls already. */
-async function allow(api: Api, ends: Ends): Promise<boolean> {
+async function allow(api: Api, ends: IntentionEnds): Promise<boolean> {
   const known = await orFail("Error looking up existing intention", findIntention(api, ends));
   if (known?.action === "allow") return false;
   const body = utf8(jsonInOrder({ ...endFields(ends), SourceType: "consul", Action: "allow" }));

@@ -7,9 +7,9 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
-import { linkOver, registrationPath } from "../proxy/link.ts";
-import { type Plan, planOfFlags, planOfRegistration, type Registered } from "../proxy/plan.ts";
+import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
+import { createAgentLink, registrationPath } from "../proxy/link.ts";
+import { type ProxyPlan, planOfFlags, planOfRegistration, type ProxyRegistration } from "../proxy/plan.ts";
 import { MeshProxy } from "../proxy/proxy.ts";
 import { stayRegistered } from "../proxy/registration.ts";
 import type { ProxyOptions } from "../proxy/relay.ts";
@@ -59,15 +59,15 @@ async function run(call: ProxyCall): Promise<number> {
   if (level === undefined) throw new CommandError(`==> ${invalidLogLevel(flags["log-level"])}`);
   if (context.proxy === undefined) throw new CommandError("This runtime cannot run a proxy, because it has no sockets.");
   const logger = context.proxy.logger.child("proxy");
-  const parts = { ...context.proxy, clock, logger, link: linkOver(await openApi(call), clock, logger) };
+  const parts = { ...context.proxy, clock, logger, link: createAgentLink(await openApi(call), clock, logger) };
 
-  say(context, "==> Consul Connect proxy starting...");
+  printLine(context, "==> Consul Connect proxy starting...");
   const source = await configure(call, parts.link).catch((error: unknown) => {
     throw new CommandError(`==> Error preparing configuration: ${messageOf(error)}`);
   });
   if (flags.register && (typeof source === "string" || flags.listen === ""))
     throw new CommandError("==> Failed initializing registration: -register may only be specified with -service and -listen");
-  say(context, "\n==> Log data will now stream in as it occurs:\n");
+  printLine(context, "\n==> Log data will now stream in as it occurs:\n");
   context.proxy.startLog({ level, json: flags["log-json"] });
   if (flags["pprof-addr"] !== "") logger.log("warn", "-pprof-addr has no effect. Use the inspector of the runtime");
 
@@ -82,14 +82,14 @@ async function run(call: ProxyCall): Promise<number> {
   } finally {
     stop.abort();
     await proxy.close();
-    say(context, "==> Consul Connect proxy shutdown");
+    printLine(context, "==> Consul Connect proxy shutdown");
   }
   return 0;
 }
 
 /** Prints the banner. Resolves with the plan of the flags, or with the ID of a registration. */
-async function configure({ context, flags }: ProxyCall, link: AgentLink): Promise<Plan | string> {
-  const show = (label: string, value: string): void => say(context, `${label.padStart(labelWidth)}: ${value}`);
+async function configure({ context, flags }: ProxyCall, link: AgentLink): Promise<ProxyPlan | string> {
+  const show = (label: string, value: string): void => printLine(context, `${label.padStart(labelWidth)}: ${value}`);
   const givenId = flags["proxy-id"] || context.host.env["CONNECT_PROXY_ID"];
   const parent = flags["sidecar-for"] || context.host.env["CONNECT_SIDECAR_FOR"] || "";
   if (givenId || parent) {
@@ -102,14 +102,14 @@ async function configure({ context, flags }: ProxyCall, link: AgentLink): Promis
   const plan = planOfFlags(flags);
   show("Configuration mode", "Flags");
   show("Service", plan.service);
-  for (const { kind, at, to } of plan.entrances) if (kind === "upstream") show("Upstream", `${to.name} => ${formatAddress(at)}`);
+  for (const { kind, at, to } of plan.listeners) if (kind === "upstream") show("Upstream", `${to.name} => ${formatAddress(at)}`);
   show("Public listener", flags.listen === "" ? "Disabled" : `${flags.listen} => ${flags["service-addr"]}`);
   return plan;
 }
 
 async function sidecarOf(link: AgentLink, parent: string): Promise<string> {
-  const asked = link.ask({ method: "GET", path: "/v1/agent/services" }) as Promise<Record<string, Registered>>;
-  const ids = Object.values(await orFail(`Failed looking up sidecar proxy info for ${parent}`, asked))
+  const pending = link.send({ method: "GET", path: "/v1/agent/services" }) as Promise<Record<string, ProxyRegistration>>;
+  const ids = Object.values(await orFail(`Failed looking up sidecar proxy info for ${parent}`, pending))
     .filter((one) => one.Kind === "connect-proxy" && sameName(one.Proxy?.DestinationServiceID ?? "", parent))
     .map(({ ID }) => ID);
   if (ids[0] === undefined) throw new CommandError(`No sidecar proxy registered for ${parent}`);
@@ -123,7 +123,7 @@ async function followRegistration(options: ProxyOptions, proxy: MeshProxy, id: s
   let hasStarted = false;
   for await (const registered of options.link.watch(registrationPath + id, stop)) {
     try {
-      const plan = planOfRegistration(registered as Registered);
+      const plan = planOfRegistration(registered as ProxyRegistration);
       await (hasStarted ? proxy.follow(plan) : start(options, proxy, plan));
       hasStarted = true;
     } catch (error) {
@@ -136,16 +136,16 @@ async function followRegistration(options: ProxyOptions, proxy: MeshProxy, id: s
 async function followFlags(
   options: ProxyOptions,
   proxy: MeshProxy,
-  { plan, register, "register-id": suffix }: ProxyCall["flags"] & { readonly plan: Plan },
+  { plan, register, "register-id": suffix }: ProxyCall["flags"] & { readonly plan: ProxyPlan },
   stop: Cancel,
 ): Promise<void> {
   const stopped = new Promise<void>((resolve) => stop.addEventListener("abort", resolve));
   await start(options, proxy, plan);
-  const at = plan.entrances.find(({ kind }) => kind === "inbound")?.at;
+  const at = plan.listeners.find(({ kind }) => kind === "inbound")?.at;
   await (register && at ? stayRegistered(options, { service: plan.service, suffix, at }, stop) : stopped);
 }
 
-async function start({ logger }: ProxyOptions, proxy: MeshProxy, plan: Plan): Promise<void> {
+async function start({ logger }: ProxyOptions, proxy: MeshProxy, plan: ProxyPlan): Promise<void> {
   const errors = await proxy.follow(plan);
   if (errors.length > 0) throw new CommandError(errors.join("; "));
   logger.log("info", "Proxy loaded config and ready to serve");

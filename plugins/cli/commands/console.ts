@@ -6,7 +6,7 @@ import type { Address } from "../../../core/ports/net.ts";
 import { Api } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type ClientSettings, clientSettings } from "../client-settings.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { consoleHandlers } from "../console-proxy.ts";
 
 export const command = defineCommand({
@@ -46,7 +46,10 @@ machine out.`,
     const stop = new CancelSource();
     await new Promise<void>((resolve) => {
       for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, resolve, stop);
-      say(context, `The web UI of ${settings.address} is at http://127.0.0.1:${(listener.local as Address).port}${prefix}/ui/`);
+      printLine(
+        context,
+        `The web UI of ${settings.address} is at http://127.0.0.1:${(listener.local as Address).port}${prefix}/ui/`,
+      );
     });
     stop.abort();
     await listener.close(0);

@@ -6,8 +6,8 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { isObject } from "../../../core/types/json.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
-import { allTargets, gather } from "../debug/debug.ts";
+import { type Call, CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
+import { allTargets, captureDebugFiles } from "../debug/debug.ts";
 import { type DebugFile, writeArchive, writeFolder } from "../debug/output.ts";
 import { listFlag, textFlag } from "../flags.ts";
 
@@ -55,19 +55,19 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const api = await openApi(call);
   const version = await agentVersion(api);
 
-  say(context, "==> Starting debugger and capturing static information...");
+  printLine(context, "==> Starting debugger and capturing static information...");
   const shown = { "Agent Version": version, Interval, Duration, Output: path, Capture: targets.join(", ") };
-  for (const [name, value] of Object.entries(shown)) say(context, `${name.padStart(18)}: '${value}'`);
+  for (const [name, value] of Object.entries(shown)) printLine(context, `${name.padStart(18)}: '${value}'`);
   const cancel = new CancelSource();
   for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, () => cancel.abort(), cancel);
   async function* files(): AsyncGenerator<DebugFile> {
     const index = { Version: 1, AgentVersion: version, Interval, Duration, Targets: targets };
     yield { name: "index.json", content: utf8(JSON.stringify(index, undefined, "\t")) };
-    yield* gather({ context, api, targets, duration, interval, cancel, warn: warningOnce(call) });
+    yield* captureDebugFiles({ context, api, targets, duration, interval, cancel, warn: warningOnce(call) });
   }
   const write = flags.archive ? writeArchive : writeFolder;
   await orFail("Archive creation failed", write(context, path, files())).finally(() => cancel.abort());
-  say(context, `    Saved debug archive: ${path}`);
+  printLine(context, `    Saved debug archive: ${path}`);
   return 0;
 }
 
@@ -75,7 +75,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
 function warningOnce({ context }: Call<typeof flags>): (text: string) => void {
   const given = new Set<string>();
   return (text) => {
-    if (!given.has(text)) complain(context, `[WARN] ${text}`);
+    if (!given.has(text)) printError(context, `[WARN] ${text}`);
     given.add(text);
   };
 }

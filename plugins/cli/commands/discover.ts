@@ -1,9 +1,9 @@
 /** `consul discover`: prints the addresses that a provider finds, or its help. */
 import { isDiscovery } from "../../../core/config/discovery-text.ts";
 import type { DiscoveryKey, DiscoveryProvider } from "../../../core/plugin/discovery.ts";
-import { defineCommand, orFail, say } from "../command.ts";
-import { entryOf, openDiscovery, pluginFlags } from "../discovery.ts";
-import { table } from "../table.ts";
+import { defineCommand, orFail, printLine } from "../command.ts";
+import { joinDiscoveryArguments, openDiscovery, pluginFlags } from "../discovery.ts";
+import { formatTable } from "../table.ts";
 import { switchFlag } from "../flags.ts";
 
 export const command = defineCommand({
@@ -23,16 +23,19 @@ nobody. With the name of a provider alone, prints its keys. Without an argument,
   async run(call) {
     const { context, flags, args } = call;
     const discovery = await openDiscovery(call);
-    const entry = entryOf(args);
+    const entry = joinDiscoveryArguments(args);
     if (entry === "") {
       const providers = await Promise.all(discovery.names.map(discovery.provider));
-      say(
+      printLine(
         context,
-        table([["Provider", "Finds"], ...providers.map(({ name, help = "" }) => [name, help.trim().split("\n")[0] ?? ""])]),
+        formatTable([["Provider", "Finds"], ...providers.map(({ name, help = "" }) => [name, help.trim().split("\n")[0] ?? ""])]),
       );
     } else if (isDiscovery(entry))
-      say(context, (await orFail("Error discovering addresses", discovery.find(entry, flags.wan ? "wan" : "lan"))).join("\n"));
-    else say(context, helpOf(await orFail(entry, discovery.provider(entry))));
+      printLine(
+        context,
+        (await orFail("Error discovering addresses", discovery.find(entry, flags.wan ? "wan" : "lan"))).join("\n"),
+      );
+    else printLine(context, helpOf(await orFail(entry, discovery.provider(entry))));
     return 0;
   },
 });

@@ -2,7 +2,7 @@
 import { Api } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { clientSettings } from "../client-settings.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { checkCluster, clusterChecks } from "../doctor/cluster.ts";
 import { AgentReader } from "../doctor/reader.ts";
 import { formatReport, Report } from "../doctor/report.ts";
@@ -46,7 +46,7 @@ the policy builtin/global-read-only.`,
     const agent = new AgentReader({ context, settings, api: new Api(context, settings), report });
     await orFail("Error reaching the agent", agent.connect());
     await (service === undefined ? checkCluster(agent, report, skipped) : report.attempt(explainService(agent, report, service)));
-    say(context, formatReport(report, flags.format));
+    printLine(context, formatReport(report, flags.format));
     return report.findings.length === 0 ? 0 : 2;
   },
 });

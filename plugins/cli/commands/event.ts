@@ -4,7 +4,7 @@
 import { utf8 } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { checkFilters, filterFlags, fireEvent } from "../event-filters.ts";
 import { textFlag } from "../flags.ts";
 
@@ -33,7 +33,7 @@ by a key of the KV store.`,
     const api = await openApi(call);
     await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
     const id = await orFail("Error firing event", fireEvent(api, flags.name, utf8(args[0] ?? ""), flags));
-    say(context, `Event ID: ${id}`);
+    printLine(context, `Event ID: ${id}`);
     return 0;
   },
 });

@@ -10,7 +10,7 @@ import { messageOf, unreachable } from "../../../core/types/errors.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { type Call, CommandError, complain, defineCommand, orFail, say, withoutLeadingSlash } from "../command.ts";
+import { type Call, CommandError, printError, defineCommand, orFail, printLine, withoutLeadingSlash } from "../command.ts";
 import { checkFilters, filterFlags, fireEvent } from "../event-filters.ts";
 import { type ExecResult, execResults } from "../api/exec-results.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
@@ -78,7 +78,7 @@ async function run(call: ExecCall): Promise<number> {
       // being deleted.
       await session.destroy();
       await deletePairs(api, folder, { recurse: "" }).catch((error: unknown) =>
-        complain(context, `Failed to cleanup session data: ${messageOf(error)}`),
+        printError(context, `Failed to cleanup session data: ${messageOf(error)}`),
       );
     }
   } finally {
@@ -181,7 +181,7 @@ async function follow(call: ExecCall, api: Api, folder: string, stop: Cancel): P
     stop.removeEventListener("abort", end);
   }
   if (stop.aborted) return 1;
-  say(context, `${tally.completed} / ${tally.acknowledged} node(s) completed / acknowledged`);
+  printLine(context, `${tally.completed} / ${tally.acknowledged} node(s) completed / acknowledged`);
   log(call, `Completed in ${((clock.monotonic() - begun) / 1000).toFixed(2)} seconds`);
   return tally.failed > 0 || tally.completed < tally.acknowledged ? someFailed : 0;
 }
@@ -191,14 +191,14 @@ function show(call: ExecCall, result: ExecResult, tally: Tally): void {
   switch (result.kind) {
     case "acknowledged":
       tally.acknowledged++;
-      if (call.flags.verbose) say(context, `==> ${result.node}: acknowledged`);
+      if (call.flags.verbose) printLine(context, `==> ${result.node}: acknowledged`);
       return;
     case "heartbeat":
-      if (call.flags.verbose) say(context, `==> ${result.node}: heartbeat received`);
+      if (call.flags.verbose) printLine(context, `==> ${result.node}: heartbeat received`);
       return;
     case "output": {
       const lines = text(result.output).split("\n");
-      say(
+      printLine(
         context,
         lines
           .map((line) => `    ${result.node}: ${line}`)
@@ -210,10 +210,10 @@ function show(call: ExecCall, result: ExecResult, tally: Tally): void {
     case "exit":
       tally.completed++;
       if (result.code !== 0) tally.failed++;
-      say(context, `==> ${result.node}: finished with exit code ${result.code}`);
+      printLine(context, `==> ${result.node}: finished with exit code ${result.code}`);
       return;
     case "odd":
-      complain(context, result.complaint);
+      printError(context, result.complaint);
       return;
     default:
       unreachable(result);
@@ -221,5 +221,5 @@ function show(call: ExecCall, result: ExecResult, tally: Tally): void {
 }
 
 function log({ context, flags }: ExecCall, line: string): void {
-  if (flags.verbose) say(context, line);
+  if (flags.verbose) printLine(context, line);
 }

@@ -1,7 +1,7 @@
 /** `consul info`: shows the agent's internal counters, to help investigate a problem. */
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { isObject } from "../../../core/types/json.ts";
 
 export const command = defineCommand({
@@ -11,14 +11,14 @@ export const command = defineCommand({
   flags: clientFlags,
   async run(call) {
     const api = await openApi(call);
-    const answer = await orFail("Error querying agent", api.getJson("/v1/agent/self"));
-    const stats = isObject(answer) ? answer["Stats"] : undefined;
+    const response = await orFail("Error querying agent", api.getJson("/v1/agent/self"));
+    const stats = isObject(response) ? response["Stats"] : undefined;
     if (!isObject(stats)) throw new CommandError("Agent response did not contain 'Stats' key");
     for (const group of Object.keys(stats).sort()) {
       const values = stats[group];
       if (!isObject(values)) continue;
-      say(call.context, `${group}:`);
-      for (const key of Object.keys(values).sort()) say(call.context, `\t${key} = ${values[key]}`);
+      printLine(call.context, `${group}:`);
+      for (const key of Object.keys(values).sort()) printLine(call.context, `\t${key} = ${values[key]}`);
     }
     return 0;
   },

@@ -7,16 +7,16 @@ import {
   addressFromArguments,
   addressOf,
   createIntention,
-  endText,
+  intentionEndText,
   findIntention,
   intentionFrom,
   intentionLine,
   intentionsFrom,
   intentionsPath,
-  withEnds,
+  sourceAndDestinationText,
 } from "../api/intentions.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, refuseArguments, say } from "../command.ts";
+import { type Call, CommandError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
 import { endFields, parseEnd, precedenceOf, type Side } from "../../../core/connect/intentions.ts";
 import { parseJson } from "../../../core/go/json.ts";
 import { jsonInOrder } from "../../../core/go/json-write.ts";
@@ -26,7 +26,7 @@ import { readDataArgument } from "../data-argument.ts";
 import { switchFlag } from "../flags.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 import { type TimeZone, utc } from "../../../core/types/time-zone.ts";
-import { table } from "../table.ts";
+import { formatTable } from "../table.ts";
 import { fieldsOf } from "../api/fields.ts";
 
 const check = defineCommand({
@@ -41,12 +41,12 @@ is no answer.`,
     try {
       if (call.args.length !== 2) throw new CommandError("Error: command requires exactly two arguments: src and dst");
       const api = await openApi(call);
-      const answer = await orFail(
+      const response = await orFail(
         "Error checking the connection",
         api.getJson(`${intentionsPath}/check`, { source, destination }),
       );
-      const isAllowed = isObject(answer) && answer["Allowed"] === true;
-      say(call.context, isAllowed ? "Allowed" : "Denied");
+      const isAllowed = isObject(response) && response["Allowed"] === true;
+      printLine(call.context, isAllowed ? "Allowed" : "Denied");
       return isAllowed ? 0 : 1;
     } catch (error) {
       throw new CommandError(messageOf(error), 2);
@@ -85,13 +85,16 @@ async function run(call: CreateCall): Promise<number> {
   const api = await openApi(call);
   for (const intention of intentions) {
     const body = utf8(jsonInOrder(intention.fields));
-    const [line, ends] = [intentionLine(intention), withEnds([intention.source, intention.destination].map(endText))];
+    const [line, ends] = [
+      intentionLine(intention),
+      sourceAndDestinationText([intention.source, intention.destination].map(intentionEndText)),
+    ];
     const old =
       flags.replace && (await orFail(`Error looking up intention for replacement ${ends}`, findIntention(api, intention)));
     if (old) await orFail(`Error replacing intention ${ends}`, api.put(...addressOf(old), body));
     else {
       await orFail(`Error creating intention ${goQuote(line)}`, createIntention(api, intention, body));
-      say(context, `Created: ${line}`);
+      printLine(context, `Created: ${line}`);
     }
   }
   return 0;
@@ -126,7 +129,7 @@ const remove = defineCommand({
     const api = await openApi(call);
     // Consul says "reading" here, too.
     await orFail("Error reading the intention", api.delete(...(await addressFromArguments(api, call.args))));
-    say(call.context, "Intention deleted.");
+    printLine(call.context, "Intention deleted.");
     return 0;
   },
 });
@@ -142,15 +145,15 @@ const get = defineCommand({
     const { source, destination, action, id, fields } = intentionFrom(found);
     const { Description, Meta, CreatedAt } = fields;
     const rows = [
-      ["Source:", endText(source)],
-      ["Destination:", endText(destination)],
+      ["Source:", intentionEndText(source)],
+      ["Destination:", intentionEndText(destination)],
       ["Action:", action],
       ...(id ? [["ID:", id]] : []),
       ...(Description ? [["Description:", String(Description)]] : []),
       ...Object.entries(fieldsOf(Meta)).map(([key, value]) => [`Meta[${key}]:`, String(value)]),
       ...(CreatedAt ? [["Created At:", rfc850(Date.parse(String(CreatedAt)), call.context.clock.zone ?? utc)]] : []),
     ];
-    say(call.context, table(rows));
+    printLine(call.context, formatTable(rows));
     return 0;
   },
 });
@@ -175,8 +178,14 @@ const list = defineCommand({
     const api = await openApi(call);
     const all = intentionsFrom(await orFail("Failed to retrieve the intentions list", api.getJson(intentionsPath)));
     if (all.length === 0) throw new CommandError("There are no intentions.", 2);
-    const rows = all.map((row) => [row.id, endText(row.source), row.action, endText(row.destination), String(precedenceOf(row))]);
-    say(call.context, table([["ID", "Source", "Action", "Destination", "Precedence"], ...rows]));
+    const rows = all.map((row) => [
+      row.id,
+      intentionEndText(row.source),
+      row.action,
+      intentionEndText(row.destination),
+      String(precedenceOf(row)),
+    ]);
+    printLine(call.context, formatTable([["ID", "Source", "Action", "Destination", "Precedence"], ...rows]));
     return 0;
   },
 });
@@ -201,7 +210,8 @@ const match = defineCommand({
     const api = await openApi(call);
     const query = { by: flags.source ? "source" : "destination", name };
     const found = await orFail("Error matching the connection", api.getJson(`${intentionsPath}/match`, query));
-    for (const intention of intentionsFrom(isObject(found) ? found[name] : undefined)) say(context, intentionLine(intention));
+    for (const intention of intentionsFrom(isObject(found) ? found[name] : undefined))
+      printLine(context, intentionLine(intention));
     return 0;
   },
 });

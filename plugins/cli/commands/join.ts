@@ -1,11 +1,11 @@
 /** `consul join`: makes the agent join the cluster of other agents. */
 import { isDiscovery } from "../../../core/config/discovery-text.ts";
-import { refuseCodesAmong } from "../../../core/acl/join-code.ts";
+import { rejectJoinCodes } from "../../../core/acl/join-code.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, complain, defineCommand, say } from "../command.ts";
-import { entryOf, namesProvider, openDiscovery, pluginFlags } from "../discovery.ts";
+import { type Call, CommandError, printError, defineCommand, printLine } from "../command.ts";
+import { joinDiscoveryArguments, namesProvider, openDiscovery, pluginFlags } from "../discovery.ts";
 import { switchFlag } from "../flags.ts";
 
 const flags = {
@@ -34,7 +34,7 @@ gives the agent only the addresses.`,
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags, args } = call;
   if (args.length === 0) throw new CommandError(`At least one address to join must be specified.\n\nUsage: ${usage}\n`);
-  refuseCodesAmong(args);
+  rejectJoinCodes(args);
   const api = await openApi(call);
   let joined = 0;
   for (const address of await addressesOf(call)) {
@@ -42,11 +42,11 @@ async function run(call: Call<typeof flags>): Promise<number> {
       await api.put(`/v1/agent/join/${address}`, flags.wan ? { wan: "1" } : {});
       joined++;
     } catch (error) {
-      complain(context, `Error joining address '${address}': ${messageOf(error)}`);
+      printError(context, `Error joining address '${address}': ${messageOf(error)}`);
     }
   }
   if (joined === 0) throw new CommandError("Failed to join any nodes.");
-  say(context, `Successfully joined cluster by contacting ${joined} nodes.`);
+  printLine(context, `Successfully joined cluster by contacting ${joined} nodes.`);
   return 0;
 }
 
@@ -59,11 +59,11 @@ async function addressesOf(call: Call<typeof flags>): Promise<readonly string[]>
   const words = args.filter(isDiscovery);
   if (words.length === 0) return addresses;
   const discovery = await openDiscovery(call);
-  for (const entry of words.every(namesProvider) ? words : [entryOf(words)]) {
+  for (const entry of words.every(namesProvider) ? words : [joinDiscoveryArguments(words)]) {
     try {
       addresses.push(...(await discovery.find(entry, flags.wan ? "wan" : "lan")).slice(0, foundMax));
     } catch (error) {
-      complain(context, `Error discovering addresses: ${messageOf(error)}`);
+      printError(context, `Error discovering addresses: ${messageOf(error)}`);
     }
   }
   return addresses;

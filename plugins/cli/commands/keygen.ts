@@ -1,6 +1,6 @@
 /** `consul keygen`: generates a key for gossip encryption. */
 import { toBase64 } from "../../../core/types/bytes.ts";
-import { defineCommand, say } from "../command.ts";
+import { defineCommand, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 
 /** The key length of AES-256. */
@@ -12,7 +12,7 @@ export const command = defineCommand({
   examples: [{ purpose: "Make a key", line: "consul keygen" }],
   flags: {},
   run({ context }) {
-    say(context, newGossipKey(context));
+    printLine(context, newGossipKey(context));
     return Promise.resolve(0);
   },
 });

@@ -6,7 +6,7 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, complain, defineCommand, say } from "../command.ts";
+import { type Call, CommandError, printError, defineCommand, printLine } from "../command.ts";
 import { commandHelp } from "../command-help.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { switchFlag, textFlag } from "../flags.ts";
@@ -70,11 +70,11 @@ async function run(call: Call<typeof flags>): Promise<number> {
     ...(given["local-only"] && { "local-only": "true" }),
   };
   const api = await openApi(call);
-  say(context, `==> ${announcements[action.kind]}...`);
+  printLine(context, `==> ${announcements[action.kind]}...`);
   try {
-    for (const line of await act(api, action, query)) say(context, line);
+    for (const line of await act(api, action, query)) printLine(context, line);
   } catch (error) {
-    complain(context, `error: ${messageOf(error)}`);
+    printError(context, `error: ${messageOf(error)}`);
     return 1;
   }
   return 0;

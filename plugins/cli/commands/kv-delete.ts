@@ -1,7 +1,7 @@
 /** `consul kv delete`: deletes one key, or all keys with a prefix. */
 import { type Api, openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, keyArgument, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, keyArgument, orFail, printLine } from "../command.ts";
 import { deletePairs, readKeys } from "../api/kv.ts";
 import { switchFlag } from "../flags.ts";
 
@@ -38,14 +38,14 @@ deletes "foobar", while "foo/" does not.`,
     if (key.startsWith("/")) await requireExisting(api, key, flags.recurse);
     if (flags.recurse) {
       await orFail(`Error! Did not delete prefix ${key}`, deletePairs(api, key, { recurse: "" }));
-      say(context, `Success! Deleted keys with prefix: ${key}`);
+      printLine(context, `Success! Deleted keys with prefix: ${key}`);
       return 0;
     }
     if (flags.cas) {
       const deleted = await orFail(`Error! Did not delete key ${key}`, deletePairs(api, key, { cas: String(index) }));
       if (!deleted) throw new CommandError(`Error! Did not delete key ${key}: CAS failed`);
     } else await orFail(`Error deleting key ${key}`, deletePairs(api, key, {}));
-    say(context, `Success! Deleted key: ${key}`);
+    printLine(context, `Success! Deleted key: ${key}`);
     return 0;
   },
 });
@@ -58,6 +58,8 @@ deletes "foobar", while "foo/" does not.`,
 async function requireExisting(api: Api, key: string, isPrefix: boolean): Promise<void> {
   const found = await orFail("Error querying Consul agent", readKeys(api, key, "/"));
   if (isPrefix ? found.length > 0 : found.includes(key)) return;
-  const fault = isPrefix ? `no key begins with ${key}` : `no key exists at ${key}`;
-  throw new CommandError(`Error! Nothing was deleted: ${fault}. A leading slash is part of the name; leave it out if it is not.`);
+  const reason = isPrefix ? `no key begins with ${key}` : `no key exists at ${key}`;
+  throw new CommandError(
+    `Error! Nothing was deleted: ${reason}. A leading slash is part of the name; leave it out if it is not.`,
+  );
 }

@@ -2,9 +2,9 @@
 import { type Bytes, concat, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { type Api, ApiError, openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, keyArgument, orFail, say, withoutLeadingSlash } from "../command.ts";
+import { CommandError, defineCommand, keyArgument, orFail, printLine, withoutLeadingSlash } from "../command.ts";
 import { type KvPair, readKeys, readPairs } from "../api/kv.ts";
-import { record } from "../table.ts";
+import { formatRecord } from "../table.ts";
 import { switchFlag } from "../flags.ts";
 
 export const command = defineCommand({
@@ -40,7 +40,8 @@ beyond the prefix are shown once, cut after it.`,
     const api = await openApi(call);
 
     if (flags.keys) {
-      for (const name of await orFail("Error querying Consul agent", readKeys(api, key, flags.separator))) say(context, name);
+      for (const name of await orFail("Error querying Consul agent", readKeys(api, key, flags.separator)))
+        printLine(context, name);
       return 0;
     }
     const reading = flags.recurse ? readPairs(api, key, { recurse: "" }) : readOne(api, given);
@@ -84,7 +85,7 @@ async function readOne(api: Api, key: string): Promise<readonly KvPair[]> {
  * ends right after its label.
  */
 function details(pair: KvPair, value: Bytes): Bytes {
-  const lines = record([
+  const lines = formatRecord([
     ["CreateIndex", String(pair.createIndex)],
     ["Flags", String(pair.flags)],
     ["Key", pair.key],

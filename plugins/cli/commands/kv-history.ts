@@ -3,10 +3,10 @@ import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 import { concat, equalBytes, strictText, utf8 } from "../../../core/types/bytes.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { type Api, ApiError, openApi } from "../api/api.ts";
-import { type Call, CommandError, defineCommand, keyArgument, orFail, refuseArguments, say } from "../command.ts";
+import { type Call, CommandError, defineCommand, keyArgument, orFail, refuseArguments, printLine } from "../command.ts";
 import { type KvPair, pairOf, readPairs, writePair } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { table } from "../table.ts";
+import { formatTable } from "../table.ts";
 import { switchFlag } from "../flags.ts";
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
 
@@ -52,8 +52,8 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (flags.prefixes) return listPrefixes(call);
   const versions = await readVersions(await openApi(call), keyArgument(args));
   const chosen = given.has("version") ? findVersion(versions, String(flags.version)) : undefined;
-  if (flags.format === "json") say(context, indentJson(jsonInOrder(chosen?.json ?? versions.map(({ json }) => json))));
-  else if (chosen === undefined) say(context, listing(versions));
+  if (flags.format === "json") printLine(context, indentJson(jsonInOrder(chosen?.json ?? versions.map(({ json }) => json))));
+  else if (chosen === undefined) printLine(context, listing(versions));
   else if (chosen.isDeletion) throw new CommandError(`Error! Version ${flags.version} has no value: it deleted ${chosen.key}`);
   else context.host.stdout(concat([chosen.value, utf8("\n")]));
   return 0;
@@ -72,7 +72,7 @@ async function switchHistory(call: Call<typeof flags>): Promise<number> {
     flags.enable ? api.put(rulesPath, query) : api.delete(rulesPath, query),
   );
   const keys = prefix === "" ? "all keys" : `keys with prefix: ${prefix}`;
-  say(context, `Success! The history is ${flags.enable ? "on" : "off and purged"} for ${keys}`);
+  printLine(context, `Success! The history is ${flags.enable ? "on" : "off and purged"} for ${keys}`);
   return 0;
 }
 
@@ -82,15 +82,15 @@ async function listPrefixes(call: Call<typeof flags>): Promise<number> {
   const body = await orFail("Error querying Consul agent", (await openApi(call)).getJson(rulesPath));
   const rules = Array.isArray(body) ? body.filter(isObject) : [];
   const rows = rules.map((rule) => [String(rule["Prefix"]) || "(all keys)", rule["Enabled"] === true ? "on" : "off"]);
-  if (flags.format === "json") say(context, indentJson(jsonInOrder(body)));
-  else say(context, rows.length === 0 ? "The history is off for all keys." : table([["Prefix", "History"], ...rows]));
+  if (flags.format === "json") printLine(context, indentJson(jsonInOrder(body)));
+  else printLine(context, rows.length === 0 ? "The history is off for all keys." : formatTable([["Prefix", "History"], ...rows]));
   return 0;
 }
 
 function listing(versions: readonly KvVersion[]): string {
   const hasAuthors = versions.some(({ author }) => author !== "");
   const head = ["Version", "Time", ...(hasAuthors ? ["Author"] : []), "Bytes", "Value"];
-  return table([head, ...versions.map((version) => row(version, hasAuthors))]);
+  return formatTable([head, ...versions.map((version) => row(version, hasAuthors))]);
 }
 
 function row({ modifyIndex, time, author, value, isDeletion }: KvVersion, hasAuthors: boolean): readonly string[] {
@@ -126,8 +126,8 @@ FROM the one before that. "consul kv history" lists the versions.`,
     const versions = await readVersions(await openApi(call), keyArgument(args.slice(0, 1)));
     const [from = versions[1], to = versions[0]] = args.slice(1).map((wanted) => findVersion(versions, wanted));
     if (from === undefined) throw new CommandError(`Error! ${to.key} has only one version: ${to.modifyIndex}`);
-    if (from.flags !== to.flags) say(context, `Flags: ${from.flags} -> ${to.flags}`);
-    if (from.session !== to.session) say(context, `Session: ${from.session || "-"} -> ${to.session || "-"}`);
+    if (from.flags !== to.flags) printLine(context, `Flags: ${from.flags} -> ${to.flags}`);
+    if (from.session !== to.session) printLine(context, `Session: ${from.session || "-"} -> ${to.session || "-"}`);
     if (!equalBytes(from.value, to.value) || from.isDeletion !== to.isDeletion) context.host.stdout(difference(from, to));
     return 0;
   },
@@ -183,7 +183,7 @@ at the same time. "consul kv history" lists the versions.`,
     const query = { cas: String(current?.modifyIndex ?? 0), flags: String(chosen.flags) };
     if (!(await orFail("Error! Failed writing data", writePair(api, key, chosen.value, query))))
       throw new CommandError(`Error! Nothing was written: another client changed ${key} just now. Look at its history again.`);
-    say(context, `Success! Restored version ${chosen.modifyIndex} of: ${key}`);
+    printLine(context, `Success! Restored version ${chosen.modifyIndex} of: ${key}`);
     return 0;
   },
 });

@@ -3,7 +3,7 @@ import { type Bytes, fromBase64, text } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
 import { type DecodedFields, decodeAs, pointer, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
 import { JsonError, parseLiteralJson } from "../../../core/go/json.ts";
@@ -44,7 +44,7 @@ DATA is the JSON itself, @path for a file's content, or - for standard input.`,
         );
       const query = entry.flags === "0" ? {} : { flags: entry.flags };
       await orFail(`Error! Failed writing data for key ${key}`, writePair(api, key, decoded.bytes, query));
-      say(context, `Imported: ${key}`);
+      printLine(context, `Imported: ${key}`);
     }
     return 0;
   },

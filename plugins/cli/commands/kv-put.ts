@@ -5,7 +5,7 @@
 import { fromBase64, text, utf8 } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
 import { writePair } from "../api/kv.ts";
 import { switchFlag, textFlag } from "../flags.ts";
@@ -65,18 +65,18 @@ DATA is taken as it is, except that @path stands for a file's content and - for 
         writePair(api, key, data, { ...query, cas: String(flags["modify-index"]) }),
       );
       if (!written) throw new CommandError(`Error! Did not write to ${key}: CAS failed`);
-      say(context, `Success! Data written to: ${key}`);
+      printLine(context, `Success! Data written to: ${key}`);
       return 0;
     }
     const lock = flags.acquire ? { acquire: flags.session } : flags.release ? { release: flags.session } : {};
     const done = await orFail("Error! Failed writing data", writePair(api, key, data, { ...query, ...lock }));
     if (flags.acquire) {
       if (!done) throw new CommandError("Error! Did not acquire lock");
-      say(context, `Success! Lock acquired on: ${key}`);
+      printLine(context, `Success! Lock acquired on: ${key}`);
     } else if (flags.release) {
       if (!done) throw new CommandError("Error! Did not release lock");
-      say(context, `Success! Lock released on: ${key}`);
-    } else say(context, `Success! Data written to: ${key}`);
+      printLine(context, `Success! Lock released on: ${key}`);
+    } else printLine(context, `Success! Data written to: ${key}`);
     return 0;
   },
 });

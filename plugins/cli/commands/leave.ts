@@ -1,7 +1,7 @@
 /** `consul leave`: makes the agent leave the cluster and stop. */
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { switchFlag } from "../flags.ts";
 
 export const command = defineCommand({
@@ -23,7 +23,7 @@ only one. Stop the agent then, without leaving, and it takes its place again whe
     if (call.args.length > 0) throw new CommandError(`Error found unexpected args: [${call.args.join(" ")}]`);
     const api = await openApi(call);
     await orFail("Error leaving", api.put("/v1/agent/leave", call.flags.force ? { force: "" } : {}));
-    say(call.context, "Graceful leave complete");
+    printLine(call.context, "Graceful leave complete");
     return 0;
   },
 });

@@ -11,14 +11,14 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { isUncleanPath } from "../../../core/go/url.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
 import { openApi } from "../api/api.ts";
-import { childArgv, exitProblem } from "../child.ts";
+import { childArgv, exitErrorOf } from "../child.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { type Call, CommandError, complain, defineCommand, orFail, say, withoutLeadingSlash } from "../command.ts";
-import { acquire, type Lockable, release } from "../lock/contest.ts";
-import { runHolding } from "../lock/holding.ts";
-import { Predecessors } from "../lock/predecessors.ts";
+import { type Call, CommandError, printError, defineCommand, orFail, printLine, withoutLeadingSlash } from "../command.ts";
+import { acquire, type Lockable, release } from "../lock/acquisition.ts";
+import { runWithLock } from "../lock/holding.ts";
+import { PreviousHolders } from "../lock/predecessors.ts";
 import { Lock } from "../lock/lock.ts";
-import { createLockSession, type LockSession, tidyingMax } from "../lock/session.ts";
+import { createLockSession, type LockSession, cleanupTimeout } from "../lock/session.ts";
 import { Semaphore } from "../lock/semaphore.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 
@@ -85,7 +85,7 @@ async function run(call: LockCall): Promise<number> {
   const name = flags.name || `Consul lock for '${words.join(" ")}' at '${prefix}'`;
   const key = joinKeyPath(prefix, ".lock");
   const deadline = clock.monotonic() + (flags.timeout || flags.try || Infinity);
-  const predecessors = new Predecessors(api, clock);
+  const predecessors = new PreviousHolders(api, clock);
   let session: LockSession | undefined;
   try {
     // A contender whose lease ends goes on waiting with a new one.
@@ -97,10 +97,10 @@ async function run(call: LockCall): Promise<number> {
       );
       const contender = { api, session, predecessors };
       const lockable = flags.n === 1 ? new Lock(contender, key) : new Semaphore(contender, prefix, flags.n);
-      const contest = { processes, session, lockable, stop };
-      const fence = await orFail("Lock acquisition failed", compete(call, contest, deadline));
-      if (fence !== undefined) return await hold(call, contest, words as [string, ...string[]], fence);
-      await withdraw(call, contest);
+      const acquisition = { processes, session, lockable, stop };
+      const fence = await orFail("Lock acquisition failed", compete(call, acquisition, deadline));
+      if (fence !== undefined) return await hold(call, acquisition, words as [string, ...string[]], fence);
+      await withdraw(call, acquisition);
     } while (!stop.aborted && clock.monotonic() < deadline);
     throw new CommandError("Shutdown triggered or timeout during lock acquisition");
   } finally {
@@ -109,7 +109,7 @@ async function run(call: LockCall): Promise<number> {
   }
 }
 
-interface Contest {
+interface Acquisition {
   readonly processes: ProcessRunner;
   readonly session: LockSession;
   readonly lockable: Lockable;
@@ -117,7 +117,7 @@ interface Contest {
 }
 
 /** Resolves with the fence. Undefined after the deadline, an interrupt, or the end of the lease. */
-async function compete(call: LockCall, { session, lockable, stop }: Contest, deadline: Millis): Promise<bigint | undefined> {
+async function compete(call: LockCall, { session, lockable, stop }: Acquisition, deadline: Millis): Promise<bigint | undefined> {
   log(call, "Attempting lock acquisition");
   const waiting = new CancelSource();
   const links = [stop, session.ended].map((cancel) => abortWith(cancel, waiting));
@@ -134,11 +134,16 @@ async function compete(call: LockCall, { session, lockable, stop }: Contest, dea
 }
 
 /** Runs the child, releases the lock, and returns the exit code. */
-async function hold(call: LockCall, contest: Contest, words: readonly [string, ...string[]], fence: bigint): Promise<number> {
+async function hold(
+  call: LockCall,
+  acquisition: Acquisition,
+  words: readonly [string, ...string[]],
+  fence: bigint,
+): Promise<number> {
   const { context, flags } = call;
   const { clock } = context;
-  const { end, lost } = await runHolding(
-    { ...contest, clock, monitorRetries: flags["monitor-retry"], log: (line) => log(call, line) },
+  const { end, lost } = await runWithLock(
+    { ...acquisition, clock, monitorRetries: flags["monitor-retry"], log: (line) => log(call, line) },
     {
       argv: childArgv(context, flags.shell, words),
       env: { CONSUL_LOCK_HELD: "true", CONSUL_LOCK_FENCE: String(fence) },
@@ -146,24 +151,24 @@ async function hold(call: LockCall, contest: Contest, words: readonly [string, .
     },
   );
   if (lost !== undefined) {
-    await withdraw(call, contest);
+    await withdraw(call, acquisition);
     throw new CommandError(`Lock lost, so the child was stopped and may not have finished: ${lost}`);
   }
-  const problem = exitProblem(end);
-  if (problem !== undefined) complain(context, `Error ${end.kind === "failed" ? "starting" : "running"} handler: ${problem}`);
-  await orFail("Lock release failed", release(contest.lockable, clock, contest.session));
-  await contest.session.destroy();
-  const cleaned = await orFail("Lock cleanup failed", withTimeout(clock, ttlDefault, contest.lockable.cleanUp()));
+  const error = exitErrorOf(end);
+  if (error !== undefined) printError(context, `Error ${end.kind === "failed" ? "starting" : "running"} handler: ${error}`);
+  await orFail("Lock release failed", release(acquisition.lockable, clock, acquisition.session));
+  await acquisition.session.destroy();
+  const cleaned = await orFail("Lock cleanup failed", withTimeout(clock, ttlDefault, acquisition.lockable.cleanUp()));
   log(call, cleaned === "removed" ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
-  return problem !== undefined && flags["child-exit-code"] ? childFailed : 0;
+  return error !== undefined && flags["child-exit-code"] ? childFailed : 0;
 }
 
 /** Spares others the wait for whatever the session may still hold, if the agent answers. */
-async function withdraw({ context }: LockCall, { lockable, session }: Contest): Promise<void> {
-  await withTimeout(context.clock, tidyingMax, lockable.release()).catch(() => {});
+async function withdraw({ context }: LockCall, { lockable, session }: Acquisition): Promise<void> {
+  await withTimeout(context.clock, cleanupTimeout, lockable.release()).catch(() => {});
   await session.destroy();
 }
 
 function log({ context, flags }: LockCall, line: string): void {
-  if (flags.verbose) say(context, line);
+  if (flags.verbose) printLine(context, line);
 }

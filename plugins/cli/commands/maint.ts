@@ -4,9 +4,9 @@
  */
 import { goQuote } from "../../../core/go/text.ts";
 import { type Api, openApi } from "../api/api.ts";
-import { agentPath, nodeFlag, orExplain } from "../api/repair.ts";
+import { agentPath, nodeFlag, orFailWithHint } from "../api/repair.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 import { field, fieldsOf } from "../api/fields.ts";
@@ -42,21 +42,21 @@ restart of the agent. Without options, lists what is in maintenance here.`,
     const api = await openApi(call);
 
     if (!flags.enable && !flags.disable) {
-      for (const line of await orFail("Error querying Consul agent", listed(api, flags.node))) say(context, line);
+      for (const line of await orFail("Error querying Consul agent", listed(api, flags.node))) printLine(context, line);
       return 0;
     }
     const doing = flags.enable ? "enabling" : "disabling";
     const query = { enable: String(flags.enable), ...(flags.enable && { reason: flags.reason }) };
     const done = flags.enable ? "enabled" : "disabled";
     if (flags.service !== "") {
-      await orExplain(
+      await orFailWithHint(
         `Error ${doing} service maintenance`,
         api.put(agentPath(flags.node, `service/maintenance/${flags.service}`), query),
       );
-      say(context, `Service maintenance is now ${done} for ${goQuote(flags.service)}`);
+      printLine(context, `Service maintenance is now ${done} for ${goQuote(flags.service)}`);
     } else {
-      await orExplain(`Error ${doing} node maintenance`, api.put(agentPath(flags.node, "maintenance"), query));
-      say(context, `Node maintenance is now ${done}`);
+      await orFailWithHint(`Error ${doing} node maintenance`, api.put(agentPath(flags.node, "maintenance"), query));
+      printLine(context, `Node maintenance is now ${done}`);
     }
     return 0;
   },

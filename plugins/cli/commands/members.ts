@@ -2,11 +2,11 @@
 import { formatAddress } from "../../../core/ports/net.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { compileRegex } from "../../../core/go/regexp.ts";
-import { table } from "../table.ts";
+import { formatTable } from "../table.ts";
 import { evidenceTable } from "../evidence-table.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 import { fieldsOf } from "../api/fields.ts";
@@ -64,13 +64,13 @@ const statuses = ["none", "alive", "leaving", "left", "failed"];
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags } = call;
   const status = compileRegex(flags.status);
-  if ("fault" in status) throw new CommandError(`Failed to compile status regexp: ${status.fault}`);
+  if ("error" in status) throw new CommandError(`Failed to compile status regexp: ${status.error}`);
   if (flags.format !== "pretty" && flags.format !== "json")
     throw new CommandError(`Invalid format "${flags.format}": use pretty or json`);
   if (flags.node !== "" && !flags.evidence) throw new CommandError("-node belongs to -evidence: give both, or use -filter");
   const api = await openApi(call);
   if (flags.evidence) return evidence(call, api);
-  const answer = await orFail(
+  const response = await orFail(
     "Error retrieving members",
     api.getJson("/v1/agent/members", {
       segment: flags.segment,
@@ -78,25 +78,25 @@ async function run(call: Call<typeof flags>): Promise<number> {
       ...(flags.wan && { wan: "1" }),
     }),
   );
-  if (Array.isArray(answer) && answer.length === 0 && flags.filter === "") api.explainEmptyList("node:read");
-  const members = (Array.isArray(answer) ? answer : []).filter((member) => status.regex.test(rowOf(member).status));
+  if (Array.isArray(response) && response.length === 0 && flags.filter === "") api.explainEmptyList("node:read");
+  const members = (Array.isArray(response) ? response : []).filter((member) => status.regex.test(rowOf(member).status));
   if (members.length === 0) return 2;
   if (flags.format === "json") {
-    say(context, indentJson(jsonInOrder(members)));
+    printLine(context, indentJson(jsonInOrder(members)));
     return 0;
   }
   const rows = members.map(rowOf);
   const segment = (row: Row): string => row.tags["segment"] ?? "";
   rows.sort((left, right) => compare(segment(left), segment(right)) || compare(left.name, right.name));
-  say(context, table(flags.detailed ? detailed(rows) : standard(rows)));
+  printLine(context, formatTable(flags.detailed ? detailed(rows) : standard(rows)));
   return 0;
 }
 
 async function evidence(call: Call<typeof flags>, api: Api): Promise<number> {
   const { context, flags } = call;
   const query = { ...(flags.node !== "" && { node: flags.node }), ...(flags.wan && { wan: "1" }) };
-  const answer = await orFail("Error retrieving evidence", api.getJson("/v1/agent/evidence", query));
-  say(context, flags.format === "json" ? indentJson(jsonInOrder(answer)) : evidenceTable(answer));
+  const response = await orFail("Error retrieving evidence", api.getJson("/v1/agent/evidence", query));
+  printLine(context, flags.format === "json" ? indentJson(jsonInOrder(response)) : evidenceTable(response));
   return 0;
 }
 

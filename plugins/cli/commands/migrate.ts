@@ -2,21 +2,35 @@
  * `consul migrate`: moving a cluster from Consul to Proconsul, and back (docs/guides/moving.md).
  */
 import { type ArchiveMeta, archiveBytesMax, raftMeta, readArchive } from "../../../core/archive/format.ts";
-import { archiveIn, checkRows, listDropped, requireRestorable, verifyArchive, withMeta } from "../../../core/archive/verify.ts";
-import { consulPeersInfo, preparedSnapshot, proconsulMarker } from "../../../core/config/migration.ts";
+import {
+  openArchive,
+  checkRows,
+  formatDroppedRecords,
+  requireRestorable,
+  verifyArchive,
+  withMeta,
+} from "../../../core/archive/verify.ts";
+import { consulPeersInfo, migrationSnapshotPath, proconsulMarker } from "../../../core/config/migration.ts";
 import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, complain, defineCommand, orFail, refuseArguments, say } from "../command.ts";
+import { type Call, CommandError, printError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 import { Crc64 } from "../migrate/crc64.ts";
-import { type Move, moveDirectory, putFile } from "../migrate/directory.ts";
+import { type MoveOptions, moveDirectory, putFile } from "../migrate/directory.ts";
 import { namesIn } from "../migrate/logs.ts";
 import { Inventory, report, virtualIpsNote } from "../migrate/report.ts";
 import { awaitStepDown, requireLeader } from "../migrate/save.ts";
-import { fileArgument, ownerOnly, readSnapshotFile, replaceFile, verifySnapshot, warnOfLaterEntries } from "./snapshot.ts";
+import {
+  fileArgument,
+  ownerOnlyMode,
+  readSnapshotFile,
+  replaceFile,
+  verifySnapshot,
+  warnOfUnsupportedEntries,
+} from "./snapshot.ts";
 
 const check = defineCommand({
   usage: "consul migrate check [options]",
@@ -34,16 +48,16 @@ not, and with 1 if the cluster cannot be read.`,
     refuseArguments(call.args);
     const api = await openApi(call);
     const failed = "Error reading the cluster";
-    const archive = archiveIn(await fetchSnapshot(api), compression);
+    const archive = openArchive(await fetchSnapshot(api), compression);
     const verified = await orFail(failed, verifyArchive(crypto, archive));
     const inventory = new Inventory();
-    const refusal = await checkRows(crypto, archive, verified, (row) => inventory.add(row)).then(() => undefined, messageOf);
+    const restoreError = await checkRows(crypto, archive, verified, (row) => inventory.add(row)).then(() => undefined, messageOf);
     const self = await orFail(failed, api.getJson("/v1/agent/self"));
     const members = await orFail(failed, api.getJson("/v1/agent/members"));
     const datacenters = await orFail(failed, api.getJson("/v1/catalog/datacenters"));
     const { dropped = new Map(), virtualIps = 0 } = verified.summary ?? {};
-    const { lines, movesWhole } = report({ inventory, dropped, virtualIps, refusal, self, members, datacenters });
-    say(context, lines.join("\n"));
+    const { lines, movesWhole } = report({ inventory, dropped, virtualIps, restoreError, self, members, datacenters });
+    printLine(context, lines.join("\n"));
     return movesWhole ? 0 : 2;
   },
 });
@@ -66,16 +80,16 @@ acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs 
     const leadership = await requireLeader(api);
     // A missing permission or a full disk must show before any server is stopped.
     const trial = await replaceFile(context, file, await fetchSnapshot(api));
-    warnOfLaterEntries(context, trial);
+    warnOfUnsupportedEntries(context, trial);
     const voters = trial.meta.servers.filter(({ voter }) => voter).length;
     if (voters === 1) {
-      say(
+      printLine(
         context,
         `Saved ${file} at index ${trial.meta.index}. This server forms a quorum by itself: stop it now, and any others.`,
       );
       return 0;
     }
-    say(
+    printLine(
       context,
       `This server leads. Stop all other servers now, with ${leadership.signal} and not with "consul leave". Waiting for that...`,
     );
@@ -83,7 +97,7 @@ acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs 
     const last = await fetchSnapshot(api, { stale: "" });
     const content = await orFail("Error verifying snapshot", withMeta(context, last, { lastCommit }));
     const { meta } = await replaceFile(context, file, content);
-    say(context, `Saved ${file} at index ${meta.index}. Stop this server, too, and copy the file to all servers.`);
+    printLine(context, `Saved ${file} at index ${meta.index}. Stop this server, too, and copy the file to all servers.`);
     return 0;
   },
 });
@@ -115,7 +129,7 @@ ${moveRules}`,
     const { context, flags } = call;
     const { host, crypto, compression } = context;
     const content = await readSnapshotFile(context, fileArgument(call.args));
-    const archive = archiveIn(content, compression);
+    const archive = openArchive(content, compression);
     const verified = await orFail("Error verifying snapshot", verifyArchive(crypto, archive));
     await orFail(
       "Error verifying snapshot",
@@ -125,15 +139,15 @@ ${moveRules}`,
       })(),
     );
     const { meta, summary } = verified;
-    if (summary?.dropped.size) complain(context, `Note: these are left behind: ${listDropped(summary)}`);
-    if (summary?.virtualIps) complain(context, `Note: left behind are ${virtualIpsNote(summary.virtualIps)}`);
+    if (summary?.dropped.size) printError(context, `Note: these are left behind: ${formatDroppedRecords(summary)}`);
+    if (summary?.virtualIps) printError(context, `Note: left behind are ${virtualIpsNote(summary.virtualIps)}`);
     const fill = async (folder: string): Promise<void> => {
       const put = async (name: string, bytes: Bytes): Promise<void> => {
         const path = folder + name.slice("raft".length);
         await host.makeDirectory(path.slice(0, path.lastIndexOf("/")));
         await putFile(host, path, bytes);
       };
-      await put(preparedSnapshot, content);
+      await put(migrationSnapshotPath, content);
       await put(proconsulMarker.name, utf8(proconsulMarker.text));
     };
     return move(call, { to: "Proconsul", snapshot: { content, meta }, fill });
@@ -157,12 +171,12 @@ ${moveRules}`,
     const { meta } = verified;
     if (meta.release === undefined)
       throw new CommandError("This snapshot was saved by Consul. It lacks what was written since. Save a new one");
-    warnOfLaterEntries(context, verified);
+    warnOfUnsupportedEntries(context, verified);
     const fill = (folder: string) => writeForConsul(context, folder, content, meta);
     const code = await move(call, { to: "Consul", snapshot: { content, meta }, fill });
     const joinCodes = `${call.flags["data-dir"]}/join-codes`;
     if ((await namesIn(context.host, joinCodes)).length > 0)
-      complain(context, `Note: this server has settings from a join code, in ${joinCodes}. Add them to Consul's configuration`);
+      printError(context, `Note: this server has settings from a join code, in ${joinCodes}. Add them to Consul's configuration`);
     return code;
   },
 });
@@ -174,15 +188,18 @@ async function fetchSnapshot(api: Api, query: Readonly<Record<string, string>> =
   return (await orFail("Error fetching a snapshot, which needs acl:write if ACLs are on", request)).body;
 }
 
-async function move({ context, flags }: Call<typeof moveFlags>, what: Pick<Move, "to" | "snapshot" | "fill">): Promise<number> {
+async function move(
+  { context, flags }: Call<typeof moveFlags>,
+  what: Pick<MoveOptions, "to" | "snapshot" | "fill">,
+): Promise<number> {
   const { "data-dir": dataDir, "dry-run": isDryRun, force: isForced } = flags;
   if (!dataDir) throw new CommandError("Missing -data-dir, the data directory of the server");
   const isNew = await moveDirectory(context, { ...what, dataDir, isDryRun, isForced });
   const { id, index, servers } = what.snapshot.meta;
   const saved = new Date(Number(id.split("-")[2])).toUTCString();
   const outcome = !isNew ? "Had already prepared" : isDryRun ? "Changed nothing. Would prepare" : "Prepared";
-  say(context, `${outcome} ${dataDir} for ${what.to}, with the state of ${saved} (index ${index}) and these servers:`);
-  for (const server of servers) say(context, `  ${server.id}  ${server.address}`);
+  printLine(context, `${outcome} ${dataDir} for ${what.to}, with the state of ${saved} (index ${index}) and these servers:`);
+  for (const server of servers) printLine(context, `  ${server.id}  ${server.address}`);
   return 0;
 }
 
@@ -195,8 +212,8 @@ async function writeForConsul(context: CliContext, raft: string, content: Bytes,
   const folder = `${raft}/snapshots/${meta.id}`;
   const crc = new Crc64();
   await host.makeDirectory(folder);
-  await host.writeFile(`${folder}/state.tmp`, emptyBytes, ownerOnly);
-  await readArchive(crypto, archiveIn(content, compression)(), {
+  await host.writeFile(`${folder}/state.tmp`, emptyBytes, ownerOnlyMode);
+  await readArchive(crypto, openArchive(content, compression)(), {
     onState: (piece) => host.appendFile(`${folder}/state.tmp`, crc.update(piece)),
   });
   await host.renameFile(`${folder}/state.tmp`, `${folder}/state.bin`);

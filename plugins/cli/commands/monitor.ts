@@ -3,7 +3,7 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { type Bytes, concat, emptyBytes } from "../../../core/types/bytes.ts";
 import { ApiError, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, say } from "../command.ts";
+import { CommandError, defineCommand, printLine } from "../command.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { switchFlag } from "../flags.ts";
 
@@ -47,7 +47,7 @@ export const command = defineCommand({
     } finally {
       stop.abort();
     }
-    say(context, "\nRemote side ended the monitor! This usually means that the\nremote side has exited or crashed.");
+    printLine(context, "\nRemote side ended the monitor! This usually means that the\nremote side has exited or crashed.");
     return 1;
   },
 });

@@ -1,7 +1,7 @@
 /** `consul operator autopilot`: the settings of autopilot, and the health of the servers. */
 import { type Api, openOperatorApi } from "../api/api.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
@@ -19,7 +19,7 @@ Shows by what the leader judges the health of servers, when a new one gets its v
   examples: [{ purpose: "See the settings", line: "consul operator autopilot get-config" }],
   flags: clientAndServerFlags,
   async run(call) {
-    say(call.context, describeAutopilot(await autopilotConfiguration(await openOperatorApi(call))));
+    printLine(call.context, describeAutopilot(await autopilotConfiguration(await openOperatorApi(call))));
     return 0;
   },
 });
@@ -99,10 +99,10 @@ someone else changes them at the same time.`,
       .map(([, field, value]): readonly [string, ExactJson] => [field, value]);
     const body = utf8(jsonInOrder({ ...before, ...Object.fromEntries(changed) }));
     const cas = String(before["ModifyIndex"] ?? 0);
-    const answer = await orFail("Error setting Autopilot configuration", api.put(autopilotPath, { cas }, body));
-    if (!text(answer.body).includes("true"))
+    const response = await orFail("Error setting Autopilot configuration", api.put(autopilotPath, { cas }, body));
+    if (!text(response.body).includes("true"))
       throw new CommandError("Configuration could not be atomically updated, please try again");
-    say(context, "Configuration updated!");
+    printLine(context, "Configuration updated!");
     return 0;
   },
 });
@@ -122,7 +122,7 @@ knows of each.`,
     if (format !== "pretty" && format !== "json") throw new CommandError(`Unknown format: ${format}`);
     const api = await openOperatorApi(call);
     const state = await orFail("Error querying Autopilot state", api.getJson("/v1/operator/autopilot/state"));
-    say(call.context, format === "json" ? indentJson(jsonInOrder(state)) : describe(fieldsOf(state)));
+    printLine(call.context, format === "json" ? indentJson(jsonInOrder(state)) : describe(fieldsOf(state)));
     return 0;
   },
 });

@@ -1,8 +1,8 @@
 /** `consul operator raft`: lists and removes peers, and transfers the leadership. */
 import { openOperatorApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
-import { table } from "../table.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
+import { formatTable } from "../table.ts";
 import { textFlag } from "../flags.ts";
 import { field, type Fields, fieldsOf, listOf } from "../api/fields.ts";
 
@@ -18,11 +18,11 @@ it works without a leader.`,
   flags: clientAndServerFlags,
   async run(call) {
     const api = await openOperatorApi(call);
-    const answer = await orFail(
+    const response = await orFail(
       "Error getting peers: Failed to retrieve raft configuration",
       api.getJson("/v1/operator/raft/configuration"),
     );
-    const servers = listOf(fieldsOf(answer)["Servers"]);
+    const servers = listOf(fieldsOf(response)["Servers"]);
     const head = ["Node", "ID", "Address", "State", "Voter", "RaftProtocol"];
     const leaderIndex = lastIndexOf(servers.find((server) => server["Leader"] === true) ?? {});
     // Servers of Consul 1.8 do not say how long their logs are. Without a leader, nobody does.
@@ -33,7 +33,7 @@ it works without a leader.`,
             [...head, "Commit Index", "Trails Leader By"],
             ...servers.map((server) => [...row(server), ...lag(server, leaderIndex)]),
           ];
-    say(call.context, table(rows));
+    printLine(call.context, formatTable(rows));
     return 0;
   },
 });
@@ -73,7 +73,7 @@ out; this is for what went wrong with both. Exactly one of -id and -address is n
       throw new CommandError("Error removing peer: an address or id is required for the peer to remove");
     if (address !== "" && id !== "") throw new CommandError("Error removing peer: cannot give both an address and id");
     await orFail("Error removing peer", api.delete("/v1/operator/raft/peer", address !== "" ? { address } : { id }));
-    say(call.context, address !== "" ? `Removed peer with address "${address}"` : `Removed peer with id "${id}"`);
+    printLine(call.context, address !== "" ? `Removed peer with address "${address}"` : `Removed peer with id "${id}"`);
     return 0;
   },
 });
@@ -95,7 +95,7 @@ service. \`consul operator raft list-peers\` shows the IDs.`,
       "Error transfering leadership: Failed to transfer leadership",
       api.post("/v1/operator/raft/transfer-leader", id === "" ? {} : { id }),
     );
-    say(call.context, "Success");
+    printLine(call.context, "Success");
     return 0;
   },
 });

@@ -2,8 +2,8 @@
 import type { ExactJson } from "../../../core/types/json.ts";
 import { openOperatorApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, refuseArguments, say } from "../command.ts";
-import { record } from "../table.ts";
+import { CommandError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
+import { formatRecord } from "../table.ts";
 import { switchFlag } from "../flags.ts";
 import { fieldsOf } from "../api/fields.ts";
 
@@ -24,17 +24,17 @@ export const command = defineCommand({
     const everywhere = flags["all-datacenters"];
     const api = await openOperatorApi(call);
     const query = everywhere ? { global: "" } : {};
-    const answer = await orFail("Error fetching usage information", api.getJson("/v1/operator/usage", query));
-    const usages = usagesOf(answer);
+    const response = await orFail("Error fetching usage information", api.getJson("/v1/operator/usage", query));
+    const usages = usagesOf(response);
     if (!flags.connect) {
-      say(context, `Billable Service Instances Total: ${sum(usages.map(({ billable }) => billable))}`);
-      for (const { datacenter, billable } of usages) say(context, `${datacenter} Billable Service Instances: ${billable}`);
-      say(context, "\nBillable Services");
-      say(context, `${billableTable(usages, everywhere)}\n`);
+      printLine(context, `Billable Service Instances Total: ${sum(usages.map(({ billable }) => billable))}`);
+      for (const { datacenter, billable } of usages) printLine(context, `${datacenter} Billable Service Instances: ${billable}`);
+      printLine(context, "\nBillable Services");
+      printLine(context, `${billableTable(usages, everywhere)}\n`);
     }
     if (!flags.billable) {
-      say(context, "Connect Services");
-      say(context, meshTable(usages, everywhere));
+      printLine(context, "Connect Services");
+      printLine(context, meshTable(usages, everywhere));
     }
     return 0;
   },
@@ -48,8 +48,8 @@ interface Usage {
   readonly mesh: readonly (readonly [kind: string, instances: number])[];
 }
 
-function usagesOf(answer: ExactJson): readonly Usage[] {
-  const all = Object.entries(fieldsOf(fieldsOf(answer)["Usage"]));
+function usagesOf(response: ExactJson): readonly Usage[] {
+  const all = Object.entries(fieldsOf(fieldsOf(response)["Usage"]));
   return all.map(([datacenter, given]) => {
     const usage = fieldsOf(given);
     const mesh = Object.entries(fieldsOf(usage["ConnectServiceInstances"]));
@@ -85,8 +85,8 @@ function counted(
   total: readonly string[],
   everywhere: boolean,
 ): string {
-  if (!everywhere) return record([head, ...rows].map((row) => row.slice(1)));
-  return record([head, ...rows, ["", "", ""], total]);
+  if (!everywhere) return formatRecord([head, ...rows].map((row) => row.slice(1)));
+  return formatRecord([head, ...rows, ["", "", ""], total]);
 }
 
 function sum(numbers: readonly number[]): number {

@@ -1,6 +1,6 @@
 /** `consul plugin new`: writes a working plugin and its test. */
 import { utf8 } from "../../../core/types/bytes.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 
 const flags = {
   typescript: { kind: "bool", initial: false, help: "Write NAME.mts and NAME.test.mts. An older Node needs tsx for that test." },
@@ -18,11 +18,11 @@ are, and need no installation. Existing files are never replaced.`,
   run,
 });
 
-type Language = Readonly<Record<"ending" | "runner" | "signature", string>>;
+type Language = Readonly<Record<"extension" | "runner" | "signature", string>>;
 
-const javaScript: Language = { ending: "mjs", runner: "node --test", signature: "({ path }, signal)" };
+const javaScript: Language = { extension: "mjs", runner: "node --test", signature: "({ path }, signal)" };
 const typeScript: Language = {
-  ending: "mts",
+  extension: "mts",
   runner: "npx tsx --test",
   signature: "({ path }: { path: string }, signal: AbortSignal): Promise<string[]>",
 };
@@ -33,17 +33,17 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (kind !== "join" || args.length !== 2) throw new CommandError(`Give the kind "join" and a name.\n\nUsage: ${usage}`);
   if (!/^[a-z][\w-]{0,63}$/i.test(name))
     throw new CommandError(
-      'A name begins with a letter, and has at most 64 letters, digits, "-" and "_". It has no file ending.',
+      'A name begins with a letter, and has at most 64 letters, digits, "-" and "_". It has no file extension.',
     );
   if ((await context.discovery?.([]))?.names.includes(name))
     throw new CommandError(`The provider ${name} is built in: see "consul discover ${name}". Choose another name.`);
   const language = flags.typescript ? typeScript : javaScript;
-  const [pluginFile, testFile] = [`${name}.${language.ending}`, `${name}.test.${language.ending}`];
+  const [pluginFile, testFile] = [`${name}.${language.extension}`, `${name}.test.${language.extension}`];
   const files = Object.entries({ [pluginFile]: pluginText(name, language), [testFile]: testText(name, language) });
   for (const [file] of files)
     if ((await context.host.stat(file)) !== undefined) throw new CommandError(`${file} exists. Choose another name or folder.`);
   for (const [file, text] of files) await orFail("Error writing the plugin", context.host.createFile(file, utf8(text), 0o644));
-  say(
+  printLine(
     context,
     `Wrote ${pluginFile} and ${testFile}.
 
@@ -71,13 +71,16 @@ export default {
 };
 `;
 
-const testText = (name: string, { ending, runner }: Language): string => `// Run with "${runner}", "bun test" or "deno test -RWE".
+const testText = (
+  name: string,
+  { extension, runner }: Language,
+): string => `// Run with "${runner}", "bun test" or "deno test -RWE".
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import plugin from "./${name}.${ending}";
+import plugin from "./${name}.${extension}";
 
 const { signal } = new AbortController();
 

@@ -1,7 +1,7 @@
 /** `consul reload`: makes the agent read its configuration again. */
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { defineCommand, orFail, say } from "../command.ts";
+import { defineCommand, orFail, printLine } from "../command.ts";
 
 export const command = defineCommand({
   usage: "consul reload [options]",
@@ -13,7 +13,7 @@ else that may change while it runs. Errors are in the agent's log.`,
   async run(call) {
     const api = await openApi(call);
     await orFail("Error reloading", api.put("/v1/agent/reload"));
-    say(call.context, "Configuration reload triggered");
+    printLine(call.context, "Configuration reload triggered");
     return 0;
   },
 });

@@ -3,11 +3,11 @@ import { detectAddress } from "../../../core/config/addresses/addresses.ts";
 import { parseRendezvousUrl } from "../../../core/config/atlas-names.ts";
 import { urlCharactersMax } from "../../../core/acl/join-code.ts";
 import { createCode, sealDeposit } from "../../../core/acl/join-code-exchange.ts";
-import type { JoinCodeTerms, ListedJoinCode } from "../../../core/catalog/model/join-code-records.ts";
+import type { JoinCodeLimits, ListedJoinCode } from "../../../core/catalog/model/join-code-records.ts";
 import { fromBase64, text } from "../../../core/types/bytes.ts";
 import { type Call, CommandError, defineCommand, refuseArguments } from "../command.ts";
 import { inviteFlags, type JoinCodeIssuer, runInvite } from "../join-codes.ts";
-import { adminFlags, askAsAdmin } from "../rendezvous/admin.ts";
+import { adminFlags, sendAdminRequest } from "../rendezvous/admin.ts";
 import { adminFile, dataDirectoryOf } from "../rendezvous/rendezvous.ts";
 import { textFlag } from "../flags.ts";
 
@@ -35,15 +35,15 @@ gossip key and a token of its own, and finds the others at the rendezvous server
   run(call) {
     if (call.flags.list || call.given.has("revoke")) refuseArguments(call.args);
     return runInvite(call, {
-      create: (terms) => create(call, terms),
-      list: async () => (await askAsAdmin(call, { method: "GET", path }))["invites"] as readonly ListedJoinCode[],
-      revoke: (id) => askAsAdmin(call, { method: "DELETE", path: `${path}/${id}` }),
+      create: (limits) => create(call, limits),
+      list: async () => (await sendAdminRequest(call, { method: "GET", path }))["invites"] as readonly ListedJoinCode[],
+      revoke: (id) => sendAdminRequest(call, { method: "DELETE", path: `${path}/${id}` }),
       remedies: { loopback: "Name its address for them with -url.", unencrypted: "Give the cluster's key with -encrypt." },
     });
   },
 });
 
-async function create(call: Call<typeof flags>, terms: JoinCodeTerms): ReturnType<JoinCodeIssuer["create"]> {
+async function create(call: Call<typeof flags>, limits: JoinCodeLimits): ReturnType<JoinCodeIssuer["create"]> {
   const [infrastructure, ...more] = call.args;
   if (infrastructure === undefined || more.length > 0)
     throw new CommandError("Name one infrastructure, such as me/infrastructure.");
@@ -59,7 +59,7 @@ async function create(call: Call<typeof flags>, terms: JoinCodeTerms): ReturnTyp
   const web = call.context.crypto.web();
   const { code, secret, keys } = await createCode(web, { kind: "rendezvous", url });
   const deposit = await sealDeposit(web, secret, { datacenter, gossipKey });
-  await askAsAdmin(call, { method: "POST", path, body: { ...keys, ...terms, infrastructure, deposit } });
+  await sendAdminRequest(call, { method: "POST", path, body: { ...keys, ...limits, infrastructure, deposit } });
   return { ID: keys.id, Code: code, Encrypted: gossipKey !== "" };
 }
 
@@ -71,7 +71,7 @@ async function urlOfHost({ context, flags: given }: Call<typeof flags>): Promise
   if (url.startsWith("http:")) {
     if (!everywhere.test(url)) return url;
     const own = detectAddress(4, context.host);
-    if (own.kind !== "problem") return url.replace(everywhere, own.address);
+    if (own.kind !== "error") return url.replace(everywhere, own.address);
   }
   throw new CommandError("Cannot determine the rendezvous server's address for agents. Name it: -url=https://meet.example.com");
 }

@@ -1,9 +1,9 @@
 /** `consul rendezvous token`: creates, lists and revokes the tokens of a rendezvous server. */
-import { CommandError, defineCommand, orFail, refuseArguments, say } from "../command.ts";
-import { adminFlags, askAsAdmin } from "../rendezvous/admin.ts";
+import { CommandError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
+import { adminFlags, sendAdminRequest } from "../rendezvous/admin.ts";
 import { textFlag } from "../flags.ts";
-import type { TokenView } from "../../auto-join/rendezvous/extension.ts";
-import { table } from "../table.ts";
+import type { TokenInfo } from "../../auto-join/rendezvous/extension.ts";
+import { formatTable } from "../table.ts";
 
 const create = defineCommand({
   usage: "consul rendezvous token create [options] INFRASTRUCTURE",
@@ -20,9 +20,9 @@ shown again. The rendezvous server need not be running.`,
     const body = { infrastructure, description: call.flags.description };
     const { token } = await orFail(
       "Error creating the token",
-      askAsAdmin(call, { method: "POST", path: "/v1/admin/tokens", body }),
+      sendAdminRequest(call, { method: "POST", path: "/v1/admin/tokens", body }),
     );
-    say(call.context, String(token));
+    printLine(call.context, String(token));
     return 0;
   },
 });
@@ -34,14 +34,14 @@ const list = defineCommand({
   flags: adminFlags,
   async run(call) {
     refuseArguments(call.args);
-    const { tokens } = await orFail("Error listing tokens", askAsAdmin(call, { method: "GET", path: "/v1/admin/tokens" }));
-    const rows = (tokens as unknown as readonly TokenView[]).map(rowOf);
-    say(call.context, table([["ID", "Infrastructure", "Created", "Description"], ...rows]));
+    const { tokens } = await orFail("Error listing tokens", sendAdminRequest(call, { method: "GET", path: "/v1/admin/tokens" }));
+    const rows = (tokens as unknown as readonly TokenInfo[]).map(rowOf);
+    printLine(call.context, formatTable([["ID", "Infrastructure", "Created", "Description"], ...rows]));
     return 0;
   },
 });
 
-function rowOf({ id, infrastructure, createdAt, description }: TokenView): readonly string[] {
+function rowOf({ id, infrastructure, createdAt, description }: TokenInfo): readonly string[] {
   return [id, infrastructure, new Date(createdAt).toISOString(), description];
 }
 
@@ -58,9 +58,9 @@ with it. They stay members of their cluster.`,
     if (!id || call.args.length > 1) throw new CommandError('Name one ID. "consul rendezvous token list" shows them.');
     await orFail(
       "Error revoking the token",
-      askAsAdmin(call, { method: "DELETE", path: `/v1/admin/tokens/${encodeURIComponent(id)}` }),
+      sendAdminRequest(call, { method: "DELETE", path: `/v1/admin/tokens/${encodeURIComponent(id)}` }),
     );
-    say(call.context, `Revoked the token ${id}`);
+    printLine(call.context, `Revoked the token ${id}`);
     return 0;
   },
 });

@@ -6,7 +6,7 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { StringMap } from "../../../core/types/json.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { adminFile, adminTokenVariable, dataDirectoryFlag, dataDirectoryOf, withRendezvous } from "../rendezvous/rendezvous.ts";
 import { listFlag, textFlag } from "../flags.ts";
 
@@ -55,7 +55,7 @@ async function run(call: HostCall): Promise<number> {
   const directory = dataDirectoryOf(context, flags["data-dir"]);
   const line = (event: string, fields: StringMap): string =>
     JSON.stringify({ time: new Date(clock.wall()).toISOString(), event, ...fields });
-  const audit = (event: string, fields: StringMap): void => say(context, line(event, fields));
+  const audit = (event: string, fields: StringMap): void => printLine(context, line(event, fields));
   const options = { directory, audit, adminToken: host.env[adminTokenVariable], limits: { leaseTime: flags.lease } };
   await withRendezvous(context, options, async (held) => {
     const listeners: HttpListener[] = [];
@@ -81,7 +81,7 @@ async function run(call: HostCall): Promise<number> {
         host.stderr("Warning: tokens travel in the clear. Use -cert-file and -key-file, or a proxy with TLS.\n");
       await new Promise<void>((resolve) => {
         for (const signal of ["SIGINT", "SIGTERM"] as const) host.onSignal(signal, resolve, stop);
-        say(context, `The rendezvous server is at ${url} and keeps its data in ${directory}`);
+        printLine(context, `The rendezvous server is at ${url} and keeps its data in ${directory}`);
       });
       await held.storage.files.delete(adminFile);
     } finally {
@@ -103,11 +103,11 @@ function checkFlags({ flags, args }: HostCall): void {
 }
 
 function bindAddressOf({ context, flags }: HostCall): string {
-  const problems: string[] = [];
-  const address = expandIp("-bind", flags.bind, context.host, problems);
+  const errors: string[] = [];
+  const address = expandIp("-bind", flags.bind, context.host, errors);
   if (address !== undefined) return address;
   throw new CommandError(
-    [`-bind must be an IP address or a template that finds one, not "${flags.bind}".`, ...problems].join("\n"),
+    [`-bind must be an IP address or a template that finds one, not "${flags.bind}".`, ...errors].join("\n"),
   );
 }
 

@@ -3,7 +3,7 @@ import { distance } from "../../../core/catalog/apply/coordinates.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { switchFlag } from "../flags.ts";
 import { field, type Fields, fieldsOf, listOf } from "../api/fields.ts";
@@ -38,7 +38,7 @@ from the gossip they exchange anyway. Without node2, the node of the agent that 
     if (!Number.isFinite(seconds)) throw new CommandError("The coordinates of the two nodes cannot be compared");
     // Truncated to whole nanoseconds, because Go's durations are.
     const millis = (Math.trunc(seconds * 1e9) / 1e6).toFixed(3);
-    say(context, `Estimated ${first} <-> ${second} rtt: ${millis} ms (using ${flags.wan ? "WAN" : "LAN"} coordinates)`);
+    printLine(context, `Estimated ${first} <-> ${second} rtt: ${millis} ms (using ${flags.wan ? "WAN" : "LAN"} coordinates)`);
     return 0;
   },
 });

@@ -3,7 +3,7 @@ import { goQuote } from "../../../core/go/text.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { openApi, readBody } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
+import { type Call, CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import type { ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
 import { loadServices } from "../../../core/config/load.ts";
@@ -12,7 +12,7 @@ import type { CliContext } from "../context.ts";
 import { registrationBody } from "../service-registration.ts";
 import { atoi } from "../../../core/go/numbers.ts";
 import { listFlag, textFlag } from "../flags.ts";
-import { agentPath, nodeFlag, orExplain } from "../api/repair.ts";
+import { agentPath, nodeFlag, orFailWithHint } from "../api/repair.ts";
 import { field } from "../api/fields.ts";
 import { splitHostPort } from "../../../core/go/ip.ts";
 
@@ -66,7 +66,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
       `Error registering service ${goQuote(name)}`,
       api.put("/v1/agent/service/register", {}, utf8(JSON.stringify(body))),
     );
-    say(context, `Registered service: ${name}`);
+    printLine(context, `Registered service: ${name}`);
   }
   return 0;
 }
@@ -127,10 +127,13 @@ the next reload.`,
       // The word "registering" is a mistake in Consul's own command, and is kept.
       const what =
         flags.node === "" ? `Error registering service ${goQuote(name)}` : `Error deregistering service ${goQuote(known)}`;
-      const answer = await orExplain(what, api.put(agentPath(flags.node, `service/deregister/${known}`)));
-      say(context, `Deregistered service: ${known}`);
-      if (flags.node !== "" && field(readBody(answer), "At") === "catalog")
-        say(context, "No live agent had it, so only the catalog has changed. An agent that returns with it registers it again.");
+      const response = await orFailWithHint(what, api.put(agentPath(flags.node, `service/deregister/${known}`)));
+      printLine(context, `Deregistered service: ${known}`);
+      if (flags.node !== "" && field(readBody(response), "At") === "catalog")
+        printLine(
+          context,
+          "No live agent had it, so only the catalog has changed. An agent that returns with it registers it again.",
+        );
     }
     return 0;
   },
@@ -148,7 +151,7 @@ async function readServiceFiles(context: CliContext, paths: readonly string[]): 
     for (const path of paths)
       for (const file of await filesOf(context, path))
         if (/\.(json|hcl)$/.test(file)) services.push(...(await servicesOf(context, file)));
-        else complain(context, `skipping file ${file}, extension must be .hcl or .json, or config format must be set`);
+        else printError(context, `skipping file ${file}, extension must be .hcl or .json, or config format must be set`);
   } catch (error) {
     throw new CommandError(`Error: ${messageOf(error)}`);
   }
@@ -158,7 +161,7 @@ async function readServiceFiles(context: CliContext, paths: readonly string[]): 
 async function servicesOf(context: CliContext, file: string): Promise<readonly ServiceDefinition[]> {
   const warnings: string[] = [];
   const services = await loadServices(file, context.host, warnings);
-  for (const warning of warnings) complain(context, `${file}: ${warning}`);
+  for (const warning of warnings) printError(context, `${file}: ${warning}`);
   return services;
 }
 

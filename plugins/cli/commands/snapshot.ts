@@ -3,14 +3,14 @@ import { archiveBytesMax, type ArchiveMeta } from "../../../core/archive/format.
 import { type Bytes, toHex } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { CommandError, complain, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { isStream } from "../output-path.ts";
-import { archiveIn, checkRows, verifyArchive } from "../../../core/archive/verify.ts";
+import { openArchive, checkRows, verifyArchive } from "../../../core/archive/verify.ts";
 import { switchFlag } from "../flags.ts";
 
 /** Only the owner may read the file, because it contains all data. */
-export const ownerOnly = 0o600;
+export const ownerOnlyMode = 0o600;
 
 const save = defineCommand({
   usage: "consul snapshot save [options] FILE",
@@ -38,16 +38,16 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
       "Error saving snapshot",
       api.request({ method: "GET", path: "/v1/snapshot", responseBytesMax: archiveBytesMax }),
     );
-    if (!(await isStream(host, file))) warnOfLaterEntries(context, await replaceFile(context, file, body));
+    if (!(await isStream(host, file))) warnOfUnsupportedEntries(context, await replaceFile(context, file, body));
     else {
-      warnOfLaterEntries(context, await orFail("Error verifying snapshot", verifySnapshot(context, body)));
+      warnOfUnsupportedEntries(context, await orFail("Error verifying snapshot", verifySnapshot(context, body)));
       if (file === standardOutput) host.stdout(body);
       else await orFail("Error writing snapshot", host.writeFile(file, body));
     }
     const index = headers["x-consul-index"];
     if (index === undefined) throw new CommandError("Error saving snapshot: the response has no index");
     // Standard output may be the snapshot itself.
-    (file === standardOutput ? complain : say)(context, `Saved and verified snapshot to index ${index}`);
+    (file === standardOutput ? printError : printLine)(context, `Saved and verified snapshot to index ${index}`);
     return 0;
   },
 });
@@ -60,7 +60,7 @@ export async function replaceFile(context: CliContext, file: string, content: By
   // Nobody can foresee this name, so it meets no other file, and none can be put in its way.
   const unverified = `${file}.${toHex(crypto.randomBytes(8))}.unverified`;
   try {
-    await orFail("Error writing unverified snapshot file", host.createFile(unverified, content, ownerOnly));
+    await orFail("Error writing unverified snapshot file", host.createFile(unverified, content, ownerOnlyMode));
     const verified = await orFail(
       "Error verifying snapshot file",
       readSnapshotFile(context, unverified).then((saved) => verifySnapshot(context, saved)),
@@ -87,7 +87,7 @@ agent. Snapshots of the original Consul can be inspected as well.`,
     const content = await readSnapshotFile(context, file);
     const verified = await orFail("Error verifying snapshot", verifySnapshot(context, content));
     const { meta } = verified;
-    warnOfLaterEntries(context, verified);
+    warnOfUnsupportedEntries(context, verified);
     const rows: readonly (readonly [string, string | number])[] = [
       ["ID", meta.id],
       ["Size", meta.size],
@@ -95,8 +95,8 @@ agent. Snapshots of the original Consul can be inspected as well.`,
       ["Term", meta.term],
       ["Version", meta.version],
     ];
-    for (const [name, value] of rows) say(context, `${name.padEnd(nameWidth)}${value}`);
-    say(context, "");
+    for (const [name, value] of rows) printLine(context, `${name.padEnd(nameWidth)}${value}`);
+    printLine(context, "");
     return 0;
   },
 });
@@ -124,7 +124,7 @@ FILE may come from Consul 1.8 to 1.21. If it holds something that Proconsul does
     const api = await openApi(call);
     const body = await readSnapshotFile(context, file);
     await orFail("Error restoring snapshot", api.put("/v1/snapshot", call.flags.partial ? { partial: "" } : {}, body));
-    say(context, "Restored snapshot");
+    printLine(context, "Restored snapshot");
     return 0;
   },
 });
@@ -152,23 +152,24 @@ export async function readSnapshotFile(context: CliContext, file: string): Promi
  * even if Proconsul cannot restore it.
  */
 export async function verifySnapshot({ crypto, compression }: CliContext, file: Bytes): Promise<CheckedSnapshot> {
-  const archive = archiveIn(file, compression);
+  const archive = openArchive(file, compression);
   const verified = await verifyArchive(crypto, archive);
   const isOurs = verified.meta.release !== undefined;
-  return { meta: verified.meta, laterEntries: isOurs ? await checkRows(crypto, archive, verified) : [] };
+  return { meta: verified.meta, unsupportedEntries: isOurs ? await checkRows(crypto, archive, verified) : [] };
 }
 
 interface CheckedSnapshot {
   readonly meta: ArchiveMeta;
   /** The config entries that Consul 1.8 crashes on, as "KIND/NAME". */
-  readonly laterEntries: readonly string[];
+  readonly unsupportedEntries: readonly string[];
 }
 
 /** The note lists at most so many entries. */
 const entriesShownMax = 20;
 
-export function warnOfLaterEntries(context: CliContext, { laterEntries }: CheckedSnapshot): void {
-  if (laterEntries.length === 0) return;
-  const names = laterEntries.slice(0, entriesShownMax).join(", ") + (laterEntries.length > entriesShownMax ? ", …" : "");
-  complain(context, `Note: do not give this snapshot to Consul 1.8, which crashes on these config entries: ${names}`);
+export function warnOfUnsupportedEntries(context: CliContext, { unsupportedEntries }: CheckedSnapshot): void {
+  if (unsupportedEntries.length === 0) return;
+  const names =
+    unsupportedEntries.slice(0, entriesShownMax).join(", ") + (unsupportedEntries.length > entriesShownMax ? ", …" : "");
+  printError(context, `Note: do not give this snapshot to Consul 1.8, which crashes on these config entries: ${names}`);
 }

@@ -4,9 +4,9 @@ import {
   certificateFlags,
   certificatesOf,
   createAgentAuthority,
-  demandDnsNames,
+  requireDnsNames,
   saveCredential,
-  takenFile,
+  findExistingFile,
   validityOf,
 } from "../certificate-files.ts";
 import { CommandError, defineCommand } from "../command.ts";
@@ -27,9 +27,9 @@ needs the key: keep it in a safe place. Existing files are never replaced.`,
   async run(call) {
     const { context, flags } = call;
     const { domain, "additional-name-constraint": additional } = flags;
-    demandDnsNames({ domain: [domain], "additional-name-constraint": additional });
+    requireDnsNames({ domain: [domain], "additional-name-constraint": additional });
     const stem = `${domain}-agent-ca`;
-    const taken = await takenFile(context, stem);
+    const taken = await findExistingFile(context, stem);
     if (taken !== undefined) throw new CommandError(`${taken} already exists.`);
     const permittedDomains = flags["name-constraint"] ? [...additional, domain, "localhost"] : [];
     const ports = { certificates: certificatesOf(context), crypto: context.crypto };

@@ -4,13 +4,13 @@ import { text } from "../../../core/types/bytes.ts";
 import {
   certificateFlags,
   certificatesOf,
-  demandDnsNames,
+  requireDnsNames,
   issueForRole,
   saveCredential,
-  takenFile,
+  findExistingFile,
   validityOf,
 } from "../certificate-files.ts";
-import { CommandError, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { listFlag, switchFlag, textFlag } from "../flags.ts";
 
@@ -48,7 +48,7 @@ own, with an ECDSA or RSA key.`,
     if (node !== "" && role !== "server") throw new CommandError("-node requires -server");
     const dnsNames = filled(flags["additional-dnsname"]);
     const ipAddresses = filled(flags["additional-ipaddress"]);
-    demandDnsNames({
+    requireDnsNames({
       dc: [datacenter],
       domain: [domain],
       node: node === "*" ? [] : filled([node]),
@@ -69,8 +69,8 @@ own, with an ECDSA or RSA key.`,
     const keyFile = flags.key.replace("#DOMAIN#", domain);
     const cert = text(await orFail("Error reading CA", context.host.readFile(caFile)));
     const key = text(await orFail("Error reading CA key", context.host.readFile(keyFile)));
-    if (role === "server") say(context, serverWarning);
-    say(context, `==> Using ${caFile} and ${keyFile}`);
+    if (role === "server") printLine(context, serverWarning);
+    printLine(context, `==> Using ${caFile} and ${keyFile}`);
     await saveCredential(
       context,
       stem,
@@ -94,6 +94,6 @@ function filled(values: readonly string[]): string[] {
 
 async function freeStem(context: CliContext, prefix: string): Promise<string> {
   for (let number = 0; number < numbersMax; number++)
-    if ((await takenFile(context, `${prefix}-${number}`)) === undefined) return `${prefix}-${number}`;
+    if ((await findExistingFile(context, `${prefix}-${number}`)) === undefined) return `${prefix}-${number}`;
   throw new CommandError(`This folder has ${numbersMax} certificates named ${prefix}-N.pem. Move some away.`);
 }

@@ -7,7 +7,7 @@ import {
   certificateFlags,
   certificatesOf,
   createAgentAuthority,
-  demandDnsNames,
+  requireDnsNames,
   issueForRole,
   publicMode,
   type RoleFields,
@@ -16,7 +16,7 @@ import {
   secretMode,
   validityOf,
 } from "../certificate-files.ts";
-import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
+import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { newGossipKey } from "./keygen.ts";
 import { switchFlag } from "../flags.ts";
 
@@ -84,7 +84,7 @@ function serverAcl(management: string): string {
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags } = call;
   const { dc: datacenter, domain, out, "config-dir": home } = flags;
-  demandDnsNames({ dc: [datacenter], domain: [domain] });
+  requireDnsNames({ dc: [datacenter], domain: [domain] });
   if (datacenter.includes(".")) throw new CommandError("-dc: the name of a datacenter has no dots");
   const servers = parseServers(call.args);
   const validity = validityOf(context, flags.days);
@@ -141,7 +141,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
   }
   await fill("client", { role: "client" }, { server: false });
   await fill("cli", { role: "cli" });
-  say(context, nextSteps(flags));
+  printLine(context, nextSteps(flags));
   return 0;
 }
 

@@ -1,6 +1,6 @@
 /** `consul troubleshoot ports`: tries to connect to the ports of an agent. */
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
-import { type Call, CommandError, defineCommand, say } from "../command.ts";
+import { type Call, CommandError, defineCommand, printLine } from "../command.ts";
 import { textFlag } from "../flags.ts";
 import { isPortOpen } from "../port-probe.ts";
 
@@ -37,6 +37,6 @@ async function run({ context, flags: given }: Call<typeof flags>): Promise<numbe
       : "closed, unreachable, or the connection timed out";
     return `TCP: Port ${port} on ${host} is ${state}.`;
   });
-  for (const line of lines) say(context, line);
+  for (const line of lines) printLine(context, line);
   return 0;
 }

@@ -2,7 +2,7 @@
 import { checkBootstrapEntries } from "../../../core/config/bootstrap-entries.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { sectionKeys } from "../../../core/plugin/host.ts";
-import { CommandError, complain, defineCommand, orFail, say } from "../command.ts";
+import { CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 
 export const command = defineCommand({
@@ -41,10 +41,10 @@ Plugins and their blocks are checked only with -load-plugins, because that runs 
     if (flags["load-plugins"] && plugins.length > 0 && context.checkPlugins !== undefined)
       await orFail("Config validation failed", context.checkPlugins(plugins));
     if (flags.quiet) return 0;
-    for (const warning of warnings) complain(context, warning);
+    for (const warning of warnings) printError(context, warning);
     if (!flags["load-plugins"] && plugins.length > 0)
-      complain(context, "The plugins were not checked. -load-plugins does that, and runs their code.");
-    say(context, "Configuration is valid!");
+      printError(context, "The plugins were not checked. -load-plugins does that, and runs their code.");
+    printLine(context, "Configuration is valid!");
     return 0;
   },
 });

@@ -3,7 +3,7 @@
  * compatible with.
  */
 import { consulVersion, proconsulVersion } from "../../../core/version.ts";
-import { CommandError, defineCommand, say } from "../command.ts";
+import { CommandError, defineCommand, printLine } from "../command.ts";
 import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 
 export const command = defineCommand({
@@ -22,17 +22,17 @@ release.`,
     const { context } = call;
     const { format } = call.flags;
     if (format === "pretty") {
-      say(context, `Consul v${consulVersion}`);
-      say(context, `Proconsul v${proconsulVersion}`);
+      printLine(context, `Consul v${consulVersion}`);
+      printLine(context, `Proconsul v${proconsulVersion}`);
       const { Default, Min, Max } = protocol;
-      say(
+      printLine(
         context,
         `Protocol ${Default} spoken by default, understands ${Min} to ${Max} (agent will automatically use protocol >${Default} when speaking to compatible agents)`,
       );
-      say(context, "");
+      printLine(context, "");
     } else if (format === "json") {
       const version = { Version: consulVersion, Revision: "", Prerelease: "", RPC: protocol, Proconsul: proconsulVersion };
-      say(context, indentJson(jsonInOrder(version), "   "));
+      printLine(context, indentJson(jsonInOrder(version), "   "));
     } else throw new CommandError(`Unknown format: ${format}`);
     return Promise.resolve(0);
   },

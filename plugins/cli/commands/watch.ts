@@ -12,10 +12,10 @@ import type { ProcessResult } from "../../../core/ports/process-runner.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf, unreachable } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { followState, WatchParameters, type WatchQuery, watchQuery, type WatchUpdate } from "../../watches/extension.ts";
+import { watchUpdates, WatchParameters, type WatchQuery, watchQuery, type WatchUpdate } from "../../watches/extension.ts";
 import { type Api, noAgentAdvice, openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
+import { type Call, CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import { textFlag } from "../flags.ts";
@@ -88,7 +88,7 @@ async function run(call: WatchCall): Promise<number> {
   try {
     for await (const { index, shown } of changes(context, api, watch, call.flags.type, stop)) {
       if (argv === undefined) {
-        say(context, indentJson(jsonInOrder(shown)));
+        printLine(context, indentJson(jsonInOrder(shown)));
         return 0;
       }
       await runChild(context, argv, { ...childEnvironment(call), CONSUL_INDEX: String(index) }, shown, stop);
@@ -147,16 +147,16 @@ function passingOnly(given: string): boolean {
 
 /** Yields the current state, then every new one. Reports failures and tries again. */
 function changes(context: CliContext, api: Api, watch: WatchQuery, type: string, cancel: Cancel): AsyncGenerator<WatchUpdate> {
-  return followState({
+  return watchUpdates({
     watch,
     clock: context.clock,
     cancel,
-    ask: (query) => api.poll(watch.path, query, cancel),
+    send: (query) => api.poll(watch.path, query, cancel),
     onFailure: (error, retry) => {
       const at = localTime(context.clock.wall(), context.clock.zone ?? utc);
       // The agent has answered before, so its address is right.
       const words = `type=${type} error="${messageOf(error).replace(noAgentAdvice, "")}" retry=${formatDuration(retry)}`;
-      complain(context, `${at} [ERROR] watch.watch: Watch errored: ${words}`);
+      printError(context, `${at} [ERROR] watch.watch: Watch errored: ${words}`);
     },
   });
 }
@@ -185,11 +185,11 @@ async function runChild(
   );
   if (cancel.aborted) return;
   if (result.kind !== "failed") context.host.stdout(result.output);
-  const problem = problemOf(result);
-  if (problem !== undefined) throw new CommandError(problem);
+  const error = handlerErrorOf(result);
+  if (error !== undefined) throw new CommandError(error);
 }
 
-function problemOf(result: ProcessResult): string | undefined {
+function handlerErrorOf(result: ProcessResult): string | undefined {
   switch (result.kind) {
     case "exited":
       return result.code === 0 ? undefined : `Error executing handler: exit status ${result.code}`;

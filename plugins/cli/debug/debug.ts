@@ -14,7 +14,7 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { type Api, ApiError, type ApiRequest } from "../api/api.ts";
-import { say } from "../command.ts";
+import { printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import type { DebugFile } from "./output.ts";
 
@@ -24,7 +24,7 @@ const fileBytesMax = 64 * 1024 * 1024;
 /** How long an answer may take beyond the interval. */
 const lateMax: Millis = 30_000;
 /** An agent answers with one of these if it does not allow profiles. */
-const refusals: readonly unknown[] = [401, 403, 404];
+const deniedStatuses: readonly unknown[] = [401, 403, 404];
 
 export interface Capture {
   readonly context: CliContext;
@@ -64,7 +64,7 @@ function during(interval: Millis): readonly Source[] {
 }
 
 /** Ends early when cancelled. Failed requests become warnings. */
-export async function* gather(capture: Capture): AsyncGenerator<DebugFile> {
+export async function* captureDebugFiles(capture: Capture): AsyncGenerator<DebugFile> {
   const { context, targets, cancel } = capture;
   const wanted = (sources: readonly Source[]) => sources.filter(({ target }) => targets.includes(target));
   yield* (await Promise.all(wanted(once).map((source) => fetchFile(capture, source)))).flat();
@@ -73,7 +73,7 @@ export async function* gather(capture: Capture): AsyncGenerator<DebugFile> {
     const sources = wanted(during(interval));
     if (sources.length === 0) return;
     const folder = Math.floor(context.clock.wall() / 1000);
-    say(context, `==> Beginning capture interval ${folder}`);
+    printLine(context, `==> Beginning capture interval ${folder}`);
     const files = Promise.all(sources.map((source) => fetchFile({ ...capture, interval }, source)));
     await pause(context.clock, interval, cancel);
     for (const { name, content } of (await files).flat()) yield { name: `${folder}/${name}`, content };
@@ -100,7 +100,7 @@ async function fetchFile(capture: Capture, { target, name, jsonSuffix, ...where 
   } catch (error) {
     // The log has no end of its own, and its last lines matter most if the agent has crashed.
     if (isLog && (cancel.aborted || bytes > 0)) return [{ name, content: concat(pieces) }];
-    if (target === "pprof" && error instanceof ApiError && refusals.includes(error.status))
+    if (target === "pprof" && error instanceof ApiError && deniedStatuses.includes(error.status))
       capture.warn("Unable to capture pprof. Profiles need enable_debug at the agent or, with ACLs, operator:read");
     else if (!capture.cancel.aborted) capture.warn(`Unable to capture ${name}: ${messageOf(error)}`);
     return [];

@@ -1,6 +1,6 @@
 /** Writes the files of `consul debug` as they arrive. */
 import { tarEnd, tarHeader, tarPadding } from "../../../core/archive/tar.ts";
-import { inPieces } from "../../../core/codec/byte-transform.ts";
+import { splitIntoChunks } from "../../../core/codec/byte-transform.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import type { CliContext } from "../context.ts";
 
@@ -28,8 +28,8 @@ export async function writeArchive(context: CliContext, path: string, files: Asy
   async function* tar(): AsyncGenerator<Bytes> {
     for await (const { name, content } of files) {
       yield tarHeader({ name: `${folder}/${name}`, size: content.length }, clock.wall() / 1000);
-      yield* inPieces(content);
-      yield* inPieces(tarPadding(content.length));
+      yield* splitIntoChunks(content);
+      yield* splitIntoChunks(tarPadding(content.length));
     }
     yield tarEnd;
   }

@@ -21,8 +21,8 @@ import {
   type SnapshotSchedule,
 } from "../../ui/extension.ts";
 import { isPortOpen } from "../port-probe.ts";
-import { type AgentReader, needsToken } from "./reader.ts";
-import { listed, type Report, shown, spanText } from "./report.ts";
+import { type AgentReader, tokenRequiredHint } from "./reader.ts";
+import { formatNames, type Report, sanitizeText, durationText } from "./report.ts";
 
 type Check = (agent: AgentReader, report: Report) => Promise<void>;
 
@@ -47,11 +47,13 @@ export async function checkCluster(agent: AgentReader, report: Report, skipped: 
 /** Says what the run cannot see. Several checks need all members, so `-skip` does not apply. */
 async function visibility(agent: AgentReader, report: Report): Promise<void> {
   const self = await agent.self();
-  if (self) report.notes.push(`Certificates, memory and settings are those of the agent ${shown(self.Config.NodeName)} alone.`);
+  if (self)
+    report.notes.push(`Certificates, memory and settings are those of the agent ${sanitizeText(self.Config.NodeName)} alone.`);
   const seen = (await agent.read<Member[]>("/v1/agent/members"))?.length;
   // Consul 1.8 does not mark a filtered answer, and no agent does for the anonymous token.
   const isShort = self?.DebugConfig.ACLsEnabled && seen !== undefined && seen < Number(self.Stats.serf_lan?.members);
-  if (seen === 0 || isShort || agent.filtered.has("/v1/agent/members")) report.warning("token", "ACLs hide members.", needsToken);
+  if (seen === 0 || isShort || agent.filtered.has("/v1/agent/members"))
+    report.warning("token", "ACLs hide members.", tokenRequiredHint);
 }
 
 const readMembers = async (agent: AgentReader) => (await agent.read<(Member & { Port: number })[]>("/v1/agent/members")) ?? [];
@@ -67,7 +69,7 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
   const health = clusterHealth({ peers: peers === null ? [] : peers, autopilot: autopilot ?? undefined, members });
   const inState = (state: string) => health.servers.filter((server) => server.state === state).map(({ Node }) => Node);
   const causes = Object.entries({ Failed: inState("failed"), Unhealthy: inState("unhealthy"), Removed: health.removed })
-    .map(([what, names]) => (names.length > 0 ? ` ${what}: ${listed(names)}.` : ""))
+    .map(([what, names]) => (names.length > 0 ? ` ${what}: ${formatNames(names)}.` : ""))
     .join("");
   const count = `${health.votersAlive} of ${health.voters} voters are alive, and the quorum is ${health.quorum}.${causes}`;
   const restart = "Start the failed servers again. If a majority is lost for good, recover with peers.json or from a snapshot.";
@@ -95,7 +97,7 @@ async function members(agent: AgentReader, report: Report): Promise<void> {
   const failed = failedMembers(await readMembers(agent));
   if (failed.length === 0) return;
   const fix = "Start them again, or check the network. Remove one that is gone for good: consul force-leave -prune NAME";
-  report.warning("members", `Members have failed: ${listed(failed)}.`, fix);
+  report.warning("members", `Members have failed: ${formatNames(failed)}.`, fix);
 }
 
 async function ports(agent: AgentReader, report: Report): Promise<void> {
@@ -113,7 +115,7 @@ async function ports(agent: AgentReader, report: Report): Promise<void> {
   );
   if (closed.flat().length === 0) return;
   const fix = "Open these TCP ports to all agents, or correct -bind and -advertise. Outside of their network, give -skip=ports.";
-  report.warning("ports", `This machine cannot connect to ${listed(closed.flat())}.`, fix);
+  report.warning("ports", `This machine cannot connect to ${formatNames(closed.flat())}.`, fix);
 }
 
 async function releases(agent: AgentReader, report: Report): Promise<void> {
@@ -122,7 +124,7 @@ async function releases(agent: AgentReader, report: Report): Promise<void> {
   if (all.length < 2) return;
   const groups = all.map((release) => {
     const names = alive.filter((member) => releaseOf(member) === release).map(({ Name }) => Name);
-    return `${/^\d/.test(release ?? "") ? "Consul " : ""}${shown(release ?? "an unknown one")} (${listed(names)})`;
+    return `${/^\d/.test(release ?? "") ? "Consul " : ""}${sanitizeText(release ?? "an unknown one")} (${formatNames(names)})`;
   });
   report.warning("releases", `Agents run different releases: ${groups.sort().join("; ")}.`, "Finish the upgrade, servers first.");
 }
@@ -131,18 +133,18 @@ async function releases(agent: AgentReader, report: Report): Promise<void> {
 async function clock(agent: AgentReader, report: Report): Promise<void> {
   const { clock, httpClient } = agent.context;
   const self = await agent.self();
-  const compare = async (name: string, ask: () => Promise<HttpClientResponse>): Promise<string[]> => {
+  const compare = async (name: string, send: () => Promise<HttpClientResponse>): Promise<string[]> => {
     const begun = clock.wall();
-    const date = Date.parse((await ask().catch(() => undefined))?.headers["date"] ?? "");
+    const date = Date.parse((await send().catch(() => undefined))?.headers["date"] ?? "");
     // The header has whole seconds, and was made at some time during the request.
     const [ahead, behind] = [date - clock.wall(), begun - (date + 1000)];
     if (Math.max(ahead, behind) > skewMax) {
-      const problem = `The clock of ${shown(name)} is ${ahead > 0 ? `${spanText(ahead)} ahead of` : `${spanText(behind)} behind`} this machine's.`;
+      const problem = `The clock of ${sanitizeText(name)} is ${ahead > 0 ? `${durationText(ahead)} ahead of` : `${durationText(behind)} behind`} this machine's.`;
       report.warning("clock", problem, "Synchronize both with NTP. Tokens and certificates expire by the clock.");
     }
     return Number.isNaN(date) ? [name] : [];
   };
-  const askWithoutToken = (address: Address) => () =>
+  const requestWithoutToken = (address: Address) => () =>
     httpClient.request({
       method: "GET",
       url: `http://${formatAddress(address)}/v1/status/leader`,
@@ -155,10 +157,10 @@ async function clock(agent: AgentReader, report: Report): Promise<void> {
   const others = (await aliveMembers(agent)).filter((member) => isServer(member) && member.Addr !== self?.Member.Addr);
   const silent = await Promise.all([
     compare(self?.Config.NodeName ?? "the agent", () => agent.send("/v1/status/peers", { stale: "" })),
-    ...others.slice(0, probesAtOnceMax).map(({ Name, Addr }) => compare(Name, askWithoutToken({ host: Addr, port }))),
+    ...others.slice(0, probesAtOnceMax).map(({ Name, Addr }) => compare(Name, requestWithoutToken({ host: Addr, port }))),
   ]);
   if (silent.flat().length > 0)
-    report.notes.push(`Could not reach an HTTP port to check the clock of ${listed(silent.flat())}. Run this there, too.`);
+    report.notes.push(`Could not reach an HTTP port to check the clock of ${formatNames(silent.flat())}. Run this there, too.`);
 }
 
 const certificateNames = {
@@ -182,8 +184,8 @@ async function certificates(agent: AgentReader, report: Report): Promise<void> {
   all.push(...activeRootOf(roots, agent.context.clock.wall()));
   for (const { name, left, state } of all) {
     const fix = name === "connect_ca" ? "Rotate it: consul connect ca set-config" : "Replace its files, and run consul reload.";
-    if (state === "expired") report.critical("certificates", `${certificateNames[name]} expired ${spanText(left)} ago.`, fix);
-    if (state === "expiring") report.warning("certificates", `${certificateNames[name]} expires in ${spanText(left)}.`, fix);
+    if (state === "expired") report.critical("certificates", `${certificateNames[name]} expired ${durationText(left)} ago.`, fix);
+    if (state === "expiring") report.warning("certificates", `${certificateNames[name]} expires in ${durationText(left)}.`, fix);
   }
 }
 
@@ -244,12 +246,12 @@ async function disk(agent: AgentReader, report: Report): Promise<void> {
     if (failure)
       report.critical(
         "disk",
-        `The server ${shown(name ?? "")} cannot write, so it does not count for the quorum. ${shown(failure)}`,
+        `The server ${sanitizeText(name ?? "")} cannot write, so it does not count for the quorum. ${sanitizeText(failure)}`,
         fix,
       );
   const unwritten = self?.Stats.agent?.write_failure;
   if (!unwritten) return;
-  const problem = `This agent cannot write changes of its services and checks, so a restart may undo them. ${shown(unwritten)}`;
+  const problem = `This agent cannot write changes of its services and checks, so a restart may undo them. ${sanitizeText(unwritten)}`;
   report.warning("disk", problem, fix.replace("server", "agent"));
 }
 
@@ -260,12 +262,12 @@ async function backup(agent: AgentReader, report: Report): Promise<void> {
   if (schedule === null) report.notes.push("The agent does not report snapshots, so the age of the last backup is unknown.");
   if (!schedule) return;
   const { LastSuccess, LastError } = schedule;
-  const last = LastSuccess ? `The last good one is ${spanText(LastSuccess.AgeSeconds * 1000)} old.` : "None has succeeded.";
+  const last = LastSuccess ? `The last good one is ${durationText(LastSuccess.AgeSeconds * 1000)} old.` : "None has succeeded.";
   const state = backupState(schedule);
   const fix = "Make sure that the leader can write to the path of snapshot_schedule. Its log has details.";
   if (state === "off")
     report.warning("backup", "No snapshots are scheduled.", "Set snapshot_schedule on the servers, or give -skip=backup.");
   if (state === "pending") report.notes.push("The first scheduled snapshot is not saved yet.");
   if (state === "failing" || state === "overdue")
-    report.warning("backup", `Scheduled snapshots are ${state}. ${last} ${shown(LastError)}`.trim(), fix);
+    report.warning("backup", `Scheduled snapshots are ${state}. ${last} ${sanitizeText(LastError)}`.trim(), fix);
 }

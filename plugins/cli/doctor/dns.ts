@@ -1,6 +1,6 @@
 /** Asks the agent's own DNS port, because only that shows what its token for DNS may read. */
 import { exchangeOverTcp } from "../../../core/dns/exchange.ts";
-import { encodeDnsQuery, headerBytes, dnsRecordTypes, word } from "../../../core/dns/packets.ts";
+import { encodeDnsQuery, headerBytes, dnsRecordTypes, readUint16 } from "../../../core/dns/packets.ts";
 import { decodeDnsMessage } from "../../../core/dns/read-message.ts";
 import { formatIp, isLoopback, parseUnmappedIp, splitHostPort } from "../../../core/go/ip.ts";
 import { type Address, parseAddress } from "../../../core/ports/net.ts";
@@ -35,7 +35,7 @@ export async function lookUpService(agent: AgentReader, name: string): Promise<D
   const reply = await exchangeOverTcp(agent.context, { to, query, timeout, isReply }).catch((error: unknown) => {
     throw new DnsFailure(messageOf(error));
   });
-  const flags = word(reply, 2);
+  const flags = readUint16(reply, 2);
   if (![noError, noSuchName].includes(flags & codeMask))
     throw new DnsFailure(`it answers with the error code ${flags & codeMask}.`);
   const { answers, extras } = decodeDnsMessage(reply);

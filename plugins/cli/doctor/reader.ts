@@ -9,10 +9,10 @@ import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type Api, unexpected } from "../api/api.ts";
+import { type Api, unexpectedResponseError } from "../api/api.ts";
 import type { ClientSettings } from "../client-settings.ts";
 import type { CliContext } from "../context.ts";
-import { type Report, shown } from "./report.ts";
+import { type Report, sanitizeText } from "./report.ts";
 
 /** Longer than the 7 s for which an agent holds a request while it looks for a leader. */
 const requestTimeout: Millis = 15_000;
@@ -21,7 +21,7 @@ const responseBytesMax = 256 * 1024 * 1024;
 const optionalPath = "/v1/operator/snapshot-schedule";
 
 /** The parts of /v1/agent/self that are used. Consul 1.12 moved the settings of TLS. */
-export interface Self {
+export interface AgentSelfResponse {
   readonly Config: { readonly NodeName: string; readonly Datacenter: string; readonly Server: boolean };
   readonly Member: { readonly Addr: string };
   readonly Stats: {
@@ -58,7 +58,7 @@ export class AgentReader {
   readonly settings: ClientSettings;
   readonly #api: Api;
   readonly #report: Report;
-  readonly #answers = new Map<string, Promise<unknown>>();
+  readonly #responses = new Map<string, Promise<unknown>>();
   /** The paths whose answers say that ACLs have hidden a part. Consul 1.8 does not tell. */
   readonly filtered = new Set<string>();
 
@@ -74,7 +74,9 @@ export class AgentReader {
     const response = await this.send("/v1/status/leader");
     const isAgent = response.status === 500 || (response.status === 200 && /^"[^"]*"\s*$/.test(text(response.body)));
     if (!isAgent)
-      throw new Error(`The response is not from a Consul agent. Check -http-addr. ${shown(unexpected(response).message)}`);
+      throw new Error(
+        `The response is not from a Consul agent. Check -http-addr. ${sanitizeText(unexpectedResponseError(response).message)}`,
+      );
   }
 
   /** Resolves with any status, and rejects if there is no answer. */
@@ -88,14 +90,14 @@ export class AgentReader {
    * Reads JSON once for each path, also without a leader. Null if the agent lacks `optionalPath`.
    * Undefined after a failure, which is then in the report.
    */
-  read<Answer>(path: string, query: QueryParameters = { stale: "" }): Promise<Answer | null | undefined> {
-    const answer = this.#answers.get(path) ?? this.#read(path, query);
-    this.#answers.set(path, answer);
-    return answer as Promise<Answer | null | undefined>;
+  read<Result>(path: string, query: QueryParameters = { stale: "" }): Promise<Result | null | undefined> {
+    const response = this.#responses.get(path) ?? this.#read(path, query);
+    this.#responses.set(path, response);
+    return response as Promise<Result | null | undefined>;
   }
 
-  self(): Promise<Self | null | undefined> {
-    return this.read<Self>("/v1/agent/self");
+  self(): Promise<AgentSelfResponse | null | undefined> {
+    return this.read<AgentSelfResponse>("/v1/agent/self");
   }
 
   async #read(path: string, query: QueryParameters): Promise<unknown> {
@@ -104,19 +106,23 @@ export class AgentReader {
       if (headers["x-consul-results-filtered-by-acls"] === "true") this.filtered.add(path);
       // Autopilot answers with 429 and the usual body if a server is not healthy.
       if (status === 200 || (status === 429 && path.endsWith("/autopilot/health"))) {
-        const answer: unknown = JSON.parse(text(body));
-        if (answer !== null) return answer;
+        const response: unknown = JSON.parse(text(body));
+        if (response !== null) return response;
       }
       if ((status === 404 || status === 501) && path === optionalPath) return null;
       if (status !== 403) throw new Error(`status ${status} ${text(body)}`);
-      this.#report.warning("token", `The token may not read ${shown(path)}: ${shown(text(body))}`, needsToken);
+      this.#report.warning(
+        "token",
+        `The token may not read ${sanitizeText(path)}: ${sanitizeText(text(body))}`,
+        tokenRequiredHint,
+      );
     } catch (error) {
       const fix = "The checks that need it were not made. Fix the other problems, and see the agent's log: consul monitor";
-      this.#report.warning("api", `Cannot read ${shown(path)}: ${shown(messageOf(error))}`, fix);
+      this.#report.warning("api", `Cannot read ${sanitizeText(path)}: ${sanitizeText(messageOf(error))}`, fix);
     }
     return undefined;
   }
 }
 
-export const needsToken =
+export const tokenRequiredHint =
   "The checks that need it were not made. Give a token that reads all agents, nodes and services, and operator data.";

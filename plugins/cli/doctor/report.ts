@@ -38,7 +38,9 @@ export class Report {
   /** A check throws if an answer has another shape than an agent's. */
   attempt(check: Promise<void>): Promise<void> {
     const fix = "Make sure that -http-addr leads to an agent, and that no proxy changes its responses.";
-    return check.catch((error: unknown) => this.warning("api", `Failed to parse a response: ${shown(messageOf(error))}`, fix));
+    return check.catch((error: unknown) =>
+      this.warning("api", `Failed to parse a response: ${sanitizeText(messageOf(error))}`, fix),
+    );
   }
 }
 
@@ -46,16 +48,16 @@ const textLengthMax = 200;
 const namesMax = 5;
 
 /** Makes a name or an output from the cluster fit for a terminal. */
-export const shown = (text: string): string => oneLine(text, textLengthMax);
+export const sanitizeText = (text: string): string => oneLine(text, textLengthMax);
 
 /** "a, b, c, d, e and 3 more" */
-export function listed(names: readonly string[]): string {
-  const first = names.toSorted().slice(0, namesMax).map(shown).join(", ");
+export function formatNames(names: readonly string[]): string {
+  const first = names.toSorted().slice(0, namesMax).map(sanitizeText).join(", ");
   return names.length > namesMax ? `${first} and ${names.length - namesMax} more` : first;
 }
 
 /** "40 s", "47 min", "8 h", "3 days" */
-export function spanText(millis: number): string {
+export function durationText(millis: number): string {
   const seconds = Math.round(Math.abs(millis) / 1000);
   if (seconds < 120) return `${seconds} s`;
   if (seconds < 7200) return `${Math.floor(seconds / 60)} min`;
@@ -68,10 +70,10 @@ export function formatReport({ findings, notes, instances }: Report, format: "pr
   // JSON leaves these control characters as they are, and terminals obey them.
   const escaped = (json: string) => json.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
   if (format === "json") return escaped(JSON.stringify({ Findings, Instances: instances, Notes }, null, 2));
-  const answer = (isReturned: boolean | null) => (isReturned === null ? "unknown" : isReturned ? "yes" : "no");
+  const yesOrNo = (isReturned: boolean | null) => (isReturned === null ? "unknown" : isReturned ? "yes" : "no");
   const paragraphs = [
     (instances ?? []).flatMap(({ ID, Node, DNS, Passing, Reasons }) => [
-      `${shown(ID)} on ${shown(Node)}: DNS ${answer(DNS)}, passing ${answer(Passing)}`,
+      `${sanitizeText(ID)} on ${sanitizeText(Node)}: DNS ${yesOrNo(DNS)}, passing ${yesOrNo(Passing)}`,
       ...Reasons.map((reason) => `  ${reason}`),
     ]),
     ...Findings.map(({ Check, Severity, Problem, Fix }) => [`${Severity.toUpperCase()} (${Check}): ${Problem}`, `  ${Fix}`]),

@@ -4,8 +4,8 @@ import { text } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { type CheckStatus, checkState, instanceState, serviceState } from "../../ui/extension.ts";
 import { type DnsAnswer, DnsFailure, lookUpService } from "./dns.ts";
-import type { AgentReader, Self } from "./reader.ts";
-import { type InstanceReport, listed, type Report, shown } from "./report.ts";
+import type { AgentReader, AgentSelfResponse } from "./reader.ts";
+import { type InstanceReport, formatNames, type Report, sanitizeText } from "./report.ts";
 import { sameName } from "../../../core/types/names.ts";
 
 interface Check extends CheckStatus {
@@ -41,7 +41,7 @@ export async function explainService(agent: AgentReader, report: Report, name: s
   ]);
   if (!rows) return;
   const dns = await lookUpService(agent, name).catch((error: unknown) => {
-    const problem = `DNS was not checked: ${shown(messageOf(error))}`;
+    const problem = `DNS was not checked: ${sanitizeText(messageOf(error))}`;
     if (error instanceof DnsFailure) report.warning("api", problem, "Run this where the agent's DNS port is reachable over TCP.");
     else report.notes.push(problem);
     return undefined;
@@ -60,7 +60,7 @@ export async function explainService(agent: AgentReader, report: Report, name: s
     });
   report.instances = [...registered, ...missing];
 
-  const names = (all: readonly InstanceReport[]) => listed(all.map(({ ID, Node }) => `${ID} on ${Node}`));
+  const names = (all: readonly InstanceReport[]) => formatNames(all.map(({ ID, Node }) => `${ID} on ${Node}`));
   const unsynced = [...missing, ...registered.filter((_, at) => lags[at]?.length)];
   if (unsynced.length > 0) report.critical("service", `The catalog is behind the agent of ${names(unsynced)}.`, syncFix);
   const hidden = registered.filter(({ Passing, DNS }) => Passing && DNS === false);
@@ -77,7 +77,7 @@ export async function explainService(agent: AgentReader, report: Report, name: s
   const state = serviceState((wanted) => states.filter((one) => one === wanted).length);
   const passing = registered.filter(({ Passing }) => Passing).length;
   if (state === "ok") return;
-  const problem = `${shown(name)} ${stateTexts[state]}: ${passing} of ${rows.length} instances pass all checks.`;
+  const problem = `${sanitizeText(name)} ${stateTexts[state]}: ${passing} of ${rows.length} instances pass all checks.`;
   const fix = "Fix the checks above, or wait for their first run. End maintenance with consul maint -disable.";
   report[states.includes("ok") || states.includes("warn") ? "warning" : "critical"]("service", problem, fix);
 }
@@ -93,16 +93,16 @@ const readFix = "A token needs service:read for the service, and node:read for t
 const dnsTokenFix = `DNS uses acl.tokens.dns, or else the agent's default token. ${readFix}`;
 const addressFix = "Give each instance or its node an address that DNS can return.";
 
-function reportAbsence(report: Report, name: string, self: Self | null | undefined): void {
+function reportAbsence(report: Report, name: string, self: AgentSelfResponse | null | undefined): void {
   const mayBeHidden = self?.DebugConfig.ACLsEnabled !== false;
-  const problem = `The catalog has no instance of ${shown(name)}${mayBeHidden ? " that this token may read" : ""}.`;
+  const problem = `The catalog has no instance of ${sanitizeText(name)}${mayBeHidden ? " that this token may read" : ""}.`;
   const fix = "Check the name with consul catalog services. If an agent has registered it, run this command at that agent.";
   report.critical("service", problem, mayBeHidden ? `${fix} ${readFix}` : fix);
 }
 
 interface Evidence {
   readonly dns: DnsAnswer | undefined;
-  readonly self: Self | null | undefined;
+  readonly self: AgentSelfResponse | null | undefined;
   readonly unsynced: readonly string[];
 }
 
@@ -128,13 +128,13 @@ function explainInstance({ Node, Service, Checks }: Row, { dns, self, unsynced }
 
 function reasonOf(check: Check): string | undefined {
   const { CheckID, ServiceID, Notes, Output } = check;
-  const subject = `The ${ServiceID === "" ? "node's " : ""}check ${shown(CheckID)}`;
+  const subject = `The ${ServiceID === "" ? "node's " : ""}check ${sanitizeText(CheckID)}`;
   const state = checkState(check);
   if (state === "ok") return undefined;
-  if (state === "maint") return `${ServiceID === "" ? "Its node" : "It"} is in maintenance: ${shown(Notes)}`;
+  if (state === "maint") return `${ServiceID === "" ? "Its node" : "It"} is in maintenance: ${sanitizeText(Notes)}`;
   if (state === "starting") return `${subject} has reported no result yet.`;
   if (CheckID === "serfHealth") return "Its node has failed: the agent does not answer gossip.";
-  return `${subject} ${state === "warn" ? "warns" : "is critical"}${Output === "" ? "." : `: ${shown(Output)}`}`;
+  return `${subject} ${state === "warn" ? "warns" : "is critical"}${Output === "" ? "." : `: ${sanitizeText(Output)}`}`;
 }
 
 /**
@@ -147,20 +147,25 @@ async function unsyncedChecks(agent: AgentReader, report: Report, { Node, Checks
   const atAgent = async (id: string): Promise<string | undefined> => {
     if (Node.Node === self?.Config.NodeName) return (await agent.read<Record<string, Check>>("/v1/agent/checks"))?.[id]?.Status;
     const { status, body } = await agent.send(`/v1/agent/on/${Node.Node}/check/runs/${id}`);
-    if (status === 403) report.warning("token", `The token may not read the check ${shown(id)} at ${shown(Node.Node)}.`, readFix);
+    if (status === 403)
+      report.warning("token", `The token may not read the check ${sanitizeText(id)} at ${sanitizeText(Node.Node)}.`, readFix);
     else if (status !== 200 && status !== 404) throw new Error(text(body));
     return status === 200 ? JSON.parse(text(body)).Status : undefined;
   };
   const differences: string[] = [];
   for (const { CheckID, Status } of Checks.filter(({ Type }) => Type).slice(0, checksComparedMax)) {
     const own = await atAgent(CheckID).catch((error: unknown) => {
-      report.notes.push(`The checks were not compared with the agent ${shown(Node.Node)}: ${shown(messageOf(error))}`);
+      report.notes.push(
+        `The checks were not compared with the agent ${sanitizeText(Node.Node)}: ${sanitizeText(messageOf(error))}`,
+      );
       return null;
     });
     // Each further check would wait as long for a frozen agent.
     if (own === null) break;
     if (own !== undefined && own !== Status)
-      differences.push(`Its agent has the check ${shown(CheckID)} as ${shown(own)}, but the catalog as ${shown(Status)}.`);
+      differences.push(
+        `Its agent has the check ${sanitizeText(CheckID)} as ${sanitizeText(own)}, but the catalog as ${sanitizeText(Status)}.`,
+      );
   }
   return differences;
 }

@@ -4,7 +4,7 @@ import type { ProcessExit, GroupCommand, ProcessRunner, RunningGroup } from "../
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type Lockable, monitor } from "./contest.ts";
+import { type Lockable, monitor } from "./acquisition.ts";
 import type { LockSession } from "./session.ts";
 
 /** The time between SIGTERM and SIGKILL, unless the lock is not exclusive for that long. */
@@ -12,7 +12,7 @@ const killGrace: Millis = 5_000;
 /** SIGKILL comes this long before another can hold the lock, because timers can be late. */
 const killMargin: Millis = 1_000;
 
-export interface Holding {
+export interface HeldLock {
   readonly clock: Clock;
   readonly processes: ProcessRunner;
   readonly session: LockSession;
@@ -23,8 +23,8 @@ export interface Holding {
 }
 
 /** Resolves when the whole group has ended. `lost` says why the lock was lost, if it was. */
-export async function runHolding(
-  { clock, processes, session, lockable, monitorRetries, stop, log }: Holding,
+export async function runWithLock(
+  { clock, processes, session, lockable, monitorRetries, stop, log }: HeldLock,
   command: Omit<GroupCommand, "grace">,
 ): Promise<{ readonly end: ProcessExit; readonly lost: string | undefined }> {
   log("Starting handler");

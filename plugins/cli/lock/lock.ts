@@ -6,8 +6,15 @@ import type { QueryParameters } from "../../../core/go/url.ts";
 import { lockFlags } from "../../../core/time/lease.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { deletePairs, type KvPair, readPairs, type Watched, watchPairs, writePair } from "../api/kv.ts";
-import { type Attempt, type Contender, explain, type Lockable, type Standing, takeKey } from "./contest.ts";
+import { deletePairs, type KvPair, readPairs, type WatchPairsResult, watchPairs, writePair } from "../api/kv.ts";
+import {
+  type AcquireResult,
+  type Contender,
+  withErrorContext,
+  type Lockable,
+  type LockStatus,
+  acquireKey,
+} from "./acquisition.ts";
 
 const lockFlag = BigInt(lockFlags);
 const conflict = "Existing key does not match lock use";
@@ -21,20 +28,22 @@ export class Lock implements Lockable {
     this.#key = key;
   }
 
-  read(query: QueryParameters, cancel: Cancel): Promise<Watched> {
-    return explain("failed to read lock", watchPairs(this.#contender.api, this.#key, query, cancel));
+  read(query: QueryParameters, cancel: Cancel): Promise<WatchPairsResult> {
+    return withErrorContext("failed to read lock", watchPairs(this.#contender.api, this.#key, query, cancel));
   }
 
-  async attempt([pair]: readonly KvPair[]): Promise<Attempt> {
+  async attempt([pair]: readonly KvPair[]): Promise<AcquireResult> {
     const { predecessors } = this.#contender;
     if (pair !== undefined && pair.flags !== lockFlag) throw new Error(conflict);
     predecessors.see(pair?.session ? [pair.session] : []);
     if (pair?.session) return "taken";
     if ((await predecessors.stopping()).length > 0) return "delayed";
-    return (await explain("failed to acquire lock", takeKey(this.#contender, this.#key, { flags: lockFlag }))) ?? "delayed";
+    return (
+      (await withErrorContext("failed to acquire lock", acquireKey(this.#contender, this.#key, { flags: lockFlag }))) ?? "delayed"
+    );
   }
 
-  standing([pair]: readonly KvPair[]): Standing {
+  standing([pair]: readonly KvPair[]): LockStatus {
     if (!pair?.session) return "lost";
     return pair.session === this.#contender.session.id ? "held" : "replaced";
   }
@@ -42,16 +51,19 @@ export class Lock implements Lockable {
   async release(): Promise<void> {
     const { api, session } = this.#contender;
     const change = { release: session.id, flags: lockFlags };
-    await explain("failed to release lock", writePair(api, this.#key, utf8(""), change));
+    await withErrorContext("failed to release lock", writePair(api, this.#key, utf8(""), change));
   }
 
   async cleanUp(): Promise<"removed" | "in use"> {
     const { api } = this.#contender;
-    const [pair] = await explain("failed to read lock", readPairs(api, this.#key, {}));
+    const [pair] = await withErrorContext("failed to read lock", readPairs(api, this.#key, {}));
     if (pair === undefined) return "removed";
     if (pair.flags !== lockFlag) throw new Error(conflict);
     if (pair.session !== "") return "in use";
-    const removed = await explain("failed to remove lock", deletePairs(api, this.#key, { cas: String(pair.modifyIndex) }));
+    const removed = await withErrorContext(
+      "failed to remove lock",
+      deletePairs(api, this.#key, { cas: String(pair.modifyIndex) }),
+    );
     return removed ? "removed" : "in use";
   }
 }

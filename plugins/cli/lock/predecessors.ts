@@ -10,7 +10,7 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { type Api, readBody } from "../api/api.ts";
 import { listOf } from "../api/fields.ts";
 
-export class Predecessors {
+export class PreviousHolders {
   readonly #api: Api;
   readonly #clock: Clock;
   #holders: readonly string[] = [];

@@ -12,10 +12,17 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
-import { type Attempt, type Contender, explain, type Lockable, type Standing, takeKey } from "./contest.ts";
+import {
+  type AcquireResult,
+  type Contender,
+  withErrorContext,
+  type Lockable,
+  type LockStatus,
+  acquireKey,
+} from "./acquisition.ts";
 import { isObject } from "../../../core/types/json.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
-import { deletePairs, type KvPair, readPairs, type Watched, watchPairs, writePair } from "../api/kv.ts";
+import { deletePairs, type KvPair, readPairs, type WatchPairsResult, watchPairs, writePair } from "../api/kv.ts";
 import { fieldsOf } from "../api/fields.ts";
 
 /** The flags that mark a key as part of a semaphore. */
@@ -44,11 +51,14 @@ export class Semaphore implements Lockable {
     this.#lockKey = joinKeyPath(prefix, ".lock");
   }
 
-  read(query: QueryParameters, cancel: Cancel): Promise<Watched> {
-    return explain("failed to read prefix", watchPairs(this.#contender.api, this.#prefix, { recurse: "", ...query }, cancel));
+  read(query: QueryParameters, cancel: Cancel): Promise<WatchPairsResult> {
+    return withErrorContext(
+      "failed to read prefix",
+      watchPairs(this.#contender.api, this.#prefix, { recurse: "", ...query }, cancel),
+    );
   }
 
-  async attempt(pairs: readonly KvPair[]): Promise<Attempt> {
+  async attempt(pairs: readonly KvPair[]): Promise<AcquireResult> {
     const { session, predecessors } = this.#contender;
     const pair = this.#find(pairs);
     const { limit, holders } = this.#decode(pair);
@@ -67,7 +77,7 @@ export class Semaphore implements Lockable {
     return this.#enter("held");
   }
 
-  standing(pairs: readonly KvPair[]): Standing {
+  standing(pairs: readonly KvPair[]): LockStatus {
     const { id } = this.#contender.session;
     const pair = pairs.find(({ key }) => key === this.#lockKey);
     if (pair?.flags !== semaphoreFlag) return "lost";
@@ -89,17 +99,20 @@ export class Semaphore implements Lockable {
 
   async cleanUp(): Promise<"removed" | "in use"> {
     const { api } = this.#contender;
-    const pairs = await explain("failed to read prefix", readPairs(api, this.#prefix, { recurse: "" }));
+    const pairs = await withErrorContext("failed to read prefix", readPairs(api, this.#prefix, { recurse: "" }));
     const pair = this.#find(pairs);
     if (pair === undefined) return "removed";
     if (this.#decode(pair).holders.size > 0) return "in use";
     const query = { cas: String(pair.modifyIndex) };
-    return (await explain("failed to remove semaphore", deletePairs(api, this.#lockKey, query))) ? "removed" : "in use";
+    return (await withErrorContext("failed to remove semaphore", deletePairs(api, this.#lockKey, query))) ? "removed" : "in use";
   }
 
   async #enter(value: string): Promise<bigint> {
     const what = "failed to make contender entry";
-    const fence = await explain(what, takeKey(this.#contender, this.#contenderKey(), { flags: semaphoreFlag, value }));
+    const fence = await withErrorContext(
+      what,
+      acquireKey(this.#contender, this.#contenderKey(), { flags: semaphoreFlag, value }),
+    );
     if (fence === undefined) throw new Error(`${what}: its key or its session was removed`);
     return fence;
   }
@@ -107,7 +120,7 @@ export class Semaphore implements Lockable {
   /** Fails during a dead holder's lock-delay. Only an attempt to acquire its key shows that. */
   async #removeKeyOf(holder: string): Promise<boolean> {
     const key = joinKeyPath(this.#prefix, holder);
-    const fence = await takeKey(this.#contender, key, { flags: semaphoreFlag });
+    const fence = await acquireKey(this.#contender, key, { flags: semaphoreFlag });
     return fence !== undefined && deletePairs(this.#contender.api, key, {});
   }
 
@@ -140,7 +153,7 @@ export class Semaphore implements Lockable {
     };
     const query = { cas: String(pair?.modifyIndex ?? 0n), flags: String(semaphoreFlag) };
     const work = writePair(this.#contender.api, this.#lockKey, utf8(JSON.stringify(value)), query);
-    return await explain("failed to update lock", work);
+    return await withErrorContext("failed to update lock", work);
   }
 }
 

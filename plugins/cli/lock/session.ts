@@ -11,7 +11,7 @@ import { type Api, ApiError, readBody } from "../api/api.ts";
 import { fieldsOf } from "../api/fields.ts";
 
 /** The limit for removing something that would also expire by itself. */
-export const tidyingMax: Millis = 3_000;
+export const cleanupTimeout: Millis = 3_000;
 export const retryPause: Millis = 1_000;
 
 export interface SessionOptions {
@@ -78,7 +78,7 @@ export async function createLockSession(api: Api, clock: Clock, { name, node, be
     },
     async destroy() {
       lease.end("it was released");
-      destroyed ??= put(`destroy/${lease.session}`, tidyingMax).catch(() => {});
+      destroyed ??= put(`destroy/${lease.session}`, cleanupTimeout).catch(() => {});
       await destroyed;
     },
   };

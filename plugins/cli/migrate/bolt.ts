@@ -32,12 +32,12 @@ export async function* readBucket(read: ReadPart, name: string, from: Bytes): As
   async function load(id: number): Promise<Bytes> {
     const first = await read(id * pageSize, pageSize);
     if (first.length < pageSize || numberAt(first, 0) !== id) throw new Error(`page ${id} is missing`);
-    const length = (viewOf(first).getUint32(12, true) + 1) * pageSize;
+    const length = (dataViewOf(first).getUint32(12, true) + 1) * pageSize;
     if (length > pageBytesMax) throw new Error(`page ${id} exceeds ${pageBytesMax} bytes`);
     return length === pageSize ? first : read(id * pageSize, length);
   }
   async function* walk(page: Bytes, start: Bytes, depth: number): AsyncGenerator<Pair> {
-    const view = viewOf(page);
+    const view = dataViewOf(page);
     const [kind, count] = [view.getUint16(8, true), view.getUint16(10, true)];
     if ((kind !== branchPage && kind !== leafPage) || depth > depthMax) throw new Error("its tree is corrupt");
     const keyOf = (at: number): Bytes => {
@@ -70,11 +70,11 @@ async function latestMeta(read: ReadPart): Promise<{ readonly pageSize: number; 
   for (const at of [0, ...pageSizes]) {
     const meta = await read(at + headerBytes, metaBytes + 8);
     if (meta.length < metaBytes + 8) break;
-    const view = viewOf(meta);
+    const view = dataViewOf(meta);
     if (view.getUint32(0, true) !== magic || view.getBigUint64(metaBytes, true) !== fnv1a(meta.subarray(0, metaBytes))) continue;
     const found = { pageSize: view.getUint32(8, true), root: numberAt(meta, 16), transaction: numberAt(meta, 48) };
-    const isInPlace = at === 0 ? pageSizes.includes(found.pageSize) : at === found.pageSize;
-    if (isInPlace && found.transaction > (latest?.transaction ?? -1)) latest = found;
+    const isAtExpectedOffset = at === 0 ? pageSizes.includes(found.pageSize) : at === found.pageSize;
+    if (isAtExpectedOffset && found.transaction > (latest?.transaction ?? -1)) latest = found;
   }
   if (latest === undefined) throw new Error("it has no valid meta page");
   return latest;
@@ -90,9 +90,9 @@ function part(page: Bytes, at: number, length: number): Bytes {
 }
 
 function numberAt(bytes: Bytes, at: number): number {
-  return Number(viewOf(bytes).getBigUint64(at, true));
+  return Number(dataViewOf(bytes).getBigUint64(at, true));
 }
 
-export function viewOf(bytes: Bytes): DataView {
+export function dataViewOf(bytes: Bytes): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }

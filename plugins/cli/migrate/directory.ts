@@ -13,13 +13,13 @@ import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { parseAddress } from "../../../core/ports/net.ts";
 import { type Bytes, text, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import { CommandError, orFail, say } from "../command.ts";
+import { CommandError, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { isPortOpen } from "../port-probe.ts";
-import { laterWrite } from "./last-state.ts";
+import { findWriteAfterSnapshot } from "./last-state.ts";
 import { consulStores, type Disk, namesIn, type Program, programOf } from "./logs.ts";
 
-export interface Move {
+export interface MoveOptions {
   readonly to: Program;
   readonly dataDir: string;
   readonly snapshot: { readonly content: Bytes; readonly meta: ArchiveMeta };
@@ -52,7 +52,7 @@ const recordName = "migrate.json";
 const lastSeenName = "server_metadata.json";
 
 /** Returns false if the directory was prepared with this snapshot before. Throws `CommandError`. */
-export async function moveDirectory(context: CliContext, move: Move): Promise<boolean> {
+export async function moveDirectory(context: CliContext, move: MoveOptions): Promise<boolean> {
   if (context.dataFiles === undefined) throw new CommandError("This runtime has no disk.");
   const disk = { host: context.host, files: await context.dataFiles() };
   const { dataDir, to, snapshot } = move;
@@ -64,11 +64,11 @@ export async function moveDirectory(context: CliContext, move: Move): Promise<bo
   const lock = await orFail("Cannot prepare the directory", disk.files.lock(dataDir, { isDryRun: move.isDryRun }));
   try {
     const current = await orFail(failed, requireStopped(disk, move));
-    const objection = await orFail(failed, objectionTo(context, disk, move, current));
-    if (objection !== undefined && !move.isForced) throw new CommandError(`${objection}. Nothing was changed`);
-    if (objection !== undefined) say(context, `Ignored because of -force: ${objection}`);
+    const rejectReason = await orFail(failed, checkMove(context, disk, move, current));
+    if (rejectReason !== undefined && !move.isForced) throw new CommandError(`${rejectReason}. Nothing was changed`);
+    if (rejectReason !== undefined) printLine(context, `Ignored because of -force: ${rejectReason}`);
     for (const step of await orFail(failed, plan(disk, move, current, { to, sha256, index: snapshot.meta.index }))) {
-      say(context, `${move.isDryRun ? "Would" : "Will"} ${step.text}`);
+      printLine(context, `${move.isDryRun ? "Would" : "Will"} ${step.text}`);
       if (!move.isDryRun) await orFail(`Cannot ${step.text}. Remove the cause, and repeat the command`, step.run());
     }
     return true;
@@ -97,7 +97,7 @@ async function requireOwnDirectory({ host, files }: Disk, dataDir: string): Prom
 }
 
 /** Returns the program whose log is in the folder `raft`, if there is one. */
-async function requireStopped(disk: Disk, { dataDir, to }: Move): Promise<Program | undefined> {
+async function requireStopped(disk: Disk, { dataDir, to }: MoveOptions): Promise<Program | undefined> {
   const program = await programOf(disk, `${dataDir}/raft`);
   if (program === to)
     throw new CommandError(
@@ -111,10 +111,10 @@ async function requireStopped(disk: Disk, { dataDir, to }: Move): Promise<Progra
 }
 
 /** Returns why the move could lose data, as one or more sentences. */
-async function objectionTo(
+async function checkMove(
   context: CliContext,
   disk: Disk,
-  move: Move,
+  move: MoveOptions,
   current: Program | undefined,
 ): Promise<string | undefined> {
   const { dataDir, snapshot } = move;
@@ -144,16 +144,21 @@ async function objectionTo(
   if ((await programOf(disk, folder)) !== from)
     return `${dataDir} has no log of ${from}, so the snapshot cannot be compared with it. A client agent needs no preparation. For a server that has lost its log, use -force`;
   try {
-    const later = await laterWrite(disk, folder, from, snapshot.meta);
+    const later = await findWriteAfterSnapshot(disk, folder, from, snapshot.meta);
     if (later !== undefined) return outdated(`${folder} has ${later}`);
   } catch (error) {
     return `Cannot read the log in ${folder}: ${messageOf(error)}. If the other servers accept the snapshot, use -force here`;
   }
-  say(context, `Checked ${folder}: the snapshot lacks none of its acknowledged writes`);
+  printLine(context, `Checked ${folder}: the snapshot lacks none of its acknowledged writes`);
   return undefined;
 }
 
-async function plan({ host }: Disk, move: Move, current: Program | undefined, record: MoveRecord): Promise<readonly Step[]> {
+async function plan(
+  { host }: Disk,
+  move: MoveOptions,
+  current: Program | undefined,
+  record: MoveRecord,
+): Promise<readonly Step[]> {
   const { dataDir, to } = move;
   const names = await namesIn(host, dataDir);
   // Another snapshot gets another folder, so that the files of two runs never mix.

@@ -9,7 +9,12 @@ import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { type Disk, entriesOf, namesIn, type Program } from "./logs.ts";
 
 /** Returns what `folder` has beyond the snapshot, as a phrase, or undefined if nothing. */
-export async function laterWrite(disk: Disk, folder: string, program: Program, meta: ArchiveMeta): Promise<string | undefined> {
+export async function findWriteAfterSnapshot(
+  disk: Disk,
+  folder: string,
+  program: Program,
+  meta: ArchiveMeta,
+): Promise<string | undefined> {
   // Proconsul's log has indexes of its own. Consul's continues with those of the state.
   const after = program === "Consul" ? meta.index : (meta.logIndex ?? 0);
   for (const name of await namesIn(disk.host, `${folder}/snapshots`)) {

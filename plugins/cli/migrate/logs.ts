@@ -5,7 +5,7 @@ import { decode, Malformed } from "../../../core/codec/msgpack.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import type { LogIndex, Term } from "../../../core/types/ids.ts";
 import type { CliContext, DataFiles } from "../context.ts";
-import { readBucket, viewOf } from "./bolt.ts";
+import { readBucket, dataViewOf } from "./bolt.ts";
 
 export type Program = "Consul" | "Proconsul";
 
@@ -100,7 +100,7 @@ function isConsulWrite(command: Bytes, servers: ReadonlySet<string>): boolean {
 /** The bucket `logs` maps an index, big-endian, to the entry in msgpack. */
 async function* boltEntries({ files }: Disk, { folder, after }: LogQuery): AsyncGenerator<ConsulEntry> {
   const from = new Uint8Array(8);
-  viewOf(from).setBigUint64(0, BigInt(after + 1));
+  dataViewOf(from).setBigUint64(0, BigInt(after + 1));
   for await (const [, value] of readBucket((at, length) => files.readPart(`${folder}/raft.db`, at, length), "logs", from)) {
     const fields = new Fields(decode(value));
     const [index, term, type] = [fields.unsigned("Index"), fields.unsigned("Term"), fields.unsigned("Type")];
@@ -140,7 +140,7 @@ const frameType = { none: 0, entry: 1, index: 2, commit: 3 } as const;
 function* segmentEntries(name: string, segment: Bytes): Generator<ConsulEntry> {
   // The header is written with the first batch.
   if (segment.every((byte) => byte === 0)) return;
-  const view = viewOf(segment);
+  const view = dataViewOf(segment);
   const isKnown = segment.length >= segmentHeaderBytes && view.getUint32(0, true) === segmentMagic && segment[7] === 0;
   if (!isKnown) throw new Error(`${name} has an unknown header`);
   const batch: Bytes[] = [];

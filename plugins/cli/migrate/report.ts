@@ -45,7 +45,7 @@ interface Findings {
   readonly dropped: ReadonlyMap<string, number>;
   readonly virtualIps: number;
   /** Why the restore fails even with -restore-partial. */
-  readonly refusal: string | undefined;
+  readonly restoreError: string | undefined;
   /** The answers of /v1/agent/self, /v1/agent/members and /v1/catalog/datacenters. */
   readonly self: ExactJson;
   readonly members: ExactJson;
@@ -53,16 +53,19 @@ interface Findings {
 }
 
 export function report(findings: Findings): { readonly lines: readonly string[]; readonly movesWhole: boolean } {
-  const { inventory, dropped, refusal } = findings;
+  const { inventory, dropped, restoreError } = findings;
   const moving = Object.entries(tableNames).flatMap(([table, name]) => {
     const count = inventory.counts.get(table);
-    return count === undefined || refusal !== undefined ? [] : [`${name}: ${count}`];
+    return count === undefined || restoreError !== undefined ? [] : [`${name}: ${count}`];
   });
   const unsupported = unsupportedFeatures(findings);
-  const staying = [...(refusal === undefined ? [] : [refusal]), ...[...dropped].map(([name, count]) => `${name}: ${count}`)];
+  const staying = [
+    ...(restoreError === undefined ? [] : [restoreError]),
+    ...[...dropped].map(([name, count]) => `${name}: ${count}`),
+  ];
   const envoy = [...inventory.proxyNodes].map(([kind, nodes]) => `${kind} on ${someOf([...nodes])}`);
   const verdict =
-    refusal !== undefined
+    restoreError !== undefined
       ? "This cluster cannot move until that is changed."
       : dropped.size > 0
         ? "The servers refuse this snapshot, unless you start them with -restore-partial."

@@ -6,32 +6,32 @@ import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { followState } from "../../watches/extension.ts";
+import { watchUpdates } from "../../watches/extension.ts";
 import { type Api, readBody } from "../api/api.ts";
 
 /** Longer than the 7 s for which an agent holds a request during an election. */
-const answerTimeMax: Millis = 10_000;
+const responseTimeout: Millis = 10_000;
 /** A proxy without certificates serves nobody, so it does not wait ever longer. */
 const retryMax: Millis = 5_000;
 
 /** With an ID after it, the path of a registration. */
 export const registrationPath = "/v1/agent/service/";
 
-export function linkOver(api: Api, clock: Clock, logger: Logger): AgentLink {
+export function createAgentLink(api: Api, clock: Clock, logger: Logger): AgentLink {
   const report = (error: unknown): void => logger.child("watch").log("error", "Watch errored", { error: messageOf(error) });
   return {
     report,
-    async ask({ body, ...question }) {
+    async send({ body, ...agentRequest }) {
       const cancel = new CancelSource();
-      const asked = api.request({ ...question, cancel, ...(body && { body: utf8(JSON.stringify(body)) }) });
-      const late = `the agent did not answer ${question.path} in time`;
-      const response = await withTimeout(clock, answerTimeMax, asked, late).finally(() => cancel.abort());
+      const pending = api.request({ ...agentRequest, cancel, ...(body && { body: utf8(JSON.stringify(body)) }) });
+      const timeoutMessage = `the agent did not answer ${agentRequest.path} in time`;
+      const response = await withTimeout(clock, responseTimeout, pending, timeoutMessage).finally(() => cancel.abort());
       return response.body.length === 0 ? undefined : readBody(response);
     },
     async *watch(path, cancel) {
-      const states = followState({
-        watch: { path, query: {}, show: (answer) => answer ?? null, blocksByHash: path.startsWith(registrationPath) },
-        ask: (query) => api.poll(path, query, cancel),
+      const states = watchUpdates({
+        watch: { path, query: {}, show: (response) => response ?? null, blocksByHash: path.startsWith(registrationPath) },
+        send: (query) => api.poll(path, query, cancel),
         onFailure: report,
         clock,
         cancel,

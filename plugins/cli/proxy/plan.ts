@@ -13,9 +13,9 @@ const portMax = 65_535;
 const loopback = "127.0.0.1";
 const everyAddress = "0.0.0.0";
 
-export interface Plan {
+export interface ProxyPlan {
   readonly service: string;
-  readonly entrances: readonly ProxyListener[];
+  readonly listeners: readonly ProxyListener[];
 }
 
 /** A listener, the place to which it leads, and the time for connecting there. */
@@ -25,7 +25,7 @@ export type ProxyListener = { readonly at: Address; readonly timeout: Millis } &
 );
 
 /** The parts of /v1/agent/service/ID that a proxy reads. */
-export interface Registered {
+export interface ProxyRegistration {
   readonly ID: string;
   readonly Kind?: string;
   readonly Address: string;
@@ -61,7 +61,7 @@ interface PlanFlags {
   readonly upstream: readonly string[];
 }
 
-export function planOfRegistration({ ID, Kind, Address, Port, Proxy: proxy }: Registered): Plan {
+export function planOfRegistration({ ID, Kind, Address, Port, Proxy: proxy }: ProxyRegistration): ProxyPlan {
   if (Kind !== "connect-proxy" || proxy === undefined)
     throw new CommandError(`The service ${goQuote(ID)} is not a valid connect proxy. Did you mean -sidecar-for=${ID}?`);
   const upstreams = (proxy.Upstreams ?? []).filter(({ CentrallyConfigured }) => !CentrallyConfigured);
@@ -69,7 +69,7 @@ export function planOfRegistration({ ID, Kind, Address, Port, Proxy: proxy }: Re
     "a transparent mode": proxy.Mode === "transparent",
     "a Unix socket": proxy.LocalServiceSocketPath || upstreams.some(({ LocalBindSocketPath }) => LocalBindSocketPath),
     "an upstream at a peer": upstreams.some(({ DestinationPeer }) => DestinationPeer),
-  }).find(([, isAsked]) => isAsked);
+  }).find(([, isRequested]) => isRequested);
   if (forEnvoy !== undefined)
     throw new CommandError(`The service ${goQuote(ID)} has ${forEnvoy[0]}, which this proxy lacks. Remove that, or use Envoy.`);
   const { bind_address, bind_port, local_service_address } = proxy.Config ?? {};
@@ -77,20 +77,20 @@ export function planOfRegistration({ ID, Kind, Address, Port, Proxy: proxy }: Re
   const to = local_service_address
     ? addressOf("local_service_address", String(local_service_address), loopback)
     : { host: proxy.LocalServiceAddress || loopback, port: proxy.LocalServicePort ?? 0 };
-  const entrances = [inbound({ at, to }, proxy.Config), ...upstreams.map(upstream)];
-  return { service: proxy.DestinationServiceName, entrances };
+  const listeners = [inbound({ at, to }, proxy.Config), ...upstreams.map(upstream)];
+  return { service: proxy.DestinationServiceName, listeners };
 }
 
-export function planOfFlags({ service, listen, "service-addr": local, upstream: given }: PlanFlags): Plan {
+export function planOfFlags({ service, listen, "service-addr": local, upstream: given }: PlanFlags): ProxyPlan {
   if (service === "") throw new CommandError("-service or -proxy-id must be specified so that proxy can configure itself.");
   const upstreams = given.toSorted().map(parseUpstream).map(upstream);
   if (new Set(upstreams.map(({ at }) => formatAddress(at))).size < upstreams.length)
     throw new CommandError("Each -upstream needs an address of its own.");
-  if (listen === "") return { service, entrances: upstreams };
+  if (listen === "") return { service, listeners: upstreams };
   const at = addressOf("-listen", listen, everyAddress);
   if (local === "")
     throw new CommandError("-service-addr must be specified with -listen so the proxy knows the backend service address.");
-  return { service, entrances: [inbound({ at, to: addressOf("-service-addr", local, loopback) }), ...upstreams] };
+  return { service, listeners: [inbound({ at, to: addressOf("-service-addr", local, loopback) }), ...upstreams] };
 }
 
 /** As in Consul's log. */
@@ -114,11 +114,11 @@ function upstream(given: RegisteredUpstream): ProxyListener {
 
 /** NAME[.service|.query]:[HOST:]PORT */
 function parseUpstream(text: string): RegisteredUpstream {
-  const [, name, type = "", place = ""] = /^([^.:]+)(?:\.([^:]*))?:(.*)$/.exec(text) ?? [];
+  const [, name, type = "", bindAddress = ""] = /^([^.:]+)(?:\.([^:]*))?:(.*)$/.exec(text) ?? [];
   if (name === undefined) throw new CommandError(`Upstream value should be name:addr in ${goQuote(text)}`);
   if (!["", "service", "query"].includes(type))
     throw new CommandError(`Upstream type must be blank, 'service', or 'query'. Got: ${goQuote(type)}`);
-  const { host, port } = addressOf("-upstream", place.includes(":") ? place : `:${place}`, loopback);
+  const { host, port } = addressOf("-upstream", bindAddress.includes(":") ? bindAddress : `:${bindAddress}`, loopback);
   const DestinationType = type === "query" ? "prepared_query" : "service";
   return { DestinationType, DestinationName: name, LocalBindAddress: host, LocalBindPort: port };
 }

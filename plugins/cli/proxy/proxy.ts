@@ -16,14 +16,14 @@ import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type ProxyListener, nameOf, type Plan } from "./plan.ts";
+import { type ProxyListener, nameOf, type ProxyPlan } from "./plan.ts";
 import { type ProxyOptions, relay } from "./relay.ts";
 
 const listenAgainAfter: Millis = 5_000;
 
 interface Open {
   /** Replaced by each plan, for the connections that come afterwards. */
-  readonly current: { entrance: ProxyListener };
+  readonly current: { listener: ProxyListener };
   readonly listener: StreamListener;
   readonly closing: CancelSource;
 }
@@ -46,7 +46,7 @@ export class MeshProxy {
    * Resolves with the errors of the listeners that could not be opened; these are tried again.
    * Rejects if cancelled while it waits for certificates.
    */
-  follow(plan: Plan): Promise<readonly string[]> {
+  follow(plan: ProxyPlan): Promise<readonly string[]> {
     this.#retry?.cancel();
     const changed = this.#changing.then(() => this.#change(plan));
     this.#changing = changed.catch(() => {});
@@ -60,15 +60,15 @@ export class MeshProxy {
     await this.#keepOnly([]);
   }
 
-  async #change(plan: Plan): Promise<readonly string[]> {
+  async #change(plan: ProxyPlan): Promise<readonly string[]> {
     this.#retry?.cancel();
     const mesh = await this.#joinAs(plan.service);
-    await this.#keepOnly(plan.entrances);
+    await this.#keepOnly(plan.listeners);
     const errors: string[] = [];
-    for (const entrance of plan.entrances) {
-      await this.#listen(mesh, entrance).catch((error: unknown) => {
+    for (const listener of plan.listeners) {
+      await this.#listen(mesh, listener).catch((error: unknown) => {
         errors.push(messageOf(error));
-        this.#options.logger.log("error", "Cannot start listener", { listener: nameOf(entrance), error: messageOf(error) });
+        this.#options.logger.log("error", "Cannot start listener", { listener: nameOf(listener), error: messageOf(error) });
       });
     }
     if (errors.length > 0) this.#retry = this.#options.clock.after(listenAgainAfter, () => void this.follow(plan));
@@ -87,32 +87,32 @@ export class MeshProxy {
     return mesh;
   }
 
-  async #listen(mesh: Mesh, entrance: ProxyListener): Promise<void> {
-    const address = formatAddress(entrance.at);
+  async #listen(mesh: Mesh, proxyListener: ProxyListener): Promise<void> {
+    const address = formatAddress(proxyListener.at);
     const open = this.#open.get(address);
     // An upstream at the public listener's address must fail to bind, and not take it over.
-    if (open?.current.entrance.kind === entrance.kind) {
-      open.current.entrance = entrance;
+    if (open?.current.listener.kind === proxyListener.kind) {
+      open.current.listener = proxyListener;
       return;
     }
-    const [current, closing] = [{ entrance }, new CancelSource()];
-    const listener = await this.#options.streams.listen(entrance.at, (stream) => {
-      void relay({ ...this.#options, mesh, cancel: closing }, current.entrance, stream);
+    const [current, closing] = [{ listener: proxyListener }, new CancelSource()];
+    const listener = await this.#options.streams.listen(proxyListener.at, (stream) => {
+      void relay({ ...this.#options, mesh, cancel: closing }, current.listener, stream);
     });
     this.#open.set(address, { current, listener, closing });
     this.#options.logger.log("info", "Starting listener", {
-      listener: nameOf(entrance),
+      listener: nameOf(proxyListener),
       bind_addr: formatAddress(listener.local),
     });
   }
 
   async #keepOnly(wanted: readonly ProxyListener[]): Promise<void> {
     for (const [address, { current, listener, closing }] of this.#open) {
-      if (wanted.some(({ kind, at }) => kind === current.entrance.kind && formatAddress(at) === address)) continue;
+      if (wanted.some(({ kind, at }) => kind === current.listener.kind && formatAddress(at) === address)) continue;
       this.#open.delete(address);
       closing.abort();
       await listener.close();
-      this.#options.logger.log("info", "Stopped listener", { listener: nameOf(current.entrance) });
+      this.#options.logger.log("info", "Stopped listener", { listener: nameOf(current.listener) });
     }
   }
 }

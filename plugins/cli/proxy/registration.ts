@@ -23,7 +23,7 @@ export async function stayRegistered(
   // A proxy that listens everywhere is reached at the address of its node.
   const Address = ["0.0.0.0", "::"].includes(at.host) ? "" : at.host;
   const fields = { Kind: "connect-proxy", ID, Name, Address, Port: at.port, Proxy: { DestinationServiceName: service }, Check };
-  const put = (path: string, body?: JsonObject) => link.ask({ method: "PUT", path: `/v1/agent/${path}`, ...(body && { body }) });
+  const put = (path: string, body?: JsonObject) => link.send({ method: "PUT", path: `/v1/agent/${path}`, ...(body && { body }) });
   const warn = (message: string) => (error: unknown) => logger.log("warn", message, { error: messageOf(error) });
   const register = () =>
     put("service/register", fields).then(

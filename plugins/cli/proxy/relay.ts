@@ -16,22 +16,22 @@ interface RelayOptions extends ProxyOptions {
 }
 
 /** Never rejects: it logs a failure, and closes both sides. */
-export async function relay(options: RelayOptions, entrance: ProxyListener, accepted: ByteStream): Promise<void> {
+export async function relay(options: RelayOptions, listener: ProxyListener, accepted: ByteStream): Promise<void> {
   const { mesh, streams, tls, logger, cancel } = options;
   try {
-    if (entrance.kind === "upstream")
-      return await splice([accepted, await mesh.dial(await mesh.find(entrance.to), entrance.timeout, cancel)], cancel);
+    if (listener.kind === "upstream")
+      return await splice([accepted, await mesh.dial(await mesh.find(listener.to), listener.timeout, cancel)], cancel);
     // The sidecar's health check connects and leaves silently.
-    const secure = await tls.wrap(accepted, "server", mesh.tlsOptions(entrance.handshakeTimeout)).catch(unlessSilent);
+    const secure = await tls.wrap(accepted, "server", mesh.tlsOptions(listener.handshakeTimeout)).catch(unlessSilent);
     if (secure === undefined) return;
     const { isAllowed, reason } = await mesh.authorize(secure.peer);
     if (!isAllowed) return logger.child("connect").log("error", "authz call denied", { service: mesh.service, reason });
-    const service = await streams.connect(entrance.to, { timeout: entrance.timeout, cancel, allowsHalfOpen: true });
+    const service = await streams.connect(listener.to, { timeout: listener.timeout, cancel, allowsHalfOpen: true });
     await splice([secure, service], cancel);
   } catch (error) {
-    const to = entrance.kind === "upstream" ? entrance.to.name : mesh.service;
+    const to = listener.kind === "upstream" ? listener.to.name : mesh.service;
     const fields = { from: formatAddress(accepted.remote), to, error: messageOf(error) };
-    if (!cancel.aborted) logger.child(entrance.kind).log("error", "connection failed", fields);
+    if (!cancel.aborted) logger.child(listener.kind).log("error", "connection failed", fields);
   } finally {
     close(accepted);
   }
@@ -44,11 +44,11 @@ function unlessSilent(error: unknown): undefined {
 /** Each direction may end before the other. A failure ends both. */
 async function splice([near, far]: readonly [ByteStream, ByteStream], cancel: Cancel): Promise<void> {
   const end = abortWith(cancel, { abort: () => [near, far].forEach(close) });
-  await Promise.all([pour({ from: near, to: far }), pour({ from: far, to: near })]).finally(end);
+  await Promise.all([pipe({ from: near, to: far }), pipe({ from: far, to: near })]).finally(end);
 }
 
 /** Reads only while the receiver has room, so a slow receiver slows the sender. */
-async function pour({ from, to }: { readonly from: ByteStream; readonly to: ByteStream }): Promise<void> {
+async function pipe({ from, to }: { readonly from: ByteStream; readonly to: ByteStream }): Promise<void> {
   for (let chunk = await from.read(); chunk !== undefined; chunk = await from.read()) if (!to.write(chunk)) await to.drained();
   await to.closeWrite();
 }

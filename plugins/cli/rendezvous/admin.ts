@@ -36,12 +36,12 @@ const attemptsMax = 100;
 const attemptPause: Millis = 100;
 
 /** Resolves with the answer of a route below /v1/admin/, and rejects with its error. */
-export async function askAsAdmin(
+export async function sendAdminRequest(
   { context, flags }: { readonly context: CliContext; readonly flags: FlagValues<typeof adminFlags> },
-  asked: AdminRequest,
+  adminRequest: AdminRequest,
 ): Promise<JsonObject> {
-  const request = { responseBytesMax, ...asked };
-  if (flags.endpoint === "") return askDirectory(context, dataDirectoryOf(context, flags["data-dir"]), request);
+  const request = { responseBytesMax, ...adminRequest };
+  if (flags.endpoint === "") return handleOffline(context, dataDirectoryOf(context, flags["data-dir"]), request);
   if (flags["data-dir"] !== "") throw new CommandError("Give either -endpoint or -data-dir.");
   const [endpoint, token] = [parseRendezvousUrl(flags.endpoint), context.host.env[adminTokenVariable]];
   if (endpoint === undefined) throw new CommandError("-endpoint must be a URL such as https://meet.example.com.");
@@ -49,7 +49,7 @@ export async function askAsAdmin(
   return callRendezvous(context.httpClient, { ...request, endpoint, token });
 }
 
-async function askDirectory(context: CliContext, directory: string, request: AdminRequest): Promise<JsonObject> {
+async function handleOffline(context: CliContext, directory: string, request: AdminRequest): Promise<JsonObject> {
   if ((await context.host.stat(directory)) === undefined) {
     if (request.method !== "POST") throw new CommandError(`No rendezvous server has data in ${directory}. Check -data-dir.`);
     context.host.stderr(`Creating a new rendezvous server in ${directory}\n`);

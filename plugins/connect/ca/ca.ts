@@ -12,7 +12,7 @@
  */
 import {
   type AclApi,
-  anonymous,
+  anonymousToken,
   authorityUri,
   type CaConfiguration,
   type Caller,
@@ -20,9 +20,9 @@ import {
   type Certificates,
   type Charge,
   defaultCaConfiguration,
-  denial,
-  isPrimary,
-  lasting,
+  permissionDeniedError,
+  isPrimaryDatacenter,
+  validityForTtl,
   type ReadOptions,
   requireWritable,
   rootsOf,
@@ -30,14 +30,14 @@ import {
   TimeBudget,
   trustDomainFor,
   unauthenticatedShare,
-  withColons,
+  formatColonHex,
   type WriteOptions,
 } from "../../../core/agent/internal.ts";
 import { type Cancel, deepEqual, type Millis } from "../../../core/plugin/mod.ts";
 import type { CaProvider, CaProviderOptions } from "./provider.ts";
-import { leafNames, refusal, requestedId } from "./names.ts";
+import { leafNames, csrError, requestedSpiffeId } from "./names.ts";
 import { leafValidity, newAuthorityNames } from "./roots.ts";
-import { type CaApi, type Issued, remoteCa, type ServedCa } from "./rpc.ts";
+import { type CaApi, type IssuedCert, remoteCa, type ServerCaApi } from "./rpc.ts";
 import { SigningLimit } from "./signing-limit.ts";
 
 const requestLengthMax = 8 * 1024;
@@ -51,7 +51,7 @@ interface CaOptions extends CaProviderOptions {
 }
 
 /** `sign` and `enrol` check the token. The callers of the other methods do that. */
-export class Ca implements ServedCa {
+export class Ca implements ServerCaApi {
   readonly #options: CaOptions;
   readonly #limit: SigningLimit;
   readonly #unauthenticatedTime: TimeBudget;
@@ -62,14 +62,14 @@ export class Ca implements ServedCa {
     this.#unauthenticatedTime = new TimeBudget(options.runtime.clock, unauthenticatedShare);
   }
 
-  async sign(request: string, where: WriteOptions = {}): Promise<Issued> {
+  async sign(request: string, where: WriteOptions = {}): Promise<IssuedCert> {
     return this.#remote(where)?.sign(request, where) ?? (await this.#issue(request, where, "anybody")).issued;
   }
 
-  async enrol(request: string, where: WriteOptions): ReturnType<ServedCa["enrol"]> {
+  async enrol(request: string, where: WriteOptions): ReturnType<ServerCaApi["enrol"]> {
     const { currentConfig, tls } = this.#options;
     if (!currentConfig().autoEncrypt.allowTls)
-      throw refusal("AutoEncrypt.AllowTLS must be enabled in order to use this endpoint");
+      throw csrError("AutoEncrypt.AllowTLS must be enabled in order to use this endpoint");
     const { issued, ca } = await this.#issue(request, where, "agent");
     const { verifyServerHostname } = currentConfig().tls;
     return { ...issued, roots: rootsOf(ca), rootsIndex: ca.modifyIndex, manualRoots: tls.authorities, verifyServerHostname };
@@ -78,14 +78,14 @@ export class Ca implements ServedCa {
   async signIntermediate(request: string, cancel: Cancel): Promise<string> {
     const { provider, currentConfig, store, logger } = this.#options;
     const tools = provider.tools();
-    if (!isPrimary(currentConfig())) throw refusal("not the primary datacenter");
+    if (!isPrimaryDatacenter(currentConfig())) throw csrError("not the primary datacenter");
     return this.#withRequest(request, "secondary datacenters", async ({ publicKey, uris }, charge) => {
       charge.refund();
       await store.fresh("default", cancel);
       const { root, key, configuration } = await provider.record();
       const own = authorityUri(trustDomainFor(root.clusterId));
-      if (!deepEqual(uris, [own])) throw refusal(`incoming CSR must have the one URI ${own}, but has: ${uris.join(", ")}`);
-      const validity = lasting(tools.clock.wall(), settingsOf(configuration).intermediateTtl);
+      if (!deepEqual(uris, [own])) throw csrError(`incoming CSR must have the one URI ${own}, but has: ${uris.join(", ")}`);
+      const validity = validityForTtl(tools.clock.wall(), settingsOf(configuration).intermediateTtl);
       const fields = { ...newAuthorityNames(tools, root.clusterId, "sec"), ...validity };
       logger.log("info", "signing the CA certificate of a secondary datacenter", { name: fields.commonName });
       return tools.certificates.issueIntermediate({ cert: root.cert, key }, publicKey, fields);
@@ -108,7 +108,7 @@ export class Ca implements ServedCa {
     request: string,
     { token, cancel }: WriteOptions,
     holder: "agent" | "anybody",
-  ): Promise<{ readonly issued: Issued; readonly ca: CaRecord }> {
+  ): Promise<{ readonly issued: IssuedCert; readonly ca: CaRecord }> {
     const { provider, currentConfig, acl, catalog, store, logger } = this.#options;
     const tools = provider.tools();
     const { certificates } = tools;
@@ -117,12 +117,12 @@ export class Ca implements ServedCa {
       // This server may not have heard yet that the token got its permissions.
       await store.fresh("default", cancel);
       if (!mayHaveCertificate(await acl.resolve(token, cancel), holder))
-        throw denial(caller.accessor, { resource: holder === "agent" ? "node" : "service", action: "write" });
+        throw permissionDeniedError(caller.accessor, { resource: holder === "agent" ? "node" : "service", action: "write" });
     }
     return this.#withRequest(request, caller.accessor, async ({ publicKey, ...names }, charge) => {
-      const id = requestedId(names, currentConfig());
+      const id = requestedSpiffeId(names, currentConfig());
       if (holder === "agent" && id.kind !== "agent")
-        throw refusal(`SPIFFE ID in CSR must be that of a client agent: ${names.uris[0]}`);
+        throw csrError(`SPIFFE ID in CSR must be that of a client agent: ${names.uris[0]}`);
       // A follower must not sign for a token that the leader has revoked.
       await store.fresh("default", cancel);
       const subject =
@@ -131,14 +131,14 @@ export class Ca implements ServedCa {
           : ({ resource: "service", name: id.service, isIdentity: true } as const);
       acl.demand(await acl.resolve(token, cancel), { ...subject, action: "write" });
       // Without ACLs, a certificate of the server port is the credential, which `enrol` lacks.
-      if (caller.accessor === "" ? holder !== "agent" : caller.accessor !== anonymous.accessor) charge.refund();
+      if (caller.accessor === "" ? holder !== "agent" : caller.accessor !== anonymousToken.accessor) charge.refund();
 
       // The clients of a secondary datacenter must get in even if the primary one signs nothing.
       if (holder === "agent") await provider.create();
       const ca = await provider.record();
       const trustDomain = trustDomainFor(ca.root.clusterId);
       if (id.kind === "service" && id.trustDomain !== trustDomain)
-        throw refusal(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
+        throw csrError(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
       const fields = { ...leafNames({ ...id, trustDomain }, names), ...(await leafValidity(tools, ca)) };
       const signer = { cert: ca.intermediate || ca.root.cert, key: ca.key };
       const leaf = await charge.measure(() =>
@@ -152,7 +152,7 @@ export class Ca implements ServedCa {
       const cert = [...ca.root.intermediates, leaf].reduceRight((chain, link) => `${chain}${link.trim()}\n`, "");
       return {
         ca,
-        issued: { cert, uri: uris[0] as string, serial: withColons(serial), notBefore, notAfter, index: catalog.lastIndex },
+        issued: { cert, uri: uris[0] as string, serial: formatColonHex(serial), notBefore, notAfter, index: catalog.lastIndex },
       };
     });
   }
@@ -166,7 +166,7 @@ export class Ca implements ServedCa {
     const { provider, catalog, currentConfig } = this.#options;
     // The copy of a snapshot has the key of the real cluster.
     requireWritable(currentConfig());
-    if (request.length > requestLengthMax) throw refusal(`CSR is longer than ${requestLengthMax} characters`);
+    if (request.length > requestLengthMax) throw csrError(`CSR is longer than ${requestLengthMax} characters`);
     const settings = settingsOf(catalog.ca?.configuration ?? defaultCaConfiguration);
     const read = () => provider.tools().certificates.readRequest(request);
     return this.#limit.run(sender, settings, () =>

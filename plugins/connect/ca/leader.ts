@@ -7,10 +7,10 @@ import {
   type CaFields,
   type CaRecord,
   type CaRoot,
-  changeOf,
+  waitForChange,
   type Credential,
-  firstCaConfiguration,
-  isPrimary,
+  initialCaConfiguration,
+  isPrimaryDatacenter,
   type LeaderRoutine,
   type LogIndex,
   Replication,
@@ -19,11 +19,11 @@ import {
   type ServerContext,
   settingsOf,
   topics,
-  withColons,
+  formatColonHex,
 } from "../../../core/agent/internal.ts";
 import { type AgentConfig, deepEqual, messageOf, type Millis, type Timer } from "../../../core/plugin/mod.ts";
 import type { CaProvider } from "./provider.ts";
-import { newCa, newAuthorityNames, pruned, succeeding } from "./roots.ts";
+import { newCa, newAuthorityNames, pruneRoots, carryOverRoots } from "./roots.ts";
 import { signIntermediateCall } from "./rpc.ts";
 
 const tidyInterval: Millis = 3_600_000;
@@ -33,7 +33,7 @@ interface CaRoutineOptions extends ReplicationOptions, Pick<ServerContext, "cata
   readonly provider: CaProvider;
 }
 
-export class CaRoutine implements LeaderRoutine {
+export class CaLeaderRoutine implements LeaderRoutine {
   readonly #options: CaRoutineOptions;
   readonly #replication: Replication<"roots">;
   #isLeading = false;
@@ -41,10 +41,11 @@ export class CaRoutine implements LeaderRoutine {
 
   constructor(options: CaRoutineOptions) {
     this.#options = options;
-    this.#replication = new Replication(options, "CA root", (asking) => ({
+    this.#replication = new Replication(options, "CA root", (readOptions) => ({
       tables: ["roots"],
-      update: async () => ({ roots: await this.#follow(asking) }),
-      changeOf: (_, index) => changeOf(options.datacenters.store(asking.datacenter), { kind: "caRoots" }, index, asking),
+      update: async () => ({ roots: await this.#follow(readOptions) }),
+      changeOf: (_, index) =>
+        waitForChange(options.datacenters.store(readOptions.datacenter), { kind: "caRoots" }, index, readOptions),
     }));
     options.catalog.watches.watch([topics.ca], () => this.#tidyAfter(tidyInterval));
   }
@@ -85,38 +86,38 @@ export class CaRoutine implements LeaderRoutine {
   async #tidied(before: CaRecord): Promise<CaFields> {
     const tools = this.#options.provider.tools();
     const now = tools.clock.wall();
-    const ca = pruned(before, now);
-    if (this.#isPromoted(ca)) return succeeding(ca, await newCa(tools, ca.root.clusterId, ca.configuration), now);
+    const ca = pruneRoots(before, now);
+    if (this.#isPromoted(ca)) return carryOverRoots(ca, await newCa(tools, ca.root.clusterId, ca.configuration), now);
     return ca;
   }
 
   /** A secondary datacenter that has become the primary lacks the root's key. */
   #isPromoted(ca: CaRecord): boolean {
-    return ca.intermediate !== "" && isPrimary(this.#options.config);
+    return ca.intermediate !== "" && isPrimaryDatacenter(this.#options.config);
   }
 
-  async #follow(asking: ReplicationReadOptions): Promise<LogIndex> {
+  async #follow(readOptions: ReplicationReadOptions): Promise<LogIndex> {
     const { provider, config, clock } = this.#options;
-    const { root, index } = await this.#primaryRoot(asking);
+    const { root, index } = await this.#primaryRoot(readOptions);
     await provider.change(async (before) => {
-      const configuration = before?.configuration ?? firstCaConfiguration(config.connect);
-      const { cert, key } = (await this.#keptUnder(root, before)) ?? (await this.#signedUnder(root, configuration, asking));
-      const keyId = withColons((await provider.tools().certificates.describe(cert)).keyId);
+      const configuration = before?.configuration ?? initialCaConfiguration(config.connect);
+      const { cert, key } = (await this.#keptUnder(root, before)) ?? (await this.#signedUnder(root, configuration, readOptions));
+      const keyId = formatColonHex((await provider.tools().certificates.describe(cert)).keyId);
       const own = { ...before?.root, ...root, keyId, intermediates: [...root.intermediates, cert] };
       const after = { ...before, root: own, key, intermediate: cert, retired: [], configuration };
-      return asking.cancel.aborted ? before : succeeding(before, after, clock.wall());
+      return readOptions.cancel.aborted ? before : carryOverRoots(before, after, clock.wall());
     });
     return index;
   }
 
-  async #primaryRoot(asking: ReplicationReadOptions): Promise<{ readonly root: CaRoot; readonly index: LogIndex }> {
-    const { meta, answer } = await this.#options.datacenters
-      .store(asking.datacenter)
-      .read<"caRoots">({ kind: "caRoots" }, asking);
-    const active = answer.roots.find(({ id }) => id === answer.activeId);
+  async #primaryRoot(readOptions: ReplicationReadOptions): Promise<{ readonly root: CaRoot; readonly index: LogIndex }> {
+    const { meta, result } = await this.#options.datacenters
+      .store(readOptions.datacenter)
+      .read<"caRoots">({ kind: "caRoots" }, readOptions);
+    const active = result.roots.find(({ id }) => id === result.activeId);
     if (active === undefined) throw new Error("The primary datacenter has no active root yet");
     const { createIndex: _created, modifyIndex: _modified, ...root } = active;
-    return { root: { ...root, clusterId: answer.trustDomain.replace(/\..*/, "") }, index: meta.index };
+    return { root: { ...root, clusterId: result.trustDomain.replace(/\..*/, "") }, index: meta.index };
   }
 
   /**
@@ -131,16 +132,16 @@ export class CaRoutine implements LeaderRoutine {
     return clock.wall() < (notBefore + notAfter) / 2 ? { cert: ca.intermediate, key: ca.key } : undefined;
   }
 
-  async #signedUnder(root: CaRoot, configuration: CaConfiguration, asking: ReplicationReadOptions): Promise<Credential> {
+  async #signedUnder(root: CaRoot, configuration: CaConfiguration, readOptions: ReplicationReadOptions): Promise<Credential> {
     const tools = this.#options.provider.tools();
     const { certificates } = tools;
     const keys = await certificates.createKeys(settingsOf(configuration).keyKind);
     const request = await certificates.createRequest(keys, newAuthorityNames(tools, root.clusterId, "sec"));
-    const cert = await this.#options.datacenters.store(asking.datacenter).call(signIntermediateCall(request), asking);
+    const cert = await this.#options.datacenters.store(readOptions.datacenter).call(signIntermediateCall(request), readOptions);
     const { publicKey, isAuthority } = await certificates.describe(cert);
     if (publicKey !== keys.publicKey || !isAuthority)
       throw new Error("The primary datacenter has sent no CA certificate for our key");
-    if ((await this.#primaryRoot(asking)).root.id !== root.id)
+    if ((await this.#primaryRoot(readOptions)).root.id !== root.id)
       throw new Error("The primary datacenter has changed its root meanwhile");
     return { cert, key: keys.privateKey };
   }

@@ -8,7 +8,7 @@ import {
   authorityUri,
   isDnsName,
   type LeafId,
-  type Names,
+  type SubjectAltNames,
   parseIp,
   parseSpiffe,
   type ServiceId,
@@ -29,7 +29,7 @@ interface Cluster {
   readonly domain: string;
 }
 
-type Naming = Names & { readonly commonName: string };
+type Naming = SubjectAltNames & { readonly commonName: string };
 
 /** `label` tells the CAs of one cluster apart: "pri-" or "sec-", and eight characters. */
 export function authorityNames(trustDomain: string, label: string): Naming {
@@ -37,7 +37,7 @@ export function authorityNames(trustDomain: string, label: string): Naming {
   return { commonName, dnsNames: [], ipAddresses: [], uris: [authorityUri(trustDomain)] };
 }
 
-export function leafNames(id: AgentId | ServiceId, { dnsNames = [], ipAddresses = [] }: Partial<Names> = {}): Naming {
+export function leafNames(id: AgentId | ServiceId, { dnsNames = [], ipAddresses = [] }: Partial<SubjectAltNames> = {}): Naming {
   return { commonName: commonNameOf(id), dnsNames, ipAddresses, uris: ["node" in id ? agentUri(id) : serviceUri(id)] };
 }
 
@@ -49,25 +49,25 @@ function commonNameOf(id: AgentId | ServiceId): string {
 }
 
 /** Returns the identity that a request is for. Throws `rejected` if nobody may have it signed. */
-export function requestedId({ uris, dnsNames, ipAddresses }: Names, own: Cluster): LeafId {
+export function requestedSpiffeId({ uris, dnsNames, ipAddresses }: SubjectAltNames, own: Cluster): LeafId {
   // The permissions are checked for one identity, so a second one would come for free
   // (CVE-2022-40716).
-  if (uris.length !== 1) throw refusal(`CSR SAN contains an invalid number of URIs: ${uris.length}`);
+  if (uris.length !== 1) throw csrError(`CSR SAN contains an invalid number of URIs: ${uris.length}`);
   const id = parseSpiffe(uris[0] as string);
   if (id === undefined || (id.kind === "service" && (id.namespace !== "default" || id.service.includes("/"))))
-    throw refusal(`SPIFFE ID is not in the expected format: ${uris[0]}`);
-  if (id.kind === "authority") throw refusal("SPIFFE ID in CSR must be a service or agent ID");
+    throw csrError(`SPIFFE ID is not in the expected format: ${uris[0]}`);
+  if (id.kind === "authority") throw csrError("SPIFFE ID in CSR must be a service or agent ID");
   if (id.datacenter !== own.datacenter)
-    throw refusal(`SPIFFE ID in CSR from a different datacenter: ${id.datacenter}, we are ${own.datacenter}`);
-  if (dnsNames.length + ipAddresses.length > namesMax) throw refusal(`CSR SAN contains more than ${namesMax} names`);
+    throw csrError(`SPIFFE ID in CSR from a different datacenter: ${id.datacenter}, we are ${own.datacenter}`);
+  if (dnsNames.length + ipAddresses.length > namesMax) throw csrError(`CSR SAN contains more than ${namesMax} names`);
   for (const address of ipAddresses)
-    if (parseIp(address) === undefined) throw refusal(`CSR SAN contains an invalid IP address: ${address}`);
+    if (parseIp(address) === undefined) throw csrError(`CSR SAN contains an invalid IP address: ${address}`);
   // A real Consul would take the holder of a server's name for a server.
   for (const name of dnsNames) {
     if (id.kind === "agent" && (!isDnsName(name) || /(^|\.)server\.[^.]+\./i.test(name)))
-      throw refusal(`CSR SAN (auto_encrypt.dns_san) takes plain DNS names, without wildcards and "server.DC.DOMAIN": ${name}`);
+      throw csrError(`CSR SAN (auto_encrypt.dns_san) takes plain DNS names, without wildcards and "server.DC.DOMAIN": ${name}`);
     if (id.kind === "service" && !isGatewayHost(name, own))
-      throw refusal(`CSR SAN of a service takes DNS names that do not cover "server.DC.DOMAIN": ${name}`);
+      throw csrError(`CSR SAN of a service takes DNS names that do not cover "server.DC.DOMAIN": ${name}`);
   }
   return id;
 }
@@ -91,6 +91,6 @@ function isGatewayHost(name: string, { datacenter, domain }: Cluster): boolean {
 }
 
 /** The message may quote a request, so it is cut. */
-export function refusal(message: string): AgentError {
+export function csrError(message: string): AgentError {
   return new AgentError("rejected", { message: oneLine(message, shownLengthMax) });
 }

@@ -6,9 +6,9 @@ import {
   type CaConfiguration,
   type CaFields,
   type CaRecord,
-  firstCaConfiguration,
+  initialCaConfiguration,
   type Indexed,
-  isPrimary,
+  isPrimaryDatacenter,
   rejected,
   rootsOf,
   type ServerContext,
@@ -27,7 +27,7 @@ import {
   type StringMap,
   uuid,
 } from "../../../core/plugin/mod.ts";
-import { newCa, reconfigured, type CaDependencies } from "./roots.ts";
+import { newCa, reconfigureCa, type CaDependencies } from "./roots.ts";
 
 /** How often a change begins again because another one came first. */
 const attemptsMax = 4;
@@ -77,7 +77,7 @@ export class CaProvider {
   /** Makes the root in the primary datacenter. The leader of a secondary one fetches it. */
   async prepare(): Promise<void> {
     this.tools();
-    if (isPrimary(this.#options.currentConfig())) await this.create();
+    if (isPrimaryDatacenter(this.#options.currentConfig())) await this.create();
   }
 
   /** Like {@link prepare}, when nobody waits for the outcome. */
@@ -92,8 +92,8 @@ export class CaProvider {
     const { catalog, currentConfig } = this.#options;
     this.tools();
     if (catalog.ca !== undefined) return catalog.ca.configuration;
-    if (!isPrimary(currentConfig())) throw uninitialised();
-    return { ...firstCaConfiguration(currentConfig().connect), createIndex: 0, modifyIndex: 0 };
+    if (!isPrimaryDatacenter(currentConfig())) throw uninitialised();
+    return { ...initialCaConfiguration(currentConfig().connect), createIndex: 0, modifyIndex: 0 };
   }
 
   async record(): Promise<CaRecord> {
@@ -107,7 +107,7 @@ export class CaProvider {
   async create(): Promise<void> {
     const { catalog, currentConfig } = this.#options;
     if (catalog.ca !== undefined) return;
-    const first = firstCaConfiguration(currentConfig().connect);
+    const first = initialCaConfiguration(currentConfig().connect);
     this.#creating ??= this.change(async (before) => before ?? this.#found(first)).finally(() => {
       this.#creating = undefined;
     });
@@ -117,11 +117,11 @@ export class CaProvider {
   configure({ provider, config, state = {}, isForced }: CaConfiguration): Promise<void> {
     return this.change(async (before) => {
       const old = before?.configuration;
-      if (Object.keys(state).length > 0 && !deepEqual(state, old?.state)) throw rejected(stateIsReadOnly);
+      if (Object.keys(state).length > 0 && !deepEqual(state, old?.state)) throw rejected(readOnlyStateMessage);
       if (provider === old?.provider && deepEqual(config, old.config)) return before;
       const configuration = { provider, config, state: stateOf(config) ?? old?.state, isForced };
-      if (before !== undefined) return reconfigured(this.tools(), before, configuration);
-      if (!isPrimary(this.#options.currentConfig())) throw uninitialised();
+      if (before !== undefined) return reconfigureCa(this.tools(), before, configuration);
+      if (!isPrimaryDatacenter(this.#options.currentConfig())) throw uninitialised();
       return this.#found(configuration);
     });
   }
@@ -168,7 +168,7 @@ function uninitialised(): AgentError {
 }
 
 /** Consul's clients recognise this text. */
-export const stateIsReadOnly = "CA Provider State is read-only";
+export const readOnlyStateMessage = "CA Provider State is read-only";
 
 /** The built-in provider has no state, but it echoes `test_state` for the tests of clients. */
 function stateOf({ test_state: given }: JsonObject): StringMap | undefined {

@@ -7,15 +7,15 @@ import {
   type CaSettings,
   type Certificates,
   type Credential,
-  lasting,
+  validityForTtl,
   rootName,
   settingsOf,
   trustDomainFor,
   type Validity,
-  withColons,
+  formatColonHex,
 } from "../../../core/agent/internal.ts";
 import { type Clock, type Crypto, deepEqual, type EpochMillis, messageOf, type Millis, toHex } from "../../../core/plugin/mod.ts";
-import { authorityNames, refusal } from "./names.ts";
+import { authorityNames, csrError } from "./names.ts";
 
 export interface CaDependencies {
   readonly certificates: Certificates;
@@ -33,13 +33,13 @@ const retiredMax = 16;
 /** A CA with a root of its own, and no past. Rejects with `rejected`. */
 export async function newCa(tools: CaDependencies, clusterId: string, configuration: CaConfiguration): Promise<CaFields> {
   const { cert, key } = await credentialFor(tools, clusterId, settingsOf(configuration)).catch((error: unknown) => {
-    throw refusal(`error generating CA root certificate: ${messageOf(error)}`);
+    throw csrError(`error generating CA root certificate: ${messageOf(error)}`);
   });
   return { root: await rootOf(tools, { clusterId, cert }), key, intermediate: "", retired: [], configuration };
 }
 
 /** Rotates the root if its key, certificate or kind of key changes. Rejects with `rejected`. */
-export async function reconfigured(tools: CaDependencies, before: CaRecord, configuration: CaConfiguration): Promise<CaFields> {
+export async function reconfigureCa(tools: CaDependencies, before: CaRecord, configuration: CaConfiguration): Promise<CaFields> {
   const [old, next] = [settingsOf(before.configuration), settingsOf(configuration)];
   const isSecondary = before.intermediate !== "";
   const hasSameRoot =
@@ -48,27 +48,27 @@ export async function reconfigured(tools: CaDependencies, before: CaRecord, conf
   const made = await newCa(tools, before.root.clusterId, configuration);
   if (made.root.id === before.root.id) return { ...before, configuration };
   if (!old.crossSigns && !configuration.isForced)
-    throw refusal(
+    throw csrError(
       "The current CA Provider does not support cross-signing. You can try again with " +
         "ForceWithoutCrossSigningSet but this may cause disruption - see documentation for more.",
     );
   const now = tools.clock.wall();
-  if (configuration.isForced) return succeeding(before, made, now);
+  if (configuration.isForced) return carryOverRoots(before, made, now);
   // The last leaf that carries the signature is made just before the old root goes.
-  const validity = lasting(now, Math.max(crossSignatureMin, overlapOf(before, made) + next.leafTtl));
+  const validity = validityForTtl(now, Math.max(crossSignatureMin, overlapOf(before, made) + next.leafTtl));
   const bridge = await tools.certificates.crossSign({ cert: before.root.cert, key: before.key }, made.root.cert, validity);
-  return succeeding(before, { ...made, root: { ...made.root, intermediates: [bridge] } }, now);
+  return carryOverRoots(before, { ...made, root: { ...made.root, intermediates: [bridge] } }, now);
 }
 
 /** Gives `after` the retired roots of `before`, and retires its active one if that is replaced. */
-export function succeeding(before: CaRecord | undefined, after: CaFields, now: EpochMillis): CaFields {
+export function carryOverRoots(before: CaRecord | undefined, after: CaFields, now: EpochMillis): CaFields {
   if (before === undefined) return after;
   const all = [...before.retired, { root: before.root, trustedUntil: now + overlapOf(before, after) }];
   return { ...after, retired: all.filter(({ root }) => root.id !== after.root.id).slice(-retiredMax) };
 }
 
 /** Drops the roots whose time is over. The signature of a predecessor goes with the last one. */
-export function pruned(ca: CaRecord, now: EpochMillis): CaRecord {
+export function pruneRoots(ca: CaRecord, now: EpochMillis): CaRecord {
   const retired = ca.retired.filter(({ trustedUntil }) => trustedUntil > now);
   const intermediates = retired.length === 0 && ca.intermediate === "" ? [] : ca.root.intermediates;
   return { ...ca, retired, root: { ...ca.root, intermediates } };
@@ -80,12 +80,12 @@ export function pruned(ca: CaRecord, now: EpochMillis): CaRecord {
  */
 export async function leafValidity({ certificates, clock }: CaDependencies, ca: CaFields): Promise<Validity> {
   const now = clock.wall();
-  const { notBefore, notAfter } = lasting(now, settingsOf(ca.configuration).leafTtl);
+  const { notBefore, notAfter } = validityForTtl(now, settingsOf(ca.configuration).leafTtl);
   const rootEnd = ca.root.notAfter;
-  if (rootEnd <= now) throw refusal("The CA's root has expired. Set a new one with: consul connect ca set-config");
+  if (rootEnd <= now) throw csrError("The CA's root has expired. Set a new one with: consul connect ca set-config");
   const signerEnd = ca.intermediate === "" ? rootEnd : (await certificates.describe(ca.intermediate)).notAfter;
   if (signerEnd <= now)
-    throw refusal("This datacenter's CA certificate has expired. The leader's log says why the primary has not renewed it");
+    throw csrError("This datacenter's CA certificate has expired. The leader's log says why the primary has not renewed it");
   return { notBefore, notAfter: Math.min(notAfter, rootEnd, signerEnd) };
 }
 
@@ -94,7 +94,7 @@ async function rootOf(
   { clusterId, cert }: Pick<CaRoot, "clusterId" | "cert">,
 ): Promise<CaRoot> {
   const { fingerprint, keyId, serial, notBefore, notAfter, keyKind } = await certificates.describe(cert);
-  const names = { id: withColons(fingerprint), name: rootName, keyId: withColons(keyId), clusterId };
+  const names = { id: formatColonHex(fingerprint), name: rootName, keyId: formatColonHex(keyId), clusterId };
   return { ...names, cert, intermediates: [], serial: String(BigInt(`0x0${serial.slice(-16)}`)), notBefore, notAfter, keyKind };
 }
 
@@ -122,7 +122,7 @@ async function credentialFor(
   const now = clock.wall();
   if (rootCert === "") {
     const serial = `01${toHex(crypto.randomBytes(rootSerialBytes))}`;
-    const fields = { ...newAuthorityNames(tools, clusterId, "pri"), ...lasting(now, rootTtl), serial };
+    const fields = { ...newAuthorityNames(tools, clusterId, "pri"), ...validityForTtl(now, rootTtl), serial };
     return certificates.createAuthority(fields, keys);
   }
   // Anybody may read the roots, so a key in the same text would be public.

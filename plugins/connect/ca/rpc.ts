@@ -4,7 +4,7 @@
  * ConnectCA.Sign.
  */
 import {
-  type Answers,
+  type QueryResults,
   type CaConfiguration,
   type Call,
   decodeCaConfiguration,
@@ -29,7 +29,7 @@ import {
   writeRoots,
 } from "../../../core/agent/internal.ts";
 import { type Cancel, messageOf } from "../../../core/plugin/mod.ts";
-import { signerIsBusy } from "./signing-limit.ts";
+import { signingRateLimitError } from "./signing-limit.ts";
 
 /** All methods reject if the servers have Connect switched off. */
 export interface CaApi {
@@ -37,14 +37,14 @@ export interface CaApi {
    * Signs a request (PEM) with one SPIFFE ID. Needs write on its service or node. Rejects with
    * `rate-limited` if the server is busy.
    */
-  sign(request: string, where?: WriteOptions): Promise<Issued>;
+  sign(request: string, where?: WriteOptions): Promise<IssuedCert>;
   /** Needs operator:write, because the answer may hold a key that an operator gave. */
   configuration(where: ReadOptions): Promise<CaConfiguration & Indexed>;
   /** Needs operator:write. A change of PrivateKey or RootCert rotates the root. */
   configure(configuration: CaConfiguration, where?: WriteOptions): Promise<void>;
 }
 
-export interface Issued extends Validity {
+export interface IssuedCert extends Validity {
   /** PEM: the leaf, then the certificates that lead to a root. */
   readonly cert: string;
   /** Hexadecimal, with colons. */
@@ -55,18 +55,18 @@ export interface Issued extends Validity {
 }
 
 /** A client's certificate, and the CAs that it is to trust. All texts are PEM. */
-export interface Enrolment {
+export interface AutoEncryptResponse {
   readonly cert: string;
-  readonly roots: Answers["caRoots"];
+  readonly roots: QueryResults["caRoots"];
   readonly manualRoots: readonly string[];
   readonly verifyServerHostname: boolean;
 }
 
-export interface ServedCa extends CaApi {
+export interface ServerCaApi extends CaApi {
   /** Signs the request of a secondary datacenter. Both texts are PEM. */
   signIntermediate(request: string, cancel: Cancel): Promise<string>;
   /** Demands node:write for the node in the request. */
-  enrol(request: string, caller: WriteOptions): Promise<Enrolment & Issued & { readonly rootsIndex: LogIndex }>;
+  enrol(request: string, caller: WriteOptions): Promise<AutoEncryptResponse & IssuedCert & { readonly rootsIndex: LogIndex }>;
 }
 
 const methods = {
@@ -77,7 +77,7 @@ const methods = {
   enrol: "AutoEncrypt.Sign",
 };
 
-export function caMethods(ca: ServedCa): readonly RpcMethod[] {
+export function caMethods(ca: ServerCaApi): readonly RpcMethod[] {
   const operate = () => permissionsTo.operate;
   return [
     {
@@ -126,7 +126,7 @@ export function remoteCa(servers: { call<Reply>(call: Call<Reply>, where?: Parti
     sign(request, where) {
       const call = writeCall(methods.sign, { CSR: request }, (reply) => decodeIssued(new Fields(reply)));
       return servers.call(call, where).catch((error: unknown) => {
-        throw messageOf(error).endsWith(signerIsBusy().message) ? signerIsBusy() : error;
+        throw messageOf(error).endsWith(signingRateLimitError().message) ? signingRateLimitError() : error;
       });
     },
     configuration(where) {
@@ -144,7 +144,7 @@ export function signIntermediateCall(request: string): Call<string> {
   return writeCall(methods.signIntermediate, { CSR: request }, (reply) => new Fields(new Map([["reply", reply]])).text("reply"));
 }
 
-export function enrolCall(request: string): Call<Enrolment> {
+export function autoEncryptSignCall(request: string): Call<AutoEncryptResponse> {
   return writeCall(methods.enrol, { CSR: request }, (reply) => {
     const fields = new Fields(reply);
     return {
@@ -156,7 +156,7 @@ export function enrolCall(request: string): Call<Enrolment> {
   });
 }
 
-function encodeIssued({ serial, cert, uri, notBefore, notAfter, index }: Issued): Struct {
+function encodeIssued({ serial, cert, uri, notBefore, notAfter, index }: IssuedCert): Struct {
   const id = parseSpiffe(uri);
   return {
     SerialNumber: serial,
@@ -170,7 +170,7 @@ function encodeIssued({ serial, cert, uri, notBefore, notAfter, index }: Issued)
   };
 }
 
-function decodeIssued(fields: Fields): Issued {
+function decodeIssued(fields: Fields): IssuedCert {
   return {
     serial: fields.text("SerialNumber"),
     cert: fields.text("CertPEM"),

@@ -23,14 +23,14 @@ interface Waiter {
 }
 
 /** Consul's clients recognise this text, and back off. */
-export function signerIsBusy(): AgentError {
+export function signingRateLimitError(): AgentError {
   return new AgentError("rate-limited", { message: "Rate limit reached, try again later" });
 }
 
 export class SigningLimit {
   readonly #clock: Clock;
   readonly #rate: RateLimit;
-  readonly #places = new FairSemaphore(waitingMax);
+  readonly #semaphore = new FairSemaphore(waitingMax);
   /** By sender, the next one first. No queue is empty, and a timer runs while there is one. */
   readonly #queues = new Map<string, readonly Waiter[]>();
   #running = 0;
@@ -43,7 +43,7 @@ export class SigningLimit {
   /** Rejects with `rate-limited` if `work` cannot begin within half a second. */
   async run<Result>(sender: string, limits: Limits, work: () => Promise<Result>): Promise<Result> {
     const hasBegun = (this.#queues.size === 0 && this.#begin(limits)) || (await this.#wait(sender, limits));
-    if (!hasBegun) throw signerIsBusy();
+    if (!hasBegun) throw signingRateLimitError();
     try {
       return await work();
     } finally {
@@ -52,12 +52,12 @@ export class SigningLimit {
   }
 
   async #wait(sender: string, limits: Limits): Promise<boolean> {
-    if (!this.#places.take(sender)) return false;
+    if (!this.#semaphore.take(sender)) return false;
     if (this.#queues.size === 0) this.#clock.after(glance, () => this.#serve());
     const deadline = this.#clock.monotonic() + waitMax;
     return new Promise<boolean>((settle) => {
       this.#queues.set(sender, [...(this.#queues.get(sender) ?? []), { limits, deadline, settle }]);
-    }).finally(() => this.#places.leave(sender));
+    }).finally(() => this.#semaphore.leave(sender));
   }
 
   #serve(): void {
@@ -70,10 +70,10 @@ export class SigningLimit {
     }
     const now = this.#clock.monotonic();
     for (const [sender, queue] of this.#queues) {
-      const late = queue.filter(({ deadline }) => deadline <= now);
-      for (const { settle } of late) settle(false);
-      if (late.length === queue.length) this.#queues.delete(sender);
-      else this.#queues.set(sender, queue.slice(late.length));
+      const expired = queue.filter(({ deadline }) => deadline <= now);
+      for (const { settle } of expired) settle(false);
+      if (expired.length === queue.length) this.#queues.delete(sender);
+      else this.#queues.set(sender, queue.slice(expired.length));
     }
     if (this.#queues.size > 0) this.#clock.after(glance, () => this.#serve());
   }

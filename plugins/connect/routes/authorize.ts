@@ -5,7 +5,7 @@
 import {
   type AclConfig,
   connectionAction,
-  decidingFor,
+  findDecidingIntention,
   defaultIntentionAction,
   endOf,
   type Intention,
@@ -13,7 +13,7 @@ import {
   intentionText,
   parseSpiffe,
   rejected,
-  tenancy,
+  tenancyFields,
 } from "../../../core/agent/internal.ts";
 import {
   type ApiContext,
@@ -31,13 +31,13 @@ import {
   type Route,
   string,
   struct,
-  textOf,
+  asString,
 } from "../../http/internal.ts";
 
-const question = struct(
+const authorizeBody = struct(
   "structs.ConnectAuthorizeRequest",
   { Target: string, ClientCertURI: string, ClientCertSerial: string },
-  tenancy,
+  tenancyFields,
 );
 
 export function authorizeRoutes(context: ApiContext): readonly Route[] {
@@ -45,7 +45,7 @@ export function authorizeRoutes(context: ApiContext): readonly Route[] {
     {
       path: "/v1/agent/connect/authorize",
       methods: ["POST"],
-      body: question,
+      body: authorizeBody,
       needs: "inside",
       handle: (request) => authorize(context, request),
     },
@@ -54,12 +54,12 @@ export function authorizeRoutes(context: ApiContext): readonly Route[] {
 
 async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
-  const body = await readBody(request, question, { unknownFields: "refuse" }).catch((error) => {
+  const body = await readBody(request, authorizeBody, { unknownFields: "refuse" }).catch((error) => {
     throw error instanceof HttpError && error.status === 400 ? badRequest(error.message) : error;
   });
-  const target = textOf(body["Target"]);
+  const target = asString(body["Target"]);
   if (target === "") throw badRequest("Target service must be specified");
-  const source = sourceOf(textOf(body["ClientCertURI"]));
+  const source = sourceOf(asString(body["ClientCertURI"]));
   const destination = endOf(target);
   agent.acl.demand(await callerOf(agent, request), { resource: "service", action: "write", name: target });
   const token = readToken(request);
@@ -68,9 +68,9 @@ async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<H
     // A stale watch would stay with a server that is cut off, and never learn of a denial.
     { consistency: "default", cancel: request.cancel, ...(token !== undefined && { token }) },
   );
-  const [matched] = found.answer;
+  const [matched] = found.result;
   if (matched === undefined) throw rejected("Cannot authorize: the server's answer has no list of intentions");
-  const deciding = decidingFor({ source, destination }, matched);
+  const deciding = findDecidingIntention({ source, destination }, matched);
   const { acl } = agent.config;
   const verdict = {
     Authorized: (deciding ? connectionAction(deciding) : defaultIntentionAction(acl)) === "allow",

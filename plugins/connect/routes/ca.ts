@@ -2,7 +2,7 @@
  * /v1/connect/ca/: the roots and the configuration of the servers' certificate authority.
  * /v1/agent/connect/ca/: the roots and the certificates of services, from the agent's memory.
  */
-import { type Answers, writeRoots } from "../../../core/agent/internal.ts";
+import { type QueryResults, writeRoots } from "../../../core/agent/internal.ts";
 import { type JsonObject, messageOf, parseBool, utf8 } from "../../../core/plugin/mod.ts";
 import {
   any,
@@ -11,8 +11,8 @@ import {
   cacheHeaders,
   custom,
   emptyReply,
-  fields,
-  flag,
+  asStruct,
+  asBoolean,
   HttpError,
   type HttpReply,
   type HttpRequest,
@@ -32,15 +32,15 @@ import {
   type Route,
   serveShared,
   string,
-  stringMap,
+  asStringMap,
   struct,
-  textOf,
+  asString,
   timeJson,
   uint64,
 } from "../../http/internal.ts";
 import type { CaApi } from "../ca/rpc.ts";
 import type { LeafCertificates } from "../leaf-certificates.ts";
-import { stateIsReadOnly } from "../ca/provider.ts";
+import { readOnlyStateMessage } from "../ca/provider.ts";
 
 export function caRoutes(context: ApiContext, ca: CaApi, leaves: Pick<LeafCertificates, "read">): readonly Route[] {
   return [
@@ -64,24 +64,24 @@ export function caRoutes(context: ApiContext, ca: CaApi, leaves: Pick<LeafCertif
 
 function roots(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const parameters = readParameters(request, context.agent);
-  const asked = parseBool(request.query.get("pem") || "false");
-  if ("error" in asked) throw new HttpError(400, "Bad request: The 'pem' query parameter must be a boolean value");
-  const isPem = asked.value;
+  const wantsPem = parseBool(request.query.get("pem") || "false");
+  if ("error" in wantsPem) throw new HttpError(400, "Bad request: The 'pem' query parameter must be a boolean value");
+  const isPem = wantsPem.value;
   return serveShared<"caRoots">(context, request, {
     query: { kind: "caRoots", ...(request.query.has("existing") && { existing: true }) },
     layout: isPem ? "pem" : "",
     parameters,
     showConsistency: false,
     errorsCarryIndex: true,
-    render(answer, meta, pretty) {
-      if (!isPem) return rendered(200, jsonBody(rootsJson(answer), pretty), meta, undefined);
-      const pem = answer.roots.flatMap(({ cert, intermediates }) => [cert, ...intermediates]).join("");
+    render(result, meta, pretty) {
+      if (!isPem) return rendered(200, jsonBody(rootsJson(result), pretty), meta, undefined);
+      const pem = result.roots.flatMap(({ cert, intermediates }) => [cert, ...intermediates]).join("");
       return rendered(200, utf8(pem), meta, undefined, ["Content-Type", "application/pem-certificate-chain"]);
     },
   });
 }
 
-function rootsJson(roots: Answers["caRoots"]): string {
+function rootsJson(roots: QueryResults["caRoots"]): string {
   return jsonInOrder(writeRoots(roots, timeJson));
 }
 
@@ -110,13 +110,13 @@ async function configure({ agent }: ApiContext, ca: CaApi, request: HttpRequest)
     throw error instanceof HttpError && error.status === 400 ? new HttpError(400, `Bad request: ${error.message}`) : error;
   });
   const wanted = {
-    provider: textOf(body["Provider"]),
-    config: (fields(body["Config"]) ?? {}) as JsonObject,
-    state: stringMap(body["State"]),
-    isForced: flag(body["ForceWithoutCrossSigning"]) || flag(body["force_without_cross_signing"]),
+    provider: asString(body["Provider"]),
+    config: (asStruct(body["Config"]) ?? {}) as JsonObject,
+    state: asStringMap(body["State"]),
+    isForced: asBoolean(body["ForceWithoutCrossSigning"]) || asBoolean(body["force_without_cross_signing"]),
   };
   await ca.configure(wanted, parseWriteOptions(request, agent)).catch((error: unknown) => {
-    if (messageOf(error) !== stateIsReadOnly) throw error;
+    if (messageOf(error) !== readOnlyStateMessage) throw error;
     throw new HttpError(400, "Bad request: Provider State is read-only. It must be omitted or identical to the current value");
   });
   return emptyReply();
@@ -125,7 +125,7 @@ async function configure({ agent }: ApiContext, ca: CaApi, request: HttpRequest)
 async function cachedRoots({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { options, blocking } = readParameters(request, agent);
   const found = await agent.cache.read<"caRoots">({ kind: "caRoots" }, options, blocking);
-  return jsonReply(rootsJson(found.answer), isPretty(request, agent), 200, [...metaHeaders(found.meta), ...cacheHeaders(found)]);
+  return jsonReply(rootsJson(found.result), isPretty(request, agent), 200, [...metaHeaders(found.meta), ...cacheHeaders(found)]);
 }
 
 async function leaf({ agent }: ApiContext, leaves: Pick<LeafCertificates, "read">, request: HttpRequest): Promise<HttpReply> {

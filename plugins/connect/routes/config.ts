@@ -11,20 +11,20 @@ import {
   isEntryKind,
   jsonBodyMax,
   type LogIndex,
-  omittedKinds,
+  unsupportedEntryKinds,
   parseEntry,
   parseJson,
   parseUint64,
   rejected,
   shapedJson,
   storedName,
-  unlessHidden,
+  requireVisible,
 } from "../../../core/agent/internal.ts";
 import { AgentError, messageOf, text, utf8 } from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,
   booleanReply,
-  emptyList,
+  serveEmptyList,
   HttpError,
   type HttpReply,
   type HttpRequest,
@@ -40,7 +40,7 @@ import {
   serveShared,
   textHeaders,
 } from "../../http/internal.ts";
-import { isUnknownKind, knowsLaterKinds } from "../later-kinds.ts";
+import { isUnknownKindError, supportsIntentionEntries } from "../supported-kinds.ts";
 
 export function configRoutes(context: ApiContext): readonly Route[] {
   return [
@@ -85,11 +85,11 @@ async function write({ agent }: ApiContext, request: HttpRequest, command: Conne
     { ...command, ...(index !== undefined && { index }) },
     parseWriteOptions(request, agent),
   );
-  if (result.kind === "rejected") throw isUnknownKind(result.message) ? needsLaterServers() : rejected(result.message);
+  if (result.kind === "rejected") throw isUnknownKindError(result.message) ? serversTooOldError() : rejected(result.message);
   return result.kind === "took" && result.effect;
 }
 
-export function needsLaterServers(): AgentError {
+export function serversTooOldError(): AgentError {
   const message =
     "The servers are Consul 1.8, which lacks later kinds of entries, permissions in intentions, and deletion with cas";
   return new AgentError("not-supported", { message: `${message}. Upgrade the servers first` });
@@ -97,19 +97,19 @@ export function needsLaterServers(): AgentError {
 
 async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { kind: entryKind, name } = targetOf(request);
-  const { parameters } = reading(context, request);
-  if (omittedKinds.includes(entryKind)) {
-    if (name === undefined) return emptyList(context, request);
+  const { parameters } = sharedReadOptions(context, request);
+  if (unsupportedEntryKinds.includes(entryKind)) {
+    if (name === undefined) return serveEmptyList(context, request);
     throw new HttpError(404, notFound(entryKind, name));
   }
   if (!isEntryKind(entryKind) && (entryKind !== "" || name !== undefined))
     throw rejected(`invalid config entry kind: ${entryKind}`);
   if (name === undefined) {
     // Consul 1.8 would list no such entries, although it has intentions.
-    if (entryKind === intentionsKind && !(await knowsLaterKinds(context.agent.store, parameters.options)))
-      throw needsLaterServers();
+    if (entryKind === intentionsKind && !(await supportsIntentionEntries(context.agent.store, parameters.options)))
+      throw serversTooOldError();
     return serveShared<"configEntries">(context, request, {
-      ...reading(context, request),
+      ...sharedReadOptions(context, request),
       query: {
         kind: "configEntries",
         entryKinds: entryKind === "" ? entryKinds : [entryKind],
@@ -120,18 +120,18 @@ async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply
   }
   try {
     return await serveShared<"configEntry">(context, request, {
-      ...reading(context, request),
+      ...sharedReadOptions(context, request),
       query: { kind: "configEntry", entryKind, name },
-      render(answer, meta, pretty) {
-        const found = unlessHidden(answer);
+      render(result, meta, pretty) {
+        const found = requireVisible(result);
         // The reply for a missing entry has an index, so that a client can wait for the entry.
         if (found === undefined) return rendered(404, utf8(notFound(entryKind, name)), meta, undefined, textHeaders);
         return rendered(200, jsonBody(recordJson(found), pretty), meta, undefined);
       },
     });
   } catch (error) {
-    if (!isUnknownKind(messageOf(error))) throw error;
-    throw entryKind === intentionsKind ? needsLaterServers() : new HttpError(404, notFound(entryKind, name));
+    if (!isUnknownKindError(messageOf(error))) throw error;
+    throw entryKind === intentionsKind ? serversTooOldError() : new HttpError(404, notFound(entryKind, name));
   }
 }
 
@@ -140,7 +140,7 @@ function notFound(kind: string, name: string): string {
 }
 
 /** The options of a shared read that has no header about its consistency. */
-export function reading({ agent }: ApiContext, request: HttpRequest) {
+export function sharedReadOptions({ agent }: ApiContext, request: HttpRequest) {
   return { parameters: readParameters(request, agent), showConsistency: false, errorsCarryIndex: false };
 }
 

@@ -18,7 +18,7 @@ import {
   readParameters,
   refuseNamespace,
   rendered,
-  requiredName,
+  requirePathName,
   type Route,
   serveShared,
 } from "../../http/internal.ts";
@@ -35,7 +35,7 @@ export function discoveryChainRoutes(context: ApiContext): readonly Route[] {
 
 async function chain(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const parameters = readParameters(request, context.agent);
-  const service = requiredName(request, "Bad request: Missing chain name");
+  const service = requirePathName(request, "Bad request: Missing chain name");
   refuseNamespace(request);
   const overrides = request.method === "POST" ? parseOverrides(text(await request.body(overridesBytesMax))) : {};
   if (!meshGatewayModes.has(overrides.OverrideMeshGateway?.Mode))
@@ -47,8 +47,8 @@ async function chain(context: ApiContext, request: HttpRequest): Promise<HttpRep
     showConsistency: true,
     errorsCarryIndex: true,
     cacheable: true,
-    render: (answer, meta, pretty, consistency) =>
-      rendered(200, jsonBody(`{"Chain":${shapedJson(chainShape, answer)}}`, pretty), meta, consistency),
+    render: (result, meta, pretty, consistency) =>
+      rendered(200, jsonBody(`{"Chain":${shapedJson(chainShape, result)}}`, pretty), meta, consistency),
   });
 }
 

@@ -4,7 +4,7 @@ import {
   endFields,
   type IntentionDraft,
   type IntentionRecord,
-  laterIntention,
+  unsupportedIntentionFields,
   precedenceOf,
   readEnds,
   readJson,
@@ -18,19 +18,19 @@ import {
   any,
   custom,
   decodeAs,
-  fields,
+  asStruct,
   HttpError,
   type HttpRequest,
   int,
   jsonInOrder,
   jsonStringMap,
   map,
-  number,
+  asNumber,
   safeInt,
   string,
-  stringMap,
+  asStringMap,
   struct,
-  textOf,
+  asString,
   timeJson,
   uint64,
 } from "../../http/internal.ts";
@@ -61,7 +61,7 @@ export const intentionBody = custom(
       CreateIndex: uint64,
       ModifyIndex: uint64,
     },
-    laterIntention,
+    unsupportedIntentionFields,
   ),
 );
 
@@ -69,17 +69,17 @@ export const intentionBody = custom(
 export async function readDraft(request: HttpRequest): Promise<IntentionDraft> {
   const bytes = await request.body(bodyBytesMax);
   try {
-    const body = fields(decodeAs(intentionBody, readJson(bytes), { unknownFields: "refuse" })) ?? {};
+    const body = asStruct(decodeAs(intentionBody, readJson(bytes), { unknownFields: "refuse" })) ?? {};
     return {
-      id: textOf(body["ID"]),
-      ...readEnds((name) => textOf(body[name])),
-      sourceType: textOf(body["SourceType"]),
-      action: textOf(body["Action"]),
+      id: asString(body["ID"]),
+      ...readEnds((name) => asString(body[name])),
+      sourceType: asString(body["SourceType"]),
+      action: asString(body["Action"]),
       permissions: decodePermissions((body["Permissions"] ?? null) as Json),
-      description: textOf(body["Description"]),
-      meta: stringMap(body["Meta"]) ?? {},
-      defaultAddress: textOf(body["DefaultAddr"]),
-      defaultPort: number(body["DefaultPort"]),
+      description: asString(body["Description"]),
+      meta: asStringMap(body["Meta"]) ?? {},
+      defaultAddress: asString(body["DefaultAddr"]),
+      defaultPort: asNumber(body["DefaultPort"]),
     };
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;

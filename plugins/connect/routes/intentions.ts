@@ -2,25 +2,25 @@
 import {
   checkMatchedNames,
   checkSourceType,
-  collected,
+  collectInSteps,
   type Command,
   type CommandResult,
   compareAsUtf8,
   defaultIntentionAction,
-  type Ends,
+  type IntentionEnds,
   goQuote,
   intentionDelete,
   type IntentionDraft,
   type IntentionEnd,
-  intentionIdFault,
+  validateIntentionId,
   intentionNotFound,
   intentionPut,
   type IntentionRecord,
-  notDeleted,
+  deleteNotFoundError,
   parseEnd,
   rejected,
   sameEnds,
-  unlessHidden,
+  requireVisible,
 } from "../../../core/agent/internal.ts";
 import { type AgentError, messageOf } from "../../../core/plugin/mod.ts";
 import {
@@ -38,12 +38,12 @@ import {
   parseWriteOptions,
   readParameters,
   refuseNamespace,
-  renderedObject,
-  renderers,
+  renderObjectReply,
+  renderersOf,
   type Route,
   serveShared,
 } from "../../http/internal.ts";
-import { needsLaterServers, reading } from "./config.ts";
+import { serversTooOldError, sharedReadOptions } from "./config.ts";
 import { intentionBody, intentionJson, readDraft } from "./intention-json.ts";
 
 type Handler = (context: ApiContext, request: HttpRequest) => Promise<HttpReply>;
@@ -70,7 +70,7 @@ export function intentionRoutes(context: ApiContext): readonly Route[] {
 
 function list(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   return serveShared<"intentions">(context, request, {
-    ...reading(context, request),
+    ...sharedReadOptions(context, request),
     errorsCarryIndex: true,
     query: { kind: "intentions", filter: request.query.get("filter") },
     list: { write: intentionJson },
@@ -91,13 +91,13 @@ function match(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
     yield "}";
   }
   return serveShared<"intentionMatch">(context, request, {
-    ...reading(context, request),
+    ...sharedReadOptions(context, request),
     query: { kind: "intentionMatch", side, ends: names.map((name) => endFrom("name", name)) },
     layout: JSON.stringify(names),
     showConsistency: true,
     cacheable: true,
-    ...renderers<readonly IntentionRecord[]>(function* (lists, meta, pretty, consistency) {
-      return yield* renderedObject([yield* collected(lists)], meta, parts, { pretty, consistency });
+    ...renderersOf<readonly IntentionRecord[]>(function* (lists, meta, pretty, consistency) {
+      return yield* renderObjectReply([yield* collectInSteps(lists)], meta, parts, { pretty, consistency });
     }),
   });
 }
@@ -110,25 +110,25 @@ async function check({ agent }: ApiContext, request: HttpRequest): Promise<HttpR
     defaultAction: defaultIntentionAction(agent.config.acl),
   } as const;
   if (request.query.has("source-type")) checkSourceType(request.query.get("source-type"));
-  const { answer } = await agent.store.read<"intentionCheck">(query, options);
-  return jsonReply(`{"Allowed":${answer}}`, isPretty(request, agent));
+  const { result } = await agent.store.read<"intentionCheck">(query, options);
+  return jsonReply(`{"Allowed":${result}}`, isPretty(request, agent));
 }
 
 // ---- By ID
 
 async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const fault = intentionIdFault(request.rest);
-  if (fault !== undefined) throw new HttpError(400, `Bad request: ${fault}`);
+  const error = validateIntentionId(request.rest);
+  if (error !== undefined) throw new HttpError(400, `Bad request: ${error}`);
   return shown(context, request, find(context, request, { id: request.rest }));
 }
 
-async function find({ agent }: ApiContext, request: HttpRequest, key: { readonly id: string; readonly between?: Ends }) {
+async function find({ agent }: ApiContext, request: HttpRequest, key: { readonly id: string; readonly between?: IntentionEnds }) {
   const { options } = readParameters(request, agent);
   const found = await agent.store.read<"intention">({ kind: "intention", ...key }, options).catch((error) => {
     if (messageOf(error).endsWith(intentionNotFound)) return undefined;
     throw error;
   });
-  return unlessHidden(found?.answer);
+  return requireVisible(found?.result);
 }
 
 async function shown(
@@ -153,7 +153,7 @@ function putById(context: ApiContext, draft: IntentionDraft, id: string | undefi
 
 async function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const result = await write(context, request, intentionDelete(request.rest));
-  if (result.kind === "took" && !result.effect) throw notDeleted(request.rest);
+  if (result.kind === "took" && !result.effect) throw deleteNotFoundError(request.rest);
   return booleanReply(true, isPretty(request, context.agent));
 }
 
@@ -172,7 +172,7 @@ async function putExact(context: ApiContext, request: HttpRequest): Promise<Http
   const ends = endsFrom(request);
   const draft = { ...(await readDraft(request)), ...ends, id: "" };
   if (!(await writeByNames(context, request, intentionPut(context, "upsert", draft)))) {
-    if (draft.permissions.length > 0) throw needsLaterServers();
+    if (draft.permissions.length > 0) throw serversTooOldError();
     await write(context, request, putById(context, draft, (await findByMatch(context, request, ends))?.id));
   }
   return booleanReply(true, isPretty(request, context.agent));
@@ -191,11 +191,15 @@ async function deleteExact(context: ApiContext, request: HttpRequest): Promise<H
  * Asks for a match, because a list would hide the row from a caller who deserves a denial. Asks the
  * primary datacenter, because a copy may lack the row.
  */
-async function findByMatch({ agent }: ApiContext, request: HttpRequest, ends: Ends): Promise<IntentionRecord | undefined> {
+async function findByMatch(
+  { agent }: ApiContext,
+  request: HttpRequest,
+  ends: IntentionEnds,
+): Promise<IntentionRecord | undefined> {
   const query = { kind: "intentionMatch", side: "destination", ends: [ends.destination] } as const;
   const where = { datacenter: agent.config.acl.primaryDatacenter, ...parseWriteOptions(request, agent) };
-  const { answer } = await agent.store.read<"intentionMatch">(query, { ...where, consistency: "default" });
-  return answer[0]?.find((row) => sameEnds(row, ends));
+  const { result } = await agent.store.read<"intentionMatch">(query, { ...where, consistency: "default" });
+  return result[0]?.find((row) => sameEnds(row, ends));
 }
 
 /** False if the servers are those of Consul 1.8, which write only by ID. */
@@ -222,7 +226,7 @@ async function write({ agent }: ApiContext, request: HttpRequest, command: Comma
 
 // ---- Parameters
 
-function endsFrom(request: HttpRequest): Ends {
+function endsFrom(request: HttpRequest): IntentionEnds {
   const [source, destination] = [required(request, "source"), required(request, "destination")];
   return { source: endFrom("source", source), destination: endFrom("destination", destination) };
 }

@@ -3,7 +3,7 @@
  * type names that its error texts show. The snake_case spelling of a field is a field of its own;
  * `jsonReader` decides which of the two wins.
  */
-import { laterCheck, laterService } from "../../../core/config/definitions/later-fields.ts";
+import { unsupportedCheckFields, unsupportedServiceFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import {
   bool,
   custom,
@@ -31,11 +31,13 @@ const commonCheckFields = {
 };
 
 /** The body of /v1/agent/check/register. */
-export const checkDefinitionType = custom(struct(anonymous, { ID: string, Token: string, ...commonCheckFields }, laterCheck));
+export const checkDefinitionType = custom(
+  struct(anonymous, { ID: string, Token: string, ...commonCheckFields }, unsupportedCheckFields),
+);
 
 /** A check inside a service. Its ID is called CheckID, and it has no token of its own. */
 const checkType = custom(
-  struct(anonymous, { CheckID: string, ProxyHTTP: string, ProxyGRPC: string, ...commonCheckFields }, laterCheck),
+  struct(anonymous, { CheckID: string, ProxyHTTP: string, ProxyGRPC: string, ...commonCheckFields }, unsupportedCheckFields),
 );
 
 /** The body of /v1/agent/service/register, and also a sidecar service inside such a body. */
@@ -61,6 +63,6 @@ export const serviceDefinitionType: GoType = strict(
         }),
       ),
     },
-    laterService,
+    unsupportedServiceFields,
   ),
 );

@@ -1,6 +1,6 @@
 /** Derives the {@link GoType} that checks a request body from the table of its record. */
 import { proxyShape } from "../../../core/connect/proxy-shape.ts";
-import { laterUpstream } from "../../../core/config/definitions/later-fields.ts";
+import { unsupportedUpstreamFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import * as go from "../../../core/go/json-decode.ts";
 import { type Shape, type StructShape, snakeCase } from "../../../core/schema/schema.ts";
 import { mapFields } from "../../../core/schema/table.ts";
@@ -30,7 +30,11 @@ function goType(shape: Shape, name: string, scalars: Scalars): go.GoType {
   }
   if (shape.kind !== "struct") return scalars[shape.kind] ?? defaultScalars[shape.kind] ?? go.any;
   if (shape.goName) return go.struct(shape.goName, goFields(shape, scalars));
-  return go.struct(`structs.${name}`, inBothCases(goFields(shape, scalars)), name === "Upstream" ? laterUpstream : {});
+  return go.struct(
+    `structs.${name}`,
+    inBothCases(goFields(shape, scalars)),
+    name === "Upstream" ? unsupportedUpstreamFields : {},
+  );
 }
 
 export const proxyType = go.custom(goType(proxyShape, "ConnectProxyConfig", { int: go.safeInt }));

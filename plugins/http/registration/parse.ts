@@ -40,7 +40,7 @@ function durationOf(given: Decoded): Millis | undefined {
   if (typeof given === "number") return nanoseconds(given);
   if (typeof given !== "string") return undefined;
   const parsed = parseDuration(given);
-  if (parsed.kind === "invalid") throw new AgentError("bad-request", { message: `Request decode failed: ${parsed.problem}` });
+  if (parsed.kind === "invalid") throw new AgentError("bad-request", { message: `Request decode failed: ${parsed.error}` });
   return parsed.millis;
 }
 

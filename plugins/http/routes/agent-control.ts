@@ -1,11 +1,11 @@
 /** /v1/agent/: the agent itself, its members, its metrics, joining, leaving and reloading. */
-import { wholeNodeMeta } from "../../../core/config/config.ts";
+import { effectiveNodeMeta } from "../../../core/config/config.ts";
 import { isDiscovery } from "../../../core/config/discovery-text.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { debugConfig } from "./agent-config.ts";
-import { agentRead, agentWrite, callerOf, filteredHeaders } from "../access.ts";
+import { agentRead, agentWrite, callerOf, aclFilteredHeaders } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonArray, jsonMap, jsonString, jsonStringMap, jsonValue } from "../../../core/go/json-write.ts";
@@ -17,9 +17,9 @@ import { coordinateJson, memberJson } from "../shapes.ts";
 import { agentEvidenceRoutes } from "./agent-evidence.ts";
 import type { AgentTokenKind } from "../../../core/config/acl.ts";
 import { string, struct } from "../../../core/go/json-decode.ts";
-import { readBody, textOf } from "../bodies.ts";
+import { readBody, asString } from "../bodies.ts";
 import { memberFilter } from "./filters.ts";
-import { isMonitored, monitor } from "./agent-monitor.ts";
+import { isMonitorStream, monitor } from "./agent-monitor.ts";
 import { notSupported } from "./unsupported.ts";
 
 export function agentControlRoutes(context: ApiContext): readonly Route[] {
@@ -48,7 +48,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
       path: "/v1/agent/monitor",
       methods: ["GET"],
       needs: agentRead,
-      streams: isMonitored,
+      streams: isMonitorStream,
       handle: (request) => monitor(context, request),
     },
     {
@@ -103,7 +103,7 @@ function self(context: ApiContext, request: HttpRequest): HttpReply {
   const coordinate = config.disableCoordinates ? "null" : coordinateJson(agent.cluster.coordinate());
   const json =
     `{"Config":${summary},"DebugConfig":${jsonValue(debugConfig(agent))},"Coord":${coordinate},"Member":${memberJson(agent.cluster.self())},` +
-    `"Stats":${jsonMap(agent.stats(), jsonStringMap)},"Meta":${jsonStringMap(wholeNodeMeta(config))}}`;
+    `"Stats":${jsonMap(agent.stats(), jsonStringMap)},"Meta":${jsonStringMap(effectiveNodeMeta(config))}}`;
   return jsonReply(json, isPretty(request, agent));
 }
 
@@ -132,7 +132,7 @@ async function members(context: ApiContext, request: HttpRequest): Promise<HttpR
   const found = visible.filter((member) => keep === undefined || keep(member));
   // Consul answers with null if the agent is not in the WAN pool.
   const json = wan && all.length === 0 && keep === undefined ? "null" : jsonArray(found, memberJson);
-  return jsonReply(json, isPretty(request, agent), 200, filteredHeaders(caller, visible.length < all.length));
+  return jsonReply(json, isPretty(request, agent), 200, aclFilteredHeaders(caller, visible.length < all.length));
 }
 
 async function host(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
@@ -187,7 +187,7 @@ function agentTokenRoute({ agent, logger }: ApiContext): Route {
       const body = await readBody(request, agentToken, { unknownFields: "refuse" });
       const kind = tokenKinds.get(request.rest);
       if (kind === undefined) throw new HttpError(404, `Token ${goQuote(request.rest)} is unknown`);
-      await agent.tokens.set(kind, textOf(body["Token"]));
+      await agent.tokens.set(kind, asString(body["Token"]));
       logger.log("info", "Updated agent's ACL token", { token: request.rest });
       return emptyReply();
     },

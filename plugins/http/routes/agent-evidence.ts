@@ -3,8 +3,8 @@
  * grounds, which members confirmed that, and the result. Consul does not have this endpoint.
  */
 import type { Authorizer } from "../../../core/acl/authorizer.ts";
-import type { Accusation, AccusationCause, Evidence } from "../../../core/api/cluster.ts";
-import type { Discovered } from "../../../core/api/discovery.ts";
+import type { SuspicionReport, SuspicionReportCause, Evidence } from "../../../core/api/cluster.ts";
+import type { DiscoveryResult } from "../../../core/api/discovery.ts";
 import { agentRead, callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
@@ -31,45 +31,43 @@ async function evidence({ agent }: ApiContext, request: HttpRequest): Promise<Ht
 /** Keeps the accusations of members that the caller may read, and hides the names of all others. */
 function narrowed(found: Evidence, authorizer: Authorizer): Evidence {
   const shown = (name: string): string => (authorizer.allows("node", "read", name) ? name : "<hidden>");
-  const accusations = found.accusations
+  const suspicions = found.suspicions
     .filter(({ node }) => authorizer.allows("node", "read", node))
-    .map(({ by, grounds, confirmations, settledBy, ...rest }) => ({
+    .map(({ by, cause, confirmations, settledBy, ...rest }) => ({
       ...rest,
       by: shown(by),
-      grounds:
-        grounds.kind === "probe"
-          ? { ...grounds, helpers: grounds.helpers.map((one) => ({ ...one, via: shown(one.via) })) }
-          : grounds,
+      cause:
+        cause.kind === "probe" ? { ...cause, helpers: cause.helpers.map((one) => ({ ...one, via: shown(one.via) })) } : cause,
       confirmations: confirmations.map((one) => ({ ...one, by: shown(one.by) })),
       settledBy: settledBy && shown(settledBy),
     }));
-  return { ...found, accusations };
+  return { ...found, suspicions };
 }
 
-function evidenceJson({ health, accusations, stalls }: Evidence, discovered: readonly Discovered[]): string {
+function evidenceJson({ health, suspicions, stalls }: Evidence, discovered: readonly DiscoveryResult[]): string {
   const sources = discovered.length === 0 ? "" : `,"Discovered":${jsonArray(discovered, discoveredJson)}`;
-  const stall = (one: Evidence["stalls"][number]): string => `{"Time":${timeJson(one.at)},"LateMillis":${whole(one.late)}}`;
-  return `{"HealthScore":${health},"Accusations":${jsonArray(accusations, accusationJson)},"Stalls":${jsonArray(stalls, stall)}${sources}}`;
+  const stall = (one: Evidence["stalls"][number]): string => `{"Time":${timeJson(one.at)},"LateMillis":${whole(one.lag)}}`;
+  return `{"HealthScore":${health},"Accusations":${jsonArray(suspicions, suspicionJson)},"Stalls":${jsonArray(stalls, stall)}${sources}}`;
 }
 
-function discoveredJson({ provider, at, addresses, error }: Discovered): string {
+function discoveredJson({ provider, at, addresses, error }: DiscoveryResult): string {
   return `{"Provider":${jsonString(provider)},"Time":${timeJson(at)},"Addresses":${jsonArray(addresses, jsonString)},"Error":${jsonString(error)}}`;
 }
 
-function accusationJson(accusation: Accusation): string {
-  const { node, incarnation, at, by, grounds, confirmations, outcome, settledAt, settledBy, returnedAt } = accusation;
+function suspicionJson(suspicion: SuspicionReport): string {
+  const { node, incarnation, at, by, cause, confirmations, outcome, settledAt, settledBy, returnedAt } = suspicion;
   const confirmed = jsonArray(confirmations, (one) => `{"By":${jsonString(one.by)},"Time":${timeJson(one.at)}}`);
   return (
     `{"Node":${jsonString(node)},"Incarnation":${incarnation},"Time":${timeJson(at)},"By":${jsonString(by)},` +
-    `"Grounds":${groundsJson(grounds)},"Confirmations":${confirmed},"Outcome":${jsonString(outcome)},` +
+    `"Grounds":${causeJson(cause)},"Confirmations":${confirmed},"Outcome":${jsonString(outcome)},` +
     `"Settled":${timeJson(settledAt)},"SettledBy":${settledBy === undefined ? "null" : jsonString(settledBy)},"Returned":${timeJson(returnedAt)}}`
   );
 }
 
-function groundsJson(grounds: AccusationCause): string {
-  if (grounds.kind !== "probe") return `{"Kind":${jsonString(grounds.kind)}}`;
-  const { sentAt, directTimeout, timeout, helpers, stream, health } = grounds;
-  const indirect = jsonArray(helpers, ({ via, answer }) => `{"Via":${jsonString(via)},"Answer":${jsonString(answer)}}`);
+function causeJson(cause: SuspicionReportCause): string {
+  if (cause.kind !== "probe") return `{"Kind":${jsonString(cause.kind)}}`;
+  const { sentAt, directTimeout, timeout, helpers, stream, health } = cause;
+  const indirect = jsonArray(helpers, ({ via, result }) => `{"Via":${jsonString(via)},"Answer":${jsonString(result)}}`);
   return (
     `{"Kind":"probe","Sent":${timeJson(sentAt)},"DirectMillis":${whole(directTimeout)},"TotalMillis":${whole(timeout)},` +
     `"Indirect":${indirect},"TCP":${jsonString(stream)},"HealthScore":${health}}`

@@ -41,7 +41,7 @@ async function byId(context: ApiContext, request: HttpRequest): Promise<HttpRepl
   }
   context.agent.acl.demand(caller, servicePermission(context.agent, "read", id));
   const { status, json } = health(context, entry);
-  return answer(context, request, codes[status], status, json);
+  return healthReply(context, request, codes[status], status, json);
 }
 
 async function byName(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
@@ -52,10 +52,10 @@ async function byName(context: ApiContext, request: HttpRequest): Promise<HttpRe
   const instances = [...context.agent.local.services.values()]
     .filter(({ service }) => sameName(service.service, name))
     .map((entry) => health(context, entry));
-  if (instances.length === 0) return answer(context, request, 404, `ServiceName ${name} Not Found`, "[]");
+  if (instances.length === 0) return healthReply(context, request, 404, `ServiceName ${name} Not Found`, "[]");
   // Selects the instance with the worst code. If several have it, selects the first of them.
   const worst = instances.reduce((found, next) => (codes[next.status] > codes[found.status] ? next : found));
-  return answer(
+  return healthReply(
     context,
     request,
     codes[worst.status],
@@ -64,7 +64,7 @@ async function byName(context: ApiContext, request: HttpRequest): Promise<HttpRe
   );
 }
 
-function answer(context: ApiContext, request: HttpRequest, code: number, reason: string, json: string): HttpReply {
+function healthReply(context: ApiContext, request: HttpRequest, code: number, reason: string, json: string): HttpReply {
   const headers = ["X-Consul-Reason", headerText(reason)];
   if (wantsText(request)) return { status: code, headers: ["Content-Type", "text/plain", ...headers], body: utf8(reason) };
   return jsonReply(json, isPretty(request, context.agent), code, headers);

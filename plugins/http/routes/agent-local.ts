@@ -1,13 +1,13 @@
 /**
  * /v1/agent/services, /v1/agent/service/ and /v1/agent/checks: what was registered with this agent.
  */
-import { whilePermissionsLast } from "../../../core/api/acl.ts";
-import { waitOf } from "../../../core/api/store.ts";
+import { untilPermissionsChange } from "../../../core/api/acl.ts";
+import { effectiveWait } from "../../../core/api/store.ts";
 import type { Caller } from "../../../core/acl/acl.ts";
 import { servicePermission } from "../../../core/api/local-access.ts";
 import type { CheckRecord } from "../../../core/catalog/model/records.ts";
 import { inTurns } from "../../../core/time/turns.ts";
-import { callerOf, filteredHeaders, seesCheck } from "../access.ts";
+import { callerOf, aclFilteredHeaders, canReadCheck } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { jsonString, sortByBytes } from "../../../core/go/json-write.ts";
@@ -51,7 +51,7 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
   const id = request.rest;
   const hash = request.query.get("hash");
   const { config } = agent;
-  const wait = hash === "" ? 0 : waitOf(config, parseWait(request.query.get("wait")));
+  const wait = hash === "" ? 0 : effectiveWait(config, parseWait(request.query.get("wait")));
   const deadline = changes.now() + wait;
   for (;;) {
     const caller = await callerOf(agent, request);
@@ -68,7 +68,7 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
         ["X-Consul-Contenthash", current],
       );
     }
-    await whilePermissionsLast(agent.acl, request, caller, (cancel) => changes.wait(version, deadline, cancel));
+    await untilPermissionsChange(agent.acl, request, caller, (cancel) => changes.wait(version, deadline, cancel));
   }
 }
 
@@ -79,7 +79,7 @@ function checks(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const node = agent.config.nodeName;
   return listReply(context, request, {
     entries: agent.local.checks,
-    isVisible: (caller, { check }) => seesCheck(agent, caller, check.checkId),
+    isVisible: (caller, { check }) => canReadCheck(agent, caller, check.checkId),
     keep: ({ check }) => keep?.({ ...check, node, createIndex: 0, modifyIndex: 0 } satisfies CheckRecord) ?? true,
     write: ([id, { check }]) => `${jsonString(id)}:${checkJson({ node, createIndex: 0, modifyIndex: 0, ...check })}`,
   });
@@ -100,7 +100,7 @@ async function listReply<Entry>(
 ): Promise<HttpReply> {
   const caller = await callerOf(agent, request);
   const visible = sorted(entries).filter(([, entry]) => isVisible(caller, entry));
-  const headers = [...jsonHeaders, ...filteredHeaders(caller, visible.length < entries.size)];
+  const headers = [...jsonHeaders, ...aclFilteredHeaders(caller, visible.length < entries.size)];
   const shown = (function* () {
     for (const entry of visible) yield keep(entry[1]) ? entry : undefined;
   })();

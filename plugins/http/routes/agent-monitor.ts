@@ -18,7 +18,7 @@ function levelOf(given: string): LogLevel | undefined {
 }
 
 /** Returns true if the reply will be a stream. Errors are not streamed. */
-export function isMonitored(method: string, rawQuery: string): boolean {
+export function isMonitorStream(method: string, rawQuery: string): boolean {
   return method === "GET" && levelOf(parseQueryString(rawQuery)?.get("loglevel") ?? "") !== undefined;
 }
 

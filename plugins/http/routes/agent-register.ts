@@ -1,13 +1,13 @@
 /** /v1/agent/: registering services and checks with this agent, TTL updates and maintenance. */
 import type { Permission } from "../../../core/acl/authorizer.ts";
-import type { Permit } from "../../../core/api/local.ts";
+import type { PermissionGuard } from "../../../core/api/local.ts";
 import {
   checkPermission,
-  confirmingRemoval,
+  confirmDeregistration,
   nodePermission,
   permissionsToRegisterCheck,
   permissionsToRegisterService,
-  permitFor,
+  createPermissionGuard,
   servicePermission,
 } from "../../../core/api/local-access.ts";
 import { checkDefinitionType, serviceDefinitionType } from "../registration/go-structs.ts";
@@ -15,17 +15,17 @@ import { parseCheckRegistration, parseServiceRegistration } from "../registratio
 import { sidecarOf } from "../../../core/config/definitions/sidecar.ts";
 import type { ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
 import { validateCheckDefinition, validateServiceDefinition } from "../../../core/config/definitions/validate.ts";
-import { tenancy } from "../../../core/config/definitions/later-fields.ts";
+import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { type LiteralJson, readJson } from "../../../core/go/json.ts";
-import { decodeOrRefuse, jsonBodyBytesMax, readBody, textOf } from "../bodies.ts";
+import { decodeOrBadRequest, jsonBodyBytesMax, readBody, asString } from "../bodies.ts";
 import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { string, struct } from "../../../core/go/json-decode.ts";
 import { readToken, refuseNamespace, readEnable } from "../query.ts";
 import { emptyReply, HttpError } from "../reply.ts";
-import { requiredName } from "./selection.ts";
+import { requirePathName } from "./selection.ts";
 import { rejected } from "../../../core/types/errors.ts";
 
 export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
@@ -47,7 +47,7 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
       if (request.rest === "") throw rejected("ServiceID missing");
       // Clients of Consul 1.8 clean up without looking. With ACLs, they get an error there, too.
       if (!agent.config.acl.isEnabled && !local.services.has(request.rest)) return local.deregisterService(request.rest);
-      await confirmingRemoval(agent, { kind: "service", id: request.rest }, async () => {
+      await confirmDeregistration(agent, { kind: "service", id: request.rest }, async () => {
         const permit = await demand(context, request, () => [servicePermission(agent, "write", request.rest)]);
         await local.deregisterService(request.rest, permit);
       });
@@ -62,7 +62,7 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
     put("check/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("CheckID missing");
-      await confirmingRemoval(agent, { kind: "check", id: request.rest }, async () =>
+      await confirmDeregistration(agent, { kind: "check", id: request.rest }, async () =>
         local.deregisterCheck(request.rest, await demandCheck(context, request)),
       );
     }),
@@ -78,22 +78,26 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
 }
 
 /** Calls `needed` after the token is resolved, because the registrations may change until then. */
-async function demand({ agent }: ApiContext, request: HttpRequest, needed: () => readonly Permission[]): Promise<Permit> {
-  return permitFor(agent, await callerOf(agent, request), needed);
+async function demand(
+  { agent }: ApiContext,
+  request: HttpRequest,
+  needed: () => readonly Permission[],
+): Promise<PermissionGuard> {
+  return createPermissionGuard(agent, await callerOf(agent, request), needed);
 }
 
-function demandCheck(context: ApiContext, request: HttpRequest): Promise<Permit> {
+function demandCheck(context: ApiContext, request: HttpRequest): Promise<PermissionGuard> {
   return demand(context, request, () => [checkPermission(context.agent, "write", request.rest)]);
 }
 
 /** A sidecar with a token of its own is registered with that token's permissions. */
-async function demandService(context: ApiContext, request: HttpRequest, definition: ServiceDefinition): Promise<Permit> {
+async function demandService(context: ApiContext, request: HttpRequest, definition: ServiceDefinition): Promise<PermissionGuard> {
   const { agent } = context;
   const forService = await demand(context, request, () => permissionsToRegisterService(agent, definition));
   const sidecar = sidecarOf({ ...definition, token: "" }, () => 0);
   if (sidecar === undefined) return forService;
   const caller = await (sidecar.token === "" ? callerOf(agent, request) : agent.acl.resolve(sidecar.token, request.cancel));
-  const forSidecar = permitFor(agent, caller, () => permissionsToRegisterService(agent, sidecar));
+  const forSidecar = createPermissionGuard(agent, caller, () => permissionsToRegisterService(agent, sidecar));
   return () => {
     forService();
     forSidecar();
@@ -105,8 +109,8 @@ const statusOf = { pass: "passing", warn: "warning", fail: "critical" } as const
 async function registerService(context: ApiContext, request: HttpRequest): Promise<void> {
   refuseNamespace(request);
   const definition = parseServiceRegistration(await readJsonBody(request));
-  const problem = validateServiceDefinition(definition);
-  if (problem !== undefined) throw new HttpError(400, problem);
+  const error = validateServiceDefinition(definition);
+  if (error !== undefined) throw new HttpError(400, error);
   const { query } = request;
   // The parameter without a value means true. An invalid value means false.
   const replaceExistingChecks =
@@ -125,19 +129,19 @@ async function registerService(context: ApiContext, request: HttpRequest): Promi
 async function registerCheck(context: ApiContext, request: HttpRequest): Promise<void> {
   refuseNamespace(request);
   const definition = parseCheckRegistration(await readJsonBody(request));
-  const problem = validateCheckDefinition(definition);
-  if (problem !== undefined) throw new HttpError(400, problem);
+  const error = validateCheckDefinition(definition);
+  if (error !== undefined) throw new HttpError(400, error);
   const permit = await demand(context, request, () => permissionsToRegisterCheck(context.agent, definition));
   await context.agent.local.registerCheck({ ...definition, token: readToken(request) ?? "" }, permit);
 }
 
 async function readJsonBody(request: HttpRequest): Promise<LiteralJson> {
   const body = await request.body(jsonBodyBytesMax);
-  return decodeOrRefuse(() => readJson(body));
+  return decodeOrBadRequest(() => readJson(body));
 }
 
 async function serviceMaintenance(context: ApiContext, request: HttpRequest): Promise<void> {
-  const id = requiredName(request, "Missing service ID");
+  const id = requirePathName(request, "Missing service ID");
   const enable = readEnable(request);
   refuseNamespace(request);
   const { agent } = context;
@@ -150,14 +154,14 @@ async function serviceMaintenance(context: ApiContext, request: HttpRequest): Pr
     throw unknown();
 }
 
-const checkUpdate = struct("agent.checkUpdate", { Status: string, Output: string }, tenancy);
+const checkUpdate = struct("agent.checkUpdate", { Status: string, Output: string }, tenancyFields);
 
 async function updateCheck(context: ApiContext, request: HttpRequest): Promise<void> {
   const body = await readBody(request, checkUpdate, { unknownFields: "refuse" });
-  const status = textOf(body["Status"]);
+  const status = asString(body["Status"]);
   if (status !== "passing" && status !== "warning" && status !== "critical")
     throw new HttpError(400, `Invalid check status: '${status}'`);
   refuseNamespace(request);
   await demandCheck(context, request);
-  await context.agent.local.updateTtl(request.rest, status, textOf(body["Output"]));
+  await context.agent.local.updateTtl(request.rest, status, asString(body["Output"]));
 }

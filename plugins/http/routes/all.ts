@@ -1,5 +1,5 @@
 /** All routes of the API, with the permissions that they need. */
-import { needing } from "../access.ts";
+import { withDefaultPermissions } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { Route } from "../extension.ts";
 import { agentControlRoutes } from "./agent-control.ts";
@@ -21,7 +21,7 @@ import { kvRoutes } from "./kv.ts";
 import { unsupportedRoutes } from "./unsupported.ts";
 import { operatorRoutes } from "./operator.ts";
 import { sessionRoutes } from "./session.ts";
-import { sinceRoutes } from "./since.ts";
+import { checkHistoryRoutes } from "./since.ts";
 import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
 import { txnRoutes } from "./txn.ts";
@@ -31,26 +31,26 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
   return [
     ...agentControlRoutes(context),
     ...debugRoutes(context),
-    ...needing("inside", agentHealthRoutes(context)),
-    ...needing("inside", agentLocalRoutes(context)),
-    ...needing("inside", agentRegisterRoutes(context)),
-    ...needing("inside", autopilotRoutes(context)),
-    ...needing("store", catalogRoutes(context)),
-    ...needing("store", changesRoutes(context)),
-    ...needing("store", kvHistoryRoutes(context)),
-    ...needing("store", coordinateRoutes(context)),
-    ...needing("inside", eventRoutes(context)),
-    ...needing("store", healthRoutes(context)),
-    ...needing("store", internalUiRoutes(context)),
-    ...needing("inside", keyringRoutes(context)),
-    ...needing("store", kvRoutes(context)),
-    ...needing("inside", operatorRoutes(context)),
-    ...needing("store", sessionRoutes(context)),
-    ...needing("inside", sinceRoutes(context)),
-    ...needing("inside", snapshotRoutes(context)),
-    ...needing("open", statusRoutes(context)),
-    ...needing("store", txnRoutes(context)),
-    ...needing("store", usageRoutes(context)),
+    ...withDefaultPermissions("inside", agentHealthRoutes(context)),
+    ...withDefaultPermissions("inside", agentLocalRoutes(context)),
+    ...withDefaultPermissions("inside", agentRegisterRoutes(context)),
+    ...withDefaultPermissions("inside", autopilotRoutes(context)),
+    ...withDefaultPermissions("store", catalogRoutes(context)),
+    ...withDefaultPermissions("store", changesRoutes(context)),
+    ...withDefaultPermissions("store", kvHistoryRoutes(context)),
+    ...withDefaultPermissions("store", coordinateRoutes(context)),
+    ...withDefaultPermissions("inside", eventRoutes(context)),
+    ...withDefaultPermissions("store", healthRoutes(context)),
+    ...withDefaultPermissions("store", internalUiRoutes(context)),
+    ...withDefaultPermissions("inside", keyringRoutes(context)),
+    ...withDefaultPermissions("store", kvRoutes(context)),
+    ...withDefaultPermissions("inside", operatorRoutes(context)),
+    ...withDefaultPermissions("store", sessionRoutes(context)),
+    ...withDefaultPermissions("inside", checkHistoryRoutes(context)),
+    ...withDefaultPermissions("inside", snapshotRoutes(context)),
+    ...withDefaultPermissions("open", statusRoutes(context)),
+    ...withDefaultPermissions("store", txnRoutes(context)),
+    ...withDefaultPermissions("store", usageRoutes(context)),
     ...emptyListRoutes(context),
     ...unsupportedRoutes,
   ];

@@ -3,7 +3,7 @@ import type { AutopilotRecord, AutopilotSettings } from "../../../core/catalog/m
 import { formatDuration, millisOfNanoseconds, parseDuration } from "../../../core/go/duration.ts";
 import type { ClusterHealth, ServerHealth } from "../../../core/api/autopilot.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { fields, jsonBodyBytesMax, textOf } from "../bodies.ts";
+import { asStruct, jsonBodyBytesMax, asString } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64, strconvFailure } from "../../../core/go/numbers.ts";
@@ -67,7 +67,7 @@ const duration = custom(any, (value) => {
     throw new JsonError(strconvFailure("ParseFloat", JSON.stringify(value), "syntax").error);
   }
   const parsed = parseDuration(value);
-  if (parsed.kind === "invalid") throw new JsonError(parsed.problem);
+  if (parsed.kind === "invalid") throw new JsonError(parsed.error);
   return parsed.millis;
 });
 
@@ -102,7 +102,9 @@ async function configure(context: ApiContext, request: HttpRequest): Promise<Htt
 
 async function readBody(request: HttpRequest): Promise<DecodedFields> {
   try {
-    return fields(decodeAs(configurationType, readJson(await request.body(jsonBodyBytesMax)), { unknownFields: "refuse" })) ?? {};
+    return (
+      asStruct(decodeAs(configurationType, readJson(await request.body(jsonBodyBytesMax)), { unknownFields: "refuse" })) ?? {}
+    );
   } catch (error) {
     if (error instanceof JsonError) throw new HttpError(400, `Bad request: Error parsing autopilot config: ${error.message}`);
     throw error;
@@ -117,9 +119,9 @@ function settingsOf(given: DecodedFields): AutopilotSettings {
     maxTrailingLogs: wide(given["MaxTrailingLogs"], 250),
     minQuorum: wide(given["MinQuorum"], 0),
     serverStabilizationTime: Number(wide(given["ServerStabilizationTime"], 10_000)),
-    redundancyZoneTag: textOf(given["RedundancyZoneTag"]),
+    redundancyZoneTag: asString(given["RedundancyZoneTag"]),
     disableUpgradeMigration: given["DisableUpgradeMigration"] === true,
-    upgradeVersionTag: textOf(given["UpgradeVersionTag"]),
+    upgradeVersionTag: asString(given["UpgradeVersionTag"]),
   };
 }
 
@@ -157,7 +159,7 @@ async function state(context: ApiContext, request: HttpRequest): Promise<HttpRep
   const { options } = readParameters(request, agent);
   const found = await context.agent.autopilot.health(options);
   const nodes = await agent.store.read<"nodes">({ kind: "nodes" }, options);
-  const metaOf = new Map(nodes.answer.map(({ id, meta }) => [id, meta]));
+  const metaOf = new Map(nodes.result.map(({ id, meta }) => [id, meta]));
   const servers = [...(found.servers ?? [])].sort((left, right) => compareAsUtf8(left.id, right.id));
   const shown = servers.map((server) => `${jsonString(server.id)}:${stateJson(server, metaOf.get(server.id) ?? {})}`);
   const voters = (found.servers ?? []).filter(({ voter }) => voter).map(({ id }) => id);

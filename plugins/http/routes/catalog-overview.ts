@@ -2,16 +2,16 @@
 import type { NodeInfo } from "../../../core/catalog/model/records.ts";
 import { jsonInOrder, type JsonParts, listParts } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
-import { rowsBetweenPauses, sorted, type Steps } from "../../../core/types/steps.ts";
+import { rowsBetweenPauses, sortInSteps, type Steps } from "../../../core/types/steps.ts";
 
 type Tally = { readonly Name: string } & Record<"Total" | "Passing" | "Warning" | "Critical", number>;
 
 export function* catalogOverview(dump: Iterable<NodeInfo | undefined>): Steps<JsonParts> {
-  return parts(yield* talliesOf(dump));
+  return parts(yield* healthCountsOf(dump));
 }
 
 /** As in Consul, an instance's status depends only on its own checks, not on its node's. */
-export function* talliesOf(dump: Iterable<NodeInfo | undefined>): Steps<Readonly<Record<string, readonly Tally[]>>> {
+export function* healthCountsOf(dump: Iterable<NodeInfo | undefined>): Steps<Readonly<Record<string, readonly Tally[]>>> {
   const [nodes, services, checks] = [new Tallies(), new Tallies(), new Tallies()];
   let seen = 0;
   for (const info of dump) {
@@ -46,7 +46,7 @@ class Tallies {
   }
 
   sorted(): Steps<Tally[]> {
-    return sorted([...this.#byName.values()], (left, right) => compareAsUtf8(left.Name, right.Name));
+    return sortInSteps([...this.#byName.values()], (left, right) => compareAsUtf8(left.Name, right.Name));
   }
 }
 

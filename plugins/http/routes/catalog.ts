@@ -1,23 +1,23 @@
 /** /v1/catalog/: nodes and services, and registering them without an agent. */
 import { catalogCheckType } from "../../../core/config/definitions/check-kind.ts";
-import type { Answers, ItemOf } from "../../../core/catalog/model/queries.ts";
+import type { QueryResults, ItemOf } from "../../../core/catalog/model/queries.ts";
 import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
 import { shapedJson } from "../../../core/connect/entry-json.ts";
 import { linkShape } from "../../../core/connect/gateways.ts";
-import { nativeProblems } from "../../../core/connect/proxy-rules.ts";
-import { errorList } from "../../../core/go/text.ts";
+import { validateConnectNative } from "../../../core/connect/proxy-rules.ts";
+import { formatMultiError } from "../../../core/go/text.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import {
-  checkFields,
+  readCheckFields,
   deregisterRequest,
-  fields,
-  flag,
-  list,
+  asStruct,
+  asBoolean,
+  asStructList,
   readBody,
   registerRequest,
-  serviceFields,
-  stringMap,
-  textOf,
+  readServiceFields,
+  asStringMap,
+  asString,
   localityField,
 } from "../bodies.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
@@ -38,8 +38,14 @@ import {
 import { booleanReply, jsonBody, jsonReply } from "../reply.ts";
 import { nodeJson, nodeListParts, nodeMapParts, serviceNodeJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
-import { translation } from "./translate.ts";
-import { discoveryRead, readInstances, readMerging, readSelection, requiredName } from "./selection.ts";
+import { addressTranslationFor } from "./translate.ts";
+import {
+  discoveryReadOptions,
+  readInstanceSelection,
+  readMergeCentralConfig,
+  readSelection,
+  requirePathName,
+} from "./selection.ts";
 import { rejected } from "../../../core/types/errors.ts";
 import { memoizeByRow } from "../../../core/catalog/model/memoize-by-row.ts";
 
@@ -96,11 +102,11 @@ export function catalogRoutes(context: ApiContext): readonly Route[] {
 
 function nodes(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const selection = readSelection(context, request, parameters);
-  const seen = translation(context.agent, parameters);
+  const seen = addressTranslationFor(context.agent, parameters);
   return serveShared<"nodes">(context, request, {
     query: { kind: "nodes", ...selection },
     parameters,
-    ...discoveryRead,
+    ...discoveryReadOptions,
     list: { write: (node) => nodeJson(seen.node(node)) },
   });
 }
@@ -110,7 +116,7 @@ function services(context: ApiContext, request: HttpRequest, parameters: ReadPar
   return serveShared<"services">(context, request, {
     query: { kind: "services", filter: parameters.filter, ...(nodeMeta === undefined ? {} : { nodeMeta }) },
     parameters,
-    ...discoveryRead,
+    ...discoveryReadOptions,
     cacheable: true,
     list: { write: serviceTagsJson, brackets: "{}" },
   });
@@ -127,12 +133,12 @@ function instances(
   parameters: ReadParameters,
   through: "" | "connect",
 ): Promise<HttpReply> {
-  const wanted = readInstances(context, request, parameters, through);
-  const seen = translation(context.agent, parameters);
+  const wanted = readInstanceSelection(context, request, parameters, through);
+  const seen = addressTranslationFor(context.agent, parameters);
   return serveShared<"serviceInstances">(context, request, {
     query: { kind: "serviceInstances", ...wanted },
     parameters,
-    ...discoveryRead,
+    ...discoveryReadOptions,
     cacheable: true,
     list: { write: (instance: ServiceInstance) => serviceNodeJson(seen.instance(instance)) },
   });
@@ -140,9 +146,9 @@ function instances(
 
 function gatewayServices(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   return serveShared<"gatewayServices">(context, request, {
-    query: { kind: "gatewayServices", gateway: requiredName(request, "Missing gateway name") },
+    query: { kind: "gatewayServices", gateway: requirePathName(request, "Missing gateway name") },
     parameters,
-    ...discoveryRead,
+    ...discoveryReadOptions,
     render: (links, meta, pretty, consistency) =>
       rendered(200, jsonBody(links.length === 0 ? "null" : jsonArray(links, linkJson), pretty), meta, consistency),
     list: { write: linkJson },
@@ -154,26 +160,26 @@ function linkJson({ link, createIndex, modifyIndex }: ItemOf<"gatewayServices">)
 }
 
 function node(context: ApiContext, request: HttpRequest, parameters: ReadParameters, layout: "map" | "list"): Promise<HttpReply> {
-  const name = requiredName(request, "Missing node name");
+  const name = requirePathName(request, "Missing node name");
   const { filter } = parameters;
-  const seen = translation(context.agent, parameters);
-  const parts = (answer: NodeServices): JsonParts => {
-    const shown = { node: seen.node(answer.node), services: answer.services.map(seen.service) };
+  const seen = addressTranslationFor(context.agent, parameters);
+  const parts = (result: NodeServices): JsonParts => {
+    const shown = { node: seen.node(result.node), services: result.services.map(seen.service) };
     return layout === "map" ? nodeMap(shown) : nodeList(shown, filter !== "");
   };
   return serveShared<"nodeServices">(context, request, {
-    query: { kind: "nodeServices", node: name, filter, ...(layout === "list" && readMerging(request)) },
+    query: { kind: "nodeServices", node: name, filter, ...(layout === "list" && readMergeCentralConfig(request)) },
     parameters,
-    ...discoveryRead,
-    render(answer, meta, pretty, consistency) {
-      const json = answer === undefined ? absent[layout] : [...parts(answer)].join("");
+    ...discoveryReadOptions,
+    render(result, meta, pretty, consistency) {
+      const json = result === undefined ? absent[layout] : [...parts(result)].join("");
       return rendered(200, jsonBody(json, pretty), meta, consistency);
     },
     parts,
   });
 }
 
-type NodeServices = NonNullable<Answers["nodeServices"]>;
+type NodeServices = NonNullable<QueryResults["nodeServices"]>;
 const absent = { map: "null", list: '{"Node":null,"Services":null}' } as const;
 
 function nodeMap({ node, services }: NodeServices): JsonParts {
@@ -192,23 +198,23 @@ async function register(context: ApiContext, request: HttpRequest): Promise<Http
   refuseNamespace(request);
   const body = await readBody(request, registerRequest, { unknownFields: "refuse" });
   const { agent } = context;
-  const given = fields(body["Service"]);
-  const service = given && serviceFields(given);
-  const problems = service === undefined ? [] : nativeProblems(service);
-  if (problems.length > 0) throw rejected(errorList(problems));
-  const one = fields(body["Check"]);
-  const checks = [...list(body["Checks"]), ...(one === undefined ? [] : [one])];
+  const given = asStruct(body["Service"]);
+  const service = given && readServiceFields(given);
+  const errors = service === undefined ? [] : validateConnectNative(service);
+  if (errors.length > 0) throw rejected(formatMultiError(errors));
+  const one = asStruct(body["Check"]);
+  const checks = [...asStructList(body["Checks"]), ...(one === undefined ? [] : [one])];
   const result = await agent.store.write(
     {
       kind: "register",
-      node: textOf(body["Node"]),
-      id: textOf(body["ID"]),
-      address: textOf(body["Address"]),
-      datacenter: textOf(body["Datacenter"]) || agent.config.datacenter,
-      taggedAddresses: stringMap(body["TaggedAddresses"]),
-      nodeMeta: stringMap(body["NodeMeta"]),
+      node: asString(body["Node"]),
+      id: asString(body["ID"]),
+      address: asString(body["Address"]),
+      datacenter: asString(body["Datacenter"]) || agent.config.datacenter,
+      taggedAddresses: asStringMap(body["TaggedAddresses"]),
+      nodeMeta: asStringMap(body["NodeMeta"]),
       ...localityField(body["Locality"]),
-      skipNodeUpdate: flag(body["SkipNodeUpdate"]),
+      skipNodeUpdate: asBoolean(body["SkipNodeUpdate"]),
       service,
       checks: checks.map(registeredCheck),
       now: agent.store.now(),
@@ -220,8 +226,8 @@ async function register(context: ApiContext, request: HttpRequest): Promise<Http
 }
 
 function registeredCheck(given: DecodedFields) {
-  const check = checkFields(given);
-  const node = textOf(given["Node"]);
+  const check = readCheckFields(given);
+  const node = asString(given["Node"]);
   return {
     ...check,
     type: check.type === "" ? catalogCheckType(check.definition) : check.type,
@@ -236,9 +242,9 @@ async function deregister(context: ApiContext, request: HttpRequest): Promise<Ht
   const result = await agent.store.write(
     {
       kind: "deregister",
-      node: textOf(body["Node"]),
-      serviceId: textOf(body["ServiceID"]) || undefined,
-      checkId: textOf(body["CheckID"]) || undefined,
+      node: asString(body["Node"]),
+      serviceId: asString(body["ServiceID"]) || undefined,
+      checkId: asString(body["CheckID"]) || undefined,
       now: agent.store.now(),
     },
     target(context, request, body),
@@ -249,7 +255,7 @@ async function deregister(context: ApiContext, request: HttpRequest): Promise<Ht
 
 /** The datacenter comes only from the body. Consul 1.8 ignores `?dc` here. */
 function target(context: ApiContext, request: HttpRequest, body: DecodedFields): WriteOptions {
-  const datacenter = textOf(body["Datacenter"]);
+  const datacenter = asString(body["Datacenter"]);
   const token = readToken(request);
   const here = token === undefined ? { cancel: request.cancel } : { cancel: request.cancel, token };
   return datacenter === "" || datacenter === context.agent.config.datacenter ? here : { ...here, datacenter };

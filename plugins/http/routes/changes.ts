@@ -1,7 +1,13 @@
 /** /v1/changes: the stream of changes, as a blocking query or as server-sent events. */
 import { type ChangeReader, nextChanges, readChanges } from "../../../core/api/changes.ts";
-import type { Shared } from "../../../core/api/store.ts";
-import { type Change, type ChangeSelection, parseStart, requireKinds, type Start } from "../../../core/catalog/model/changes.ts";
+import type { CachedResult } from "../../../core/api/store.ts";
+import {
+  type Change,
+  type ChangeSelection,
+  parseStartPosition,
+  parseChangeKinds,
+  type StartPosition,
+} from "../../../core/catalog/model/changes.ts";
 import type { ItemOf } from "../../../core/catalog/model/queries.ts";
 import type { LeaderTime } from "../../../core/catalog/model/records.ts";
 import { textPieces } from "../../../core/go/json-write.ts";
@@ -23,7 +29,7 @@ import { logError } from "../log.ts";
 import { isPretty, parseWait, readParameters, refuseNamespace } from "../query.ts";
 import { parseQueryString, type QueryValues } from "../query-string.ts";
 import { jsonHeaders, HttpError, type SharedReply } from "../reply.ts";
-import { joined, listBody, metaHeaders } from "../shared.ts";
+import { concatInTurns, listBody, metaHeaders } from "../shared.ts";
 import { UnsentBodies, type UnsentBody } from "../unsent-bodies.ts";
 
 export function changesRoutes(context: ApiContext): readonly Route[] {
@@ -39,10 +45,10 @@ export function changesRoutes(context: ApiContext): readonly Route[] {
         refuseNamespace(request);
         // A client that comes back repeats its first address, so the later cursor has priority.
         const index = query.get("index") === "0" ? "" : query.get("index");
-        const start = parseStart(request.header("last-event-id") || index || query.get("after"));
-        const asked = { store: context.agent.store, selection: readSelection(query), options, cancel };
-        if (wantsEvents(query, request.header("accept"))) return stream(context, request, asked, start, unsent);
-        return list(context, request, asked, start);
+        const start = parseStartPosition(request.header("last-event-id") || index || query.get("after"));
+        const readerOptions = { store: context.agent.store, selection: readSelection(query), options, cancel };
+        if (wantsEvents(query, request.header("accept"))) return stream(context, request, readerOptions, start, unsent);
+        return list(context, request, readerOptions, start);
       },
     },
   ];
@@ -69,7 +75,7 @@ function readSelection(query: QueryValues): ChangeSelection {
   if (last !== undefined && !/^\d{1,9}$/.test(last))
     throw new HttpError(400, `Invalid last ${goQuote(last)}: expected a number of changes`);
   return {
-    kinds: query.has("kind") ? requireKinds(query.all("kind").flatMap((kinds) => kinds.split(","))) : undefined,
+    kinds: query.has("kind") ? parseChangeKinds(query.all("kind").flatMap((kinds) => kinds.split(","))) : undefined,
     prefix: single("prefix")?.replace(/^\//, ""),
     service: single("service"),
     node: single("node"),
@@ -84,7 +90,7 @@ interface Batch extends SharedBody {
   readonly bytes: number;
   readonly horizon: LeaderTime;
 }
-type Asked = Omit<ChangeReader<Batch>, "rendering" | "render">;
+type ReaderOptions = Omit<ChangeReader<Batch>, "renderKey" | "render">;
 
 function* batchOf(
   items: Iterable<ItemOf<"changes"> | undefined>,
@@ -101,16 +107,21 @@ function* batchOf(
   return { body, gzip: undefined, bytes: 2 * body.length, horizon };
 }
 
-function headersOf({ meta, rendered: { horizon } }: Shared<Batch>): readonly string[] {
+function headersOf({ meta, rendered: { horizon } }: CachedResult<Batch>): readonly string[] {
   const since = horizon > 0 ? ["X-Consul-Changes-Since", localTime(horizon, utc)] : [];
   return [...metaHeaders(meta), ...since, "Cache-Control", "no-store"];
 }
 
-async function list({ agent }: ApiContext, request: HttpRequest, asked: Asked, start: Start): Promise<SharedReply> {
+async function list(
+  { agent }: ApiContext,
+  request: HttpRequest,
+  readerOptions: ReaderOptions,
+  start: StartPosition,
+): Promise<SharedReply> {
   const pretty = isPretty(request, agent);
   const reader: ChangeReader<Batch> = {
-    ...asked,
-    rendering: ["http", "changes", pretty],
+    ...readerOptions,
+    renderKey: ["http", "changes", pretty],
     render: (items) => batchOf(items, (changes) => listBody(changes, { write: changeJson }, pretty)),
   };
   const blocks = request.query.has("index") || request.query.has("wait");
@@ -121,12 +132,12 @@ async function list({ agent }: ApiContext, request: HttpRequest, asked: Asked, s
       () => "changed",
     );
   const before = await permissions();
-  const answer = await readChanges(reader, start, blocks ? parseWait(request.query.get("wait")) : undefined);
+  const result = await readChanges(reader, start, blocks ? parseWait(request.query.get("wait")) : undefined);
   const digest = before === (await permissions()) ? before : "changed";
-  const { rendered } = answer;
+  const { rendered } = result;
   return {
     status: 200,
-    headers: [...jsonHeaders, "Vary", "Accept-Encoding", ...headersOf(answer), "X-Consul-Permissions", digest],
+    headers: [...jsonHeaders, "Vary", "Accept-Encoding", ...headersOf(result), "X-Consul-Permissions", digest],
     body: rendered.body,
     rendered,
   };
@@ -134,17 +145,21 @@ async function list({ agent }: ApiContext, request: HttpRequest, asked: Asked, s
 
 /** The events have no names, so that `onmessage` of an EventSource gets them all. */
 function* events(changes: Iterable<Change | undefined>): Steps<Bytes> {
-  return yield* joined(yield* textPieces(changes, (change) => `id: ${change.id}\ndata: ${changeJson(change)}\n\n`));
+  return yield* concatInTurns(yield* textPieces(changes, (change) => `id: ${change.id}\ndata: ${changeJson(change)}\n\n`));
 }
 
 async function stream(
   context: ApiContext,
   request: HttpRequest,
-  asked: Asked,
-  start: Start,
+  readerOptions: ReaderOptions,
+  start: StartPosition,
   unsent: UnsentBodies,
 ): Promise<HttpReply> {
-  const reader: ChangeReader<Batch> = { ...asked, rendering: ["http", "events"], render: (items) => batchOf(items, events) };
+  const reader: ChangeReader<Batch> = {
+    ...readerOptions,
+    renderKey: ["http", "events"],
+    render: (items) => batchOf(items, events),
+  };
   // The first read comes before the reply, so that its error can have a status.
   const first = await readChanges(reader, start);
   const headers = ["Content-Type", "text/event-stream", "X-Accel-Buffering", "no", ...headersOf(first)];
@@ -169,8 +184,8 @@ interface Sending {
   readonly index: LogIndex;
 }
 
-function sendingOf(answer: Shared<Batch> | undefined, unsent: UnsentBodies): Sending | undefined {
-  return answer && { body: unsent.add(answer.rendered.body), index: answer.meta.index };
+function sendingOf(result: CachedResult<Batch> | undefined, unsent: UnsentBodies): Sending | undefined {
+  return result && { body: unsent.add(result.rendered.body), index: result.meta.index };
 }
 
 /**
@@ -197,6 +212,6 @@ async function* piecesOf(
     // An ID without data moves the client's cursor past the changes that it has not selected.
     yield utf8(`id: ${index}\n\n`);
     // An answer that was awaited here could stay in the generator's frame, with its whole body.
-    sending = await nextChanges(reader, { index }, clock).then((answer) => sendingOf(answer, unsent));
+    sending = await nextChanges(reader, { index }, clock).then((result) => sendingOf(result, unsent));
   }
 }

@@ -2,7 +2,7 @@
 import type { CoordinateEntry } from "../../../core/catalog/model/queries.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
-import { coordinateUpdate, fields, number, readBody, textOf } from "../bodies.ts";
+import { coordinateUpdate, asStruct, asNumber, readBody, asString } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../internal.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
@@ -10,7 +10,7 @@ import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
 import { emptyReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { coordinateEntryJson } from "../shapes.ts";
-import { rendered, renderedList, withoutIndex } from "../shared.ts";
+import { rendered, renderListReply, withoutIndexHeaders } from "../shared.ts";
 import { rejected } from "../../../core/types/errors.ts";
 
 export function coordinateRoutes(context: ApiContext): readonly Route[] {
@@ -50,24 +50,24 @@ function entries(context: ApiContext, request: HttpRequest, node: string | undef
     for (const entry of items) yield entry && inSegment([entry])[0];
   }
   const layout = request.query.has("segment") ? `segment ${segment}` : "";
-  const shared = { parameters, layout, showConsistency: false, errorsCarryIndex: true } as const;
+  const commonOptions = { parameters, layout, showConsistency: false, errorsCarryIndex: true } as const;
   if (node === undefined) {
     return serveShared<"coordinates">(context, request, {
-      ...shared,
+      ...commonOptions,
       query: { kind: "coordinates" },
       render: (found, meta, pretty) =>
         rendered(200, jsonBody(jsonArray(inSegment(found), coordinateEntryJson), pretty), meta, undefined),
       renderLong: (items, meta, pretty) =>
-        renderedList(shownOf(items), meta, { write: coordinateEntryJson }, { pretty, consistency: undefined }),
+        renderListReply(shownOf(items), meta, { write: coordinateEntryJson }, { pretty, consistency: undefined }),
     });
   }
   return serveShared<"coordinate">(context, request, {
-    ...shared,
+    ...commonOptions,
     query: { kind: "coordinate", node },
     render(found, meta, pretty) {
       const shown = inSegment(found);
       return shown.length === 0
-        ? withoutIndex(rendered(404, emptyBytes, meta, undefined, []))
+        ? withoutIndexHeaders(rendered(404, emptyBytes, meta, undefined, []))
         : rendered(200, jsonBody(jsonArray(shown, coordinateEntryJson), pretty), meta, undefined);
     },
   });
@@ -83,8 +83,8 @@ async function update(context: ApiContext, request: HttpRequest): Promise<HttpRe
   const where = parseWriteOptions(request, agent);
   // Servers of other datacenters check the coordinate themselves.
   if (agent.config.server && where.datacenter === undefined) refuseOdd(coordinate);
-  const segment = textOf(body["Segment"]);
-  const updates = [{ node: textOf(body["Node"]), segment, coordinate }];
+  const segment = asString(body["Segment"]);
+  const updates = [{ node: asString(body["Node"]), segment, coordinate }];
   const result = await agent.store.write({ kind: "coordinates", updates }, where);
   if (result.kind === "rejected") throw rejected(result.message);
   return emptyReply();
@@ -96,11 +96,11 @@ function refuseOdd({ vec, error, adjustment, height }: Coordinate): void {
 }
 
 function coordinateOf(given: Decoded): Coordinate {
-  const coord = fields(given) ?? {};
+  const coord = asStruct(given) ?? {};
   return {
-    vec: Array.isArray(coord["Vec"]) ? (coord["Vec"] as readonly Decoded[]).map(number) : [],
-    error: number(coord["Error"]),
-    adjustment: number(coord["Adjustment"]),
-    height: number(coord["Height"]),
+    vec: Array.isArray(coord["Vec"]) ? (coord["Vec"] as readonly Decoded[]).map(asNumber) : [],
+    error: asNumber(coord["Error"]),
+    adjustment: asNumber(coord["Adjustment"]),
+    height: asNumber(coord["Height"]),
   };
 }

@@ -18,11 +18,11 @@ export function emptyListRoutes(context: ApiContext): readonly Route[] {
     path,
     needs: path === "/v1/peerings" ? { resource: "peering", action: "read" } : "store",
     methods: ["GET"],
-    handle: (request) => emptyList(context, request),
+    handle: (request) => serveEmptyList(context, request),
   }));
 }
 
-export function emptyList(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+export function serveEmptyList(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const parameters = readWithoutNamespace(request, context.agent);
   return serveShared<"nodeSessions">(context, request, {
     // Every version of Consul answers this, and it never changes. Later ones refuse an empty name.

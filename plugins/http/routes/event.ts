@@ -1,10 +1,10 @@
 /** /v1/event/: fires user events, and lists the latest ones that concern this agent. */
-import { whilePermissionsLast } from "../../../core/api/acl.ts";
+import { untilPermissionsChange } from "../../../core/api/acl.ts";
 import type { UserEvent } from "../../../core/api/events.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
-import { callerOf, filteredHeaders } from "../access.ts";
+import { callerOf, aclFilteredHeaders } from "../access.ts";
 import { optionalBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
@@ -55,7 +55,7 @@ async function list(context: ApiContext, request: HttpRequest): Promise<HttpRepl
   // Indexes are not ordered here. There is a new event if the index differs.
   const isNews = (): boolean => indexOf(find()) !== seen;
   if (seen !== 0n && !isNews()) {
-    await whilePermissionsLast(agent.acl, request, caller, (cancel) =>
+    await untilPermissionsChange(agent.acl, request, caller, (cancel) =>
       untilNews(context, cancel, Math.min(wait || waitMax, waitMax), isNews),
     );
     caller = await callerOf(agent, request);
@@ -64,7 +64,7 @@ async function list(context: ApiContext, request: HttpRequest): Promise<HttpRepl
   // With a name, the header would tell whether that very event was fired.
   const isFiltered = name === "" && events.length < named().length;
   const index = indexOf(events);
-  const headers = ["X-Consul-Index", String(index === 0n ? 1n : index), ...filteredHeaders(caller, isFiltered)];
+  const headers = ["X-Consul-Index", String(index === 0n ? 1n : index), ...aclFilteredHeaders(caller, isFiltered)];
   return jsonReply(jsonArray(events, eventJson), isPretty(request, agent), 200, headers);
 }
 

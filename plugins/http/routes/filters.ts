@@ -39,7 +39,7 @@ export function memberFilter(expression: string): ((member: Member) => boolean) 
   return compileFilter(expression, memberFields, filterBudget(false));
 }
 
-const evaluatorProblem = "Failed to create boolean expression evaluator: ";
+const evaluatorErrorPrefix = "Failed to create boolean expression evaluator: ";
 
 /**
  * Does the same for checks. Consul's agent leaves out the beginning of the error text if a selector
@@ -51,7 +51,7 @@ export function checkFilter(expression: string): ((check: CheckRecord) => boolea
   } catch (error) {
     const text = messageOf(error);
     throw new AgentError("rejected", {
-      message: text.startsWith(`${evaluatorProblem}Selector `) ? text.slice(evaluatorProblem.length) : text,
+      message: text.startsWith(`${evaluatorErrorPrefix}Selector `) ? text.slice(evaluatorErrorPrefix.length) : text,
     });
   }
 }

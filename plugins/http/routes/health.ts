@@ -1,15 +1,15 @@
 /** /v1/health/: checks, and instances of services with their checks. */
 import type { ItemOf, QueryOf } from "../../../core/catalog/model/queries.ts";
-import type { CheckedInstance, CheckRecord } from "../../../core/catalog/model/records.ts";
+import type { CheckServiceNode, CheckRecord } from "../../../core/catalog/model/records.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import type { JsonList } from "../../../core/go/json-write.ts";
 import { type ReadParameters, readWithoutNamespace } from "../query.ts";
 import { HttpError } from "../reply.ts";
-import { checkedInstanceJson, checkJson } from "../shapes.ts";
-import { translation } from "./translate.ts";
-import { discoveryRead, readInstances, readSelection, requiredName } from "./selection.ts";
+import { checkServiceNodeJson, checkJson } from "../shapes.ts";
+import { addressTranslationFor } from "./translate.ts";
+import { discoveryReadOptions, readInstanceSelection, readSelection, requirePathName } from "./selection.ts";
 import { memoizeByRow } from "../../../core/catalog/model/memoize-by-row.ts";
 
 type Kind = "nodeChecks" | "serviceChecks" | "checksInState";
@@ -23,7 +23,7 @@ export function healthRoutes(context: ApiContext): readonly Route[] {
       methods: ["GET"],
       handle(request) {
         const parameters = begin(request);
-        const node = requiredName(request, "Missing node name");
+        const node = requirePathName(request, "Missing node name");
         const { filter } = parameters;
         return checks(context, request, parameters, { kind: "nodeChecks", node, filter });
       },
@@ -34,7 +34,7 @@ export function healthRoutes(context: ApiContext): readonly Route[] {
       handle(request) {
         const parameters = begin(request);
         const selection = readSelection(context, request, parameters);
-        const service = requiredName(request, "Missing service name");
+        const service = requirePathName(request, "Missing service name");
         return checks(context, request, parameters, {
           kind: "serviceChecks",
           service,
@@ -48,7 +48,7 @@ export function healthRoutes(context: ApiContext): readonly Route[] {
       handle(request) {
         const parameters = begin(request);
         const selection = readSelection(context, request, parameters);
-        const state = requiredName(request, "Missing check state");
+        const state = requirePathName(request, "Missing check state");
         return checks(context, request, parameters, {
           kind: "checksInState",
           state,
@@ -72,7 +72,7 @@ function checks(context: ApiContext, request: HttpRequest, parameters: ReadParam
   return serveShared<Kind>(context, request, {
     query,
     parameters,
-    ...discoveryRead,
+    ...discoveryReadOptions,
     list: { write: plainCheck } as JsonList<ItemOf<Kind>>,
   });
 }
@@ -83,19 +83,19 @@ function instances(
   parameters: ReadParameters,
   through: "" | "connect" | "ingress",
 ): Promise<HttpReply> {
-  const wanted = readInstances(context, request, parameters, through);
+  const wanted = readInstanceSelection(context, request, parameters, through);
   const passingOnly = readPassing(request);
-  const seen = translation(context.agent, parameters);
+  const seen = addressTranslationFor(context.agent, parameters);
   return serveShared<"checkedInstances">(context, request, {
     query: { kind: "checkedInstances", passingOnly, ...wanted },
     parameters,
-    ...discoveryRead,
+    ...discoveryReadOptions,
     cacheable: true,
     list: { write: (instance) => instanceJson(seen.instance(instance)) },
   });
 }
 
-const instanceJson = memoizeByRow<CheckedInstance, string>(checkedInstanceJson);
+const instanceJson = memoizeByRow<CheckServiceNode, string>(checkServiceNodeJson);
 
 function readPassing(request: HttpRequest): boolean {
   if (!request.query.has("passing")) return false;

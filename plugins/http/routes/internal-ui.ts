@@ -1,5 +1,5 @@
 /** /v1/internal/ui/: the lists that the web UI shows. */
-import type { CheckedInstance } from "../../../core/catalog/model/records.ts";
+import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
 import type { GatewayInstance } from "../../../core/catalog/model/connect-records.ts";
 import { jsonInOrder, type JsonParts } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
@@ -10,11 +10,18 @@ import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { type ReadParameters, readWithoutNamespace } from "../query.ts";
 import { HttpError, jsonBody } from "../reply.ts";
 import { nodeInfoJson, nodeInfoParts } from "../shapes.ts";
-import { rendered, renderedList, renderedObject, renderers, type RenderLong, withoutIndex } from "../shared.ts";
+import {
+  rendered,
+  renderListReply,
+  renderObjectReply,
+  renderersOf,
+  type IncrementalRenderer,
+  withoutIndexHeaders,
+} from "../shared.ts";
 import { catalogOverview } from "./catalog-overview.ts";
-import { requiredName } from "./selection.ts";
-import { gatewaySummaries, summaries, type Summary, summaryFields } from "./service-summary.ts";
-import { centreOf, serviceTopology } from "./service-topology.ts";
+import { requirePathName } from "./selection.ts";
+import { gatewaySummaries, summarizeServices, type Summary, summaryFields } from "./service-summary.ts";
+import { readTopologyInput, serviceTopology } from "./service-topology.ts";
 
 type Page = (context: ApiContext, request: HttpRequest, parameters: ReadParameters) => Promise<HttpReply>;
 
@@ -34,12 +41,12 @@ export function internalUiRoutes(context: ApiContext): readonly Route[] {
   ];
 }
 
-const shared = { showConsistency: false, errorsCarryIndex: true, staleWithoutLeader: true } as const;
+const commonOptions = { showConsistency: false, errorsCarryIndex: true, staleWithoutLeader: true } as const;
 
 function nodes(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const { filter } = parameters;
   return serveShared<"nodeDump">(context, request, {
-    ...shared,
+    ...commonOptions,
     query: { kind: "nodeDump", filter },
     parameters,
     list: { write: nodeInfoParts },
@@ -47,14 +54,14 @@ function nodes(context: ApiContext, request: HttpRequest, parameters: ReadParame
 }
 
 function node(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
-  const name = requiredName(request, "Missing node name");
+  const name = requirePathName(request, "Missing node name");
   return serveShared<"nodeInfo">(context, request, {
-    ...shared,
+    ...commonOptions,
     query: { kind: "nodeInfo", node: name },
     parameters,
     render: (found, meta, pretty) =>
       found === undefined
-        ? withoutIndex(rendered(404, emptyBytes, meta, undefined, []))
+        ? withoutIndexHeaders(rendered(404, emptyBytes, meta, undefined, []))
         : rendered(200, jsonBody(nodeInfoJson(found), pretty), meta, undefined),
     parts: nodeInfoParts,
   });
@@ -63,11 +70,11 @@ function node(context: ApiContext, request: HttpRequest, parameters: ReadParamet
 function services(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const { filter } = parameters;
   return serveShared<"serviceDump">(context, request, {
-    ...shared,
+    ...commonOptions,
     query: { kind: "serviceDump", filter },
     parameters,
-    ...renderers<CheckedInstance>((found, meta, pretty) =>
-      renderedList(summaries(found), meta, serviceList, { pretty, consistency: undefined }),
+    ...renderersOf<CheckServiceNode>((found, meta, pretty) =>
+      renderListReply(summarizeServices(found), meta, serviceList, { pretty, consistency: undefined }),
     ),
   });
 }
@@ -79,11 +86,11 @@ function gatewayServices(context: ApiContext, request: HttpRequest, parameters: 
     .filter((domain) => domain !== "")
     .map((domain) => `ingress.${datacenter}.${domain}`);
   return serveShared<"gatewayDump">(context, request, {
-    ...shared,
-    query: { kind: "gatewayDump", gateway: requiredName(request, "Missing gateway name") },
+    ...commonOptions,
+    query: { kind: "gatewayDump", gateway: requirePathName(request, "Missing gateway name") },
     parameters,
-    ...renderers<GatewayInstance>((found, meta, pretty) =>
-      renderedList(gatewaySummaries(found, zones), meta, summaryList, { pretty, consistency: undefined }),
+    ...renderersOf<GatewayInstance>((found, meta, pretty) =>
+      renderListReply(gatewaySummaries(found, zones), meta, summaryList, { pretty, consistency: undefined }),
     ),
   });
 }
@@ -96,31 +103,31 @@ const serviceList = {
 
 function overview(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   return serveShared<"nodeDump">(context, request, {
-    ...shared,
+    ...commonOptions,
     query: { kind: "nodeDump" },
     parameters,
-    ...renderers(asObject(catalogOverview)),
+    ...renderersOf(asObject(catalogOverview)),
   });
 }
 
 async function topology(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
-  const name = requiredName(request, "Missing service name");
+  const name = requirePathName(request, "Missing service name");
   if (!request.query.has("kind")) throw new HttpError(400, "Missing service kind");
   const kind = request.query.get("kind");
   if (kind !== "" && kind !== "ingress-gateway") throw new HttpError(400, `Unsupported service kind ${goQuote(kind)}`);
   const { config, store } = context.agent;
-  const centre = await centreOf(store, config, name, parameters.options);
+  const centre = await readTopologyInput(store, config, name, parameters.options);
   return serveShared<"serviceDump">(context, request, {
-    ...shared,
+    ...commonOptions,
     query: { kind: "serviceDump" },
     layout: centre.key,
     parameters,
-    ...renderers(asObject<CheckedInstance>((found) => serviceTopology(found, centre))),
+    ...renderersOf(asObject<CheckServiceNode>((found) => serviceTopology(found, centre))),
   });
 }
 
-function asObject<Item>(sumUp: (items: Iterable<Item | undefined>) => Steps<JsonParts>): RenderLong<Item> {
+function asObject<Item>(sumUp: (items: Iterable<Item | undefined>) => Steps<JsonParts>): IncrementalRenderer<Item> {
   return function* (items, meta, pretty) {
-    return yield* renderedObject([yield* sumUp(items)], meta, (parts) => parts, { pretty, consistency: undefined });
+    return yield* renderObjectReply([yield* sumUp(items)], meta, (parts) => parts, { pretty, consistency: undefined });
   };
 }

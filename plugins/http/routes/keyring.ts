@@ -1,6 +1,6 @@
 /** /v1/operator/keyring: the keys that encrypt gossip, in the pools of all datacenters. */
-import { errorList } from "../../../core/go/text.ts";
-import type { KeyringAnswer, KeyringRequest } from "../../../core/api/keyring.ts";
+import { formatMultiError } from "../../../core/go/text.ts";
+import type { KeyringResponse, KeyringRequest } from "../../../core/api/keyring.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { readBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
@@ -28,10 +28,10 @@ const relayFactorMax = 5;
 const body = struct("agent.keyringArgs", { Key: string, Token: string, RelayFactor: uint8, LocalOnly: bool });
 
 async function keyring({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const answers = await run(agent, await readRequest(request));
-  const problems = answers.filter((answer) => answer.error !== "").flatMap(problemsOf);
-  if (problems.length > 0) throw new AgentError("rejected", { message: errorList(problems) });
-  return request.method === "GET" ? jsonReply(jsonArray(answers, answerJson), isPretty(request, agent)) : emptyReply();
+  const responses = await run(agent, await readRequest(request));
+  const errors = responses.filter((response) => response.error !== "").flatMap(errorsOf);
+  if (errors.length > 0) throw new AgentError("rejected", { message: formatMultiError(errors) });
+  return request.method === "GET" ? jsonReply(jsonArray(responses, responseJson), isPretty(request, agent)) : emptyReply();
 }
 
 /** Throws {@link HttpError}. */
@@ -86,19 +86,19 @@ function readLocalOnly(request: HttpRequest): boolean {
   return parsed.value;
 }
 
-function run({ keyring }: ApiContext["agent"], request: KeyringRequest): Promise<readonly KeyringAnswer[]> {
+function run({ keyring }: ApiContext["agent"], request: KeyringRequest): Promise<readonly KeyringResponse[]> {
   if (keyring === undefined) throw new AgentError("rejected", { message: "keyring operations must run against a server node" });
   return keyring.run(request);
 }
 
 /** Lists the error of the pool first, then the errors of its members. */
-function problemsOf({ wan, datacenter, segment, error, messages }: KeyringAnswer): readonly string[] {
+function errorsOf({ wan, datacenter, segment, error, messages }: KeyringResponse): readonly string[] {
   const pool = (wan ? "WAN" : `${datacenter} (LAN)`) + (segment === "" ? "" : ` [${segment}]`);
   const names = Object.keys(messages).sort();
   return [`${pool} error: ${error}`, ...names.map((name) => `${name}: ${messages[name]}`)];
 }
 
-function answerJson({ wan, datacenter, segment, messages, keys, primaryKeys, nodes }: KeyringAnswer): string {
+function responseJson({ wan, datacenter, segment, messages, keys, primaryKeys, nodes }: KeyringResponse): string {
   const said = Object.keys(messages).length === 0 ? "" : `"Messages":${jsonStringMap(messages)},`;
   return (
     `{"WAN":${wan},"Datacenter":${jsonString(datacenter)},"Segment":${jsonString(segment)},${said}` +

@@ -5,7 +5,7 @@ import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { versionJson } from "../change-shapes.ts";
+import { kvVersionJson } from "../change-shapes.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
@@ -15,7 +15,7 @@ import type { QueryValues } from "../query-string.ts";
 import { booleanReply, HttpError, jsonBody } from "../reply.ts";
 import { kvJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
-import { requiredName } from "./selection.ts";
+import { requirePathName } from "./selection.ts";
 
 export function kvRoutes(context: ApiContext): readonly Route[] {
   return [
@@ -39,7 +39,7 @@ const kvRead = { showConsistency: false, errorsCarryIndex: false, dependsOnlyOnT
 const rawHeaders = ["Content-Type", "text/plain", "X-Content-Type-Options", "nosniff", "Content-Security-Policy", "sandbox"];
 
 function get(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
-  const key = requiredName(request, missingKey);
+  const key = requirePathName(request, missingKey);
   const raw = request.query.has("raw");
   return serveShared<"kvGet">(context, request, {
     query: { kind: "kvGet", key },
@@ -62,7 +62,7 @@ function history(context: ApiContext, request: HttpRequest, parameters: ReadPara
   const raw = query.has("raw");
   if (raw && version === undefined) throw new HttpError(400, "Only one version can be raw. Name it with ?version=.");
   return serveShared<"kvHistory">(context, request, {
-    query: { kind: "kvHistory", key: requiredName(request, missingKey), version },
+    query: { kind: "kvHistory", key: requirePathName(request, missingKey), version },
     layout: raw ? "raw" : "",
     parameters,
     ...kvRead,
@@ -70,9 +70,9 @@ function history(context: ApiContext, request: HttpRequest, parameters: ReadPara
       const [newest] = versions;
       if (newest === undefined || (raw && isDeletion(newest))) return rendered(404, emptyBytes, meta, undefined, []);
       if (raw) return rendered(200, newest.value, meta, undefined, rawHeaders);
-      return rendered(200, jsonBody(jsonArray(versions, versionJson), pretty), meta, undefined);
+      return rendered(200, jsonBody(jsonArray(versions, kvVersionJson), pretty), meta, undefined);
     },
-    ...(version === undefined && { list: { write: versionJson } }),
+    ...(version === undefined && { list: { write: kvVersionJson } }),
   });
 }
 
@@ -115,7 +115,7 @@ function keys(context: ApiContext, request: HttpRequest, parameters: ReadParamet
 }
 
 async function put(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const key = requiredName(request, missingKey);
+  const key = requirePathName(request, missingKey);
   refuseUnprintableName(request, context.agent.config);
   refuseConflicts(request.query, ["cas", "acquire", "release"]);
   const change = kvChange(request.query);
@@ -164,7 +164,7 @@ function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { query } = request;
   refuseConflicts(query, ["recurse", "cas"]);
   if (query.has("recurse")) return applyKv(context, request, { op: "deleteTree", prefix: request.rest });
-  const key = requiredName(request, missingKey);
+  const key = requirePathName(request, missingKey);
   if (query.has("cas")) return applyKv(context, request, { op: "deleteCas", key, index: Number(uint64(query.get("cas"))) });
   return applyKv(context, request, { op: "delete", key });
 }

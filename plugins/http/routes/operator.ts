@@ -1,6 +1,6 @@
 /** /v1/operator/raft/: lists the Raft peers, removes one, and transfers leadership. */
 import { permissionsTo } from "../../../core/acl/operations.ts";
-import { authorizeRequest, demandAll } from "../../../core/api/admit.ts";
+import { authorizeRequest, requirePermissions } from "../../../core/api/admit.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { ApiContext } from "../context.ts";
@@ -49,11 +49,11 @@ async function removePeer({ agent }: ApiContext, request: HttpRequest): Promise<
   );
   if (peer === undefined) {
     // No server is asked to remove anything, so none would check the token.
-    await demandAll(agent.acl, where.token, permissionsTo.operate);
-    const asked = byId ? `id ${goQuote(query.get("id"))}` : `address ${goQuote(query.get("address"))}`;
+    await requirePermissions(agent.acl, where.token, permissionsTo.operate);
+    const peerLabel = byId ? `id ${goQuote(query.get("id"))}` : `address ${goQuote(query.get("address"))}`;
     // Consul adds this prefix once for each server that passes the refusal on.
     const prefix = passedOn.repeat((agent.config.server ? 0 : 1) + (where.datacenter === undefined ? 0 : 1));
-    throw new AgentError("rejected", { message: `${prefix}${asked} was not found in the Raft configuration` });
+    throw new AgentError("rejected", { message: `${prefix}${peerLabel} was not found in the Raft configuration` });
   }
   await agent.cluster.removeRaftServer(peer.id, where);
   return emptyReply();

@@ -1,14 +1,14 @@
 /**
  * The parameters that catalog and health reads have in common: `filter`, `near` and `node-meta`.
  */
-import type { Merging, Selection } from "../../../core/catalog/model/queries.ts";
+import type { MergeDefaultsOption, Selection } from "../../../core/catalog/model/queries.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpRequest } from "../route.ts";
 import { type ReadParameters, readNear, readNodeMeta } from "../query.ts";
 import { HttpError } from "../reply.ts";
 
 /** How all catalog and health reads are served. */
-export const discoveryRead = { showConsistency: true, errorsCarryIndex: true, dependsOnlyOnTarget: true } as const;
+export const discoveryReadOptions = { showConsistency: true, errorsCarryIndex: true, dependsOnlyOnTarget: true } as const;
 
 export function readSelection(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Selection {
   const near = readNear(request, context.agent);
@@ -17,32 +17,32 @@ export function readSelection(context: ApiContext, request: HttpRequest, paramet
 }
 
 /** Reads which instances of a service the client wants. The service is the rest of the path. */
-export function readInstances<Through extends string>(
+export function readInstanceSelection<Through extends string>(
   context: ApiContext,
   request: HttpRequest,
   parameters: ReadParameters,
   through: Through,
 ): Selection &
-  Merging & { readonly service: string; readonly tags?: readonly string[]; readonly through?: Exclude<Through, ""> } {
+  MergeDefaultsOption & { readonly service: string; readonly tags?: readonly string[]; readonly through?: Exclude<Through, ""> } {
   const selection = readSelection(context, request, parameters);
   const tags = request.query.all("tag");
   return {
-    service: requiredName(request, "Missing service name"),
+    service: requirePathName(request, "Missing service name"),
     ...selection,
-    ...readMerging(request),
+    ...readMergeCentralConfig(request),
     ...(tags.length === 0 ? {} : { tags }),
     ...(through === "" ? {} : { through: through as Exclude<Through, ""> }),
   };
 }
 
-export function readMerging(request: HttpRequest): Merging {
+export function readMergeCentralConfig(request: HttpRequest): MergeDefaultsOption {
   return request.query.has("merge-central-config") ? { mergesDefaults: true } : {};
 }
 
 /**
- * Returns the part of the path after the route. Throws 400 with the text `problem` if it is empty.
+ * Returns the part of the path after the route. Throws 400 with the text `message` if it is empty.
  */
-export function requiredName(request: HttpRequest, problem: string): string {
-  if (request.rest === "") throw new HttpError(400, problem);
+export function requirePathName(request: HttpRequest, message: string): string {
+  if (request.rest === "") throw new HttpError(400, message);
   return request.rest;
 }

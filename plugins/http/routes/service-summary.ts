@@ -1,9 +1,9 @@
 /** Sums up the instances of each service, for the lists of /v1/internal/ui/. */
-import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/model/records.ts";
+import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import type { GatewayInstance } from "../../../core/catalog/model/connect-records.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
-import { rowsBetweenPauses, sorted } from "../../../core/types/steps.ts";
+import { rowsBetweenPauses, sortInSteps } from "../../../core/types/steps.ts";
 
 /** One service in the list of services. */
 export interface Summary {
@@ -33,7 +33,7 @@ type Summaries = Generator<Summary | undefined, void, undefined>;
  * Returns the services sorted by name. Yields undefined wherever an instance is undefined, and
  * after many instances, so that other work can go on.
  */
-export function* summaries(instances: Iterable<CheckedInstance | undefined>): Summaries {
+export function* summarizeServices(instances: Iterable<CheckServiceNode | undefined>): Summaries {
   const byName = new Map<string, Summary>();
   const transparent = new Map<string, boolean>();
   let seen = 0;
@@ -84,10 +84,10 @@ function summaryOf(byName: Map<string, Summary>, name: string): Summary {
 }
 
 function* inOrder(byName: ReadonlyMap<string, Summary>): Summaries {
-  yield* yield* sorted([...byName.values()], (left, right) => compareAsUtf8(left.name, right.name));
+  yield* yield* sortInSteps([...byName.values()], (left, right) => compareAsUtf8(left.name, right.name));
 }
 
-function addTo(summary: Summary, { node, service, checks }: CheckedInstance): void {
+function addTo(summary: Summary, { node, service, checks }: CheckServiceNode): void {
   summary.kind = service.kind;
   summary.datacenter = node.datacenter;
   summary.isNative = service.connectNative;

@@ -7,14 +7,21 @@
 import type { ReadOptions, StoreApi } from "../../../core/api/store.ts";
 import { defaultIntentionAction } from "../../../core/config/acl.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
-import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/model/records.ts";
-import { decidingFor, type Ends, endOf, type Intention, type Side, sameEnds } from "../../../core/connect/intentions.ts";
+import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/model/records.ts";
+import {
+  findDecidingIntention,
+  type IntentionEnds,
+  endOf,
+  type Intention,
+  type Side,
+  sameEnds,
+} from "../../../core/connect/intentions.ts";
 import { jsonInOrder, type JsonParts, listParts } from "../../../core/go/json-write.ts";
 import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";
 import { rowsBetweenPauses, type Steps } from "../../../core/types/steps.ts";
-import { destinationOf, summaries, summaryFields } from "./service-summary.ts";
+import { destinationOf, summarizeServices, summaryFields } from "./service-summary.ts";
 
-interface Centre {
+interface TopologyInput {
   readonly name: string;
   readonly datacenter: string;
   readonly protocol: Json;
@@ -26,31 +33,36 @@ interface Centre {
 }
 
 /** Reads what the topology of a service depends on, besides the instances. */
-export async function centreOf(store: StoreApi, config: AgentConfig, name: string, asked: ReadOptions): Promise<Centre> {
+export async function readTopologyInput(
+  store: StoreApi,
+  config: AgentConfig,
+  name: string,
+  readOptions: ReadOptions,
+): Promise<TopologyInput> {
   // The page must also work without a leader.
-  const options = { ...asked, consistency: "stale" } as const;
+  const options = { ...readOptions, consistency: "stale" } as const;
   const match = (side: Side) => store.read<"intentionMatch">({ kind: "intentionMatch", side, ends: [endOf(name)] }, options);
   const [from, to, defaults] = await Promise.all([
     match("source"),
     match("destination"),
     store.read<"serviceConfig">({ kind: "serviceConfig", name, upstreams: [] }, options),
   ]);
-  const protocol = defaults.answer.ProxyConfig?.["protocol"] ?? "tcp";
+  const protocol = defaults.result.ProxyConfig?.["protocol"] ?? "tcp";
   return {
     name,
     datacenter: options.datacenter || config.datacenter,
     protocol,
-    matched: { source: from.answer.flat(), destination: to.answer.flat() },
+    matched: { source: from.result.flat(), destination: to.result.flat() },
     defaultAction: defaultIntentionAction(config.acl),
     key: JSON.stringify([name, protocol, from.meta.index, to.meta.index]),
   };
 }
 
-export function* serviceTopology(dump: Iterable<CheckedInstance | undefined>, centre: Centre): Steps<JsonParts> {
-  const { instances, up, down } = yield* neighboursOf(dump, centre);
-  return parts(centre.protocol, {
-    up: yield* entries(instances, up, centre.datacenter),
-    down: yield* entries(instances, down, centre.datacenter),
+export function* serviceTopology(dump: Iterable<CheckServiceNode | undefined>, input: TopologyInput): Steps<JsonParts> {
+  const { instances, up, down } = yield* neighboursOf(dump, input);
+  return parts(input.protocol, {
+    up: yield* entries(instances, up, input.datacenter),
+    down: yield* entries(instances, down, input.datacenter),
   });
 }
 
@@ -63,10 +75,10 @@ export interface Neighbours {
 
 /** Returns all instances, the services that the centre calls, and those that call it. */
 export function* neighboursOf(
-  dump: Iterable<CheckedInstance | undefined>,
-  { name, datacenter, matched, defaultAction }: Centre,
-): Steps<{ readonly instances: readonly CheckedInstance[]; readonly up: Neighbours; readonly down: Neighbours }> {
-  const instances: CheckedInstance[] = [];
+  dump: Iterable<CheckServiceNode | undefined>,
+  { name, datacenter, matched, defaultAction }: TopologyInput,
+): Steps<{ readonly instances: readonly CheckServiceNode[]; readonly up: Neighbours; readonly down: Neighbours }> {
+  const instances: CheckServiceNode[] = [];
   const [upstreams, downstreams] = [new Set<string>(), new Set<string>()];
   const [native, inMesh] = [new Set<string>(), new Set<string>()];
   for (const instance of dump) {
@@ -82,13 +94,13 @@ export function* neighboursOf(
     yield;
   }
   function* withInferred(declared: ReadonlySet<string>, candidates: Iterable<string>, side: Side): Steps<Neighbours> {
-    const endsOf = (other: string): Ends =>
+    const endsOf = (other: string): IntentionEnds =>
       side === "source" ? { source: endOf(name), destination: endOf(other) } : { source: endOf(other), destination: endOf(name) };
     const inferred = new Map<string, string>();
     for (const other of candidates) {
       yield;
       if (other === name || declared.has(other)) continue;
-      const deciding = decidingFor(endsOf(other), matched[side]);
+      const deciding = findDecidingIntention(endsOf(other), matched[side]);
       if ((deciding?.action ?? defaultAction) !== "allow" && !deciding?.permissions.length) continue;
       const isExact = deciding !== undefined && sameEnds(deciding, endsOf(other));
       inferred.set(other, isExact ? "specific-intention" : deciding === undefined ? "default-allow" : "wildcard-intention");
@@ -106,8 +118,8 @@ export function* neighboursOf(
   };
 }
 
-function verdict(ends: Ends, matched: readonly Intention[], defaultAction: Intention["action"]): JsonObject {
-  const deciding = decidingFor(ends, matched);
+function verdict(ends: IntentionEnds, matched: readonly Intention[], defaultAction: Intention["action"]): JsonObject {
+  const deciding = findDecidingIntention(ends, matched);
   return {
     DefaultAllow: defaultAction === "allow",
     Allowed: (deciding?.action ?? defaultAction) === "allow",
@@ -131,11 +143,11 @@ function calledBy({ proxy }: ServiceRecord, datacenter: string): readonly string
 
 /** The JSON of each named service that has instances, sorted by name. */
 function* entries(
-  all: readonly CheckedInstance[],
+  all: readonly CheckServiceNode[],
   { names, verdictOn, sourceOf }: Neighbours,
   datacenter: string,
 ): Steps<string[]> {
-  const own: CheckedInstance[] = [];
+  const own: CheckServiceNode[] = [];
   const native = new Set<string>();
   const health = new Health();
   for (const [at, instance] of all.entries()) {
@@ -149,7 +161,7 @@ function* entries(
     yield;
   }
   const written: string[] = [];
-  for (const summary of summaries(own)) {
+  for (const summary of summarizeServices(own)) {
     yield;
     if (summary === undefined) continue;
     const mesh = {
@@ -170,7 +182,7 @@ class Health {
   readonly #seen = new Set<string>();
   readonly #counts = new Map<string, Map<string, number>>();
 
-  add(name: string, { checks }: CheckedInstance): void {
+  add(name: string, { checks }: CheckServiceNode): void {
     const counts = this.of(name);
     this.#counts.set(name, counts);
     for (const { node, checkId, status } of checks) {

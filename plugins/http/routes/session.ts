@@ -2,11 +2,11 @@
 import { millisOfNanoseconds, parseDuration } from "../../../core/go/duration.ts";
 import type { NewSession } from "../../../core/catalog/model/commands.ts";
 import type { SessionRecord } from "../../../core/catalog/model/records.ts";
-import { sessionFault } from "../../../core/catalog/model/validate-session.ts";
+import { validateSession } from "../../../core/catalog/model/validate-session.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import { uuid } from "../../../core/ports/crypto.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { decodeBody, fields, optionalBody, textOf, textsOf } from "../bodies.ts";
+import { decodeBody, asStruct, optionalBody, asString, asStrings } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { custom, type DecodedFields, struct } from "../../../core/go/json-decode.ts";
@@ -16,7 +16,7 @@ import { isPretty, readWithoutNamespace, refuseNamespace, parseWriteOptions } fr
 import { booleanReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { sessionJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
-import { requiredName } from "./selection.ts";
+import { requirePathName } from "./selection.ts";
 import { rejected } from "../../../core/types/errors.ts";
 import { goFields } from "../registration/go-types.ts";
 import { sessionTable } from "../../../core/catalog/model/record-tables.ts";
@@ -25,7 +25,7 @@ import { jsonReader } from "../../../core/schema/read.ts";
 export function sessionRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
   const begin = (request: HttpRequest) => readWithoutNamespace(request, agent);
-  const shared = { showConsistency: false, errorsCarryIndex: true } as const;
+  const commonOptions = { showConsistency: false, errorsCarryIndex: true } as const;
   return [
     { path: "/v1/session/create", methods: ["PUT"], body: sessionBody, handle: (request) => create(context, request) },
     { path: "/v1/session/destroy/", methods: ["PUT"], handle: (request) => destroy(context, request) },
@@ -35,9 +35,9 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
       methods: ["GET"],
       handle(request) {
         const parameters = begin(request);
-        const id = requiredName(request, "Missing session");
+        const id = requirePathName(request, "Missing session");
         return serveShared<"session">(context, request, {
-          ...shared,
+          ...commonOptions,
           parameters,
           query: { kind: "session", id },
           render: (session, meta, pretty) =>
@@ -50,7 +50,7 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
       methods: ["GET"],
       handle: (request) =>
         serveShared<"sessions">(context, request, {
-          ...shared,
+          ...commonOptions,
           parameters: begin(request),
           query: { kind: "sessions" },
           list: { write: sessionJson },
@@ -61,9 +61,9 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
       methods: ["GET"],
       handle(request) {
         const parameters = begin(request);
-        const node = requiredName(request, "Missing node name");
+        const node = requirePathName(request, "Missing node name");
         return serveShared<"nodeSessions">(context, request, {
-          ...shared,
+          ...commonOptions,
           parameters,
           query: { kind: "nodeSessions", node },
           list: { write: sessionJson },
@@ -76,7 +76,7 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
 const lockDelayDefault = 15_000;
 
 const sessionBody = custom(struct("struct { LockDelay interface {}; *structs.Alias }", goFields(sessionTable)), (value) => {
-  lockDelayOf(fields(value)?.["LockDelay"]);
+  lockDelayOf(asStruct(value)?.["LockDelay"]);
   return value;
 });
 
@@ -101,11 +101,11 @@ async function create(context: ApiContext, request: HttpRequest): Promise<HttpRe
  */
 function newSession(context: ApiContext, body: DecodedFields, here: boolean): NewSession {
   const { config } = context.agent;
-  const node = body["Node"] === undefined ? config.nodeName : textOf(body["Node"]);
+  const node = body["Node"] === undefined ? config.nodeName : asString(body["Node"]);
   const { createIndex: _create, modifyIndex: _modify, ...given } = readSession(body);
   const { behavior, ttl } = given;
-  const fault = sessionFault({ node, behavior, ttl: here ? ttl : "" }, config.sessionTtlMin);
-  if (fault !== undefined) throw rejected(fault);
+  const error = validateSession({ node, behavior, ttl: here ? ttl : "" }, config.sessionTtlMin);
+  if (error !== undefined) throw rejected(error);
   return {
     ...given,
     id: uuid(context.crypto),
@@ -122,9 +122,9 @@ function newSession(context: ApiContext, body: DecodedFields, here: boolean): Ne
  */
 function sessionChecks(body: DecodedFields): Pick<NewSession, "nodeChecks" | "checks"> {
   const given = body["Checks"];
-  const checks = given === undefined ? undefined : textsOf(given);
+  const checks = given === undefined ? undefined : asStrings(given);
   if (checks !== undefined && checks.length === 0) return { nodeChecks: [], checks: undefined };
-  const nodeChecks = body["NodeChecks"] === undefined ? ["serfHealth"] : textsOf(body["NodeChecks"]);
+  const nodeChecks = body["NodeChecks"] === undefined ? ["serfHealth"] : asStrings(body["NodeChecks"]);
   if (checks === undefined || nodeChecks.length === 0) return { nodeChecks, checks: undefined };
   const extra = checks.some((check) => check !== "serfHealth");
   return { nodeChecks, checks: extra ? checks : undefined };
@@ -138,7 +138,7 @@ function lockDelayOf(given: unknown): Millis {
   if (typeof given === "number") nanoseconds = Math.trunc(given);
   if (typeof given === "string") {
     const parsed = parseDuration(given);
-    if (parsed.kind === "invalid") throw new JsonError(parsed.problem);
+    if (parsed.kind === "invalid") throw new JsonError(parsed.error);
     nanoseconds = Math.round(parsed.millis * 1e6);
   }
   if (given === null) return lockDelayDefault;
@@ -148,7 +148,7 @@ function lockDelayOf(given: unknown): Millis {
 async function destroy(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const { agent } = context;
-  const id = requiredName(request, "Missing session");
+  const id = requirePathName(request, "Missing session");
   const result = await agent.store.write(
     { kind: "sessionDestroy", id, now: agent.store.now() },
     parseWriteOptions(request, agent),
@@ -160,7 +160,7 @@ async function destroy(context: ApiContext, request: HttpRequest): Promise<HttpR
 async function renew(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const { agent } = context;
-  const id = requiredName(request, "Missing session");
+  const id = requirePathName(request, "Missing session");
   const options = parseWriteOptions(request, agent);
   const session = await find(context, id, options);
   // Also asked for a session that was not found: it may be hidden, and the answer a denial.
@@ -170,6 +170,6 @@ async function renew(context: ApiContext, request: HttpRequest): Promise<HttpRep
 }
 
 async function find(context: ApiContext, id: string, options: WriteOptions): Promise<SessionRecord | undefined> {
-  const { answer } = await context.agent.store.read<"session">({ kind: "session", id }, { consistency: "default", ...options });
-  return answer;
+  const { result } = await context.agent.store.read<"session">({ kind: "session", id }, { consistency: "default", ...options });
+  return result;
 }

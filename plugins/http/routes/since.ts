@@ -7,14 +7,14 @@ import { formatDuration } from "../../../core/go/duration.ts";
 import { jsonInOrder, jsonString } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { EpochMillis, Millis } from "../../../core/types/ids.ts";
-import { callerOf, seesCheck } from "../access.ts";
+import { callerOf, canReadCheck } from "../access.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../route.ts";
 import { isPretty, readDatacenter, readWithoutNamespace, refuseNamespace } from "../query.ts";
 import { HttpError, jsonReply } from "../reply.ts";
-import { requiredName } from "./selection.ts";
+import { requirePathName } from "./selection.ts";
 
-export function sinceRoutes(context: ApiContext): readonly Route[] {
+export function checkHistoryRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
   const own = (
     method: Method,
@@ -31,17 +31,17 @@ export function sinceRoutes(context: ApiContext): readonly Route[] {
     },
   });
   const idIn = (request: HttpRequest, caller: Caller, action: "read" | "write"): string => {
-    const id = requiredName(request, "Missing check ID");
+    const id = requirePathName(request, "Missing check ID");
     agent.acl.demand(caller, checkPermission(agent, action, id));
     return id;
   };
-  const seenBy = (caller: Caller): string[] => [...agent.local.checks.keys()].filter((id) => seesCheck(agent, caller, id));
-  const entry = (id: string): string => `${jsonString(id)}:${runsJson(agent.local.checkRuns(id))}`;
+  const seenBy = (caller: Caller): string[] => [...agent.local.checks.keys()].filter((id) => canReadCheck(agent, caller, id));
+  const entry = (id: string): string => `${jsonString(id)}:${checkRunsJson(agent.local.checkRuns(id))}`;
   return [
     { path: "/v1/health/since", methods: ["GET"], needs: "store", handle: (request) => since(context, request) },
     own("GET", "runs", (_request, caller) => `{${seenBy(caller).sort(compareAsUtf8).map(entry).join(",")}}`),
-    own("GET", "runs/", (request, caller) => runsJson(agent.local.checkRuns(idIn(request, caller, "read")))),
-    own("PUT", "run/", async (request, caller) => runsJson(await agent.local.runCheck(idIn(request, caller, "write")))),
+    own("GET", "runs/", (request, caller) => checkRunsJson(agent.local.checkRuns(idIn(request, caller, "read")))),
+    own("PUT", "run/", async (request, caller) => checkRunsJson(await agent.local.runCheck(idIn(request, caller, "write")))),
   ];
 }
 
@@ -67,7 +67,7 @@ function sinceJson({ node, checkId, serviceId, serviceName, status, since }: Che
   });
 }
 
-export function runsJson({ definition, ...runs }: CheckRuns): string {
+export function checkRunsJson({ definition, ...runs }: CheckRuns): string {
   return jsonInOrder({
     CheckID: runs.checkId,
     Status: runs.status,

@@ -6,7 +6,7 @@
  * a time.
  */
 import { permissionsTo } from "../../../core/acl/operations.ts";
-import { demandAll } from "../../../core/api/admit.ts";
+import { requirePermissions } from "../../../core/api/admit.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import { archiveBytesMax } from "../../../core/archive/format.ts";
 import type { SnapshotApi } from "../../../core/api/archive.ts";
@@ -32,7 +32,7 @@ export function snapshotRoutes(context: ApiContext): readonly Route[] {
         if (agent.snapshots === undefined) throw notSupported("/v1/snapshot in a runtime without compression");
         if (request.method === "GET") return save(agent.snapshots, request, where);
         // An unauthorized caller must neither fill the memory nor keep others from restoring.
-        await demandAll(agent.acl, where.token, permissionsTo.archive);
+        await requirePermissions(agent.acl, where.token, permissionsTo.archive);
         if (receiving) throw new AgentError("rate-limited", { message: "Cannot restore a snapshot: another is being restored" });
         receiving = true;
         try {

@@ -4,7 +4,7 @@
  */
 import {
   decodeQueryOptions,
-  encodeCheckedInstance,
+  encodeCheckServiceNode,
   encodeMap,
   encodeQueryMeta,
   encodeTime,
@@ -16,7 +16,7 @@ import {
 import type { ServerHealth } from "../../../core/api/autopilot.ts";
 import { readKey } from "../../../core/api/read-key.ts";
 import type { ReadOptions } from "../../../core/api/store.ts";
-import type { CheckedInstance } from "../../../core/catalog/model/records.ts";
+import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
 import type { Fields } from "../../../core/codec/fields.ts";
 import { type Encodable, Encoded, encodeList, encodePieces } from "../../../core/codec/msgpack.ts";
 import type { Plugin, PluginContext } from "../../../core/plugin/plugin.ts";
@@ -25,9 +25,9 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import { rejected } from "../../../core/types/errors.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { finish, type Steps, visitAll } from "../../../core/types/steps.ts";
-import { talliesOf } from "./catalog-overview.ts";
+import { healthCountsOf } from "./catalog-overview.ts";
 import { destinationOf } from "./service-summary.ts";
-import { centreOf, type Neighbours, neighboursOf } from "./service-topology.ts";
+import { readTopologyInput, type Neighbours, neighboursOf } from "./service-topology.ts";
 
 type Context = PluginContext<unknown>;
 
@@ -35,12 +35,12 @@ export const summariesPlugin: Plugin = {
   name: "summaries",
   setup(context) {
     const inspect = () => permissionsTo.inspect;
-    for (const [name, needs, answer] of [
+    for (const [name, needs, respond] of [
       ["Operator.AutopilotState", inspect, autopilotState],
       ["Internal.CatalogOverview", inspect, catalogOverview],
       ["Internal.ServiceTopology", "store", serviceTopology],
     ] as const)
-      context.extend(rpcMethods, { name, needs, handle: (args, { cancel }) => answer(context, args, cancel) });
+      context.extend(rpcMethods, { name, needs, handle: (args, { cancel }) => respond(context, args, cancel) });
   },
 };
 
@@ -53,7 +53,7 @@ async function autopilotState({ agent, rpc }: Context, args: Fields): Promise<En
   const options = optionsOf(args);
   const { healthy, failureTolerance, servers = [] } = await agent.autopilot.health(options);
   const nodes = await rpc.store.read<"nodes">({ kind: "nodes" }, options);
-  const metaOf = new Map(nodes.answer.map(({ id, meta }) => [id, meta]));
+  const metaOf = new Map(nodes.result.map(({ id, meta }) => [id, meta]));
   return {
     Healthy: healthy,
     FailureTolerance: failureTolerance,
@@ -83,16 +83,16 @@ function serverState(server: ServerHealth, meta: StringMap | undefined): Struct 
 }
 
 async function catalogOverview({ rpc, runtime }: Context, args: Fields, cancel: Cancel): Promise<Encodable> {
-  const { answer } = await rpc.store.read<"nodeDump">({ kind: "nodeDump" }, { ...optionsOf(args), cancel });
-  return inTurns(runtime.clock, talliesOf(answer));
+  const { result } = await rpc.store.read<"nodeDump">({ kind: "nodeDump" }, { ...optionsOf(args), cancel });
+  return inTurns(runtime.clock, healthCountsOf(result));
 }
 
 async function serviceTopology({ agent, rpc }: Context, args: Fields, cancel: Cancel): Promise<Encodable> {
   const name = args.text("ServiceName");
   if (name === "") throw rejected("Must provide service name");
   const options = optionsOf(args);
-  const centre = await centreOf(rpc.store, agent.config, name, options);
-  function* renderLong(dump: Iterable<CheckedInstance | undefined>): Steps<{ topology: Encoded; bytes: number }> {
+  const centre = await readTopologyInput(rpc.store, agent.config, name, options);
+  function* renderLong(dump: Iterable<CheckServiceNode | undefined>): Steps<{ topology: Encoded; bytes: number }> {
     const { instances, up, down } = yield* neighboursOf(dump, centre);
     const sides = { ...(yield* side("Upstream", up, instances)), ...(yield* side("Downstream", down, instances)) };
     const pieces = encodePieces({ ...sides, MetricsProtocol: String(centre.protocol) });
@@ -108,15 +108,15 @@ async function serviceTopology({ agent, rpc }: Context, args: Fields, cancel: Ca
 }
 
 /** The instances of the neighbours with their proxies, and the verdict on each neighbour. */
-function* side(prefix: string, { names, verdictOn, sourceOf }: Neighbours, all: readonly CheckedInstance[]): Steps<Struct> {
-  const instances: CheckedInstance[] = [];
+function* side(prefix: string, { names, verdictOn, sourceOf }: Neighbours, all: readonly CheckServiceNode[]): Steps<Struct> {
+  const instances: CheckServiceNode[] = [];
   yield* visitAll(all, (instance) => {
     if (names.has(destinationOf(instance.service) ?? instance.service.service)) instances.push(instance);
   });
   const byName = (encodeValue: (name: string) => Encodable) =>
     encodeList(names, { isMap: true, encodeItem: (name) => [name, encodeValue(name)] });
   return {
-    [`${prefix}s`]: (yield* encodeList(instances, { encodeItem: encodeCheckedInstance })).list,
+    [`${prefix}s`]: (yield* encodeList(instances, { encodeItem: encodeCheckServiceNode })).list,
     [`${prefix}Decisions`]: (yield* byName(verdictOn)).list,
     [`${prefix}Sources`]: (yield* byName(sourceOf)).list,
   };

@@ -6,19 +6,19 @@
 import type { NodeRecord, ServiceInstance, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 
-export interface Translation {
+export interface AddressTranslation {
   node(record: NodeRecord): NodeRecord;
   service(record: ServiceRecord): ServiceRecord;
   instance<Instance extends ServiceInstance>(instance: Instance): Instance;
 }
 
-const asTheyAre: Translation = {
+const asTheyAre: AddressTranslation = {
   node: (record) => record,
   service: (record) => record,
   instance: (instance) => instance,
 };
 
-const asReached: Translation = {
+const asReached: AddressTranslation = {
   node(record) {
     const { address, taggedAddresses: tagged } = record;
     return tagged === undefined ? record : { ...record, address: best(address, (tag) => tagged[tag]) };
@@ -32,10 +32,10 @@ const asReached: Translation = {
 };
 
 /** Returns the translation for the results of a request with these parameters. */
-export function translation(
+export function addressTranslationFor(
   { config }: AgentApi,
   { options }: { readonly options: { readonly datacenter?: string } },
-): Translation {
+): AddressTranslation {
   return config.translateWanAddrs && (options.datacenter ?? config.datacenter) !== config.datacenter ? asReached : asTheyAre;
 }
 

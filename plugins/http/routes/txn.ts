@@ -1,12 +1,21 @@
 /** /v1/txn: several operations that succeed or fail together. */
 import type { TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../../../core/catalog/model/commands.ts";
-import { cutMessage, isReadOnly, isTreeRead, txnOpsMax } from "../../../core/catalog/apply/txn.ts";
+import { truncatedResultsMessage, isReadOnly, isTreeRead, txnOpsMax } from "../../../core/catalog/apply/txn.ts";
 import { readKey } from "../../../core/api/read-key.ts";
 import type { ReadMeta } from "../../../core/api/store.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, rejected } from "../../../core/types/errors.ts";
-import { tenancy } from "../../../core/config/definitions/later-fields.ts";
-import { checkFields, fields, healthCheck, nodeService, number, serviceFields, textOf, txnNode } from "../bodies.ts";
+import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
+import {
+  readCheckFields,
+  asStruct,
+  healthCheck,
+  nodeService,
+  asNumber,
+  readServiceFields,
+  asString,
+  txnNode,
+} from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import {
@@ -24,7 +33,7 @@ import { indentJson, jsonArray, jsonPieces, jsonString } from "../../../core/go/
 import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
 import { jsonBody, jsonHeaders, jsonReply, HttpError } from "../reply.ts";
 import { txnResultJson } from "../shapes.ts";
-import { joined, leaderHeaders } from "../shared.ts";
+import { concatInTurns, leaderHeaders } from "../shared.ts";
 import { jsonReader } from "../../../core/schema/read.ts";
 import { nodeTable } from "../../../core/catalog/model/record-tables.ts";
 
@@ -33,7 +42,7 @@ const txnOps = slice(
     KV: struct(
       "api.KVTxnOp",
       { Verb: string, Key: string, Value: bytes, Flags: uint64, Index: uint64, Session: string },
-      tenancy,
+      tenancyFields,
     ),
     Node: struct("api.NodeTxnOp", {
       Verb: string,
@@ -57,7 +66,7 @@ async function transact(context: ApiContext, request: HttpRequest): Promise<Http
   const result = await agent.store.write({ kind: "txn", ops, now: agent.store.now() }, parseWriteOptions(request, agent));
   if (result.kind === "rejected") throw rejected(result.message);
   if (result.kind !== "txn") throw rejected("the transaction returned no result");
-  if (result.isCut === true) throw rejected(cutMessage);
+  if (result.isCut === true) throw rejected(truncatedResultsMessage);
   return jsonReply(outcomeJson(result, undefined), pretty, result.errors.length > 0 ? 409 : 200);
 }
 
@@ -66,8 +75,8 @@ async function read({ agent }: ApiContext, request: HttpRequest, ops: readonly T
   const { options } = readParameters(request, agent);
   const query = { kind: "txnRead", ops } as const;
   if (!ops.some(isTreeRead)) {
-    const { meta, answer } = await agent.store.read<"txnRead">(query, options);
-    return outcomeReply(answer, meta, jsonBody(outcomeJson(answer, meta), pretty));
+    const { meta, result } = await agent.store.read<"txnRead">(query, options);
+    return outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty));
   }
   const { cancel, ...where } = options;
   const { rendered } = await agent.store.readShared<"txnRead", RenderedOutcome>(
@@ -75,13 +84,13 @@ async function read({ agent }: ApiContext, request: HttpRequest, ops: readonly T
       key: readKey(query, where, ["http", "/v1/txn", pretty]),
       query,
       options: where,
-      render: (answer, meta) => renderedOutcome(outcomeReply(answer, meta, jsonBody(outcomeJson(answer, meta), pretty))),
+      render: (result, meta) => renderedOutcome(outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty))),
       *renderLong(results, meta) {
         const pieces = yield* jsonPieces(results, { write: txnResultJson, level: 2 }, pretty);
         const whole = { results: [], errors: [] };
         const frame = outcomeJson(whole, meta());
         const [before, after] = (pretty ? `${indentJson(frame)}\n` : frame).split("[]", 2) as [string, string];
-        const body = yield* joined([utf8(before), ...pieces, utf8(after)]);
+        const body = yield* concatInTurns([utf8(before), ...pieces, utf8(after)]);
         return renderedOutcome(outcomeReply(whole, meta(), body));
       },
     },
@@ -111,13 +120,13 @@ interface Outcome {
 
 function outcomeJson({ results, errors }: Outcome, meta: ReadMeta | undefined): string {
   const shown = errors.length > 0 ? "null" : jsonArray(results, txnResultJson);
-  const problems =
+  const failures =
     errors.length === 0 ? "null" : jsonArray(errors, (error) => `{"OpIndex":${error.opIndex},"What":${jsonString(error.what)}}`);
   const tail =
     meta === undefined
       ? ""
       : `,"Index":0,"LastContact":${Math.trunc(meta.lastContact)},"KnownLeader":${meta.knownLeader},"ConsistencyLevel":""`;
-  return `{"Results":${shown},"Errors":${problems}${tail}}`;
+  return `{"Results":${shown},"Errors":${failures}${tail}}`;
 }
 
 async function readOps(context: ApiContext, request: HttpRequest): Promise<readonly TxnOp[]> {
@@ -132,7 +141,7 @@ async function readOps(context: ApiContext, request: HttpRequest): Promise<reado
 async function decodeOps(request: HttpRequest, bytesMax: number): Promise<readonly DecodedFields[]> {
   try {
     const decoded = decodeAs(txnOps, readJson(await request.body(bytesMax)), { unknownFields: "refuse" });
-    return Array.isArray(decoded) ? (decoded as readonly Decoded[]).map((op) => fields(op) ?? {}) : [];
+    return Array.isArray(decoded) ? (decoded as readonly Decoded[]).map((op) => asStruct(op) ?? {}) : [];
   } catch (error) {
     if (error instanceof JsonError) throw new HttpError(400, `Failed to parse body: ${error.message}`);
     if (error instanceof AgentError && error.code === "too-large") {
@@ -147,55 +156,55 @@ async function decodeOps(request: HttpRequest, bytesMax: number): Promise<readon
  * has none, Consul ignores the object.
  */
 function txnOp(op: DecodedFields, valueBytesMax: number, datacenter: string): TxnOp[] {
-  const kv = fields(op["KV"]);
+  const kv = asStruct(op["KV"]);
   if (kv !== undefined) return [kvTxnOp(kv, valueBytesMax)];
-  const node = fields(op["Node"]);
+  const node = asStruct(op["Node"]);
   if (node !== undefined) return [nodeTxnOp(node, datacenter)];
-  const service = fields(op["Service"]);
+  const service = asStruct(op["Service"]);
   if (service !== undefined) return [serviceTxnOp(service)];
-  const check = fields(op["Check"]);
+  const check = asStruct(op["Check"]);
   return check === undefined ? [] : [checkTxnOp(check)];
 }
 
 function kvTxnOp(given: DecodedFields, valueBytesMax: number): TxnOp {
   const value = given["Value"] instanceof Uint8Array ? given["Value"] : emptyBytes;
-  const key = textOf(given["Key"]);
+  const key = asString(given["Key"]);
   if (value.length > valueBytesMax)
     throw new HttpError(413, `Value for key ${jsonString(key)} is too large (${value.length} > ${valueBytesMax} bytes)`);
   return {
     on: "kv",
-    verb: textOf(given["Verb"]) as TxnKvVerb,
+    verb: asString(given["Verb"]) as TxnKvVerb,
     key,
     value,
-    flags: typeof given["Flags"] === "bigint" ? given["Flags"] : number(given["Flags"]),
-    index: number(given["Index"]),
-    session: textOf(given["Session"]),
+    flags: typeof given["Flags"] === "bigint" ? given["Flags"] : asNumber(given["Flags"]),
+    index: asNumber(given["Index"]),
+    session: asString(given["Session"]),
   };
 }
 
 const readNode = jsonReader(nodeTable);
 
 function nodeTxnOp(given: DecodedFields, datacenter: string): TxnOp {
-  const { createIndex: _create, ...node } = readNode(fields(given["Node"]) ?? {});
-  return { on: "node", verb: textOf(given["Verb"]) as TxnVerb, node: { ...node, datacenter: node.datacenter || datacenter } };
+  const { createIndex: _create, ...node } = readNode(asStruct(given["Node"]) ?? {});
+  return { on: "node", verb: asString(given["Verb"]) as TxnVerb, node: { ...node, datacenter: node.datacenter || datacenter } };
 }
 
 function serviceTxnOp(given: DecodedFields): TxnOp {
-  const service = fields(given["Service"]) ?? {};
+  const service = asStruct(given["Service"]) ?? {};
   return {
     on: "service",
-    verb: textOf(given["Verb"]) as TxnVerb,
-    node: textOf(given["Node"]),
-    service: { ...serviceFields(service), modifyIndex: number(service["ModifyIndex"]) },
+    verb: asString(given["Verb"]) as TxnVerb,
+    node: asString(given["Node"]),
+    service: { ...readServiceFields(service), modifyIndex: asNumber(service["ModifyIndex"]) },
   };
 }
 
 function checkTxnOp(given: DecodedFields): TxnOp {
-  const check = fields(given["Check"]) ?? {};
+  const check = asStruct(given["Check"]) ?? {};
   return {
     on: "check",
-    verb: textOf(given["Verb"]) as TxnVerb,
-    node: textOf(check["Node"]),
-    check: { ...checkFields(check), modifyIndex: number(check["ModifyIndex"]) },
+    verb: asString(given["Verb"]) as TxnVerb,
+    node: asString(check["Node"]),
+    check: { ...readCheckFields(check), modifyIndex: asNumber(check["ModifyIndex"]) },
   };
 }

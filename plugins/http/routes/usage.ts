@@ -1,9 +1,9 @@
 /** /v1/operator/usage: how many nodes, services and instances there are. */
 import { readKey } from "../../../core/api/read-key.ts";
-import { usageIn } from "../../../core/api/usage.ts";
-import type { Answers } from "../../../core/catalog/model/queries.ts";
+import { collectUsage } from "../../../core/api/usage.ts";
+import type { QueryResults } from "../../../core/catalog/model/queries.ts";
 import { jsonMap, jsonString } from "../../../core/go/json-write.ts";
-import { type ApiContext, notBlocking } from "../context.ts";
+import { type ApiContext, nonBlockingOptions } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty, readParameters } from "../query.ts";
 import { jsonReply } from "../reply.ts";
@@ -18,15 +18,18 @@ async function usage({ agent, logger }: ApiContext, request: HttpRequest): Promi
   const { options, consistency, blocking } = readParameters(request, agent);
   const { cancel: _, ...where } = options;
   const query = { kind: "usage" } as const;
-  const { meta, rendered } = await agent.store.readShared<"usage", Answers["usage"]>(
-    { key: readKey(query, where, ["http", request.path]), query, options: where, render: (answer) => answer },
-    blocking ?? notBlocking(request),
+  const { meta, rendered } = await agent.store.readShared<"usage", QueryResults["usage"]>(
+    { key: readKey(query, where, ["http", request.path]), query, options: where, render: (result) => result },
+    blocking ?? nonBlockingOptions(request),
   );
-  const asked = options.datacenter ?? agent.config.datacenter;
+  const requestedDatacenter = options.datacenter ?? agent.config.datacenter;
   const all = request.query.has("global") ? ((await agent.cluster.currentDatacenters?.()) ?? agent.cluster.datacenters()) : [];
-  const others = all.filter((name) => name !== asked);
-  const found = [[asked, rendered] as const, ...(await usageIn(others, { store: agent.store, logger }, options))];
-  const counts = found.map(([datacenter, answer]) => `${jsonString(datacenter)}:${usageJson(answer)}`).sort();
+  const others = all.filter((name) => name !== requestedDatacenter);
+  const found = [
+    [requestedDatacenter, rendered] as const,
+    ...(await collectUsage(others, { store: agent.store, logger }, options)),
+  ];
+  const counts = found.map(([datacenter, result]) => `${jsonString(datacenter)}:${usageJson(result)}`).sort();
   const { index, knownLeader } = meta;
   const lastContact = Math.trunc(meta.lastContact);
   const json =
@@ -41,7 +44,7 @@ async function usage({ agent, logger }: ApiContext, request: HttpRequest): Promi
   ]);
 }
 
-function usageJson({ nodes, services, instances, billable, mesh }: Answers["usage"]): string {
+function usageJson({ nodes, services, instances, billable, mesh }: QueryResults["usage"]): string {
   return (
     `{"Nodes":${nodes},"Services":${services},"ServiceInstances":${instances},` +
     `"ConnectServiceInstances":${jsonMap(mesh, String)},"BillableServiceInstances":${billable}}`

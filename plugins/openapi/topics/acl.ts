@@ -1,38 +1,38 @@
 /** Tokens, policies, roles, logins, and the API from before Consul 1.4. */
 import {
-  alwaysTrue,
-  blocking,
+  trueResponses,
+  blockingQuery,
   type DecodedBody,
   dc,
-  decoded,
-  type Feature,
+  decodedBody,
+  type OperationTrait,
   indexHeader,
-  json,
+  jsonResponse,
   jsonType,
   leaderHeaders,
   noAcl,
   type Operation,
   type Operations,
-  query,
-  reading,
+  queryParameter,
+  readTrait,
   type Topic,
-  text,
+  textResponse,
 } from "../operation.ts";
-import { created } from "../records.ts";
+import { createdId } from "../records.ts";
 import {
   boolean,
   duration,
-  each,
-  either,
+  fieldsOfType,
+  anyOf,
   type Fields,
   freeForm,
-  indexes,
+  raftIndexFields,
   int64,
   list,
   map,
-  named,
+  namedSchema,
   object,
-  oneOf,
+  stringEnum,
   orNull,
   type Schema,
   string,
@@ -40,13 +40,13 @@ import {
   time,
 } from "../schema.ts";
 
-const links = list(named("Link", "A reference to a policy or a role.", object(each("ID Name", string))));
+const links = list(namedSchema("Link", "A reference to a policy or a role.", object(fieldsOfType("ID Name", string))));
 const variables = object({ "name?": string });
 
 const grants: Fields = {
   "Policies?": links,
   "ServiceIdentities?": list(object({ ServiceName: string, "Datacenters?": strings })),
-  "NodeIdentities?": list(object(each("NodeName Datacenter", string))),
+  "NodeIdentities?": list(object(fieldsOfType("NodeName Datacenter", string))),
   "TemplatedPolicies?": list(
     object({ "TemplateID?": string, TemplateName: string, "TemplateVariables?": variables, "Datacenters?": strings }),
   ),
@@ -65,91 +65,95 @@ const tokenFields: Fields = {
   "ExpirationTime?": time,
   CreateTime: time,
   Hash: orNull(string),
-  ...indexes,
+  ...raftIndexFields,
 };
 
-const token = named("Token", "An ACL token.", object(tokenFields));
+const token = namedSchema("Token", "An ACL token.", object(tokenFields));
 
-const policy = named(
+const policy = namedSchema(
   "Policy",
   "A named set of rules.",
   object({
-    ...each("ID Name Description", string),
+    ...fieldsOfType("ID Name Description", string),
     "Rules?": [string, "Lists leave this out."],
     "Datacenters?": orNull(strings),
     Hash: string,
-    ...indexes,
+    ...raftIndexFields,
   }),
 );
 
-const role = named(
+const role = namedSchema(
   "Role",
   "A named set of policies and identities.",
-  object({ ...each("ID Name Description Hash", string), ...grants, ...indexes }),
+  object({ ...fieldsOfType("ID Name Description Hash", string), ...grants, ...raftIndexFields }),
 );
 
-const authMethod = named(
+const authMethod = namedSchema(
   "AuthMethod",
   "A way to verify the credentials of a login.",
   object({
-    ...each("Name Type DisplayName? Description? TokenLocality?", string),
+    ...fieldsOfType("Name Type DisplayName? Description? TokenLocality?", string),
     "MaxTokenTTL?": duration,
     "Config?": [orNull(freeForm), "Lists leave this out."],
-    ...indexes,
+    ...raftIndexFields,
   }),
 );
 
-const bindingRule = named(
+const bindingRule = namedSchema(
   "BindingRule",
   "Gives permissions to the logins that its selector matches.",
-  object({ ...each("ID Description AuthMethod Selector BindType BindName", string), "BindVars?": variables, ...indexes }),
+  object({
+    ...fieldsOfType("ID Description AuthMethod Selector BindType BindName", string),
+    "BindVars?": variables,
+    ...raftIndexFields,
+  }),
 );
 
-const expanded = named(
+const expanded = namedSchema(
   "ExpandedToken",
   "A token with the policies and roles that it links to.",
   object({
     ExpandedPolicies: list(policy),
     ExpandedRoles: list(role),
-    ...each("NamespaceDefaultPolicyIDs NamespaceDefaultRoleIDs", orNull(strings)),
-    ...each("AgentACLDefaultPolicy AgentACLDownPolicy ResolvedByAgent", string),
+    ...fieldsOfType("NamespaceDefaultPolicyIDs NamespaceDefaultRoleIDs", orNull(strings)),
+    ...fieldsOfType("AgentACLDefaultPolicy AgentACLDownPolicy ResolvedByAgent", string),
     ...tokenFields,
   }),
 );
 
-const template = named(
+const template = namedSchema(
   "PolicyTemplate",
   "A built-in template of a policy.",
-  object(each("TemplateName Schema Template Description", string)),
+  object(fieldsOfType("TemplateName Schema Template Description", string)),
 );
-const question = each("Resource Access Segment", string);
+const authorizationFields = fieldsOfType("Resource Access Segment", string);
 
 const explanation = object({
   AccessorID: string,
-  ...question,
+  ...authorizationFields,
   Allow: boolean,
   Reason: string,
   Rule: [string, "The rule that decided. Empty if the default policy did."],
-  Sources: list(object(each("Kind Name Role", string))),
+  Sources: list(object(fieldsOfType("Kind Name Role", string))),
   WouldAllow: [string, "The rules to add."],
   Notes: strings,
 });
 
 const replication = object({
-  ...each("Enabled Running", boolean),
-  ...each("SourceDatacenter ReplicationType LastErrorMessage?", string),
-  ...each("ReplicatedIndex ReplicatedRoleIndex ReplicatedTokenIndex", int64),
-  ...each("LastSuccess LastError", time),
+  ...fieldsOfType("Enabled Running", boolean),
+  ...fieldsOfType("SourceDatacenter ReplicationType LastErrorMessage?", string),
+  ...fieldsOfType("ReplicatedIndex ReplicatedRoleIndex ReplicatedTokenIndex", int64),
+  ...fieldsOfType("LastSuccess LastError", time),
 });
 
 const toRead = "`acl:read`.";
 const toWrite = "`acl:write`.";
 const toReadTokens = "`acl:read`. Secrets are hidden without `acl:write`.";
-const toAsk = "None for the token of the request, and `acl:read` for another one.";
-const accessor = query("accessor", string, "The AccessorID of the token. The default is the token of the request.");
+const permissionQueryAcl = "None for the token of the request, and `acl:read` for another one.";
+const accessor = queryParameter("accessor", string, "The AccessorID of the token. The default is the token of the request.");
 const noToken = { 404: "There is no such token." };
-const byPolicy = query("policy", string, "Keeps those that link to the policy with this ID.");
-const byMethod = query("authmethod", string, "Keeps those of the auth method with this name.");
+const byPolicy = queryParameter("policy", string, "Keeps those that link to the policy with this ID.");
+const byMethod = queryParameter("authmethod", string, "Keeps those of the auth method with this name.");
 
 interface Collection {
   /** The words in its paths. */
@@ -158,32 +162,37 @@ interface Collection {
   readonly id?: string;
   readonly schema: Schema;
   readonly body: DecodedBody;
-  readonly filters?: readonly Feature[];
+  readonly filters?: readonly OperationTrait[];
   readonly acl?: string;
 }
 
 function read(summary: string, schema: Schema, acl = toRead): Operation {
-  return { summary, acl, uses: [blocking], answers: { 200: json(schema, "The record."), 404: "There is no such record." } };
+  return {
+    summary,
+    acl,
+    uses: [blockingQuery],
+    responses: { 200: jsonResponse(schema, "The record."), 404: "There is no such record." },
+  };
 }
 
 function collection({ one, many, id = "id", schema, body, filters = [], acl = toRead }: Collection): Operations {
   const noun = `${one.startsWith("a") ? "an" : "a"} ${one.replace("-", " ")}`;
-  const put = { acl: toWrite, uses: [dc], body, answers: { 200: json(schema, "The record as it was stored.") } };
+  const put = { acl: toWrite, uses: [dc], body, responses: { 200: jsonResponse(schema, "The record as it was stored.") } };
   return {
     [`PUT /v1/acl/${one}`]: { summary: `Create ${noun}`, ...put },
     [`GET /v1/acl/${many}`]: {
       summary: `List ${many.replace("-", " ")}`,
       acl,
-      uses: [...filters, blocking],
-      answers: { 200: json(list(schema), "The records.") },
+      uses: [...filters, blockingQuery],
+      responses: { 200: jsonResponse(list(schema), "The records.") },
     },
     [`GET /v1/acl/${one}/{${id}}`]: read(`Read ${noun}`, schema, acl),
     [`PUT /v1/acl/${one}/{${id}}`]: { summary: `Replace ${noun}`, ...put },
-    [`DELETE /v1/acl/${one}/{${id}}`]: { summary: `Delete ${noun}`, acl: toWrite, uses: [dc], answers: alwaysTrue },
+    [`DELETE /v1/acl/${one}/{${id}}`]: { summary: `Delete ${noun}`, acl: toWrite, uses: [dc], responses: trueResponses },
   };
 }
 
-const tokenBody = decoded("TokenDefinition", {
+const tokenBody = decodedBody("TokenDefinition", {
   AccessorID: "A UUID. The default is a random one.",
   SecretID: "A UUID. The default is a random one.",
   Policies: "Each link needs an ID or a name.",
@@ -199,8 +208,8 @@ export const aclTopic: Topic = {
     "PUT /v1/acl/bootstrap": {
       summary: "Create the first management token",
       acl: "None. It succeeds only once.",
-      body: { ...decoded("BootstrapRequest", { BootstrapSecret: "A UUID. The default is a random one." }), isOptional: true },
-      answers: { 200: json(object({ ID: [string, "The same as `SecretID`."], ...tokenFields }), "The token.") },
+      body: { ...decodedBody("BootstrapRequest", { BootstrapSecret: "A UUID. The default is a random one." }), isOptional: true },
+      responses: { 200: jsonResponse(object({ ID: [string, "The same as `SecretID`."], ...tokenFields }), "The token.") },
     },
     ...collection({
       one: "token",
@@ -210,24 +219,24 @@ export const aclTopic: Topic = {
       acl: toReadTokens,
       filters: [
         byPolicy,
-        query("role", string, "Keeps those that link to the role with this ID."),
+        queryParameter("role", string, "Keeps those that link to the role with this ID."),
         byMethod,
-        query("servicename", string, "Keeps those with an identity of this service."),
+        queryParameter("servicename", string, "Keeps those with an identity of this service."),
       ],
     }),
     "GET /v1/acl/token/{id}": {
-      ...read("Read a token", either(token, expanded), "`acl:read`. The secret is shown only to a token that may write ACLs."),
-      uses: [query("expanded", boolean, "Adds the policies and roles of the token."), blocking],
-      answers: {
-        200: json(either(token, expanded), "The record."),
+      ...read("Read a token", anyOf(token, expanded), "`acl:read`. The secret is shown only to a token that may write ACLs."),
+      uses: [queryParameter("expanded", boolean, "Adds the policies and roles of the token."), blockingQuery],
+      responses: {
+        200: jsonResponse(anyOf(token, expanded), "The record."),
         403: "There is no such token, or the permission is missing.",
       },
     },
     "GET /v1/acl/token/self": {
       summary: "Read the token of the request",
       acl: "Any valid token.",
-      uses: [blocking],
-      answers: { 200: json(token, "The token.") },
+      uses: [blockingQuery],
+      responses: { 200: jsonResponse(token, "The token.") },
     },
     "PUT /v1/acl/token/{id}/clone": {
       summary: "Clone a token",
@@ -235,86 +244,86 @@ export const aclTopic: Topic = {
       acl: toWrite,
       uses: [dc],
       body: tokenBody,
-      answers: { 200: json(token, "The new token.") },
+      responses: { 200: jsonResponse(token, "The new token.") },
     },
     ...collection({
       one: "policy",
       many: "policies",
       schema: policy,
-      body: decoded("PolicyDefinition", {
+      body: decodedBody("PolicyDefinition", {
         Rules: "HCL or JSON.",
         Datacenters: "The policy counts only in these. The default is all.",
       }),
     }),
     "GET /v1/acl/policy/name/{name}": read("Read a policy by its name", policy),
-    ...collection({ one: "role", many: "roles", schema: role, body: decoded("RoleDefinition"), filters: [byPolicy] }),
+    ...collection({ one: "role", many: "roles", schema: role, body: decodedBody("RoleDefinition"), filters: [byPolicy] }),
     "GET /v1/acl/role/name/{name}": read("Read a role by its name", role),
     ...collection({
       one: "auth-method",
       many: "auth-methods",
       id: "name",
       schema: authMethod,
-      body: decoded("AuthMethodDefinition"),
+      body: decodedBody("AuthMethodDefinition"),
     }),
     ...collection({
       one: "binding-rule",
       many: "binding-rules",
       schema: bindingRule,
-      body: decoded("BindingRuleDefinition"),
+      body: decodedBody("BindingRuleDefinition"),
       filters: [byMethod],
     }),
     "POST /v1/acl/login": {
       summary: "Log in",
       acl: "None. The auth method verifies the credential.",
       uses: [dc],
-      body: decoded("LoginRequest", {
+      body: decodedBody("LoginRequest", {
         AuthMethod: "The name of the auth method.",
         BearerToken: "The credential, such as a JWT.",
       }),
-      answers: { 200: json(token, "A new token.") },
+      responses: { 200: jsonResponse(token, "A new token.") },
     },
     "POST /v1/acl/logout": {
       summary: "Log out",
       description: "Deletes the token of the request.",
       acl: "A token that a login has created.",
       uses: [dc],
-      answers: alwaysTrue,
+      responses: trueResponses,
     },
     "GET /v1/acl/templated-policies": {
       summary: "List policy templates",
       acl: toRead,
-      answers: { 200: json(map(template), "The templates by name.") },
+      responses: { 200: jsonResponse(map(template), "The templates by name.") },
     },
     "GET /v1/acl/templated-policy/name/{name}": {
       summary: "Read a policy template",
       acl: toRead,
-      answers: { 200: json(template, "The template.") },
+      responses: { 200: jsonResponse(template, "The template.") },
     },
     "POST /v1/acl/templated-policy/preview/{name}": {
       summary: "Preview a policy template",
       acl: toRead,
-      body: { ...decoded("TemplateVariables"), isOptional: true },
-      answers: { 200: json(policy, "The policy that the template gives. It is not stored.") },
+      body: { ...decodedBody("TemplateVariables"), isOptional: true },
+      responses: { 200: jsonResponse(policy, "The policy that the template gives. It is not stored.") },
     },
     "GET /v1/acl/explain": {
       summary: "Explain a decision",
-      acl: toAsk,
+      acl: permissionQueryAcl,
       uses: [
-        query("resource", string, "Such as `service`, `key`, `mesh` or `peering`.", "required"),
-        query("access", string, "`read` or `write`, and for keys also `list` or `write-prefix`.", "required"),
-        query("segment", string, "The name of the service, key or other resource."),
+        queryParameter("resource", string, "Such as `service`, `key`, `mesh` or `peering`.", "required"),
+        queryParameter("access", string, "`read` or `write`, and for keys also `list` or `write-prefix`.", "required"),
+        queryParameter("segment", string, "The name of the service, key or other resource."),
         accessor,
         dc,
       ],
-      answers: { 200: json(explanation, "The decision, and the rule behind it."), ...noToken },
+      responses: { 200: jsonResponse(explanation, "The decision, and the rule behind it."), ...noToken },
     },
     "GET /v1/acl/suggest": {
       summary: "Suggest the rules that a token lacks",
-      acl: toAsk,
+      acl: permissionQueryAcl,
       uses: [accessor, dc],
-      answers: {
-        200: json(
-          object({ ...each("AccessorID Rules", string), Denied: list(object(question)), Notes: strings }),
+      responses: {
+        200: jsonResponse(
+          object({ ...fieldsOfType("AccessorID Rules", string), Denied: list(object(authorizationFields)), Notes: strings }),
           "Rules that allow what was recently denied.",
         ),
         ...noToken,
@@ -325,10 +334,10 @@ export const aclTopic: Topic = {
       description: "Answers up to 64 questions about the token of the request.",
       acl: noAcl,
       uses: [dc],
-      body: decoded("PermissionQuestion"),
-      answers: {
-        200: json(
-          list(object({ ...each("Resource Segment? Access", string), Allow: boolean })),
+      body: decodedBody("PermissionQuestion"),
+      responses: {
+        200: jsonResponse(
+          list(object({ ...fieldsOfType("Resource Segment? Access", string), Allow: boolean })),
           "The answers, in the same order.",
         ),
       },
@@ -337,28 +346,28 @@ export const aclTopic: Topic = {
       summary: "Read the state of ACL replication",
       acl: noAcl,
       uses: [dc],
-      answers: { 200: json(replication, "The state.") },
+      responses: { 200: jsonResponse(replication, "The state.") },
     },
   },
 };
 
 const legacyTokens = list(
-  named(
+  namedSchema(
     "LegacyToken",
     "A token with rules of its own. `ID` is its secret.",
-    object({ ...each("ID Name Type Rules", string), ...indexes }),
+    object({ ...fieldsOfType("ID Name Type Rules", string), ...raftIndexFields }),
   ),
 );
 const legacyBody = {
-  content: { [jsonType]: object({ ...each("ID? Name? Rules?", string), "Type?": oneOf("client", "management") }) },
+  content: { [jsonType]: object({ ...fieldsOfType("ID? Name? Rules?", string), "Type?": stringEnum("client", "management") }) },
 };
 const legacy = {
   acl: toWrite,
   uses: [dc],
-  answers: { 200: json(created, "The secret of the token.") },
+  responses: { 200: jsonResponse(createdId, "The secret of the token.") },
   deprecated: true,
 } as const;
-const translated = { ...legacy, acl: toRead, answers: { 200: text("The rules in the current syntax.") } };
+const translated = { ...legacy, acl: toRead, responses: { 200: textResponse("The rules in the current syntax.") } };
 
 export const legacyAclTopic: Topic = {
   name: "Legacy access control",
@@ -368,19 +377,19 @@ export const legacyAclTopic: Topic = {
     "PUT /v1/acl/create": { ...legacy, summary: "Create a legacy token", body: { ...legacyBody, isOptional: true } },
     "PUT /v1/acl/update": { ...legacy, summary: "Replace a legacy token", body: legacyBody },
     "PUT /v1/acl/clone/{secret}": { ...legacy, summary: "Clone a legacy token", uses: [dc, indexHeader, leaderHeaders] },
-    "PUT /v1/acl/destroy/{secret}": { ...legacy, summary: "Delete a legacy token", answers: alwaysTrue },
+    "PUT /v1/acl/destroy/{secret}": { ...legacy, summary: "Delete a legacy token", responses: trueResponses },
     "GET /v1/acl/info/{secret}": {
       ...legacy,
       summary: "Read a legacy token",
       acl: "None, because the path has the secret.",
-      uses: [blocking],
-      answers: { 200: json(legacyTokens, "A list with the token, or an empty one.") },
+      uses: [blockingQuery],
+      responses: { 200: jsonResponse(legacyTokens, "A list with the token, or an empty one.") },
     },
     "GET /v1/acl/list": {
       ...legacy,
       summary: "List legacy tokens",
-      uses: [blocking],
-      answers: { 200: json(legacyTokens, "The tokens.") },
+      uses: [blockingQuery],
+      responses: { 200: jsonResponse(legacyTokens, "The tokens.") },
     },
     "POST /v1/acl/rules/translate": {
       ...translated,
@@ -391,7 +400,7 @@ export const legacyAclTopic: Topic = {
     "GET /v1/acl/rules/translate/{id}": {
       ...translated,
       summary: "Translate the rules of a legacy token",
-      uses: [reading, indexHeader, leaderHeaders],
+      uses: [readTrait, indexHeader, leaderHeaders],
     },
   },
 };

@@ -1,33 +1,33 @@
 /** The agent itself: its members, its life cycle, and its diagnostics. */
 import {
-  decoded,
-  done,
+  decodedBody,
+  emptyOkResponses,
   filter,
-  filtered,
-  flag,
-  json,
+  aclFilteredHeader,
+  flagSchema,
+  jsonResponse,
   jsonType,
   noAcl,
   type Operation,
   type Operations,
-  query,
+  queryParameter,
   type Topic,
-  text,
+  textResponse,
 } from "../operation.ts";
 import { coordinate, maybeTime } from "../records.ts";
 import {
   boolean,
-  each,
-  either,
+  fieldsOfType,
+  anyOf,
   freeForm,
   int64,
   integer,
   list,
   map,
-  named,
+  namedSchema,
   number,
   object,
-  oneOf,
+  stringEnum,
   orNull,
   string,
   stringMap,
@@ -35,21 +35,21 @@ import {
   time,
 } from "../schema.ts";
 
-const member = named(
+const member = namedSchema(
   "Member",
   "An agent in a gossip pool.",
   object({
-    ...each("Name Addr", string),
+    ...fieldsOfType("Name Addr", string),
     Port: integer,
     Tags: stringMap,
     Status: [integer, "1 is alive, 2 leaving, 3 left and 4 failed."],
-    ...each("ProtocolMin ProtocolMax ProtocolCur DelegateMin DelegateMax DelegateCur", integer),
+    ...fieldsOfType("ProtocolMin ProtocolMax ProtocolCur DelegateMin DelegateMax DelegateCur", integer),
   }),
 );
 
 const self = object({
   Config: object({
-    ...each("Datacenter PrimaryDatacenter? NodeName NodeID Revision Version BuildDate?", string),
+    ...fieldsOfType("Datacenter PrimaryDatacenter? NodeName NodeID Revision Version BuildDate?", string),
     Server: boolean,
   }),
   DebugConfig: [freeForm, "The configuration in effect, without secrets."],
@@ -61,7 +61,11 @@ const self = object({
 
 const toRead = "`agent:read` for the agent's node.";
 const toWrite = "`agent:write` for the agent's node.";
-const wan = query("wan", oneOf("true"), "Selects the WAN pool. Any value but an empty one does that, even `false`.");
+const wan = queryParameter(
+  "wan",
+  stringEnum("true"),
+  "Selects the WAN pool. Any value but an empty one does that, even `false`.",
+);
 
 export const agentTopic: Topic = {
   name: "Agent",
@@ -75,67 +79,77 @@ export const agentTopic: Topic = {
     "GET /v1/agent/self": {
       summary: "Read the configuration and state of the agent",
       acl: toRead,
-      answers: { 200: json(self, "The agent.") },
+      responses: { 200: jsonResponse(self, "The agent.") },
     },
     "GET /v1/agent/version": {
       summary: "Read the version",
       acl: noAcl,
-      answers: {
-        200: json(object(each("SHA BuildDate HumanVersion FIPS", string)), "The version of Consul that the agent reports."),
+      responses: {
+        200: jsonResponse(
+          object(fieldsOfType("SHA BuildDate HumanVersion FIPS", string)),
+          "The version of Consul that the agent reports.",
+        ),
       },
     },
     "GET /v1/agent/members": {
       summary: "List members",
       acl: "Shows the members with `node:read`.",
-      uses: [wan, filter, filtered],
-      answers: { 200: json(orNull(list(member)), "The members as this agent sees them. Null if it is not in the pool.") },
+      uses: [wan, filter, aclFilteredHeader],
+      responses: {
+        200: jsonResponse(orNull(list(member)), "The members as this agent sees them. Null if it is not in the pool."),
+      },
     },
-    "PUT /v1/agent/join/{address}": { summary: "Join a cluster", acl: toWrite, uses: [wan], answers: done },
+    "PUT /v1/agent/join/{address}": { summary: "Join a cluster", acl: toWrite, uses: [wan], responses: emptyOkResponses },
     "PUT /v1/agent/leave": {
       summary: "Leave the cluster and stop",
       acl: toWrite,
-      uses: [query("force", flag, "Leaves even if the cluster cannot continue without this server.")],
-      answers: done,
+      uses: [queryParameter("force", flagSchema, "Leaves even if the cluster cannot continue without this server.")],
+      responses: emptyOkResponses,
     },
     "PUT /v1/agent/force-leave/{node}": {
       summary: "Mark a failed member as left",
       acl: "`operator:write`.",
-      uses: [query("prune", flag, "Also removes it from the list of members."), query("wan", flag, "Acts only in the WAN pool.")],
-      answers: done,
+      uses: [
+        queryParameter("prune", flagSchema, "Also removes it from the list of members."),
+        queryParameter("wan", flagSchema, "Acts only in the WAN pool."),
+      ],
+      responses: emptyOkResponses,
     },
-    "PUT /v1/agent/reload": { summary: "Reload the configuration", acl: toWrite, answers: done },
+    "PUT /v1/agent/reload": { summary: "Reload the configuration", acl: toWrite, responses: emptyOkResponses },
     "PUT /v1/agent/token/{kind}": {
       summary: "Set a token of the agent",
       acl: toWrite,
-      body: decoded("AgentToken", { Token: "The secret of the token." }),
-      answers: { ...done, 404: "There is no such kind of token." },
+      body: decodedBody("AgentToken", { Token: "The secret of the token." }),
+      responses: { ...emptyOkResponses, 404: "There is no such kind of token." },
     },
     "GET /v1/openapi.json": {
       summary: "Read the OpenAPI document",
       acl: noAcl,
-      answers: { 200: json(freeForm, "An OpenAPI 3.1 document of the routes that this agent has, with those of its plugins.") },
+      responses: {
+        200: jsonResponse(freeForm, "An OpenAPI 3.1 document of the routes that this agent has, with those of its plugins."),
+      },
     },
   },
 };
 
-const sample = named(
+const sample = namedSchema(
   "MetricSummary",
   "The values of a counter or a timer in one interval.",
-  object({ Name: string, Count: integer, ...each("Rate Sum Min Max Mean Stddev", number), Labels: stringMap }),
+  object({ Name: string, Count: integer, ...fieldsOfType("Rate Sum Min Max Mean Stddev", number), Labels: stringMap }),
 );
 
-const metrics = named(
+const metrics = namedSchema(
   "MetricInterval",
   "The metrics of the last complete interval.",
   object({
     Timestamp: string,
     Gauges: list(object({ Name: string, Value: number, Labels: stringMap })),
     Points: list(freeForm),
-    ...each("Counters Samples", list(sample)),
+    ...fieldsOfType("Counters Samples", list(sample)),
   }),
 );
 
-const accusation = named(
+const suspicion = namedSchema(
   "Accusation",
   "A claim that a member has failed, and its outcome.",
   object({
@@ -144,22 +158,22 @@ const accusation = named(
     Time: time,
     By: string,
     Grounds: object({
-      Kind: [oneOf("probe", "gossip", "exchange"), "Only a probe of this agent has the other fields."],
+      Kind: [stringEnum("probe", "gossip", "exchange"), "Only a probe of this agent has the other fields."],
       "Sent?": time,
-      ...each("DirectMillis? TotalMillis? HealthScore?", integer),
-      "Indirect?": list(object({ Via: string, Answer: oneOf("nack", "silence", "unasked") })),
-      "TCP?": oneOf("failed", "silence", "unasked"),
+      ...fieldsOfType("DirectMillis? TotalMillis? HealthScore?", integer),
+      "Indirect?": list(object({ Via: string, Answer: stringEnum("nack", "silence", "unasked") })),
+      "TCP?": stringEnum("failed", "silence", "unasked"),
     }),
     Confirmations: list(object({ By: string, Time: time })),
-    Outcome: oneOf("open", "refuted", "dead", "left"),
-    ...each("Settled Returned", maybeTime),
+    Outcome: stringEnum("open", "refuted", "dead", "left"),
+    ...fieldsOfType("Settled Returned", maybeTime),
     SettledBy: orNull(string),
   }),
 );
 
 const evidence = object({
   HealthScore: [integer, "0 if this agent is healthy."],
-  Accusations: list(accusation),
+  Accusations: list(suspicion),
   Stalls: [list(object({ Time: time, LateMillis: integer })), "The pauses of this agent's process."],
   "Discovered?": [
     list(object({ Provider: string, Time: maybeTime, Addresses: strings, Error: string })),
@@ -168,10 +182,10 @@ const evidence = object({
 });
 
 const host = object({
-  ...each("Memory Host Disk", orNull(freeForm)),
+  ...fieldsOfType("Memory Host Disk", orNull(freeForm)),
   CPU: orNull(list(freeForm)),
   CollectionTime: [int64, "Nanoseconds since 1970."],
-  Errors: orNull(list(either(string, freeForm))),
+  Errors: orNull(list(anyOf(string, freeForm))),
 });
 
 /** The same profiles are served below two paths. */
@@ -181,14 +195,16 @@ function profiles(prefix: `/${string}/`, where: string): Operations {
     [`GET ${prefix}`]: {
       ...common,
       summary: `List profiles${where}`,
-      answers: { 200: json(strings, "The names of the profiles.") },
+      responses: { 200: jsonResponse(strings, "The names of the profiles.") },
     },
     [`GET ${prefix}{profile}`]: {
       ...common,
       summary: `Record a profile${where}`,
-      uses: [query("seconds", number, "The time to record, at most 300. The default is 30 for `profile`, and otherwise 1.")],
-      answers: {
-        200: json(either(freeForm, list({})), "The profile as JSON, and not in the format of pprof."),
+      uses: [
+        queryParameter("seconds", number, "The time to record, at most 300. The default is 30 for `profile`, and otherwise 1."),
+      ],
+      responses: {
+        200: jsonResponse(anyOf(freeForm, list({})), "The profile as JSON, and not in the format of pprof."),
         404: "There is no such profile.",
         409: "Another request is recording this profile.",
       },
@@ -204,16 +220,16 @@ export const diagnosticsTopic: Topic = {
     "GET /v1/agent/metrics": {
       summary: "Read metrics",
       acl: toRead,
-      uses: [query("format", oneOf("prometheus"), "Answers in the text format of Prometheus.")],
-      answers: {
-        200: json(metrics, "The metrics.", { "text/plain": string }),
+      uses: [queryParameter("format", stringEnum("prometheus"), "Answers in the text format of Prometheus.")],
+      responses: {
+        200: jsonResponse(metrics, "The metrics.", { "text/plain": string }),
         415: "The format of Prometheus needs `telemetry.prometheus_retention_time`.",
       },
     },
     "GET /v1/agent/metrics/stream": {
       summary: "Follow metrics",
       acl: toRead,
-      answers: {
+      responses: {
         200: { description: "An endless stream, with one line of JSON for each interval.", content: { [jsonType]: metrics } },
       },
     },
@@ -221,21 +237,21 @@ export const diagnosticsTopic: Topic = {
       summary: "Follow the log",
       acl: toRead,
       uses: [
-        query("loglevel", string, "`trace`, `debug`, `info`, `warn` or `error`. The default is `info`."),
-        query("logjson", flag, "Writes each line as JSON."),
+        queryParameter("loglevel", string, "`trace`, `debug`, `info`, `warn` or `error`. The default is `info`."),
+        queryParameter("logjson", flagSchema, "Writes each line as JSON."),
       ],
-      answers: { 200: text("An endless stream of lines. A client that reads too slowly misses some.") },
+      responses: { 200: textResponse("An endless stream of lines. A client that reads too slowly misses some.") },
     },
     "GET /v1/agent/evidence": {
       summary: "Read why members were declared failed",
       acl: `${toRead} It shows only the members whose nodes the token may read.`,
-      uses: [query("node", string, "Selects one member."), wan],
-      answers: { 200: json(evidence, "The recent accusations, oldest first.") },
+      uses: [queryParameter("node", string, "Selects one member."), wan],
+      responses: { 200: jsonResponse(evidence, "The recent accusations, oldest first.") },
     },
     "GET /v1/agent/host": {
       summary: "Read facts about the machine",
       acl: "`operator:read`.",
-      answers: { 200: json(host, "Its memory, processors, system and root file system.") },
+      responses: { 200: jsonResponse(host, "Its memory, processors, system and root file system.") },
     },
     ...profiles("/v1/agent/debug/", ""),
     ...profiles("/debug/pprof/", " at the path of pprof"),

@@ -1,26 +1,26 @@
 /** Nodes and services of a datacenter, their health, and their network coordinates. */
 import { linkShape } from "../../../core/connect/gateways.ts";
-import { shapeSchema } from "../derived.ts";
+import { schemaOfShape } from "../derived.ts";
 import {
-  alwaysTrue,
-  blocking,
+  trueResponses,
+  blockingQuery,
   cached,
   dc,
-  decoded,
-  discovery,
-  done,
-  type Feature,
+  decodedBody,
+  discoveryQuery,
+  emptyOkResponses,
+  type OperationTrait,
   filter,
-  json,
+  jsonResponse,
   near,
   noAcl,
   nodeMeta,
   type Operation,
-  query,
+  queryParameter,
   type Topic,
 } from "../operation.ts";
-import { check, coordinate, instance, maybeTime, node, namedRecord, nodeNotes, service, status } from "../records.ts";
-import { boolean, each, indexes, list, map, named, object, orNull, string, strings } from "../schema.ts";
+import { check, coordinate, instance, maybeTime, node, namedRecord, nodeNotes, service, checkStatus } from "../records.ts";
+import { boolean, fieldsOfType, raftIndexFields, list, map, namedSchema, object, orNull, string, strings } from "../schema.ts";
 import { serviceNode } from "../../../core/catalog/model/record-variants.ts";
 
 const names = {
@@ -30,13 +30,18 @@ const names = {
   state: "`passing`, `warning`, `critical` or `any`.",
 };
 
-export const visibleInstances = "Shows what the token may read: `node:read` for each node, and `service:read` for each service.";
+export const instancesAclNote = "Shows what the token may read: `node:read` for each node, and `service:read` for each service.";
 const visibleNodes = "Shows the nodes with `node:read`.";
-export const toReadGateway = "`service:read` for the gateway, and for each service that is shown.";
+export const gatewayAclNote = "`service:read` for the gateway, and for each service that is shown.";
 
-const selection: readonly Feature[] = [discovery, filter, near, nodeMeta];
-const merging = query("merge-central-config", boolean, "Shows proxies with their central defaults. It needs no value.");
-const ofInstances = [query("tag", strings, "Keeps the instances that have all these tags."), ...selection, merging, cached];
+const selection: readonly OperationTrait[] = [discoveryQuery, filter, near, nodeMeta];
+const merging = queryParameter("merge-central-config", boolean, "Shows proxies with their central defaults. It needs no value.");
+const ofInstances = [
+  queryParameter("tag", strings, "Keeps the instances that have all these tags."),
+  ...selection,
+  merging,
+  cached,
+];
 
 const catalogInstance = namedRecord("CatalogInstance", "An instance and its node in one object.", serviceNode, {
   ...nodeNotes,
@@ -46,9 +51,9 @@ const catalogInstance = namedRecord("CatalogInstance", "An instance and its node
 function catalogInstances(summary: string): Operation {
   return {
     summary,
-    acl: visibleInstances,
+    acl: instancesAclNote,
     uses: ofInstances,
-    answers: { 200: json(list(catalogInstance), "The instances, whatever their health.") },
+    responses: { 200: jsonResponse(list(catalogInstance), "The instances, whatever their health.") },
   };
 }
 
@@ -61,8 +66,8 @@ export const catalogTopic: Topic = {
     "GET /v1/catalog/services": {
       summary: "List services",
       acl: "Shows the services with `service:read`.",
-      uses: [discovery, filter, nodeMeta, cached],
-      answers: { 200: json(map(strings), "The tags of each service, by its name.") },
+      uses: [discoveryQuery, filter, nodeMeta, cached],
+      responses: { 200: jsonResponse(map(strings), "The tags of each service, by its name.") },
     },
     "GET /v1/catalog/service/{service}": catalogInstances("List the instances of a service"),
     "GET /v1/catalog/connect/{service}": catalogInstances("List the mesh endpoints of a service"),
@@ -70,20 +75,20 @@ export const catalogTopic: Topic = {
       summary: "List nodes",
       acl: visibleNodes,
       uses: selection,
-      answers: { 200: json(list(node), "The nodes.") },
+      responses: { 200: jsonResponse(list(node), "The nodes.") },
     },
     "GET /v1/catalog/node/{node}": {
       summary: "Read a node with a map of its services",
-      acl: visibleInstances,
-      uses: [discovery, filter],
-      answers: { 200: json(orNull(object({ Node: node, Services: map(service) })), "Null if there is no such node.") },
+      acl: instancesAclNote,
+      uses: [discoveryQuery, filter],
+      responses: { 200: jsonResponse(orNull(object({ Node: node, Services: map(service) })), "Null if there is no such node.") },
     },
     "GET /v1/catalog/node-services/{node}": {
       summary: "Read a node with a list of its services",
-      acl: visibleInstances,
-      uses: [discovery, filter, merging],
-      answers: {
-        200: json(
+      acl: instancesAclNote,
+      uses: [discoveryQuery, filter, merging],
+      responses: {
+        200: jsonResponse(
           object({ Node: orNull(node), Services: orNull(list(service)) }),
           "Both fields are null if there is no such node.",
         ),
@@ -91,11 +96,11 @@ export const catalogTopic: Topic = {
     },
     "GET /v1/catalog/gateway-services/{gateway}": {
       summary: "List the services of a gateway",
-      acl: toReadGateway,
-      uses: [discovery],
-      answers: {
-        200: json(
-          orNull(list(named("GatewayService", "A service behind a gateway.", shapeSchema(linkShape, indexes)))),
+      acl: gatewayAclNote,
+      uses: [discoveryQuery],
+      responses: {
+        200: jsonResponse(
+          orNull(list(namedSchema("GatewayService", "A service behind a gateway.", schemaOfShape(linkShape, raftIndexFields)))),
           "Null if there are none.",
         ),
       },
@@ -104,46 +109,46 @@ export const catalogTopic: Topic = {
       summary: "List datacenters",
       acl: noAcl,
       uses: [cached],
-      answers: { 200: json(strings, "The names of the known datacenters.") },
+      responses: { 200: jsonResponse(strings, "The names of the known datacenters.") },
     },
     "PUT /v1/catalog/register": {
       summary: "Register in the catalog",
       description: "Adds or updates a node, and optionally one instance and some checks. No agent runs these checks.",
       acl: "`node:write` to change the node or its checks, and `service:write` for a service or its checks.",
-      body: decoded("Registration", {
+      body: decodedBody("Registration", {
         Datacenter: "The default is that of the agent. The parameter `dc` has no effect.",
         Node: "Required. The name of the node.",
         SkipNodeUpdate: "Leaves the node as it is, if it exists.",
         "Service.Service": "The name of the service.",
       }),
-      answers: alwaysTrue,
+      responses: trueResponses,
     },
     "PUT /v1/catalog/deregister": {
       summary: "Deregister from the catalog",
       description: "Removes an instance or a check. If the body names neither, removes the node with all that it has.",
       acl: "`node:write` for the node. For an instance or one of its checks, `service:write` is enough.",
-      body: decoded("Deregistration", { Node: "Required. The name of the node." }),
-      answers: alwaysTrue,
+      body: decodedBody("Deregistration", { Node: "Required. The name of the node." }),
+      responses: trueResponses,
     },
   },
 };
 
 const throughMesh = "`service:read` for the service. The instances are filtered as those of a service are.";
 
-function checkedInstances(summary: string, acl = visibleInstances): Operation {
+function checkedInstances(summary: string, acl = instancesAclNote): Operation {
   return {
     summary,
     acl,
-    uses: [query("passing", boolean, "Keeps the instances whose checks all pass. It needs no value."), ...ofInstances],
-    answers: { 200: json(list(instance), "The instances. The list is empty for an unknown service.") },
+    uses: [queryParameter("passing", boolean, "Keeps the instances whose checks all pass. It needs no value."), ...ofInstances],
+    responses: { 200: jsonResponse(list(instance), "The instances. The list is empty for an unknown service.") },
   };
 }
 
 function checks(summary: string, uses = selection): Operation {
-  return { summary, acl: visibleInstances, uses, answers: { 200: json(list(check), "The checks.") } };
+  return { summary, acl: instancesAclNote, uses, responses: { 200: jsonResponse(list(check), "The checks.") } };
 }
 
-const since = object({ ...each("Node CheckID ServiceID ServiceName", string), Status: status, Since: maybeTime });
+const since = object({ ...fieldsOfType("Node CheckID ServiceID ServiceName", string), Status: checkStatus, Since: maybeTime });
 
 export const healthTopic: Topic = {
   name: "Health",
@@ -155,25 +160,29 @@ export const healthTopic: Topic = {
     "GET /v1/health/connect/{service}": checkedInstances("List mesh endpoints with their health", throughMesh),
     "GET /v1/health/ingress/{service}": checkedInstances("List the ingress gateways of a service", throughMesh),
     "GET /v1/health/checks/{service}": checks("List the checks of a service"),
-    "GET /v1/health/node/{node}": checks("List the checks of a node", [discovery, filter]),
+    "GET /v1/health/node/{node}": checks("List the checks of a node", [discoveryQuery, filter]),
     "GET /v1/health/state/{state}": checks("List the checks with a status"),
     "GET /v1/health/since": {
       summary: "List since when checks have had their status",
-      acl: visibleInstances,
+      acl: instancesAclNote,
       uses: [
-        query("node", string, "Selects the checks of a node."),
-        query("service", string, "Selects the checks of a service."),
-        discovery,
+        queryParameter("node", string, "Selects the checks of a node."),
+        queryParameter("service", string, "Selects the checks of a service."),
+        discoveryQuery,
       ],
-      answers: { 200: json(list(since), "The checks. `Since` is null if the time is unknown.") },
+      responses: { 200: jsonResponse(list(since), "The checks. `Since` is null if the time is unknown.") },
     },
   },
 };
 
 const coordinates = list(
-  named("NodeCoordinate", "The coordinate of a node.", object({ ...each("Node Segment", string), Coord: coordinate })),
+  namedSchema(
+    "NodeCoordinate",
+    "The coordinate of a node.",
+    object({ ...fieldsOfType("Node Segment", string), Coord: coordinate }),
+  ),
 );
-const segment = query("segment", string, "Keeps the coordinates of this network segment.");
+const segment = queryParameter("segment", string, "Keeps the coordinates of this network segment.");
 
 export const coordinateTopic: Topic = {
   name: "Network coordinates",
@@ -184,28 +193,31 @@ export const coordinateTopic: Topic = {
     "GET /v1/coordinate/nodes": {
       summary: "List the coordinates of nodes",
       acl: visibleNodes,
-      uses: [segment, blocking],
-      answers: { 200: json(coordinates, "The coordinates.") },
+      uses: [segment, blockingQuery],
+      responses: { 200: jsonResponse(coordinates, "The coordinates.") },
     },
     "GET /v1/coordinate/node/{node}": {
       summary: "Read the coordinate of a node",
       acl: "`node:read` for the node.",
-      uses: [segment, blocking],
-      answers: { 200: json(coordinates, "One item for each segment."), 404: "The node has no coordinate." },
+      uses: [segment, blockingQuery],
+      responses: { 200: jsonResponse(coordinates, "One item for each segment."), 404: "The node has no coordinate." },
     },
     "GET /v1/coordinate/datacenters": {
       summary: "List the coordinates of WAN servers",
       acl: noAcl,
-      answers: {
-        200: json(list(object({ ...each("Datacenter AreaID", string), Coordinates: coordinates })), "The servers by datacenter."),
+      responses: {
+        200: jsonResponse(
+          list(object({ ...fieldsOfType("Datacenter AreaID", string), Coordinates: coordinates })),
+          "The servers by datacenter.",
+        ),
       },
     },
     "PUT /v1/coordinate/update": {
       summary: "Set the coordinate of a node",
       acl: "`node:write` for the node.",
       uses: [dc],
-      body: decoded("CoordinateUpdate", { "Coord.Vec": "Eight numbers." }),
-      answers: done,
+      body: decodedBody("CoordinateUpdate", { "Coord.Vec": "Eight numbers." }),
+      responses: emptyOkResponses,
     },
   },
 };

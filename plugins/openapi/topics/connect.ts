@@ -2,42 +2,42 @@
 import { chainShape, overridesShape } from "../../../core/connect/discovery-chain.ts";
 import { entryShapes, requestRulesShape } from "../../../core/connect/entry-schema.ts";
 import type { Shape } from "../../../core/schema/schema.ts";
-import { shapeSchema } from "../derived.ts";
+import { schemaOfShape } from "../derived.ts";
 import {
-  alwaysTrue,
-  blocking,
+  trueResponses,
+  blockingQuery,
   cached,
   cacheHeaders,
   cas,
   dc,
-  decoded,
-  done,
-  effective,
+  decodedBody,
+  emptyOkResponses,
+  consistencyHeader,
   filter,
-  flag,
-  json,
+  flagSchema,
+  jsonResponse,
   jsonType,
   noAcl,
   type Operation,
-  query,
-  reading,
+  queryParameter,
+  readTrait,
   type Topic,
-  waiting,
+  waitTrait,
 } from "../operation.ts";
-import { created } from "../records.ts";
+import { createdId } from "../records.ts";
 import {
   boolean,
-  each,
-  either,
+  fieldsOfType,
+  anyOf,
   freeForm,
-  indexes,
+  raftIndexFields,
   int64,
   integer,
   list,
   map,
-  named,
+  namedSchema,
   object,
-  oneOf,
+  stringEnum,
   orNull,
   string,
   stringMap,
@@ -46,46 +46,46 @@ import {
   uint64,
 } from "../schema.ts";
 
-const permissions = named(
+const permissions = namedSchema(
   "HttpPermissions",
   "Rules for HTTP requests, instead of one action.",
-  shapeSchema(requestRulesShape.fields["Permissions"] as Shape),
+  schemaOfShape(requestRulesShape.fields["Permissions"] as Shape),
 );
 
-const intention = named(
+const intention = namedSchema(
   "Intention",
   "Allows or denies connections from one service to another.",
   object({
-    ...each("SourceNS SourceName DestinationNS DestinationName SourceType", string),
+    ...fieldsOfType("SourceNS SourceName DestinationNS DestinationName SourceType", string),
     "ID?": [string, "Only an intention that was created by ID has one, and times and a hash."],
-    ...each("Description? SourcePeer? Hash?", string),
-    "Action?": oneOf("allow", "deny"),
+    ...fieldsOfType("Description? SourcePeer? Hash?", string),
+    "Action?": stringEnum("allow", "deny"),
     "Permissions?": permissions,
-    "JWT?": shapeSchema(requestRulesShape.fields["JWT"] as Shape),
+    "JWT?": schemaOfShape(requestRulesShape.fields["JWT"] as Shape),
     "DefaultAddr?": string,
     "DefaultPort?": integer,
     "Meta?": stringMap,
     Precedence: [integer, "Of the intentions that match, the highest decides."],
-    ...each("CreatedAt? UpdatedAt?", time),
-    ...indexes,
+    ...fieldsOfType("CreatedAt? UpdatedAt?", time),
+    ...raftIndexFields,
   }),
 );
 
-const body = decoded("IntentionDefinition", {
+const body = decodedBody("IntentionDefinition", {
   SourceName: "The name of a service, or `*`.",
   DestinationName: "The name of a service, or `*`.",
-  Action: oneOf("allow", "deny"),
+  Action: stringEnum("allow", "deny"),
   Permissions: permissions,
 });
 
 const ends = [
-  query("source", string, "The service that connects.", "required"),
-  query("destination", string, "The service that accepts.", "required"),
+  queryParameter("source", string, "The service that connects.", "required"),
+  queryParameter("destination", string, "The service that accepts.", "required"),
 ];
 const toRead = "`intention:read` for the source or the destination, which `service:read` implies.";
 const toWrite = "`intention:write` for the destination.";
-const found = { 200: json(intention, "The intention."), 404: "There is no such intention." };
-const written = { acl: toWrite, uses: [dc], body, answers: { 200: json(created, "The ID of the intention.") } };
+const found = { 200: jsonResponse(intention, "The intention."), 404: "There is no such intention." };
+const written = { acl: toWrite, uses: [dc], body, responses: { 200: jsonResponse(createdId, "The ID of the intention.") } };
 
 export const intentionTopic: Topic = {
   name: "Intentions",
@@ -95,89 +95,89 @@ export const intentionTopic: Topic = {
     "GET /v1/connect/intentions": {
       summary: "List intentions",
       acl: "Shows those with `intention:read` for the source or the destination.",
-      uses: [filter, blocking],
-      answers: { 200: json(list(intention), "The intentions, by falling precedence.") },
+      uses: [filter, blockingQuery],
+      responses: { 200: jsonResponse(list(intention), "The intentions, by falling precedence.") },
     },
     "PUT /v1/connect/intentions/exact": {
       ...written,
       summary: "Write an intention by its names",
       uses: [...ends, dc],
-      answers: alwaysTrue,
+      responses: trueResponses,
     },
     "GET /v1/connect/intentions/exact": {
       summary: "Read an intention by its names",
       acl: toRead,
-      uses: [...ends, reading],
-      answers: found,
+      uses: [...ends, readTrait],
+      responses: found,
     },
     "DELETE /v1/connect/intentions/exact": {
       summary: "Delete an intention by its names",
       acl: toWrite,
       uses: [...ends, dc],
-      answers: alwaysTrue,
+      responses: trueResponses,
     },
     "POST /v1/connect/intentions": { ...written, summary: "Create an intention" },
-    "GET /v1/connect/intentions/{id}": { summary: "Read an intention", acl: toRead, uses: [reading], answers: found },
+    "GET /v1/connect/intentions/{id}": { summary: "Read an intention", acl: toRead, uses: [readTrait], responses: found },
     "PUT /v1/connect/intentions/{id}": { ...written, summary: "Replace an intention" },
-    "DELETE /v1/connect/intentions/{id}": { summary: "Delete an intention", acl: toWrite, uses: [dc], answers: alwaysTrue },
+    "DELETE /v1/connect/intentions/{id}": { summary: "Delete an intention", acl: toWrite, uses: [dc], responses: trueResponses },
     "GET /v1/connect/intentions/match": {
       summary: "List the intentions that apply to services",
       acl: "`intention:read` for each name, which `service:read` implies.",
       uses: [
-        query("by", oneOf("source", "destination"), "The side on which the names must match.", "required"),
-        query("name", strings, "The name of a service.", "required"),
-        blocking,
-        effective,
+        queryParameter("by", stringEnum("source", "destination"), "The side on which the names must match.", "required"),
+        queryParameter("name", strings, "The name of a service.", "required"),
+        blockingQuery,
+        consistencyHeader,
         cached,
       ],
-      answers: { 200: json(map(orNull(list(intention))), "The intentions for each name, by falling precedence.") },
+      responses: { 200: jsonResponse(map(orNull(list(intention))), "The intentions for each name, by falling precedence.") },
     },
     "GET /v1/connect/intentions/check": {
       summary: "Test whether a connection is allowed",
       acl: "`service:read` for the destination.",
-      uses: [...ends, reading],
-      answers: { 200: json(object({ Allowed: boolean }), "The decision.") },
+      uses: [...ends, readTrait],
+      responses: { 200: jsonResponse(object({ Allowed: boolean }), "The decision.") },
     },
     "POST /v1/agent/connect/authorize": {
       summary: "Authorize a connection",
       description: "The agent decides from its cache. The caller must have verified the client's certificate.",
       acl: "`service:write` for the target.",
       uses: [cacheHeaders],
-      body: decoded("ConnectionQuestion", {
+      body: decodedBody("ConnectionQuestion", {
         Target: "The service that accepts.",
         ClientCertURI: "The SPIFFE ID in the client's certificate.",
       }),
-      answers: { 200: json(object({ Authorized: boolean, Reason: string }), "The decision.") },
+      responses: { 200: jsonResponse(object({ Authorized: boolean, Reason: string }), "The decision.") },
     },
   },
 };
 
 const root = object({
-  ...each("ID Name SigningKeyID ExternalTrustDomain RootCert PrivateKeyType", string),
+  ...fieldsOfType("ID Name SigningKeyID ExternalTrustDomain RootCert PrivateKeyType", string),
   SerialNumber: uint64,
-  ...each("NotBefore NotAfter", time),
+  ...fieldsOfType("NotBefore NotAfter", time),
   IntermediateCerts: orNull(strings),
   Active: boolean,
   PrivateKeyBits: integer,
-  ...indexes,
+  ...raftIndexFields,
 });
 
-const roots = named(
+const roots = namedSchema(
   "TrustedRoots",
   "The root certificates of the mesh.",
-  object({ ...each("ActiveRootID TrustDomain", string), Roots: list(root) }),
+  object({ ...fieldsOfType("ActiveRootID TrustDomain", string), Roots: list(root) }),
 );
 const leaf = object({
-  ...each("SerialNumber CertPEM PrivateKeyPEM Service ServiceURI", string),
-  ...each("ValidAfter ValidBefore", time),
-  ...indexes,
+  ...fieldsOfType("SerialNumber CertPEM PrivateKeyPEM Service ServiceURI", string),
+  ...fieldsOfType("ValidAfter ValidBefore", time),
+  ...raftIndexFields,
 });
 const authority = object({
   Provider: string,
   Config: orNull(freeForm),
   State: orNull(stringMap),
   ForceWithoutCrossSigning: boolean,
-  ...indexes,
+  ...raftIndexFields,
 });
 
 export const certificateTopic: Topic = {
@@ -189,55 +189,55 @@ export const certificateTopic: Topic = {
       summary: "List root certificates",
       acl: noAcl,
       uses: [
-        query("pem", boolean, "Answers with the certificates in PEM."),
-        query("existing", flag, "Makes no root if the cluster has none yet, and answers with an empty list."),
-        blocking,
+        queryParameter("pem", boolean, "Answers with the certificates in PEM."),
+        queryParameter("existing", flagSchema, "Makes no root if the cluster has none yet, and answers with an empty list."),
+        blockingQuery,
       ],
-      answers: { 200: json(roots, "The roots.", { "application/pem-certificate-chain": string }) },
+      responses: { 200: jsonResponse(roots, "The roots.", { "application/pem-certificate-chain": string }) },
     },
     "GET /v1/agent/connect/ca/roots": {
       summary: "List cached root certificates",
       acl: noAcl,
-      uses: [blocking, cacheHeaders],
-      answers: { 200: json(roots, "The roots.") },
+      uses: [blockingQuery, cacheHeaders],
+      responses: { 200: jsonResponse(roots, "The roots.") },
     },
     "GET /v1/agent/connect/ca/leaf/{service}": {
       summary: "Get a certificate for a service",
       description: "The agent keeps the certificate and renews it. A blocking query returns with the next one.",
       acl: "`service:write` for the service.",
-      uses: [waiting, cacheHeaders],
-      answers: { 200: json(leaf, "The certificate with its private key.") },
+      uses: [waitTrait, cacheHeaders],
+      responses: { 200: jsonResponse(leaf, "The certificate with its private key.") },
     },
     "GET /v1/connect/ca/configuration": {
       summary: "Read the configuration of the authority",
       acl: "`operator:write`, because it may hold a private key.",
-      uses: [reading],
-      answers: { 200: json(authority, "The configuration.") },
+      uses: [readTrait],
+      responses: { 200: jsonResponse(authority, "The configuration.") },
     },
     "PUT /v1/connect/ca/configuration": {
       summary: "Configure the authority",
       description: "A new key or root certificate rotates the root.",
       acl: "`operator:write`.",
       uses: [dc],
-      body: decoded("AuthoritySettings"),
-      answers: done,
+      body: decodedBody("AuthoritySettings"),
+      responses: emptyOkResponses,
     },
   },
 };
 
-const entry = named(
+const entry = namedSchema(
   "ConfigEntry",
   "A config entry of any kind.",
-  either(
+  anyOf(
     ...Object.entries(entryShapes).map(([kind, shape]) =>
-      named(
+      namedSchema(
         `${kind.replace(/(?:^|-)(.)/g, (_, letter) => letter.toUpperCase())}Entry`,
         `A config entry of the kind \`${kind}\`.`,
-        shapeSchema(shape, {
-          Kind: oneOf(kind),
+        schemaOfShape(shape, {
+          Kind: stringEnum(kind),
           ...(kind !== "mesh" && { Name: string }),
           "Hash?": uint64,
-          ...each("CreateIndex? ModifyIndex?", int64),
+          ...fieldsOfType("CreateIndex? ModifyIndex?", int64),
         }),
       ),
     ),
@@ -250,14 +250,19 @@ const toWriteEntry =
 const chain: Operation = {
   summary: "Read the discovery chain of a service",
   acl: "`service:read` for the service.",
-  uses: [query("compile-dc", string, "The datacenter of the targets for which no entry names one."), blocking, effective, cached],
-  answers: {
-    200: json(
+  uses: [
+    queryParameter("compile-dc", string, "The datacenter of the targets for which no entry names one."),
+    blockingQuery,
+    consistencyHeader,
+    cached,
+  ],
+  responses: {
+    200: jsonResponse(
       object({
-        Chain: named(
+        Chain: namedSchema(
           "DiscoveryChain",
           "The routers, splitters and resolvers of a service, as one graph.",
-          shapeSchema(chainShape),
+          schemaOfShape(chainShape),
         ),
       }),
       "The chain.",
@@ -279,31 +284,33 @@ export const configTopic: Topic = {
       acl: `${toWriteEntry} The token must also be able to read the services to which the entry sends traffic.`,
       uses: [cas, dc],
       body: { content: { [jsonType]: entry } },
-      answers: { 200: json(boolean, "`false` if `cas` did not match.") },
+      responses: { 200: jsonResponse(boolean, "`false` if `cas` did not match.") },
     },
     "GET /v1/config/{kind}": {
       summary: "List config entries",
       acl: "Shows the entries that the token may read, such as those of services with `service:read`.",
-      uses: [filter, blocking],
-      answers: { 200: json(list(entry), "The entries of the kind.") },
+      uses: [filter, blockingQuery],
+      responses: { 200: jsonResponse(list(entry), "The entries of the kind.") },
     },
     "GET /v1/config/{kind}/{name}": {
       summary: "Read a config entry",
       acl: "`service:read` for the name, `intention:read` for `service-intentions`, and none for `proxy-defaults` and `mesh`. A `jwt-provider` needs `service:write` for any service, or `mesh:read`, which `operator:read` gives without a rule for `mesh`.",
-      uses: [blocking],
-      answers: { 200: json(entry, "The entry."), 404: "There is no such entry." },
+      uses: [blockingQuery],
+      responses: { 200: jsonResponse(entry, "The entry."), 404: "There is no such entry." },
     },
     "DELETE /v1/config/{kind}/{name}": {
       summary: "Delete a config entry",
       acl: "The permission to write the entry, such as `service:write` for the entry of a service.",
       uses: [cas, dc],
-      answers: { 200: json(either(object({}), boolean), "An empty object, or with `cas` whether the entry was deleted.") },
+      responses: {
+        200: jsonResponse(anyOf(object({}), boolean), "An empty object, or with `cas` whether the entry was deleted."),
+      },
     },
     "GET /v1/discovery-chain/{service}": chain,
     "POST /v1/discovery-chain/{service}": {
       ...chain,
       summary: "Read a discovery chain with overrides",
-      body: { content: { [jsonType]: shapeSchema(overridesShape) } },
+      body: { content: { [jsonType]: schemaOfShape(overridesShape) } },
     },
   },
 };

@@ -1,52 +1,70 @@
 /** The reads of the web UI, and routes for features that this agent does not have. */
-import { blocking, filter, json, noAcl, type Operation, query, type Topic } from "../operation.ts";
+import { blockingQuery, filter, jsonResponse, noAcl, type Operation, queryParameter, type Topic } from "../operation.ts";
 import { check, nodeNotes, recordFields, service } from "../records.ts";
-import { anything, boolean, each, type Fields, integer, list, named, object, oneOf, orNull, string, strings } from "../schema.ts";
-import { toReadGateway, visibleInstances } from "./catalog.ts";
+import {
+  anything,
+  boolean,
+  fieldsOfType,
+  type Fields,
+  integer,
+  list,
+  namedSchema,
+  object,
+  stringEnum,
+  orNull,
+  string,
+  strings,
+} from "../schema.ts";
+import { gatewayAclNote, instancesAclNote } from "./catalog.ts";
 import { nodeInfoHead } from "../../../core/catalog/model/record-variants.ts";
 
-const nodeInfo = named(
+const nodeInfo = namedSchema(
   "NodeDetails",
   "A node with its services and checks.",
   object({ ...recordFields(nodeInfoHead, nodeNotes), Services: orNull(list(service)), Checks: orNull(list(check)) }),
 );
 
 const summaryFields: Fields = {
-  ...each("Kind? Name", string),
-  ...each("Tags Nodes ExternalSources", orNull(strings)),
+  ...fieldsOfType("Kind? Name", string),
+  ...fieldsOfType("Tags Nodes ExternalSources", orNull(strings)),
   "ProxyFor?": strings,
-  ...each("InstanceCount ChecksPassing ChecksWarning ChecksCritical", integer),
+  ...fieldsOfType("InstanceCount ChecksPassing ChecksWarning ChecksCritical", integer),
   GatewayConfig: object({ "Addresses?": strings }),
 };
 /** Consul 1.8 lacks these. */
-const laterFields: Fields = { "Datacenter?": string, ...each("TransparentProxy? ConnectNative? ConnectedWithProxy?", boolean) };
-const summaries = json(
-  orNull(list(named("ServiceSummary", "The sum of the instances of a service.", object({ ...summaryFields, ...laterFields })))),
+const newerFields: Fields = {
+  "Datacenter?": string,
+  ...fieldsOfType("TransparentProxy? ConnectNative? ConnectedWithProxy?", boolean),
+};
+const summaries = jsonResponse(
+  orNull(
+    list(namedSchema("ServiceSummary", "The sum of the instances of a service.", object({ ...summaryFields, ...newerFields }))),
+  ),
   "The services.",
 );
 
-const neighbour = named(
+const neighbour = namedSchema(
   "RelatedService",
   "A service that calls another one, or is called by it.",
   object({
     ...summaryFields,
-    ...each("Datacenter Source", string),
-    ...each("TransparentProxy ConnectNative", boolean),
-    Intention: object({ ...each("DefaultAllow Allowed HasPermissions HasExact", boolean), ExternalSource: string }),
+    ...fieldsOfType("Datacenter Source", string),
+    ...fieldsOfType("TransparentProxy ConnectNative", boolean),
+    Intention: object({ ...fieldsOfType("DefaultAllow Allowed HasPermissions HasExact", boolean), ExternalSource: string }),
   }),
 );
 
 const topology = object({
   Protocol: string,
-  ...each("TransparentProxy FilteredByACLs", boolean),
-  ...each("Upstreams Downstreams", list(neighbour)),
+  ...fieldsOfType("TransparentProxy FilteredByACLs", boolean),
+  ...fieldsOfType("Upstreams Downstreams", list(neighbour)),
 });
-const tally = named(
+const tally = namedSchema(
   "StatusCounts",
   "Counts by status.",
-  object({ "Name?": string, ...each("Total Passing Warning Critical", integer) }),
+  object({ "Name?": string, ...fieldsOfType("Total Passing Warning Critical", integer) }),
 );
-const page = { acl: visibleInstances, uses: [blocking] };
+const page = { acl: instancesAclNote, uses: [blockingQuery] };
 
 export const uiTopic: Topic = {
   name: "Summaries for the web UI",
@@ -57,39 +75,44 @@ export const uiTopic: Topic = {
     "GET /v1/internal/ui/nodes": {
       ...page,
       summary: "List nodes in detail",
-      uses: [filter, blocking],
-      answers: { 200: json(list(nodeInfo), "The nodes.") },
+      uses: [filter, blockingQuery],
+      responses: { 200: jsonResponse(list(nodeInfo), "The nodes.") },
     },
     "GET /v1/internal/ui/node/{node}": {
       ...page,
       summary: "Read a node in detail",
-      answers: { 200: json(nodeInfo, "The node."), 404: "There is no such node." },
+      responses: { 200: jsonResponse(nodeInfo, "The node."), 404: "There is no such node." },
     },
     "GET /v1/internal/ui/services": {
       ...page,
       summary: "Sum up all services",
-      uses: [filter, blocking],
-      answers: { 200: summaries },
+      uses: [filter, blockingQuery],
+      responses: { 200: summaries },
     },
     "GET /v1/internal/ui/gateway-services-nodes/{gateway}": {
       ...page,
       summary: "Sum up the services of a gateway",
-      acl: toReadGateway,
-      answers: { 200: summaries },
+      acl: gatewayAclNote,
+      responses: { 200: summaries },
     },
     "GET /v1/internal/ui/catalog-overview": {
       ...page,
       summary: "Count nodes, instances and checks by status",
-      answers: { 200: json(object(each("Nodes Services Checks", orNull(list(tally)))), "The counts.") },
+      responses: { 200: jsonResponse(object(fieldsOfType("Nodes Services Checks", orNull(list(tally)))), "The counts.") },
     },
     "GET /v1/internal/ui/service-topology/{service}": {
       summary: "Read the topology of a service",
-      acl: `\`service:read\` for the service. ${visibleInstances}`,
+      acl: `\`service:read\` for the service. ${instancesAclNote}`,
       uses: [
-        query("kind", oneOf("", "ingress-gateway"), "The kind of the service. It is empty for an ordinary one.", "required"),
-        blocking,
+        queryParameter(
+          "kind",
+          stringEnum("", "ingress-gateway"),
+          "The kind of the service. It is empty for an ordinary one.",
+          "required",
+        ),
+        blockingQuery,
       ],
-      answers: { 200: json(topology, "The services, with the decisions of their intentions.") },
+      responses: { 200: jsonResponse(topology, "The services, with the decisions of their intentions.") },
     },
   },
 };
@@ -98,13 +121,13 @@ function empty(summary: string): Operation {
   return {
     summary,
     acl: noAcl,
-    uses: [blocking],
-    answers: { 200: json({ ...list(anything), maxItems: 0 }, "Always an empty list.") },
+    uses: [blockingQuery],
+    responses: { 200: jsonResponse({ ...list(anything), maxItems: 0 }, "Always an empty list.") },
   };
 }
 
 function refused(summary: string): Operation {
-  return { summary, acl: noAcl, answers: { 501: "Always, because federation through mesh gateways is not supported." } };
+  return { summary, acl: noAcl, responses: { 501: "Always, because federation through mesh gateways is not supported." } };
 }
 
 export const compatibilityTopic: Topic = {

@@ -1,41 +1,54 @@
 /** Keys, the sessions that lock them, and transactions. */
 import {
-  alwaysTrue,
-  blocking,
+  trueResponses,
+  blockingQuery,
   bytes,
   cas,
   dc,
-  decoded,
-  filtered,
-  flag,
-  json,
+  decodedBody,
+  aclFilteredHeader,
+  flagSchema,
+  jsonResponse,
   leaderHeaders,
   type Operation,
-  query,
-  reading,
+  queryParameter,
+  readTrait,
   type Topic,
 } from "../operation.ts";
-import { check, created, key, keyFields, maybeTime, node, readMeta, service, session } from "../records.ts";
-import { boolean, either, int64, integer, list, named, object, oneOf, orNull, string, strings, uint64 } from "../schema.ts";
+import { check, createdId, kvPair, keyFields, maybeTime, node, readMeta, service, session } from "../records.ts";
+import {
+  boolean,
+  anyOf,
+  int64,
+  integer,
+  list,
+  namedSchema,
+  object,
+  stringEnum,
+  orNull,
+  string,
+  strings,
+  uint64,
+} from "../schema.ts";
 
-const version = named(
+const version = namedSchema(
   "KeyVersion",
   "A version of a key.",
   object({ Version: int64, Time: maybeTime, "Author?": string, Deleted: boolean, ...keyFields }),
 );
 
-const tookEffect = { 200: json(boolean, "`false` if a condition was not met, and nothing has changed.") };
+const tookEffect = { 200: jsonResponse(boolean, "`false` if a condition was not met, and nothing has changed.") };
 
 function setHistory(summary: string): Operation {
   return {
     summary,
     acl: "`operator:write`, and `key:write` for all keys with the prefix.",
     uses: [
-      query("prefix", string, "The prefix of the keys. Give either this or `all`."),
-      query("all", flag, "Selects all keys."),
+      queryParameter("prefix", string, "The prefix of the keys. Give either this or `all`."),
+      queryParameter("all", flagSchema, "Selects all keys."),
       dc,
     ],
-    answers: alwaysTrue,
+    responses: trueResponses,
   };
 }
 
@@ -49,17 +62,17 @@ export const kvTopic: Topic = {
       summary: "Read keys",
       acl: "`key:read` for the key. Lists show the keys with that permission. With `acl.enable_key_list_policy`, they also need `key:list` for the prefix.",
       uses: [
-        query("raw", flag, "Answers with the value of one key, instead of JSON."),
-        query("recurse", flag, "Reads all keys with the prefix."),
-        query("keys", flag, "Lists only the names of the keys with the prefix."),
-        query("separator", string, "With `keys`, cuts each name after the first separator that follows the prefix."),
-        query("history", flag, "Lists the versions of the key that the servers keep, newest first."),
-        query("version", int64, "Reads one of these versions."),
-        blocking,
+        queryParameter("raw", flagSchema, "Answers with the value of one key, instead of JSON."),
+        queryParameter("recurse", flagSchema, "Reads all keys with the prefix."),
+        queryParameter("keys", flagSchema, "Lists only the names of the keys with the prefix."),
+        queryParameter("separator", string, "With `keys`, cuts each name after the first separator that follows the prefix."),
+        queryParameter("history", flagSchema, "Lists the versions of the key that the servers keep, newest first."),
+        queryParameter("version", int64, "Reads one of these versions."),
+        blockingQuery,
       ],
-      answers: {
-        200: json(
-          either(list(key), strings, list(version)),
+      responses: {
+        200: jsonResponse(
+          anyOf(list(kvPair), strings, list(version)),
           "A list, even for one key. It has names with `keys`, and versions with `history` or `version`.",
           { "text/plain": bytes },
         ),
@@ -72,26 +85,26 @@ export const kvTopic: Topic = {
         "The body is the value. `cas` makes the write a check-and-set. Only one of `cas`, `acquire` and `release` may be given.",
       acl: "`key:write` for the key.",
       uses: [
-        query("flags", uint64, "A number to store with the value."),
+        queryParameter("flags", uint64, "A number to store with the value."),
         cas,
-        query("acquire", string, "Writes only if the session with this ID gets the lock of the key, or has it."),
-        query("release", string, "Writes only if the session with this ID has the lock, and releases it."),
+        queryParameter("acquire", string, "Writes only if the session with this ID gets the lock of the key, or has it."),
+        queryParameter("release", string, "Writes only if the session with this ID has the lock, and releases it."),
         dc,
       ],
       body: { content: { "application/octet-stream": bytes }, isOptional: true },
-      answers: tookEffect,
+      responses: tookEffect,
     },
     "DELETE /v1/kv/{key}": {
       summary: "Delete keys",
       acl: "`key:write` for the key, or with `recurse` for all keys with the prefix.",
-      uses: [query("recurse", flag, "Deletes all keys with the prefix."), cas, dc],
-      answers: tookEffect,
+      uses: [queryParameter("recurse", flagSchema, "Deletes all keys with the prefix."), cas, dc],
+      responses: tookEffect,
     },
     "GET /v1/operator/kv-history": {
       summary: "List the prefixes that keep versions",
       acl: "`operator:read`.",
-      uses: [blocking],
-      answers: { 200: json(list(object({ Prefix: string, Enabled: boolean })), "The rules.") },
+      uses: [blockingQuery],
+      responses: { 200: jsonResponse(list(object({ Prefix: string, Enabled: boolean })), "The rules.") },
     },
     "PUT /v1/operator/kv-history": setHistory("Keep the versions of keys"),
     "DELETE /v1/operator/kv-history": setHistory("Stop keeping the versions of keys"),
@@ -102,7 +115,7 @@ const toWriteSession = "`session:write` for the session's node.";
 
 function sessions(summary: string, description = "The sessions."): Operation {
   const acl = "Shows the sessions of the nodes with `session:read`.";
-  return { summary, acl, uses: [blocking], answers: { 200: json(list(session), description) } };
+  return { summary, acl, uses: [blockingQuery], responses: { 200: jsonResponse(list(session), description) } };
 }
 
 export const sessionTopic: Topic = {
@@ -116,37 +129,43 @@ export const sessionTopic: Topic = {
       acl: toWriteSession,
       uses: [dc],
       body: {
-        ...decoded("SessionDefinition", {
+        ...decodedBody("SessionDefinition", {
           LockDelay: "The time for which nobody can acquire its locks after the session ends. The default is `15s`.",
           ID: "Ignored.",
           Node: "The default is the agent's node.",
-          Behavior: [oneOf("release", "delete"), "The fate of its locked keys when the session ends. The default is `release`."],
+          Behavior: [
+            stringEnum("release", "delete"),
+            "The fate of its locked keys when the session ends. The default is `release`.",
+          ],
           TTL: "A duration from `10s` to `24h`. The session must be renewed within it. By default there is none.",
           NodeChecks: "The IDs of checks. The default is `serfHealth`.",
           Checks: "An older form of `NodeChecks`.",
         }),
         isOptional: true,
       },
-      answers: { 200: json(created, "The ID of the session.") },
+      responses: { 200: jsonResponse(createdId, "The ID of the session.") },
     },
     "PUT /v1/session/renew/{id}": {
       summary: "Renew a session",
       acl: toWriteSession,
       uses: [dc],
-      answers: { 200: json(list(session), "A list with the session."), 404: "The session has ended, or never existed." },
+      responses: {
+        200: jsonResponse(list(session), "A list with the session."),
+        404: "The session has ended, or never existed.",
+      },
     },
-    "PUT /v1/session/destroy/{id}": { summary: "Destroy a session", acl: toWriteSession, uses: [dc], answers: alwaysTrue },
+    "PUT /v1/session/destroy/{id}": { summary: "Destroy a session", acl: toWriteSession, uses: [dc], responses: trueResponses },
     "GET /v1/session/info/{id}": sessions("Read a session", "A list with the session, or an empty one."),
     "GET /v1/session/node/{node}": sessions("List the sessions of a node"),
     "GET /v1/session/list": sessions("List sessions"),
   },
 };
 
-const outcome = named(
+const outcome = namedSchema(
   "TransactionOutcome",
   "The results of a transaction, or its errors. Only one that writes nothing has the last four fields.",
   object({
-    Results: orNull(list(object({ "KV?": key, "Node?": node, "Service?": service, "Check?": check }))),
+    Results: orNull(list(object({ "KV?": kvPair, "Node?": node, "Service?": service, "Check?": check }))),
     Errors: orNull(list(object({ OpIndex: [integer, "The position of the operation, from 0."], What: string }))),
     ...Object.fromEntries(Object.entries(readMeta).map(([name, schema]) => [`${name}?`, schema])),
   }),
@@ -175,17 +194,17 @@ export const txnTopic: Topic = {
       description:
         "The body has at most 128 operations, each with one of the four fields. `stale` and `consistent` apply if all of them only read.",
       acl: "Each change needs `key:write`, `node:write` or `service:write` for its record, and a denial is an error of that operation. The results show the records with `key:read`, `node:read` or `service:read`.",
-      uses: [reading, leaderHeaders, filtered],
-      body: decoded("TransactionOperation", {
-        "KV.Verb": oneOf(...verbs, ...keyVerbs),
+      uses: [readTrait, leaderHeaders, aclFilteredHeader],
+      body: decodedBody("TransactionOperation", {
+        "KV.Verb": stringEnum(...verbs, ...keyVerbs),
         "KV.Index": "The `ModifyIndex` that `cas`, `delete-cas` and `check-index` expect.",
-        "Node.Verb": oneOf(...verbs),
-        "Service.Verb": oneOf(...verbs),
-        "Check.Verb": oneOf(...verbs),
+        "Node.Verb": stringEnum(...verbs),
+        "Service.Verb": stringEnum(...verbs),
+        "Check.Verb": stringEnum(...verbs),
       }),
-      answers: {
-        200: json(outcome, "All operations succeeded."),
-        409: json(outcome, "An operation failed, and nothing has changed."),
+      responses: {
+        200: jsonResponse(outcome, "All operations succeeded."),
+        409: jsonResponse(outcome, "An operation failed, and nothing has changed."),
       },
     },
   },

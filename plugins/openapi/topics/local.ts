@@ -1,20 +1,20 @@
 /** The services and checks of one agent, and the same operations through another agent. */
 import {
   dc,
-  decoded,
-  done,
-  type Feature,
+  decodedBody,
+  emptyOkResponses,
+  type OperationTrait,
   filter,
-  filtered,
-  header,
-  json,
+  aclFilteredHeader,
+  responseHeader,
+  jsonResponse,
   type Operation,
-  query,
+  queryParameter,
   type Topic,
   wait,
 } from "../operation.ts";
-import { check, maybeTime, namedRecord, serviceNotes, status } from "../records.ts";
-import { boolean, each, either, integer, list, map, named, object, oneOf, orNull, string } from "../schema.ts";
+import { check, maybeTime, namedRecord, serviceNotes, checkStatus } from "../records.ts";
+import { boolean, fieldsOfType, anyOf, integer, list, map, namedSchema, object, stringEnum, orNull, string } from "../schema.ts";
 import { agentService as agentServiceShape } from "../../../core/catalog/model/record-variants.ts";
 
 const agentService = namedRecord(
@@ -24,27 +24,27 @@ const agentService = namedRecord(
   serviceNotes,
 );
 
-const serviceHealth = named(
+const serviceHealth = namedSchema(
   "ServiceHealth",
   "An instance with the worst status among its checks and those of its node.",
   object({
-    AggregatedStatus: oneOf("passing", "warning", "critical", "maintenance"),
+    AggregatedStatus: stringEnum("passing", "warning", "critical", "maintenance"),
     Service: orNull(agentService),
     Checks: orNull(list(check)),
   }),
 );
 
-const runs = named(
+const runs = namedSchema(
   "CheckRuns",
   "The recent runs of a check, and its schedule.",
   object({
     CheckID: string,
-    Status: status,
+    Status: checkStatus,
     Since: [maybeTime, "The time at which the check got this status."],
     FailuresInARow: integer,
-    ...each("LastRun NextRun", maybeTime),
+    ...fieldsOfType("LastRun NextRun", maybeTime),
     "Output?": string,
-    Definition: object({ ...each("Type Target Method Interval Timeout TTL", string), FailuresBeforeCritical: integer }),
+    Definition: object({ ...fieldsOfType("Type Target Method Interval Timeout TTL", string), FailuresBeforeCritical: integer }),
   }),
 );
 
@@ -55,9 +55,9 @@ const names = {
   node: "The name of the node whose agent carries out the request.",
 };
 
-const maintenance: readonly Feature[] = [
-  query("enable", boolean, "Begins or ends the maintenance.", "required"),
-  query("reason", string, "A text for the notes of the check."),
+const maintenance: readonly OperationTrait[] = [
+  queryParameter("enable", boolean, "Begins or ends the maintenance.", "required"),
+  queryParameter("reason", string, "A text for the notes of the check."),
 ];
 
 const noService = { 404: "The agent has no such instance." };
@@ -82,22 +82,22 @@ const checkNotes = {
 };
 
 function localHealth(summary: string, schema: typeof string, missing: typeof string): Operation {
-  const answer = (description: string, body = schema) => json(body, description, { "text/plain": string });
+  const response = (description: string, body = schema) => jsonResponse(body, description, { "text/plain": string });
   return {
     summary,
     description: "The status code tells the health, so a load balancer can use this as its check.",
     acl: "`service:read` for the service.",
-    uses: [query("format", oneOf("text"), "Answers with the status as plain text."), reason],
-    answers: {
-      200: answer("All checks pass."),
-      404: answer("The agent has no such instance.", missing),
-      429: answer("The worst status is `warning`."),
-      503: answer("A check is critical, or the instance or the node is in maintenance."),
+    uses: [queryParameter("format", stringEnum("text"), "Answers with the status as plain text."), reason],
+    responses: {
+      200: response("All checks pass."),
+      404: response("The agent has no such instance.", missing),
+      429: response("The worst status is `warning`."),
+      503: response("A check is critical, or the instance or the node is in maintenance."),
     },
   };
 }
 
-const reason = header("X-Consul-Reason", string, "The status of the service, or the reason why it was not found.");
+const reason = responseHeader("X-Consul-Reason", string, "The status of the service, or the reason why it was not found.");
 
 export const serviceTopic: Topic = {
   name: "Services of an agent",
@@ -108,8 +108,10 @@ export const serviceTopic: Topic = {
       summary: "Register a service",
       description: "Adds an instance with its checks, or replaces the one with the same ID.",
       acl: "`service:write` for the service, for one that it replaces, for its sidecar, and for the destination of a proxy. Replacing a check of the node also needs `node:write`.",
-      uses: [query("replace-existing-checks", boolean, "Removes the checks of the instance that the body does not have.")],
-      body: decoded("ServiceDefinition", {
+      uses: [
+        queryParameter("replace-existing-checks", boolean, "Removes the checks of the instance that the body does not have."),
+      ],
+      body: decodedBody("ServiceDefinition", {
         Kind: "Empty for an ordinary service, or `connect-proxy`, or a kind of gateway.",
         ID: "Unique at this agent. The default is the name.",
         Name: "Required. Clients find the service by this name.",
@@ -119,34 +121,34 @@ export const serviceTopic: Topic = {
         "Connect.SidecarService": "Also registers a proxy for this instance.",
         ...Object.fromEntries(Object.entries(checkNotes).map(([name, note]) => [`Check.${name}`, note])),
       }),
-      answers: done,
+      responses: emptyOkResponses,
     },
     "PUT /v1/agent/service/deregister/{id}": {
       summary: "Deregister a service",
       description: "Removes an instance with its checks and its sidecar.",
       acl: toWriteService,
-      answers: { ...done, 404: "The agent has no such instance. Without ACLs, that is no error." },
+      responses: { ...emptyOkResponses, 404: "The agent has no such instance. Without ACLs, that is no error." },
     },
     "GET /v1/agent/services": {
       summary: "List the services of the agent",
       acl: "Shows the services with `service:read`.",
-      uses: [filter, filtered],
-      answers: { 200: json(map(agentService), "The instances by their IDs.") },
+      uses: [filter, aclFilteredHeader],
+      responses: { 200: jsonResponse(map(agentService), "The instances by their IDs.") },
     },
     "GET /v1/agent/service/{id}": {
       summary: "Read a service of the agent",
       acl: "`service:read` for the service.",
       uses: [
-        query("hash", string, "Waits until the `ContentHash` of the instance differs from this one."),
+        queryParameter("hash", string, "Waits until the `ContentHash` of the instance differs from this one."),
         wait,
-        header("X-Consul-Contenthash", string, "The hash of the instance. Pass it as `hash` to wait for a change."),
+        responseHeader("X-Consul-Contenthash", string, "The hash of the instance. Pass it as `hash` to wait for a change."),
       ],
-      answers: { 200: json(agentService, "The instance."), ...noService },
+      responses: { 200: jsonResponse(agentService, "The instance."), ...noService },
     },
     "GET /v1/agent/health/service/id/{id}": localHealth(
       "Read the health of a local instance",
       serviceHealth,
-      either(serviceHealth, string),
+      anyOf(serviceHealth, string),
     ),
     "GET /v1/agent/health/service/name/{service}": localHealth(
       "Read the health of a local service",
@@ -158,14 +160,14 @@ export const serviceTopic: Topic = {
       description: "In maintenance, the instance has a critical check, so DNS leaves it out.",
       acl: toWriteService,
       uses: maintenance,
-      answers: { ...done, ...noService },
+      responses: { ...emptyOkResponses, ...noService },
     },
     "PUT /v1/agent/maintenance": {
       summary: "Set the maintenance mode of the node",
       description: "In maintenance, the node has a critical check, so DNS leaves out all its instances.",
       acl: toWriteNode,
       uses: maintenance,
-      answers: done,
+      responses: emptyOkResponses,
     },
   },
 };
@@ -174,8 +176,8 @@ function setTtl(to: string): Operation {
   return {
     summary: `Mark a TTL check as ${to}`,
     acl: forCheck("write"),
-    uses: [query("note", string, "The output of the check.")],
-    answers: { ...done, ...noCheck },
+    uses: [queryParameter("note", string, "The output of the check.")],
+    responses: { ...emptyOkResponses, ...noCheck },
   };
 }
 
@@ -187,23 +189,23 @@ export const checkTopic: Topic = {
     "PUT /v1/agent/check/register": {
       summary: "Register a check",
       acl: `${forCheck("write")} The same holds for a check that it replaces.`,
-      body: decoded("CheckDefinition", {
+      body: decodedBody("CheckDefinition", {
         ...checkNotes,
         ID: "Unique at this agent. The default is the name.",
         ServiceID: "The instance to which the check belongs. Without it, the check belongs to the node.",
       }),
-      answers: done,
+      responses: emptyOkResponses,
     },
     "PUT /v1/agent/check/deregister/{check}": {
       summary: "Deregister a check",
       acl: forCheck("write"),
-      answers: { ...done, ...noCheck },
+      responses: { ...emptyOkResponses, ...noCheck },
     },
     "GET /v1/agent/checks": {
       summary: "List the checks of the agent",
       acl: visibleChecks,
-      uses: [filter, filtered],
-      answers: { 200: json(map(check), "The checks by their IDs.") },
+      uses: [filter, aclFilteredHeader],
+      responses: { 200: jsonResponse(map(check), "The checks by their IDs.") },
     },
     "PUT /v1/agent/check/pass/{check}": setTtl("passing"),
     "PUT /v1/agent/check/warn/{check}": setTtl("warning"),
@@ -211,32 +213,32 @@ export const checkTopic: Topic = {
     "PUT /v1/agent/check/update/{check}": {
       summary: "Update a TTL check",
       acl: forCheck("write"),
-      body: decoded("CheckUpdate", { Status: oneOf("passing", "warning", "critical") }),
-      answers: { ...done, ...noCheck },
+      body: decodedBody("CheckUpdate", { Status: stringEnum("passing", "warning", "critical") }),
+      responses: { ...emptyOkResponses, ...noCheck },
     },
     "GET /v1/agent/check/runs": {
       summary: "List the runs of all checks",
       acl: visibleChecks,
-      answers: { 200: json(map(runs), "The runs by the IDs of the checks.") },
+      responses: { 200: jsonResponse(map(runs), "The runs by the IDs of the checks.") },
     },
     "GET /v1/agent/check/runs/{check}": {
       summary: "Read the runs of a check",
       acl: forCheck("read"),
-      answers: { 200: json(runs, "The runs."), ...noCheck },
+      responses: { 200: jsonResponse(runs, "The runs."), ...noCheck },
     },
     "PUT /v1/agent/check/run/{check}": {
       summary: "Run a check now",
       description: "Waits for the result. A TTL check cannot be run.",
       acl: forCheck("write"),
-      answers: { 200: json(runs, "The runs, with the new one."), ...noCheck },
+      responses: { 200: jsonResponse(runs, "The runs, with the new one."), ...noCheck },
     },
   },
 };
 
-const repaired = json(object({ At: oneOf("agent", "catalog") }), "The place at which the change was made.");
+const repaired = jsonResponse(object({ At: stringEnum("agent", "catalog") }), "The place at which the change was made.");
 
-function atNode(summary: string, acl: string, answer = repaired, uses: readonly Feature[] = []): Operation {
-  return { summary, acl, uses: [...uses, dc], answers: { 200: answer, 404: "There is no such agent, instance or check." } };
+function atNode(summary: string, acl: string, response = repaired, uses: readonly OperationTrait[] = []): Operation {
+  return { summary, acl, uses: [...uses, dc], responses: { 200: response, 404: "There is no such agent, instance or check." } };
 }
 
 export const repairTopic: Topic = {
@@ -247,9 +249,13 @@ export const repairTopic: Topic = {
     "GET /v1/agent/on/{node}/check/runs/{check}": atNode(
       "Read the runs of a check on a node",
       forCheck("read"),
-      json(runs, "The runs."),
+      jsonResponse(runs, "The runs."),
     ),
-    "PUT /v1/agent/on/{node}/check/run/{check}": atNode("Run a check on a node", forCheck("write"), json(runs, "The runs.")),
+    "PUT /v1/agent/on/{node}/check/run/{check}": atNode(
+      "Run a check on a node",
+      forCheck("write"),
+      jsonResponse(runs, "The runs."),
+    ),
     "PUT /v1/agent/on/{node}/service/deregister/{id}": {
       ...atNode("Deregister a service on a node", toWriteService),
       description: "If no live agent has the instance, it is removed from the catalog.",

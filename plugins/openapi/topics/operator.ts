@@ -2,35 +2,35 @@
 import {
   bytes,
   dc,
-  decoded,
-  done,
-  flag,
+  decodedBody,
+  emptyOkResponses,
+  flagSchema,
   indexHeader,
-  json,
+  jsonResponse,
   leaderHeaders,
   noAcl,
   type Operation,
-  query,
-  reading,
+  queryParameter,
+  readTrait,
   stale,
   type Topic,
-  effective,
-  waiting,
+  consistencyHeader,
+  waitTrait,
 } from "../operation.ts";
 import { readMeta } from "../records.ts";
 import {
   boolean,
   duration,
-  each,
+  fieldsOfType,
   type Fields,
-  indexes,
+  raftIndexFields,
   int64,
   integer,
   list,
   map,
-  named,
+  namedSchema,
   object,
-  oneOf,
+  stringEnum,
   orNull,
   string,
   stringMap,
@@ -40,23 +40,23 @@ import {
 } from "../schema.ts";
 
 const raftServer = object({
-  ...each("ID Node Address ProtocolVersion", string),
-  ...each("Leader Voter", boolean),
+  ...fieldsOfType("ID Node Address ProtocolVersion", string),
+  ...fieldsOfType("Leader Voter", boolean),
   "LastIndex?": int64,
 });
 
 const autopilot = object({
-  ...each("CleanupDeadServers DisableUpgradeMigration", boolean),
-  ...each("LastContactThreshold ServerStabilizationTime", duration),
-  ...each("MaxTrailingLogs MinQuorum", uint64),
-  ...each("RedundancyZoneTag UpgradeVersionTag", string),
-  ...indexes,
+  ...fieldsOfType("CleanupDeadServers DisableUpgradeMigration", boolean),
+  ...fieldsOfType("LastContactThreshold ServerStabilizationTime", duration),
+  ...fieldsOfType("MaxTrailingLogs MinQuorum", uint64),
+  ...fieldsOfType("RedundancyZoneTag UpgradeVersionTag", string),
+  ...raftIndexFields,
 });
 
 const server: Fields = {
-  ...each("ID Name Address Version", string),
+  ...fieldsOfType("ID Name Address Version", string),
   LastContact: duration,
-  ...each("LastTerm LastIndex", int64),
+  ...fieldsOfType("LastTerm LastIndex", int64),
   Healthy: boolean,
   StableSince: time,
 };
@@ -66,7 +66,7 @@ const verdict: Fields = {
   FailureTolerance: [integer, "The number of servers that may fail without an outage."],
 };
 
-const health = named(
+const health = namedSchema(
   "ClusterHealth",
   "The health of the servers, as the leader judges it.",
   object({
@@ -76,7 +76,7 @@ const health = named(
         object({
           ...server,
           SerfStatus: string,
-          ...each("Leader Voter", boolean),
+          ...fieldsOfType("Leader Voter", boolean),
           "WriteFailure?": [string, "Why the server cannot write to its disk. Only Proconsul has it."],
         }),
       ),
@@ -88,9 +88,9 @@ const serverState = object({
   ...server,
   NodeStatus: string,
   ReadReplica: boolean,
-  Status: oneOf("leader", "voter", "non-voter"),
+  Status: stringEnum("leader", "voter", "non-voter"),
   Meta: stringMap,
-  NodeType: oneOf("voter", "read-replica"),
+  NodeType: stringEnum("voter", "read-replica"),
 });
 
 const state = object({
@@ -98,12 +98,12 @@ const state = object({
   OptimisticFailureTolerance: integer,
   Servers: map(serverState),
   Leader: string,
-  ...each("Voters ReadReplicas?", strings),
+  ...fieldsOfType("Voters ReadReplicas?", strings),
 });
 
 const keyring = object({
   WAN: boolean,
-  ...each("Datacenter Segment", string),
+  ...fieldsOfType("Datacenter Segment", string),
   "Messages?": stringMap,
   Keys: [map(integer), "The number of members that have each key."],
   "PrimaryKeys?": [map(integer), "The number of members that encrypt with each key."],
@@ -111,23 +111,27 @@ const keyring = object({
 });
 
 const counts = object({
-  ...each("Nodes Services ServiceInstances BillableServiceInstances", integer),
+  ...fieldsOfType("Nodes Services ServiceInstances BillableServiceInstances", integer),
   ConnectServiceInstances: map(integer),
 });
 const usage = object({
   Usage: map(counts),
   ...readMeta,
 });
-const joinCode = object({ ...each("ID Status", string), ...each("SecondsLeft Uses", integer), UsedBy: strings });
+const joinCode = object({ ...fieldsOfType("ID Status", string), ...fieldsOfType("SecondsLeft Uses", integer), UsedBy: strings });
 
 const toRead = "`operator:read`.";
 const toWrite = "`operator:write`.";
 const toArchive = "`acl:write`, because a snapshot holds the secrets of all tokens.";
-const relayFactor = query("relay-factor", integer, "Makes each member also send its answer through so many others, from 0 to 5.");
+const relayFactor = queryParameter(
+  "relay-factor",
+  integer,
+  "Makes each member also send its answer through so many others, from 0 to 5.",
+);
 
 function changeKey(summary: string): Operation {
-  const body = decoded("GossipKey", { Key: "The key in Base64.", Token: "Ignored.", LocalOnly: "Ignored." });
-  return { summary, acl: "`keyring:write`.", uses: [relayFactor], body, answers: done };
+  const body = decodedBody("GossipKey", { Key: "The key in Base64.", Token: "Ignored.", LocalOnly: "Ignored." });
+  return { summary, acl: "`keyring:write`.", uses: [relayFactor], body, responses: emptyOkResponses };
 }
 
 export const operatorTopic: Topic = {
@@ -139,56 +143,56 @@ export const operatorTopic: Topic = {
       summary: "Read the address of the leader",
       acl: noAcl,
       uses: [dc],
-      answers: { 200: json(string, "Its `ip:port`, or an empty string if there is no leader.") },
+      responses: { 200: jsonResponse(string, "Its `ip:port`, or an empty string if there is no leader.") },
     },
     "GET /v1/status/peers": {
       summary: "List the addresses of the Raft peers",
       acl: noAcl,
       uses: [dc],
-      answers: { 200: json(strings, "Each as `ip:port`.") },
+      responses: { 200: jsonResponse(strings, "Each as `ip:port`.") },
     },
     "GET /v1/operator/raft/configuration": {
       summary: "Read the Raft configuration",
       acl: toRead,
-      uses: [reading],
-      answers: { 200: json(object({ Servers: list(raftServer), Index: int64 }), "The servers.") },
+      uses: [readTrait],
+      responses: { 200: jsonResponse(object({ Servers: list(raftServer), Index: int64 }), "The servers.") },
     },
     "DELETE /v1/operator/raft/peer": {
       summary: "Remove a Raft peer",
       acl: toWrite,
       uses: [
-        query("id", string, "The ID of the server. Give either this or `address`."),
-        query("address", string, "Its `ip:port`."),
+        queryParameter("id", string, "The ID of the server. Give either this or `address`."),
+        queryParameter("address", string, "Its `ip:port`."),
         dc,
       ],
-      answers: done,
+      responses: emptyOkResponses,
     },
     "POST /v1/operator/raft/transfer-leader": {
       summary: "Transfer the leadership",
       acl: toWrite,
-      uses: [query("id", string, "The ID of the next leader. Without it, the leader chooses."), dc],
-      answers: { 200: json(object({ Success: boolean }), "The leadership was transferred.") },
+      uses: [queryParameter("id", string, "The ID of the next leader. Without it, the leader chooses."), dc],
+      responses: { 200: jsonResponse(object({ Success: boolean }), "The leadership was transferred.") },
     },
     "GET /v1/operator/autopilot/configuration": {
       summary: "Read the settings of autopilot",
       acl: toRead,
-      uses: [reading],
-      answers: { 200: json(autopilot, "The settings.") },
+      uses: [readTrait],
+      responses: { 200: jsonResponse(autopilot, "The settings.") },
     },
     "PUT /v1/operator/autopilot/configuration": {
       summary: "Replace the settings of autopilot",
       description: "A field that the body lacks gets the default of its `autopilot` key in the configuration.",
       acl: toWrite,
-      uses: [query("cas", uint64, "Changes the settings only if this is their `ModifyIndex`."), dc],
-      body: decoded("AutopilotSettings"),
-      answers: { 200: json(boolean, "`false` if `cas` did not match.") },
+      uses: [queryParameter("cas", uint64, "Changes the settings only if this is their `ModifyIndex`."), dc],
+      body: decodedBody("AutopilotSettings"),
+      responses: { 200: jsonResponse(boolean, "`false` if `cas` did not match.") },
     },
     "GET /v1/operator/autopilot/health": {
       summary: "Read the health of the servers",
       acl: toRead,
       uses: [dc],
-      answers: {
-        200: json(health, "All servers are healthy."),
+      responses: {
+        200: jsonResponse(health, "All servers are healthy."),
         429: "A server is not healthy. The body is the same JSON, but declared as plain text.",
       },
     },
@@ -196,19 +200,25 @@ export const operatorTopic: Topic = {
       summary: "Read the state of autopilot",
       acl: toRead,
       uses: [dc],
-      answers: { 200: json(state, "The servers by their IDs.") },
+      responses: { 200: jsonResponse(state, "The servers by their IDs.") },
     },
     "GET /v1/operator/usage": {
       summary: "Count nodes and services",
       acl: toRead,
-      uses: [query("global", flag, "Counts in all datacenters that answer."), reading, waiting, leaderHeaders, effective],
-      answers: { 200: json(usage, "The counts by datacenter.") },
+      uses: [
+        queryParameter("global", flagSchema, "Counts in all datacenters that answer."),
+        readTrait,
+        waitTrait,
+        leaderHeaders,
+        consistencyHeader,
+      ],
+      responses: { 200: jsonResponse(usage, "The counts by datacenter.") },
     },
     "GET /v1/operator/keyring": {
       summary: "List gossip keys",
       acl: "`keyring:read`.",
-      uses: [query("local-only", boolean, "Asks only the LAN pool of this datacenter."), relayFactor],
-      answers: { 200: json(list(keyring), "One item for each gossip pool.") },
+      uses: [queryParameter("local-only", boolean, "Asks only the LAN pool of this datacenter."), relayFactor],
+      responses: { 200: jsonResponse(list(keyring), "One item for each gossip pool.") },
     },
     "POST /v1/operator/keyring": changeKey("Install a gossip key"),
     "PUT /v1/operator/keyring": changeKey("Make a gossip key the primary one"),
@@ -217,7 +227,7 @@ export const operatorTopic: Topic = {
       summary: "Save a snapshot",
       acl: toArchive,
       uses: [dc, stale, indexHeader, leaderHeaders],
-      answers: {
+      responses: {
         200: {
           description: "The state of the datacenter, as a compressed tar archive.",
           content: { "application/x-gzip": bytes },
@@ -228,9 +238,9 @@ export const operatorTopic: Topic = {
       summary: "Restore a snapshot",
       description: "Replaces the whole state of the datacenter.",
       acl: toArchive,
-      uses: [query("partial", flag, "Skips the parts of the snapshot that Proconsul does not support."), dc],
+      uses: [queryParameter("partial", flagSchema, "Skips the parts of the snapshot that Proconsul does not support."), dc],
       body: { content: { "application/octet-stream": bytes } },
-      answers: done,
+      responses: emptyOkResponses,
     },
     "GET /v1/operator/snapshot-schedule": {
       summary: "Read the state of scheduled snapshots",
@@ -238,8 +248,8 @@ export const operatorTopic: Topic = {
         "The leader answers. `LastSuccess` is null before the first good snapshot, and `LastError` is empty after a success.",
       acl: toRead,
       uses: [dc],
-      answers: {
-        200: json(
+      responses: {
+        200: jsonResponse(
           object({
             Enabled: boolean,
             IntervalSeconds: integer,
@@ -255,20 +265,25 @@ export const operatorTopic: Topic = {
       description: "With `acl.issue_agent_tokens` the code brings a token, so the caller also needs `acl:write`.",
       acl: "`operator:write` and `keyring:read`.",
       uses: [
-        query("ttl", duration, "The time until the code expires. The default is `1h`, and the maximum `720h`."),
-        query("uses", integer, "The number of agents that may use it. The default is 1, and the maximum 1000."),
+        queryParameter("ttl", duration, "The time until the code expires. The default is `1h`, and the maximum `720h`."),
+        queryParameter("uses", integer, "The number of agents that may use it. The default is 1, and the maximum 1000."),
       ],
-      answers: { 200: json(object({ ...each("ID Code", string), Encrypted: boolean }), "The code. It cannot be read again.") },
+      responses: {
+        200: jsonResponse(
+          object({ ...fieldsOfType("ID Code", string), Encrypted: boolean }),
+          "The code. It cannot be read again.",
+        ),
+      },
     },
     "GET /v1/operator/invites": {
       summary: "List join codes",
       acl: toRead,
-      answers: { 200: json(list(joinCode), "The codes, without their secrets.") },
+      responses: { 200: jsonResponse(list(joinCode), "The codes, without their secrets.") },
     },
     "DELETE /v1/operator/invites/{id}": {
       summary: "Revoke a join code",
       acl: toWrite,
-      answers: { ...done, 404: "There is no such code." },
+      responses: { ...emptyOkResponses, 404: "There is no such code." },
     },
   },
 };

@@ -1,32 +1,44 @@
 /** Prepared queries. */
 import {
-  blocking,
+  blockingQuery,
   cached,
   dc,
-  decoded,
-  done,
-  effective,
-  filtered,
+  decodedBody,
+  emptyOkResponses,
+  consistencyHeader,
+  aclFilteredHeader,
   indexHeader,
-  json,
+  jsonResponse,
   leaderHeaders,
   maxStale,
-  query,
-  reading,
+  queryParameter,
+  readTrait,
   type Topic,
 } from "../operation.ts";
-import { created, instance, readMeta } from "../records.ts";
-import { boolean, each, indexes, integer, list, named, object, orNull, string, stringMap, strings } from "../schema.ts";
+import { createdId, instance, readMeta } from "../records.ts";
+import {
+  boolean,
+  fieldsOfType,
+  raftIndexFields,
+  integer,
+  list,
+  namedSchema,
+  object,
+  orNull,
+  string,
+  stringMap,
+  strings,
+} from "../schema.ts";
 
 const dns = object({ TTL: string });
 
-const prepared = named(
+const prepared = namedSchema(
   "PreparedQuery",
   "A stored lookup of a service.",
   object({
-    ...each("ID Name Session", string),
+    ...fieldsOfType("ID Name Session", string),
     Token: [string, "`<hidden>` unless the reader has `acl:write`."],
-    Template: object({ ...each("Type Regexp", string), RemoveEmptyTags: boolean }),
+    Template: object({ ...fieldsOfType("Type Regexp", string), RemoveEmptyTags: boolean }),
     Service: object({
       Service: string,
       Failover: object({
@@ -34,14 +46,14 @@ const prepared = named(
         Datacenters: orNull(strings),
         "Targets?": orNull(list(object({ "Peer?": string, Datacenter: string }))),
       }),
-      ...each("SamenessGroup? Peer?", string),
-      ...each("OnlyPassing Connect", boolean),
+      ...fieldsOfType("SamenessGroup? Peer?", string),
+      ...fieldsOfType("OnlyPassing Connect", boolean),
       Near: string,
-      ...each("IgnoreCheckIDs Tags", orNull(strings)),
-      ...each("NodeMeta ServiceMeta", orNull(stringMap)),
+      ...fieldsOfType("IgnoreCheckIDs Tags", orNull(strings)),
+      ...fieldsOfType("NodeMeta ServiceMeta", orNull(stringMap)),
     }),
     DNS: dns,
-    ...indexes,
+    ...raftIndexFields,
   }),
 );
 
@@ -55,7 +67,7 @@ const executed = object({
   ...readMeta,
 });
 
-const body = decoded("QueryDefinition", {
+const body = decodedBody("QueryDefinition", {
   Name: "Lets clients execute the query by name, and in DNS as `NAME.query.consul`.",
   Session: "The query is deleted when this session ends.",
   Token: "The query runs with this token instead of the caller's.",
@@ -69,7 +81,7 @@ const body = decoded("QueryDefinition", {
 const toWrite = "`query:write` for the name of the query, if it has one.";
 const toRead = "`query:read` for the name of the query, or `acl:write`.";
 const missing = { 404: "There is no such query." };
-const once = [reading, maxStale, indexHeader, leaderHeaders, effective, filtered];
+const once = [readTrait, maxStale, indexHeader, leaderHeaders, consistencyHeader, aclFilteredHeader];
 
 export const queryTopic: Topic = {
   name: "Prepared queries",
@@ -81,44 +93,47 @@ export const queryTopic: Topic = {
       acl: toWrite,
       uses: [dc],
       body,
-      answers: { 200: json(created, "The ID of the query.") },
+      responses: { 200: jsonResponse(createdId, "The ID of the query.") },
     },
     "GET /v1/query": {
       summary: "List prepared queries",
       acl: "Shows the queries with `query:read` for their names, or all with `acl:write`.",
-      uses: [blocking, effective],
-      answers: { 200: json(list(prepared), "The queries.") },
+      uses: [blockingQuery, consistencyHeader],
+      responses: { 200: jsonResponse(list(prepared), "The queries.") },
     },
     "GET /v1/query/{query}": {
       summary: "Read a prepared query",
       acl: toRead,
-      uses: [blocking, effective],
-      answers: { 200: json(list(prepared), "A list with the query."), ...missing },
+      uses: [blockingQuery, consistencyHeader],
+      responses: { 200: jsonResponse(list(prepared), "A list with the query."), ...missing },
     },
-    "PUT /v1/query/{query}": { summary: "Replace a prepared query", acl: toWrite, uses: [dc], body, answers: done },
-    "DELETE /v1/query/{query}": { summary: "Delete a prepared query", acl: toWrite, uses: [dc], answers: done },
+    "PUT /v1/query/{query}": { summary: "Replace a prepared query", acl: toWrite, uses: [dc], body, responses: emptyOkResponses },
+    "DELETE /v1/query/{query}": { summary: "Delete a prepared query", acl: toWrite, uses: [dc], responses: emptyOkResponses },
     "GET /v1/query/{query}/execute": {
       summary: "Execute a prepared query",
       acl: "Shows the instances with `node:read` and `service:read`. If the query has a token, that one counts.",
       uses: [
-        query("limit", integer, "The largest number of instances."),
-        query(
+        queryParameter("limit", integer, "The largest number of instances."),
+        queryParameter(
           "near",
           string,
           "Sorts by the round-trip time from this node, from `_agent`, or with `_ip` from the caller's node.",
         ),
-        query("connect", boolean, "Finds mesh endpoints instead of plain instances."),
+        queryParameter("connect", boolean, "Finds mesh endpoints instead of plain instances."),
         ...once,
         cached,
       ],
-      answers: { 200: json(executed, "The healthy instances."), ...missing },
+      responses: { 200: jsonResponse(executed, "The healthy instances."), ...missing },
     },
     "GET /v1/query/{query}/explain": {
       summary: "Explain a prepared query",
       acl: toRead,
       uses: once,
-      answers: {
-        200: json(object({ Query: prepared, ...readMeta }), "The query that the name finds, with its template filled in."),
+      responses: {
+        200: jsonResponse(
+          object({ Query: prepared, ...readMeta }),
+          "The query that the name finds, with its template filled in.",
+        ),
         ...missing,
       },
     },

@@ -14,10 +14,10 @@
 import { render } from "preact";
 import { watchAgent } from "./base/agent.ts";
 import { listenToKeys } from "./base/keyboard.ts";
-import { followLinks } from "./base/router.ts";
+import { interceptLinks } from "./base/router.ts";
 import { Shell } from "./shell/shell.tsx";
 
-followLinks();
+interceptLinks();
 listenToKeys();
 watchAgent();
 const container = document.getElementById("console") as HTMLElement;

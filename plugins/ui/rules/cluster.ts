@@ -23,7 +23,7 @@ export interface Member {
 export const memberStatus = { alive: 1, left: 3, failed: 4 };
 
 /** Autopilot's view of one server. */
-export interface Report {
+export interface AutopilotServerHealth {
   readonly ID: string;
   readonly Healthy: boolean;
   readonly SerfStatus: string;
@@ -39,13 +39,13 @@ export interface Report {
 /** The answer of /v1/operator/autopilot/health. */
 export interface Autopilot {
   readonly FailureTolerance: number;
-  readonly Servers: readonly Report[] | null;
+  readonly Servers: readonly AutopilotServerHealth[] | null;
 }
 
 export interface Server extends Peer {
   /** "unhealthy" is alive in gossip, but lags behind the leader or does not answer it. */
   readonly state: "alive" | "unhealthy" | "failed" | "unknown";
-  readonly report: Report | undefined;
+  readonly report: AutopilotServerHealth | undefined;
 }
 
 export interface ClusterHealth {
@@ -68,14 +68,14 @@ export interface ClusterHealth {
   readonly removed: readonly string[];
 }
 
-export interface ClusterAnswers {
+export interface ClusterHealthInput {
   /** Undefined if they are unknown, and empty before the first election. */
   readonly peers: readonly Peer[] | undefined;
   readonly autopilot?: Autopilot | undefined;
   readonly members?: readonly Member[] | undefined;
 }
 
-export function clusterHealth({ peers, autopilot, members = [] }: ClusterAnswers): ClusterHealth {
+export function clusterHealth({ peers, autopilot, members = [] }: ClusterHealthInput): ClusterHealth {
   // Only a leader runs autopilot, so without one its reports are old.
   const reports = (peers?.some(({ Leader }) => Leader) && autopilot?.Servers) || [];
   const gossiping = members.filter(({ Tags }) => Tags.role === "consul");
@@ -111,7 +111,7 @@ export function clusterHealth({ peers, autopilot, members = [] }: ClusterAnswers
 const isImpaired = ({ state }: Server): boolean => state === "failed" || state === "unhealthy";
 
 /** ACLs may hide a member, so one that gossip does not list is unknown, and has not failed. */
-function serverState(report: Report | undefined, member: Member | undefined): Server["state"] {
+function serverState(report: AutopilotServerHealth | undefined, member: Member | undefined): Server["state"] {
   if (member && member.Status !== memberStatus.alive) return "failed";
   if (report) return report.Healthy ? "alive" : report.SerfStatus === "alive" ? "unhealthy" : "failed";
   return member ? "alive" : "unknown";

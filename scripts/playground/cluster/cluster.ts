@@ -16,7 +16,7 @@ import { httpPlugin } from "../../../plugins/http/plugin.ts";
 import { summariesPlugin } from "../../../plugins/http/routes/summary-methods.ts";
 import { type ClusterHandle, type ClusterMember, createEmbeddedCluster } from "../../../adapters/compose/cluster/cluster.ts";
 import type { Preset } from "../../../adapters/compose/embed.ts";
-import { features } from "../../../adapters/compose/features.ts";
+import { featurePlugins } from "../../../adapters/compose/features.ts";
 import { createRuntime } from "../../../adapters/web/runtime.ts";
 import { type DnsInPage, dnsInPage } from "./dns.ts";
 import { type AgentStatus, leaderAmong } from "./status.ts";
@@ -57,7 +57,7 @@ export async function startCluster(clock: Clock): Promise<Cluster> {
   const preset: Preset = {
     createRuntime: (logging) => ({ ...createRuntime(logging), clock }),
     network,
-    plugins: [...features, httpPlugin, summariesPlugin, dns.plugin, observer],
+    plugins: [...featurePlugins, httpPlugin, summariesPlugin, dns.plugin, observer],
   };
   return new Cluster({ handle: await createEmbeddedCluster(preset, { servers: 3, clients: 2, config }), clock, dns, hooks });
 }
@@ -101,8 +101,8 @@ export class Cluster {
     return { member, killed: killed.signal };
   }
 
-  askDns(host: string, packet: Bytes): Promise<Bytes> {
-    return this.#parts.dns.ask(this.reach(host).member.name, packet);
+  queryDns(host: string, packet: Bytes): Promise<Bytes> {
+    return this.#parts.dns.query(this.reach(host).member.name, packet);
   }
 
   use(name: string): void {

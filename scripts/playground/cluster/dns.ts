@@ -6,23 +6,23 @@ import type { Bytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { dnsPlugin } from "../../../plugins/dns/plugin.ts";
 
-const answerTimeMax = 5_000;
+const responseTimeMax = 5_000;
 
 export interface DnsInPage {
   /** The same plugin serves all agents. */
   readonly plugin: Plugin;
   /** Rejects if the agent of this node does not answer. */
-  ask(node: string, packet: Bytes): Promise<Bytes>;
+  query(node: string, packet: Bytes): Promise<Bytes>;
 }
 
 export function dnsInPage(clock: Clock): DnsInPage {
   const servers = new Map<string, (packet: Packet) => void>();
   /** A server answers to the very object that a packet came from. */
-  const askers = new WeakMap<Address, (answer: Bytes) => void>();
+  const pending = new WeakMap<Address, (response: Bytes) => void>();
   const datagramsOf = (node: string): Datagrams => ({
     async bind(local, receive) {
       servers.set(node, receive);
-      return { local, send: (to, payload) => askers.get(to)?.(payload), close: async () => void servers.delete(node) };
+      return { local, send: (to, payload) => pending.get(to)?.(payload), close: async () => void servers.delete(node) };
     },
   });
   const streams: Streams = {
@@ -37,11 +37,11 @@ export function dnsInPage(clock: Clock): DnsInPage {
         return dnsPlugin.setup({ ...context, runtime: { ...context.runtime, datagrams, streams } });
       },
     },
-    ask(node, payload) {
+    query(node, payload) {
       const from = { host: "127.0.0.1", port: 0 };
-      const answer = new Promise<Bytes>((resolve) => askers.set(from, resolve));
+      const response = new Promise<Bytes>((resolve) => pending.set(from, resolve));
       servers.get(node)?.({ from, payload, receivedAt: clock.monotonic() });
-      return withTimeout(clock, answerTimeMax, answer, "connection timed out; no servers could be reached");
+      return withTimeout(clock, responseTimeMax, response, "connection timed out; no servers could be reached");
     },
   };
 }

@@ -21,9 +21,9 @@ export function loopbackFetch(cluster: Cluster): typeof fetch {
     const response = await new Promise<Response>((resolve, reject) => {
       const fail = (): void => reject(signal.reason);
       signal.addEventListener("abort", fail);
-      const answered = member.fetch(request).then(resolve, reject);
+      const responded = member.fetch(request).then(resolve, reject);
       // A listener would keep the request in memory for as long as the agent runs.
-      void answered.then(() => signal.removeEventListener("abort", fail));
+      void responded.then(() => signal.removeEventListener("abort", fail));
     });
     return new Response(response.body?.pipeThrough(new TransformStream(), { signal }), response);
   };
@@ -31,20 +31,20 @@ export function loopbackFetch(cluster: Cluster): typeof fetch {
 
 /** The client of the shell's programs. Redirects keep their method. */
 export function clientOver(send: typeof fetch): HttpClient {
-  async function request(asked: HttpClientRequest): Promise<HttpClientResponse> {
-    const { method, url, body, timeout, redirectsMax = 0 } = asked;
+  async function request(outgoing: HttpClientRequest): Promise<HttpClientResponse> {
+    const { method, url, body, timeout, redirectsMax = 0 } = outgoing;
     const stop = new AbortController();
-    const unlink = abortWith(asked.cancel, stop);
+    const unlink = abortWith(outgoing.cancel, stop);
     try {
       const response = await send(url, {
         method,
-        headers: Object.entries(asked.headers ?? {}).map(([name, value]): [string, string] => [name, String(value)]),
+        headers: Object.entries(outgoing.headers ?? {}).map(([name, value]): [string, string] => [name, String(value)]),
         body: body?.slice() ?? null,
         signal: timeout === undefined ? stop.signal : AbortSignal.any([stop.signal, AbortSignal.timeout(timeout)]),
       });
       const next = response.headers.get("location");
-      if (next === null || redirectsMax === 0) return await read(response, asked);
-      return await request({ ...asked, url: new URL(next, url).href, redirectsMax: redirectsMax - 1 });
+      if (next === null || redirectsMax === 0) return await read(response, outgoing);
+      return await request({ ...outgoing, url: new URL(next, url).href, redirectsMax: redirectsMax - 1 });
     } catch (cause) {
       throw stop.signal.aborted ? new AgentError("cancelled", { message: "context canceled", cause }) : cause;
     } finally {
@@ -54,16 +54,16 @@ export function clientOver(send: typeof fetch): HttpClient {
   return { request };
 }
 
-async function read(response: Response, asked: HttpClientRequest): Promise<HttpClientResponse> {
+async function read(response: Response, outgoing: HttpClientRequest): Promise<HttpClientResponse> {
   const head = { status: response.status, statusText: reasonOf(response.status), headers: Object.fromEntries(response.headers) };
-  if (response.ok) asked.receiveHead?.(head);
+  if (response.ok) outgoing.receiveHead?.(head);
   const pieces: Bytes[] = [];
   const reader = response.body?.getReader();
-  let room = asked.responseBytesMax ?? Number.POSITIVE_INFINITY;
+  let room = outgoing.responseBytesMax ?? Number.POSITIVE_INFINITY;
   while (room >= 0) {
     const piece = (await reader?.read())?.value;
     if (piece === undefined) break;
-    if (response.ok && asked.receive !== undefined) await asked.receive(piece.subarray(0, room));
+    if (response.ok && outgoing.receive !== undefined) await outgoing.receive(piece.subarray(0, room));
     else pieces.push(piece.subarray(0, room));
     room -= piece.length;
   }

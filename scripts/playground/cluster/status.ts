@@ -25,7 +25,7 @@ export function roleOf({ state, raft, isServer }: AgentStatus): string {
 }
 
 /** Says why requests to `agent` fail, and which ones. Undefined if it reaches a leader. */
-export function problemOf(agent: AgentStatus, agents: readonly AgentStatus[]): string | undefined {
+export function errorOf(agent: AgentStatus, agents: readonly AgentStatus[]): string | undefined {
   if (agent.state === "starting") return "It is starting, and refuses connections until it is ready.";
   if (agent.state === "stopped") return "It is stopped, so every request fails. Restart it, or choose another agent.";
   const servers = agents.filter(({ isServer }) => isServer);

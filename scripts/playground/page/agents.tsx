@@ -1,7 +1,7 @@
 /** The live view of the cluster, with the controls of each agent. */
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { type AgentStatus, problemOf, roleOf } from "../cluster/status.ts";
+import { type AgentStatus, errorOf, roleOf } from "../cluster/status.ts";
 import { Icon } from "./icon.tsx";
 
 export function Agents({ cluster }: { cluster: Cluster }) {
@@ -58,15 +58,15 @@ function Agent({ agent, cluster }: { agent: AgentStatus; cluster: Cluster }) {
 export function Connection({ cluster }: { cluster: Cluster }) {
   const agents = cluster.agents.value;
   const agent = agents.find(({ name }) => name === cluster.chosen.value)!;
-  const problem = problemOf(agent, agents);
-  const health = problem === undefined ? "ok" : agent.state === "stopped" ? "crit" : "warn";
+  const error = errorOf(agent, agents);
+  const health = error === undefined ? "ok" : agent.state === "stopped" ? "crit" : "warn";
   return (
     <p class={`connection ${health}`} role="status">
       <svg class={`h ${health}`} aria-hidden="true">
         <use href={`#h-${health}`} />
       </svg>
       <span>
-        The terminal and the web UI talk to <b>{agent.name}</b>. {problem}
+        The terminal and the web UI talk to <b>{agent.name}</b>. {error}
       </span>
     </p>
   );

@@ -43,12 +43,12 @@ export function Tour({ session, showPage, onEnd }: TourProps) {
       </header>
       <div class="pad" key={title}>
         <p class="dim">{text}</p>
-        {commands.map((command, place) => (
-          <button type="button" class="lesson-command" key={title + place} onClick={() => run(command, title + place)}>
+        {commands.map((command, index) => (
+          <button type="button" class="lesson-command" key={title + index} onClick={() => run(command, title + index)}>
             <code class="grow">
               {command.split(/(\s+)/).map((word) => (word.startsWith("-") ? <span key={word}>{word}</span> : word))}
             </code>
-            <Icon name={done.value.has(title + place) ? "check" : "play"} /> Run
+            <Icon name={done.value.has(title + index) ? "check" : "play"} /> Run
           </button>
         ))}
       </div>

@@ -22,15 +22,15 @@ export async function complete(line: string, process: Process): Promise<{ additi
   const words = (line.split(/[|;&\n]/).at(-1) ?? "").trimStart().split(/\s+/);
   const begun = (words.at(-1) ?? "").replace(/^@/, "");
   const choices = (await candidates(words, process)).filter((word) => word !== "" && word.startsWith(begun));
-  let shared = choices[0] ?? begun;
-  while (!choices.every((word) => word.startsWith(shared))) shared = shared.slice(0, -1);
-  const addition = shared.slice(begun.length).replace(/[\s'"\\|&;<>()`$#]/g, "\\$&");
-  return { addition: choices.length === 1 && !shared.endsWith("/") ? `${addition} ` : addition, choices };
+  let commonPrefix = choices[0] ?? begun;
+  while (!choices.every((word) => word.startsWith(commonPrefix))) commonPrefix = commonPrefix.slice(0, -1);
+  const addition = commonPrefix.slice(begun.length).replace(/[\s'"\\|&;<>()`$#]/g, "\\$&");
+  return { addition: choices.length === 1 && !commonPrefix.endsWith("/") ? `${addition} ` : addition, choices };
 }
 
 async function candidates(words: readonly string[], process: Process): Promise<readonly string[]> {
   const begun = words.at(-1) ?? "";
-  const ask = async (script: string): Promise<readonly string[]> => {
+  const linesOf = async (script: string): Promise<readonly string[]> => {
     const pipe = new Pipe();
     await runScript(script, { ...process, env: { ...process.env, begun }, stdout: pipe.write, stderr() {} });
     return text(pipe.read()).split("\n").filter(Boolean);
@@ -38,11 +38,11 @@ async function candidates(words: readonly string[], process: Process): Promise<r
   if (words.length === 1) return [...programs.keys()].sort();
   const agents = process.machine.cluster.agents.value.map(({ name }) => name);
   if (Object.hasOwn(agentPrograms, words[0] ?? "")) return [...agents, "leader"];
-  if (begun.startsWith("@")) return words[0] === "dig" ? agents : ask("ls");
+  if (begun.startsWith("@")) return words[0] === "dig" ? agents : linesOf("ls");
   if (words[0] === "curl") return paths.map((path) => `localhost:8500/v1/${path}`);
-  if (words[0] === "dig") return (await ask("consul catalog services")).map((name) => `${name}.service.consul`);
-  if (words[0] !== "consul") return ask("ls");
+  if (words[0] === "dig") return (await linesOf("consul catalog services")).map((name) => `${name}.service.consul`);
+  if (words[0] !== "consul") return linesOf("ls");
   const own = await completions(words.join(" "));
   if (own !== "") return own.split("\n");
-  return ask(words[1] === "kv" ? "consul kv get -keys -- $begun" : "ls");
+  return linesOf(words[1] === "kv" ? "consul kv get -keys -- $begun" : "ls");
 }

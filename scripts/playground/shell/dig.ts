@@ -16,7 +16,7 @@ export const dig: Program = async (args, { machine, stdout }) => {
     answers = [],
     authorities = [],
     additionals = [],
-  } = dnsPacket.decode(Buffer.from(await machine.cluster.askDns(server, query)));
+  } = dnsPacket.decode(Buffer.from(await machine.cluster.queryDns(server, query)));
   if (args.includes("+short")) {
     for (const record of answers) stdout(`${dataOf(record)}\n`);
     return 0;

@@ -1,4 +1,4 @@
-import { type GivenService, parseCheck, parseService } from "../../../adapters/compose/given-definitions.ts";
+import { type ServiceDefinitionInput, parseCheck, parseService } from "../../../adapters/compose/given-definitions.ts";
 import { checkDefinition } from "../../../core/config/definitions/defaults.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -42,7 +42,7 @@ describe("parseService and parseCheck", () => {
   ];
   for (const [flaw, given, message] of refused) {
     it(`parseService rejects ${flaw}`, () => {
-      assert.throws(() => parseService(given as GivenService), { code: "bad-request", message });
+      assert.throws(() => parseService(given as ServiceDefinitionInput), { code: "bad-request", message });
     });
   }
 

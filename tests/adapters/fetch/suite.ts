@@ -10,7 +10,7 @@ import {
 } from "../../../adapters/client/mesh/fetch.ts";
 import { serve } from "../../../adapters/client/mesh/mesh.ts";
 import { assert } from "../../support/harness.ts";
-import { insist, waitLimit } from "../../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../../support/wait-limit.ts";
 
 export const codeOf = (call: Promise<unknown>): Promise<string> =>
   call.then(
@@ -38,9 +38,9 @@ export function createSite(address: string, options: FetchClientOptions = {}) {
     list,
     configure: (Kind: string, Name: string, fields: object) => put("/v1/config", { Kind, Name, ...fields }),
     async start(service: string, id: string, fields: Record<string, unknown> = {}, handler?: RequestListener) {
-      const answer: RequestListener = ({ url, headers }, response) =>
+      const respond: RequestListener = ({ url, headers }, response) =>
         response.end([id, url === "/" ? "" : url, headers.via].filter(Boolean).join(" "));
-      const server = createServer(handler ?? answer).listen(0, "127.0.0.1");
+      const server = createServer(handler ?? respond).listen(0, "127.0.0.1");
       await once(server, "listening");
       const { port } = server.address() as AddressInfo;
       const sockets = new Set<{ destroy(): void }>();
@@ -62,7 +62,7 @@ export function createSite(address: string, options: FetchClientOptions = {}) {
       return counts;
     },
     reaches: (url: string, expected: string) =>
-      insist(
+      waitFor(
         () => said(url).catch((error: ConsulError) => error.code),
         (text) => text === expected,
       ),
@@ -139,7 +139,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     const { v1 = 0, v2 = 0 } = await count("http://shop/", 300);
     assert.ok(Math.abs(v2 / 3 - 10) <= 2 && v1 + v2 === 300, `${v1} to ${v2}`);
     await split(0, 100);
-    await insist(
+    await waitFor(
       () => count("http://shop/", 10),
       (counts) => counts.v2 === 10,
     );

@@ -1,4 +1,4 @@
-import { goText } from "../../../adapters/node-api/go-errors.ts";
+import { goErrorText } from "../../../adapters/node-api/go-errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("Go's text for an error", () => {
@@ -8,6 +8,6 @@ describe("Go's text for an error", () => {
       "error:1000045c:SSL routines:OPENSSL_internal:TLSV1_ALERT_CERTIFICATE_REQUIRED",
       "received fatal alert: CertificateRequired",
     ])
-      assert.equal(goText(new Error(message)), "remote error: tls: certificate required");
+      assert.equal(goErrorText(new Error(message)), "remote error: tls: certificate required");
   });
 });

@@ -10,7 +10,7 @@ function bind(refused: readonly number[]) {
     if (refused.includes(++opened)) throw new AgentError("address-in-use", { message: "address already in use" });
     return { local, send() {}, close: async () => {} };
   });
-  return datagrams.bind({ host: "0.0.0.0", port: 8301 }, () => {}, { answers: true });
+  return datagrams.bind({ host: "0.0.0.0", port: 8301 }, () => {}, { repliesFromDestination: true });
 }
 
 describe("a datagram socket at all addresses", () => {

@@ -3,7 +3,7 @@ import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
-import { removeLeftSocket } from "../../../adapters/node-api/stale-socket.ts";
+import { removeStaleSocket } from "../../../adapters/node-api/stale-socket.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("stale Unix sockets", () => {
@@ -24,29 +24,29 @@ describe("stale Unix sockets", () => {
     await close(server);
   };
 
-  it("removeLeftSocket removes a stale Unix socket, so that its path can be reused", async () => {
+  it("removeStaleSocket removes a stale Unix socket, so that its path can be reused", async () => {
     const path = join(folder, "left");
     await leave(path);
     await assert.rejects(listen(path), { code: "EADDRINUSE" });
-    assert.equal(await removeLeftSocket(path), true);
+    assert.equal(await removeStaleSocket(path), true);
     await close(await listen(path));
-    assert.equal(await removeLeftSocket(path), false);
+    assert.equal(await removeStaleSocket(path), false);
   });
 
-  it("removeLeftSocket keeps a listening Unix socket and a regular file", async () => {
+  it("removeStaleSocket keeps a listening Unix socket and a regular file", async () => {
     const [path, plain] = [join(folder, "live"), join(folder, "plain")];
     const server = await listen(path);
     writeFileSync(plain, "kept");
-    assert.deepEqual(await Promise.all([path, path, plain].map(removeLeftSocket)), [false, false, false]);
+    assert.deepEqual(await Promise.all([path, path, plain].map(removeStaleSocket)), [false, false, false]);
     await assert.rejects(listen(path), { code: "EADDRINUSE" });
     assert.equal(readFileSync(plain, "utf8"), "kept");
     await close(server);
   });
 
-  it("removeLeftSocket succeeds for exactly one of several concurrent callers", async () => {
+  it("removeStaleSocket succeeds for exactly one of several concurrent callers", async () => {
     const path = join(folder, "raced");
     await leave(path);
-    const removed = await Promise.all(Array.from({ length: 8 }, () => removeLeftSocket(path)));
+    const removed = await Promise.all(Array.from({ length: 8 }, () => removeStaleSocket(path)));
     assert.equal(removed.filter(Boolean).length, 1);
     assert.equal(existsSync(path), false);
     assert.deepEqual(

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { createClock } from "../../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/file-system.ts";
-import { Shortages } from "../../../adapters/node-api/shortage.ts";
+import { ResourceExhaustion } from "../../../adapters/node-api/resource-exhaustion.ts";
 import { openStorage } from "../../../adapters/node-api/storage.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { collect, entry, stream } from "../../contract/storage.ts";
@@ -19,18 +19,22 @@ describe("file descriptor exhaustion", () => {
   const setUp = () => {
     const clock = new VirtualClock();
     const told: string[] = [];
-    return { clock, told, shortages: new Shortages(clock, { log: (level, message) => void told.push(`${level} ${message}`) }) };
+    return {
+      clock,
+      told,
+      resourceExhaustion: new ResourceExhaustion(clock, { log: (level, message) => void told.push(`${level} ${message}`) }),
+    };
   };
 
   it("file operations are retried on EMFILE until they succeed, with one log line for all", async () => {
-    const { clock, told, shortages } = setUp();
+    const { clock, told, resourceExhaustion } = setUp();
     const spare = new Promise<void>((resolve) => void clock.after(30_000, resolve));
     let isOver = false;
     void spare.then(() => {
       isOver = true;
     });
     const acts = [1, 2, 3].map((value) =>
-      shortages.outlast(async () => {
+      resourceExhaustion.outlast(async () => {
         if (!isOver) throw failure("EMFILE");
         return value;
       }),
@@ -41,9 +45,9 @@ describe("file descriptor exhaustion", () => {
   });
 
   it("a file operation fails when ENFILE lasts beyond the retry timeout", async () => {
-    const { clock, shortages } = setUp();
+    const { clock, resourceExhaustion } = setUp();
     const act = assert.rejects(
-      shortages.outlast(() => Promise.reject(failure("ENFILE")), 5_000),
+      resourceExhaustion.outlast(() => Promise.reject(failure("ENFILE")), 5_000),
       /ENFILE/,
     );
     await clock.advance(6_000);
@@ -51,9 +55,9 @@ describe("file descriptor exhaustion", () => {
   });
 
   it("the retry on file descriptor exhaustion rethrows other errors, such as EACCES, at once", async () => {
-    const { shortages } = setUp();
+    const { resourceExhaustion } = setUp();
     await assert.rejects(
-      shortages.outlast(() => Promise.reject(failure("EACCES"))),
+      resourceExhaustion.outlast(() => Promise.reject(failure("EACCES"))),
       /EACCES/,
     );
   });

@@ -1,6 +1,6 @@
 import { createHttpClient } from "../../../adapters/shared/http-client.ts";
 import { World } from "../../simulator/world.ts";
-import { proxiesOf } from "../../../core/go/http-proxy.ts";
+import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { text, toHex, utf8 } from "../../../core/types/bytes.ts";
@@ -18,14 +18,14 @@ async function through(
   const said: string[] = [];
   const converse = async (stream: ByteStream): Promise<void> => {
     for (const line of lines) {
-      const heard = (await stream.read()) ?? utf8("");
-      said.push(heard[0] === 5 || heard[0] === 1 ? toHex(heard) : (text(heard).split("\r\n\r\n")[0] ?? ""));
+      const received = (await stream.read()) ?? utf8("");
+      said.push(received[0] === 5 || received[0] === 1 ? toHex(received) : (text(received).split("\r\n\r\n")[0] ?? ""));
       stream.write(typeof line === "string" ? utf8(line) : Uint8Array.from(line));
     }
   };
-  const asked = async (): Promise<HttpClientResponse> => {
+  const send = async (): Promise<HttpClientResponse> => {
     const listener = await streams.listen({ host: address, port: 0 }, (stream) => void converse(stream));
-    const proxies = proxiesOf({ HTTP_PROXY: `${scheme}${address}:${listener.local.port}` });
+    const proxies = proxyFromEnvironment({ HTTP_PROXY: `${scheme}${address}:${listener.local.port}` });
     const client = createHttpClient({
       clock,
       proxies,
@@ -34,7 +34,7 @@ async function through(
     });
     return client.request({ method: "GET", url: "http://far.example:81/a" }).finally(() => listener.close());
   };
-  const result = await world.run(asked().then((response) => text(response.body), messageOf));
+  const result = await world.run(send().then((response) => text(response.body), messageOf));
   return { said, result };
 }
 
@@ -64,7 +64,7 @@ describe("a request through a proxy", () => {
   });
 
   it("the HTTP client reports a SOCKS5 proxy's connection and authentication errors", async () => {
-    const refusal = 'Get "http://far.example:81/a": socks connect tcp far.example:81: ';
+    const rejection = 'Get "http://far.example:81/a": socks connect tcp far.example:81: ';
     assert.equal(
       (
         await through("socks5://", [
@@ -72,9 +72,9 @@ describe("a request through a proxy", () => {
           [5, 5, 0, 1],
         ])
       ).result,
-      `${refusal}connection refused`,
+      `${rejection}connection refused`,
     );
-    assert.equal((await through("socks5://", [[5, 255]])).result, `${refusal}no acceptable authentication methods`);
+    assert.equal((await through("socks5://", [[5, 255]])).result, `${rejection}no acceptable authentication methods`);
     assert.equal(
       (
         await through("socks5://me:pw@", [
@@ -82,7 +82,7 @@ describe("a request through a proxy", () => {
           [1, 1],
         ])
       ).result,
-      `${refusal}username/password authentication failed`,
+      `${rejection}username/password authentication failed`,
     );
   });
 });

@@ -8,7 +8,7 @@ interface Scene {
   readonly file: LogFile;
   readonly host: FakeHost;
   readonly clock: VirtualClock;
-  readonly problems: string[];
+  readonly errors: string[];
   /** The content of each file, by its name. */
   files(): Promise<Record<string, string>>;
 }
@@ -16,7 +16,7 @@ interface Scene {
 async function scene(options: Partial<LogFileOptions> & { readonly files?: Record<string, string> } = {}): Promise<Scene> {
   const host = new FakeHost({ files: options.files ?? {} });
   const clock = new VirtualClock();
-  const problems: string[] = [];
+  const errors: string[] = [];
   const file = new LogFile({
     path: "log/my.txt",
     rotateBytes: 0,
@@ -25,7 +25,7 @@ async function scene(options: Partial<LogFileOptions> & { readonly files?: Recor
     host,
     clock,
     missing: (lines) => `${lines} lines are missing`,
-    onProblem: (problem) => problems.push(problem),
+    onError: (error) => errors.push(error),
     ...options,
   });
   await file.begin();
@@ -34,7 +34,7 @@ async function scene(options: Partial<LogFileOptions> & { readonly files?: Recor
     for (const name of await host.readDirectory("log")) found[name] = text(await host.readFile(`log/${name}`));
     return found;
   };
-  return { file, host, clock, problems, files };
+  return { file, host, clock, errors, files };
 }
 
 describe("a log file", () => {
@@ -122,13 +122,13 @@ describe("a log file", () => {
     const appendFile = (path: string, content: Uint8Array): Promise<void> =>
       broken ? Promise.reject(new Error("no space left on device")) : world.appendFile(path, content);
     const host = { ...bound(world), appendFile };
-    const { file, problems } = await scene({ host });
+    const { file, errors } = await scene({ host });
     for (const state of [true, true, false, true]) {
       broken = state;
       file.write("a");
       await file.flushed();
     }
-    assert.deepEqual(problems, ["no space left on device", "no space left on device"]);
+    assert.deepEqual(errors, ["no space left on device", "no space left on device"]);
     broken = false;
     file.write("b");
     await file.flushed();
@@ -139,12 +139,12 @@ describe("a log file", () => {
   it("LogFile keeps writing to the current file when rotation fails", async () => {
     const world = new FakeHost();
     const removeFile = (): Promise<void> => Promise.reject(new Error("remove log/my-1.txt: permission denied"));
-    const { file, problems } = await scene({ host: { ...bound(world), removeFile }, rotateBytes: 1, maxFiles: -1 });
+    const { file, errors } = await scene({ host: { ...bound(world), removeFile }, rotateBytes: 1, maxFiles: -1 });
     file.write("a");
     file.write("b");
     await file.flushed();
     assert.equal(text(await world.readFile("log/my-1700000000000000000.txt")), "a\nb\n");
-    assert.deepEqual(problems, ["remove log/my-1.txt: permission denied"]);
+    assert.deepEqual(errors, ["remove log/my-1.txt: permission denied"]);
   });
 
   it("LogFile drops lines beyond its buffer limit and records how many", async () => {

@@ -9,7 +9,7 @@ import { concat, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
 import { collect, stream } from "../../contract/storage.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-class Place {
+class Fixture {
   readonly files = new SimFiles(createRandom(seedOf(1)));
   readonly passedOver: string[] = [];
   now = 1_600_000_000_000;
@@ -39,50 +39,50 @@ class Place {
 describe("the latest snapshot", () => {
   it("SnapshotFiles.latest finds a snapshot saved with a negative, huge or NaN wall clock time", async () => {
     for (const now of [0, -5, 0.5, 1e15 + 0.5, 9e15, 1e21, Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]) {
-      const place = new Place();
-      place.now = now;
-      await place.save(1, "first");
-      await place.save(2, "second");
-      assert.equal(await place.latest(), "2 second", String(now));
+      const fixture = new Fixture();
+      fixture.now = now;
+      await fixture.save(1, "first");
+      await fixture.save(2, "second");
+      assert.equal(await fixture.latest(), "2 second", String(now));
     }
   });
 
   it("SnapshotFiles.latest returns the highest index even if the wall clock went back", async () => {
-    const place = new Place();
-    await place.save(7, "earlier");
-    place.now -= 86_400_000;
-    place.open();
-    await place.save(8, "later");
-    await place.save(9, "latest");
-    assert.equal(await place.latest(), "9 latest");
-    assert.equal(place.files.list().length, 2);
+    const fixture = new Fixture();
+    await fixture.save(7, "earlier");
+    fixture.now -= 86_400_000;
+    fixture.open();
+    await fixture.save(8, "later");
+    await fixture.save(9, "latest");
+    assert.equal(await fixture.latest(), "9 latest");
+    assert.equal(fixture.files.list().length, 2);
   });
 
   it("SnapshotFiles.latest skips a file whose name does not match the index in its header", async () => {
-    const place = new Place();
-    await place.save(7, "seven");
-    await place.save(8, "eight");
-    const [seven] = place.files.list();
-    place.files.perform({ kind: "create", name: "1-99-1.snap", bytes: place.files.read(seven as string) });
-    assert.equal(await place.latest(), "8 eight");
-    assert.match(place.passedOver[0] ?? "", /1-99-1\.snap: corrupt at byte 0: it is the snapshot of term 1 up to index 7/);
+    const fixture = new Fixture();
+    await fixture.save(7, "seven");
+    await fixture.save(8, "eight");
+    const [seven] = fixture.files.list();
+    fixture.files.perform({ kind: "create", name: "1-99-1.snap", bytes: fixture.files.read(seven as string) });
+    assert.equal(await fixture.latest(), "8 eight");
+    assert.match(fixture.passedOver[0] ?? "", /1-99-1\.snap: corrupt at byte 0: it is the snapshot of term 1 up to index 7/);
   });
 
   it("SnapshotFiles.latest fails on a newer format version instead of using an older snapshot", async () => {
-    const place = new Place();
-    await place.save(7, "seven");
+    const fixture = new Fixture();
+    await fixture.save(7, "seven");
     const frames = new FrameWriter();
     const head = encode({ version: 2, somethingElse: true });
     const bytes = concat([snapshotMagic, frames.header(head), head, frames.header(emptyBytes)]);
-    place.files.perform({ kind: "create", name: "1-8-1.snap", bytes });
-    await assert.rejects(place.latest(), {
+    fixture.files.perform({ kind: "create", name: "1-8-1.snap", bytes });
+    await assert.rejects(fixture.latest(), {
       code: "storage-failed",
       message: /1-8-1\.snap: it was written by a later version of this program, in format 2; this one reads and writes 1/,
     });
   });
 
   it("SnapshotFiles.latest ignores malformed file names and fails if all snapshots are corrupt", async () => {
-    const place = new Place();
+    const fixture = new Fixture();
     for (const name of [
       "9999999999999999-9999999999999999-9999999999999999.snap",
       "0-0-0.snap",
@@ -90,7 +90,7 @@ describe("the latest snapshot", () => {
       "x.snap",
       "-1-1-1.snap",
     ])
-      place.files.perform({ kind: "create", name, bytes: utf8("rubbish") });
-    await assert.rejects(place.latest(), { code: "snapshot-corrupt", message: /all 2 are corrupt/ });
+      fixture.files.perform({ kind: "create", name, bytes: utf8("rubbish") });
+    await assert.rejects(fixture.latest(), { code: "snapshot-corrupt", message: /all 2 are corrupt/ });
   });
 });

@@ -3,7 +3,7 @@
  * it.
  */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { type FileStep, WalLog, type WalOpened } from "../../../adapters/shared/wal-log.ts";
+import { type FileStep, WalLog, type RecoveredWal } from "../../../adapters/shared/wal-log.ts";
 import { encodeMark, markName } from "../../../adapters/shared/wal-mark.ts";
 import { SimFiles, sectorBytes } from "../../simulator/files.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
@@ -33,7 +33,7 @@ class Disk {
   }
 
   /** Opens the log as a new process does. */
-  open(): { readonly log: WalLog; readonly opened: WalOpened } {
+  open(): { readonly log: WalLog; readonly opened: RecoveredWal } {
     const salt = () => new Uint8Array(8).fill(7);
     const log = new WalLog({ path: "wal", salt, segmentBytes: 4096, extendBytes: 512, sectorBytes });
     const { segments } = WalLog.sort(this.files.list());
@@ -46,7 +46,7 @@ class Disk {
 }
 
 const batch = (index: number) => ({ entries: [{ index, term: 1, type: 0, data: new Uint8Array(100).fill(index) }] });
-const indexes = ({ entries }: WalOpened): readonly number[] => entries.map(({ index }) => index);
+const indexes = ({ entries }: RecoveredWal): readonly number[] => entries.map(({ index }) => index);
 
 describe("WAL recovery after a failed fsync", () => {
   it("WAL recovery makes records durable that a failed fsync left only in the page cache", () => {

@@ -14,28 +14,28 @@ const header = { number: 1, firstSequence: 1, salt: new Uint8Array(8).fill(9), s
 interface Written {
   readonly bytes: Uint8Array;
   /** The position of each record, and the end of the last one. */
-  readonly places: readonly number[];
+  readonly offsets: readonly number[];
 }
 
 function segmentWith(contents: readonly Uint8Array[]): Written {
   const parts = [encodeSegmentHeader(header)];
-  const places = [firstRecordAt(header)];
+  const offsets = [firstRecordAt(header)];
   for (const [number, data] of contents.entries()) {
     const payload = encodeBatch({ entries: [{ index: number + 1, term: 1, type: 0, data }] });
-    const at = places[number] as number;
+    const at = offsets[number] as number;
     const record = encodeRecord(payload, number + 1, at, header);
     parts.push(record);
-    places.push(at + record.length);
+    offsets.push(at + record.length);
   }
-  return { bytes: concat([...parts, new Uint8Array(512)]), places };
+  return { bytes: concat([...parts, new Uint8Array(512)]), offsets };
 }
 
 /**
  * The segment as it is if only some sectors of its last record were written. `landed` chooses them;
  * the first has the number 0.
  */
-function torn({ bytes, places }: Written, landed: (part: number) => boolean): Uint8Array {
-  const [at, end] = places.slice(-2) as [number, number];
+function torn({ bytes, offsets }: Written, landed: (part: number) => boolean): Uint8Array {
+  const [at, end] = offsets.slice(-2) as [number, number];
   const left = bytes.slice();
   for (let from = at, part = 0; from < end; from = (Math.floor(from / sectorBytes) + 1) * sectorBytes, part++)
     if (!landed(part)) left.fill(0, from, Math.min(end, (Math.floor(from / sectorBytes) + 1) * sectorBytes));
@@ -60,8 +60,8 @@ describe("torn and corrupt WAL records", () => {
   it("WAL recovery truncates a last record that was cut off at any byte", () => {
     fc.assert(
       fc.property(contents, fc.nat(), (stored, chance) => {
-        const { bytes, places } = segmentWith(stored);
-        const [at, end] = places.slice(-2) as [number, number];
+        const { bytes, offsets } = segmentWith(stored);
+        const [at, end] = offsets.slice(-2) as [number, number];
         const left = bytes.slice();
         left.fill(0, at + (chance % (end - at)));
         const outcome = found(left);
@@ -83,7 +83,7 @@ describe("torn and corrupt WAL records", () => {
           assert.deepEqual(scanSegment(left, header), scanSegment(written.bytes, header));
           return;
         }
-        const nothing = left.subarray(written.places.at(-2)).every((byte) => byte === 0);
+        const nothing = left.subarray(written.offsets.at(-2)).every((byte) => byte === 0);
         assert.equal(outcome, `${nothing ? "whole" : "torn"} ${stored.length - 1}`);
       }),
       { numRuns: 2000 },
@@ -96,13 +96,13 @@ describe("torn and corrupt WAL records", () => {
         contents,
         fc.array(fc.tuple(fc.nat(), fc.integer({ min: 1, max: 255 })), { minLength: 1, maxLength: 7 }),
         (stored, turns) => {
-          const { bytes, places } = segmentWith(stored);
-          const from = places[0] as number;
-          const end = places.at(-1) as number;
+          const { bytes, offsets } = segmentWith(stored);
+          const from = offsets[0] as number;
+          const end = offsets.at(-1) as number;
           const damaged = bytes.slice();
           for (const [at, bits] of turns) {
-            const place = from + (at % (end - from));
-            damaged[place] = (damaged[place] as number) ^ bits;
+            const offset = from + (at % (end - from));
+            damaged[offset] = (damaged[offset] as number) ^ bits;
           }
           const outcome = found(damaged);
           if (outcome === `whole ${stored.length}`) {
@@ -116,19 +116,19 @@ describe("torn and corrupt WAL records", () => {
   });
 
   it("WAL recovery never takes a flipped bit in an all-zero last record for a torn write", () => {
-    const { bytes, places } = segmentWith([zeros(10), zeros(300)]);
-    const [at, end] = places.slice(-2) as [number, number];
+    const { bytes, offsets } = segmentWith([zeros(10), zeros(300)]);
+    const [at, end] = offsets.slice(-2) as [number, number];
     for (let bit = at * 8; bit < end * 8; bit++) {
       const damaged = bytes.slice();
-      const place = bit >> 3;
-      damaged[place] = (damaged[place] as number) ^ (1 << (bit & 7));
+      const offset = bit >> 3;
+      damaged[offset] = (damaged[offset] as number) ^ (1 << (bit & 7));
       assert.ok([`corrupt at ${at}`, "whole 2"].includes(found(damaged)), `bit ${bit - at * 8}: ${found(damaged)}`);
     }
   });
 
   it("WAL recovery reports corruption for a damaged record that precedes a torn one", () => {
     const written = segmentWith([zeros(10), zeros(300), zeros(300)]);
-    const [, second] = written.places as [number, number];
+    const [, second] = written.offsets as [number, number];
     const left = torn(written, (part) => part === 0);
     assert.equal(found(left), "torn 2");
     left.fill(0, second + sectorBytes, second + 2 * sectorBytes);
@@ -136,18 +136,18 @@ describe("torn and corrupt WAL records", () => {
   });
 
   it("WAL recovery truncates the last record if the file ends inside it", () => {
-    const { bytes, places } = segmentWith([zeros(10), zeros(300)]);
-    const [at, end] = places.slice(-2) as [number, number];
+    const { bytes, offsets } = segmentWith([zeros(10), zeros(300)]);
+    const [at, end] = offsets.slice(-2) as [number, number];
     for (let length = at + 1; length < end - 39; length++) assert.equal(found(bytes.slice(0, length)), "torn 1", `at ${length}`);
   });
 
   it("WAL recovery truncates a flipped bit after the last record", () => {
-    const { bytes, places } = segmentWith([zeros(10)]);
-    const end = places.at(-1) as number;
-    for (let place = end; place < bytes.length; place++) {
+    const { bytes, offsets } = segmentWith([zeros(10)]);
+    const end = offsets.at(-1) as number;
+    for (let offset = end; offset < bytes.length; offset++) {
       const damaged = bytes.slice();
-      damaged[place] = 16;
-      assert.equal(found(damaged), "torn 1", `byte ${place}`);
+      damaged[offset] = 16;
+      assert.equal(found(damaged), "torn 1", `byte ${offset}`);
     }
   });
 

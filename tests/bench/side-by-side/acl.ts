@@ -6,9 +6,9 @@ import { managementSecret, tokenWith } from "../../support/acl.ts";
 import { type RunningAgent, temporaryFolder } from "../../support/program.ts";
 import { alternating } from "./alternating.ts";
 import type { Figure } from "./figures.ts";
-import { answers, load, type Requests } from "./load.ts";
+import { dnsLoad, load, type Requests } from "./load.ts";
 import { registerServices } from "./services.ts";
-import { put, startServer, type Terms } from "./terms.ts";
+import { put, startServer, type BenchOptions } from "./options.ts";
 
 const rules = `
   key_prefix "bench" { policy = "write" }
@@ -20,10 +20,10 @@ const warmUpSeconds = 2;
 /** Writes run so many times longer. One snapshot more or less would decide a short run. */
 const writesFactor = 3;
 
-export async function* acl(terms: Terms): AsyncGenerator<Figure> {
+export async function* acl(options: BenchOptions): AsyncGenerator<Figure> {
   const tokens = ["master", "agent", "default"].map((kind) => `${kind} = "${managementSecret}"`).join(" ");
   const hcl = `acl { enabled = true default_policy = "deny" tokens { ${tokens} } }`;
-  const both = [await startServer(terms, temporaryFolder(), hcl), await startServer(terms)] as const;
+  const both = [await startServer(options, temporaryFolder(), hcl), await startServer(options)] as const;
   for (const agent of both) {
     await registerServices(agent);
     await put(agent, "/v1/kv/bench", "hello");
@@ -35,7 +35,7 @@ export async function* acl(terms: Terms): AsyncGenerator<Figure> {
   const http = (send: Requests["send"]) => async (agent: RunningAgent, seconds: number) =>
     (await load({ port: agent.ports.http, send, seconds, ...(agent === guarded && { token }) })).requests;
   const dns = async ({ ports }: RunningAgent, seconds: number) =>
-    (await answers(ports.dns, "few.service.consul A", seconds)).count;
+    (await dnsLoad(ports.dns, "few.service.consul A", seconds)).count;
   for (const [name, run, factor = 1] of [
     ["KV get", http("/v1/kv/bench")],
     ["health of 3 instances", http("/v1/health/service/few?passing")],
@@ -45,7 +45,7 @@ export async function* acl(terms: Terms): AsyncGenerator<Figure> {
     ["catalog registration", http("register"), writesFactor],
   ] as const) {
     await alternating(both, factor * warmUpSeconds, run);
-    const [on, off] = await alternating(both, factor * terms.seconds, run);
+    const [on, off] = await alternating(both, factor * options.seconds, run);
     yield { name: `with ACLs: ${name}`, unit: "/s", value: 1000 * on.rate };
     yield { name: `with ACLs: ${name}, loss`, unit: "%", value: 100 * (1 - on.rate / off.rate) };
     // Other programs on the machine disturb this figure less.

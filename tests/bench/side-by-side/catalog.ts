@@ -4,11 +4,11 @@
  */
 import type { Figure } from "./figures.ts";
 import { load, warmUp } from "./load.ts";
-import { startServer, type Terms } from "./terms.ts";
+import { startServer, type BenchOptions } from "./options.ts";
 
-export async function* catalog(terms: Terms): AsyncGenerator<Figure> {
-  const { ports } = await startServer(terms);
+export async function* catalog(options: BenchOptions): AsyncGenerator<Figure> {
+  const { ports } = await startServer(options);
   await warmUp({ port: ports.http, send: "register" });
-  const registered = await load({ port: ports.http, send: "register", seconds: terms.seconds });
+  const registered = await load({ port: ports.http, send: "register", seconds: options.seconds });
   yield { name: "catalog registration, 64 clients", unit: "/s", value: registered.perSecond };
 }

@@ -9,25 +9,25 @@ import { alternating } from "./alternating.ts";
 import { type Figure, meanOf } from "./figures.ts";
 import { load } from "./load.ts";
 import { memoryOf } from "./process.ts";
-import { startServer, type Terms } from "./terms.ts";
+import { startServer, type BenchOptions } from "./options.ts";
 
 const keepsNothing = "changes { max_count = 0 } kv_history { max_versions = 0 }";
 /** Long enough to fill both memories, so that each write also forgets something. */
 const fillSeconds = 12;
 const pairs = 12;
 
-export async function* changes(terms: Terms): AsyncGenerator<Figure> {
-  if (terms.command !== consulPath) return;
+export async function* changes(options: BenchOptions): AsyncGenerator<Figure> {
+  if (options.command !== consulPath) return;
   const command = process.env["BENCH_BASELINE"];
-  const ours = await startServer(terms);
-  const baseline = await (command ? startServer({ ...terms, command }) : startServer(terms, temporaryFolder(), keepsNothing));
+  const ours = await startServer(options);
+  const baseline = await (command ? startServer({ ...options, command }) : startServer(options, temporaryFolder(), keepsNothing));
   await inTurns(ours, baseline, 64, fillSeconds);
   for (const clients of [1, 64]) {
     const rates: Pair[] = [];
     const times: Pair[] = [];
     for (let pair = 0; pair < pairs; pair++) {
       // The longer load includes several snapshots.
-      const [own, other] = await inTurns(ours, baseline, clients, clients === 1 ? 1 : terms.seconds);
+      const [own, other] = await inTurns(ours, baseline, clients, clients === 1 ? 1 : options.seconds);
       rates.push({ cost: other.rate - own.rate, base: other.rate });
       times.push({ cost: own.processor - other.processor, base: other.processor });
     }

@@ -2,13 +2,13 @@
 import { RunningAgent, temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import type { Figure } from "./figures.ts";
-import { load, questions, warmUp } from "./load.ts";
+import { load, dnsThroughput, warmUp } from "./load.ts";
 import { instances, registerServices } from "./services.ts";
-import { settings, startServer, type Terms } from "./terms.ts";
+import { settings, startServer, type BenchOptions } from "./options.ts";
 
-export async function* client(terms: Terms): AsyncGenerator<Figure> {
-  const { command, seconds } = terms;
-  const server = await startServer(terms);
+export async function* client(options: BenchOptions): AsyncGenerator<Figure> {
+  const { command, seconds } = options;
+  const server = await startServer(options);
   await registerServices(server);
   const health = async (where: string, { ports }: RunningAgent, service: "few" | "many", query: string): Promise<Figure> => {
     const requests = { port: ports.http, send: `/v1/health/service/${service}?passing${query}` } as const;
@@ -28,7 +28,7 @@ export async function* client(terms: Terms): AsyncGenerator<Figure> {
       const alone = await load({ port: agent.ports.http, send: "/v1/health/service/many?passing", connections: 1, seconds });
       yield { name: `${where}: health of ${instances.many} instances, 1 client`, unit: "/s", value: alone.perSecond };
     }
-    const value = await questions(agent.ports.dns, "few.service.consul A", seconds);
+    const value = await dnsThroughput(agent.ports.dns, "few.service.consul A", seconds);
     yield { name: `${where}: DNS, ${instances.few} instances, A`, unit: "/s", value };
   }
   yield await health("its server", server, "few", "");

@@ -2,18 +2,18 @@
  * Measures a cluster of three servers: the time until it is ready, requests through the leader and
  * through a follower, and the effect of the leader's death.
  */
-import { answered, Group, type Server, until, write } from "../../support/group.ts";
+import { waitForResponse, Group, type Server, until, write } from "../../support/group.ts";
 import type { Figure } from "./figures.ts";
 import { load, warmUp } from "./load.ts";
 import { processorOf } from "./process.ts";
-import { firstWrite, settings, type Terms } from "./terms.ts";
+import { firstWrite, settings, type BenchOptions } from "./options.ts";
 
 interface Check {
   readonly CheckID: string;
   readonly Status: string;
 }
 
-export async function* cluster({ command, seconds }: Terms): AsyncGenerator<Figure> {
+export async function* cluster({ command, seconds }: BenchOptions): AsyncGenerator<Figure> {
   const starting = performance.now();
   const group = await Group.start({ commands: [command, command, command], hcl: settings });
   yield { name: "3 servers, start until each answers", unit: "ms", value: performance.now() - starting };
@@ -33,7 +33,7 @@ export async function* cluster({ command, seconds }: Terms): AsyncGenerator<Figu
     yield { name: `3 servers, KV put through ${name}, CPU time of all for one`, unit: "µs", value: each * 1000 };
   }
   await write(leader.ports.http, "read", "hello");
-  await answered(follower.ports.http, "/v1/kv/read?stale", ({ status }) => status === 200);
+  await waitForResponse(follower.ports.http, "/v1/kv/read?stale", ({ status }) => status === 200);
   const read = await load({ port: follower.ports.http, send: "/v1/kv/read?stale", seconds });
   yield { name: "3 servers, KV get, stale, at a follower, 64 clients", unit: "/s", value: read.perSecond };
 

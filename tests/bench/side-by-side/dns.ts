@@ -1,13 +1,13 @@
 /** Measures DNS, for each kind of question. */
 import type { Figure } from "./figures.ts";
-import { questions } from "./load.ts";
+import { dnsThroughput } from "./load.ts";
 import { registerServices } from "./services.ts";
-import { startServer, type Terms } from "./terms.ts";
+import { startServer, type BenchOptions } from "./options.ts";
 
-export async function* dns(terms: Terms): AsyncGenerator<Figure> {
-  const agent = await startServer(terms);
+export async function* dns(options: BenchOptions): AsyncGenerator<Figure> {
+  const agent = await startServer(options);
   await registerServices(agent);
-  for (const [name, question, asking] of [
+  for (const [name, question, dnsOptions] of [
     ["3 instances, A", "few.service.consul A"],
     ["3 instances, SRV", "few.service.consul SRV"],
     ["97 instances, A", "many.service.consul A"],
@@ -19,6 +19,10 @@ export async function* dns(terms: Terms): AsyncGenerator<Figure> {
     ["the zone, NS", "consul NS"],
     ["3 instances, A, over TCP", "few.service.consul A", { transport: "tcp" }],
   ] as const) {
-    yield { name: `DNS: ${name}`, unit: "/s", value: await questions(agent.ports.dns, question, terms.seconds, asking) };
+    yield {
+      name: `DNS: ${name}`,
+      unit: "/s",
+      value: await dnsThroughput(agent.ports.dns, question, options.seconds, dnsOptions),
+    };
   }
 }

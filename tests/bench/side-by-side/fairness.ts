@@ -5,7 +5,7 @@
 import http from "node:http";
 import type { RunningAgent } from "../../support/program.ts";
 import type { Figure } from "./figures.ts";
-import { put, startServer, type Terms } from "./terms.ts";
+import { put, startServer, type BenchOptions } from "./options.ts";
 
 const keys = 100_000;
 const services = 5000;
@@ -46,32 +46,32 @@ const register = (agent: RunningAgent): Promise<void> =>
 /** The longest wait for an answer in milliseconds while `act` runs. */
 async function longestWait(port: number, act: () => Promise<unknown>): Promise<number> {
   const connection = new http.Agent({ keepAlive: true, maxSockets: 1 });
-  const ask = (): Promise<void> =>
+  const send = (): Promise<void> =>
     new Promise((resolve, reject) => {
-      const request = http.get({ port, host: "127.0.0.1", path: "/v1/status/leader", agent: connection }, (answer) => {
-        answer.resume();
-        answer.once("end", resolve);
+      const request = http.get({ port, host: "127.0.0.1", path: "/v1/status/leader", agent: connection }, (response) => {
+        response.resume();
+        response.once("end", resolve);
       });
       request.once("error", reject);
     });
-  await ask();
+  await send();
   let isOver = false;
   const acting = act().finally(() => {
     isOver = true;
   });
   let longest = 0;
   while (!isOver) {
-    const asked = performance.now();
-    await ask();
-    longest = Math.max(longest, performance.now() - asked);
+    const sentAt = performance.now();
+    await send();
+    longest = Math.max(longest, performance.now() - sentAt);
   }
   connection.destroy();
   await acting;
   return longest;
 }
 
-export async function* fairness(terms: Terms): AsyncGenerator<Figure> {
-  const agent = await startServer(terms);
+export async function* fairness(options: BenchOptions): AsyncGenerator<Figure> {
+  const agent = await startServer(options);
   await writeKeys(agent, "k/", keys, { Verb: "set", Value: "dmFsdWU=" });
   await register(agent);
   const created = await agent.request("PUT", "/v1/session/create", '{"Behavior":"delete"}');

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createClient } from "../../../adapters/client/fetch/fetch.ts";
 import { type Figure, median } from "./figures.ts";
-import { put, startServer, type Terms } from "./terms.ts";
+import { put, startServer, type BenchOptions } from "./options.ts";
 
 /** The two take turns this often, because the machine drifts by more than they differ. */
 const callsPerTurn = 50;
@@ -11,8 +11,8 @@ const instance = `const server = require("node:http").createServer((_, response)
 server.listen(0, "127.0.0.1", () => console.log(server.address().port));
 process.stdin.resume().on("end", () => process.exit());`;
 
-export async function* fetchByName(terms: Terms): AsyncGenerator<Figure> {
-  const agent = await startServer(terms, undefined, "connect { enabled = true }");
+export async function* fetchByName(options: BenchOptions): AsyncGenerator<Figure> {
+  const agent = await startServer(options, undefined, "connect { enabled = true }");
   const Port = Number(`${await once(spawn(process.execPath, ["-e", instance]).stdout, "data")}`);
   await put(
     agent,
@@ -29,7 +29,7 @@ export async function* fetchByName(terms: Terms): AsyncGenerator<Figure> {
   const plain = () => turn(() => fetch(`http://127.0.0.1:${Port}/`));
   const named = () => turn(() => consul.fetch("http://web/"));
   // In a fixed order, even two equal calls have differed by 4 %.
-  for (const end = performance.now() + 2000 * terms.seconds; performance.now() < end; )
+  for (const end = performance.now() + 2000 * options.seconds; performance.now() < end; )
     turns.push(
       Math.random() < 0.5 ? { plain: await plain(), named: await named() } : { named: await named(), plain: await plain() },
     );

@@ -3,7 +3,7 @@ import { build } from "esbuild";
 import { consulPath, root } from "../../support/program.ts";
 import { startWorkerd, workerFolder } from "../../support/workerd.ts";
 import { type Figure, median } from "./figures.ts";
-import { put, startServer, type Terms } from "./terms.ts";
+import { put, startServer, type BenchOptions } from "./options.ts";
 
 const token = "a-token-of-enough-length";
 const writes = 200;
@@ -16,9 +16,9 @@ const contents = `
   export default { fetch: (request, env) => env.CONSUL.get(env.CONSUL.idFromName("replica")).fetch(request) };
 `;
 
-export async function* follow(terms: Terms): AsyncGenerator<Figure> {
-  if (terms.command !== consulPath) return;
-  const origin = await startServer(terms);
+export async function* follow(options: BenchOptions): AsyncGenerator<Figure> {
+  if (options.command !== consulPath) return;
+  const origin = await startServer(options);
   await put(origin, "/v1/kv/followed", "first");
   const { outputFiles } = await build({ stdin: { contents, resolveDir: root }, bundle: true, format: "esm", write: false });
   const settings = { address: `http://127.0.0.1:${origin.ports.http}`, kv_prefixes: ["followed"] };

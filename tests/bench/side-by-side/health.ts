@@ -2,15 +2,15 @@
 import type { Figure } from "./figures.ts";
 import { load, warmUp } from "./load.ts";
 import { instances, registerServices } from "./services.ts";
-import { startServer, type Terms } from "./terms.ts";
+import { startServer, type BenchOptions } from "./options.ts";
 
-export async function* health(terms: Terms): AsyncGenerator<Figure> {
-  const agent = await startServer(terms);
+export async function* health(options: BenchOptions): AsyncGenerator<Figure> {
+  const agent = await startServer(options);
   await registerServices(agent);
   for (const service of ["few", "many"] as const) {
     const path = `/v1/health/service/${service}?passing` as const;
     await warmUp({ port: agent.ports.http, send: path });
-    const read = await load({ port: agent.ports.http, send: path, seconds: terms.seconds });
+    const read = await load({ port: agent.ports.http, send: path, seconds: options.seconds });
     yield { name: `health of ${instances[service]} instances, 64 clients`, unit: "/s", value: read.perSecond };
     yield { name: `health of ${instances[service]} instances, 64 clients, 99 % within`, unit: "ms", value: read.slowest };
   }

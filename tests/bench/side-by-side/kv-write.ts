@@ -1,11 +1,11 @@
 /** Measures writes of keys to a single server. Each answer means that the write is on the disk. */
 import type { Figure } from "./figures.ts";
 import { load, warmUp } from "./load.ts";
-import { startServer, type Terms } from "./terms.ts";
+import { startServer, type BenchOptions } from "./options.ts";
 
-export async function* kvWrite(terms: Terms): AsyncGenerator<Figure> {
-  const { ports } = await startServer(terms);
-  const write = { port: ports.http, send: "put", seconds: terms.seconds } as const;
+export async function* kvWrite(options: BenchOptions): AsyncGenerator<Figure> {
+  const { ports } = await startServer(options);
+  const write = { port: ports.http, send: "put", seconds: options.seconds } as const;
   await warmUp(write);
   const alone = await load({ ...write, connections: 1 });
   yield { name: "KV put, 1 client", unit: "/s", value: alone.perSecond };

@@ -9,7 +9,7 @@ import { root, run, temporaryFolder } from "../../support/program.ts";
 /** How long the load runs before a measurement. */
 const warmUpSeconds = 2;
 
-export interface Answered {
+export interface LoadResult {
   readonly perSecond: number;
   readonly requests: number;
   /** The times in milliseconds within which 50 % and 99 % of the answers arrived. */
@@ -36,7 +36,7 @@ async function output(command: string, args: readonly string[]): Promise<string>
 }
 
 /** Rejects if any request fails, because a rate that includes failures cannot be compared. */
-export async function load(requests: Requests): Promise<Answered> {
+export async function load(requests: Requests): Promise<LoadResult> {
   const { port, send, connections = 64, seconds, token, acceptsGzip = false } = requests;
   const url = `http://127.0.0.1:${port}${send.startsWith("/") ? send : ""}`;
   const script = join(root, "tests/bench/side-by-side/requests.lua");
@@ -44,9 +44,9 @@ export async function load(requests: Requests): Promise<Answered> {
   if (token !== undefined) how.push(`--header=X-Consul-Token: ${token}`);
   if (acceptsGzip) how.push("--header=Accept-Encoding: gzip");
   const said = await output("wrk", [...how, url, "--", send]);
-  const { failed, ...answered } = JSON.parse(said.trim().split("\n").at(-1) as string) as Answered & { readonly failed: number };
-  if (failed > 0) throw new Error(`${failed} requests failed (${send}), ${answered.requests} were answered`);
-  return answered;
+  const { failed, ...result } = JSON.parse(said.trim().split("\n").at(-1) as string) as LoadResult & { readonly failed: number };
+  if (failed > 0) throw new Error(`${failed} requests failed (${send}), ${result.requests} were answered`);
+  return result;
 }
 
 /**
@@ -70,22 +70,22 @@ const socketsByTransport = { udp: 8, tcp: 32 };
  */
 const lostShareMax = 0.01;
 
-export interface Asking {
+export interface DnsLoadOptions {
   /** Default: "udp". */
   readonly transport?: "udp" | "tcp";
   /** The right response code. Default: "NOERROR". */
   readonly rcode?: "NOERROR" | "NXDOMAIN";
 }
 
-/** Asks the same question repeatedly, and returns the number of answers per second. */
-export async function questions(port: number, question: string, seconds: number, asking: Asking = {}): Promise<number> {
-  await dnsperf(port, question, warmUpSeconds, asking);
-  return (await answers(port, question, seconds, asking)).perSecond;
+/** Asks the same query repeatedly, and returns the number of answers per second. */
+export async function dnsThroughput(port: number, query: string, seconds: number, options: DnsLoadOptions = {}): Promise<number> {
+  await dnsperf(port, query, warmUpSeconds, options);
+  return (await dnsLoad(port, query, seconds, options)).perSecond;
 }
 
-function dnsperf(port: number, question: string, seconds: number, { transport = "udp" }: Asking): Promise<string> {
+function dnsperf(port: number, query: string, seconds: number, { transport = "udp" }: DnsLoadOptions): Promise<string> {
   const file = join(temporaryFolder(), "questions");
-  writeFileSync(file, `${question}\n`);
+  writeFileSync(file, `${query}\n`);
   const sockets = String(socketsByTransport[transport]);
   const how = ["-s", "127.0.0.1", "-p", String(port), "-d", file, "-c", sockets, "-q", String(outstandingMax)];
   // Consul closes a connection after 128 questions, and further ones would be lost.
@@ -93,12 +93,12 @@ function dnsperf(port: number, question: string, seconds: number, { transport = 
   return output("dnsperf", [...how, "-m", transport, "-l", String(seconds)]);
 }
 
-/** Like {@link questions}, without warming up. */
-export async function answers(port: number, question: string, seconds: number, asking: Asking = {}) {
-  const said = await dnsperf(port, question, seconds, asking);
+/** Like {@link dnsThroughput}, without warming up. */
+export async function dnsLoad(port: number, query: string, seconds: number, options: DnsLoadOptions = {}) {
+  const said = await dnsperf(port, query, seconds, options);
   const number = (pattern: RegExp): number => Number(pattern.exec(said)?.[1]);
   const sent = number(/Queries sent:\s+(\d+)/);
-  const right = number(new RegExp(`Response codes:.*${asking.rcode ?? "NOERROR"} (\\d+)`));
-  if (!(right >= sent * (1 - lostShareMax))) throw new Error(`${question}: ${sent} questions, ${right} answers`);
+  const right = number(new RegExp(`Response codes:.*${options.rcode ?? "NOERROR"} (\\d+)`));
+  if (!(right >= sent * (1 - lostShareMax))) throw new Error(`${query}: ${sent} questions, ${right} answers`);
   return { count: right, perSecond: number(/Queries per second:\s+([\d.]+)/) };
 }

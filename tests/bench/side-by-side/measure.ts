@@ -27,10 +27,10 @@ import { productionConnect } from "./production/connect.ts";
 import { scale as atScale } from "./scale.ts";
 import type { FamilyName } from "./side-by-side.ts";
 import { startup } from "./startup.ts";
-import type { Terms } from "./terms.ts";
+import type { BenchOptions } from "./options.ts";
 import { watch } from "./watch.ts";
 
-const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Figure>>> = {
+const families: Readonly<Record<FamilyName, (options: BenchOptions) => AsyncGenerator<Figure>>> = {
   "production-cluster": productionCluster,
   "production-servers": productionServers,
   "production-restricted": productionRestricted,
@@ -60,9 +60,9 @@ const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Fig
 process.once("disconnect", () => process.exit(1));
 
 const [family, command, seconds, scale, seed] = process.argv.slice(2) as [FamilyName, string, string, string, string];
-const terms = { command, seconds: Number(seconds), scale: Number(scale), seed: Number(seed) };
+const options = { command, seconds: Number(seconds), scale: Number(scale), seed: Number(seed) };
 try {
-  for await (const figure of families[family](terms))
+  for await (const figure of families[family](options))
     await new Promise((sent) => process.send?.(figure, undefined, undefined, sent));
   process.exit(0);
 } catch (error) {

@@ -7,7 +7,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { temporaryFolder } from "../../support/program.ts";
 import type { Figure } from "./figures.ts";
 import { memoryOf } from "./process.ts";
-import { startServer, type Terms } from "./terms.ts";
+import { startServer, type BenchOptions } from "./options.ts";
 
 const keys = 100_000;
 const clients = 64;
@@ -24,9 +24,9 @@ const path = (key: number): string => `/v1/kv/mem/${key % 100}/${key}`;
 function client(port: number, next: () => number): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: "127.0.0.1", port, noDelay: true });
-    let answer = "";
+    let response = "";
     const set = (): void => {
-      answer = "";
+      response = "";
       const key = next();
       if (key < keys) socket.write(`PUT ${path(key)} HTTP/1.1\r\nHost: bench\r\nContent-Length: ${value.length}\r\n\r\n${value}`);
       else socket.end(resolve);
@@ -34,18 +34,18 @@ function client(port: number, next: () => number): Promise<void> {
     socket.setEncoding("latin1");
     socket.on("connect", set);
     socket.on("data", (chunk) => {
-      answer += chunk;
-      if (!answer.startsWith("HTTP/1.1 200".slice(0, answer.length))) reject(new Error(`a key was not set: ${answer}`));
-      else if (/\r\n\r\ntrue\s*$/.test(answer)) set();
+      response += chunk;
+      if (!response.startsWith("HTTP/1.1 200".slice(0, response.length))) reject(new Error(`a key was not set: ${response}`));
+      else if (/\r\n\r\ntrue\s*$/.test(response)) set();
     });
     socket.on("error", reject);
     socket.on("close", () => reject(new Error("the server closed a connection")));
   });
 }
 
-export async function* memory(terms: Terms): AsyncGenerator<Figure> {
+export async function* memory(options: BenchOptions): AsyncGenerator<Figure> {
   const folder = temporaryFolder();
-  const agent = await startServer(terms, folder);
+  const agent = await startServer(options, folder);
   const before = memoryOf(agent.pid);
   let given = 0;
   const loading = performance.now();
@@ -57,7 +57,7 @@ export async function* memory(terms: Terms): AsyncGenerator<Figure> {
 
   await agent.stop();
   const restarting = performance.now();
-  const again = await startServer(terms, folder);
+  const again = await startServer(options, folder);
   yield { name: "killed with 100,000 keys, start to first write", unit: "ms", value: performance.now() - restarting };
   const last = await again.request("GET", `${path(keys - 1)}?raw`);
   if (last.body !== value) throw new Error(`the last key is lost: ${last.status} ${last.body}`);

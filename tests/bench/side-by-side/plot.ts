@@ -25,10 +25,10 @@ export function plot(title: string, lines: readonly Line[]): string {
   ]);
   const drawn = lines.flatMap(({ name, points }, at) => {
     const colour = colours[at % colours.length];
-    const places = points.map(({ instances, cost }) => [x(instances), y(cost)]);
+    const coordinates = points.map(({ instances, cost }) => [x(instances), y(cost)]);
     return [
-      `<polyline points="${places.join(" ")}" fill="none" stroke="${colour}" stroke-width="2"/>`,
-      ...places.map(([cx, cy]) => `<circle cx="${cx}" cy="${cy}" r="3.5" fill="${colour}"/>`),
+      `<polyline points="${coordinates.join(" ")}" fill="none" stroke="${colour}" stroke-width="2"/>`,
+      ...coordinates.map(([cx, cy]) => `<circle cx="${cx}" cy="${cy}" r="3.5" fill="${colour}"/>`),
       label(area.right + 16, area.top + 4 + 20 * at, name, `fill="${colour}" font-weight="bold"`),
     ];
   });

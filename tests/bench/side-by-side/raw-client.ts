@@ -11,13 +11,13 @@ export async function openConnection(port: number): Promise<Socket> {
 /** Resolves with head and body of the answer, which must have a Content-Length. */
 export function exchange(socket: Socket, method: string, target: string, body = ""): Promise<string> {
   return new Promise((resolve, reject) => {
-    let answer = "";
+    let response = "";
     const take = (piece: string): void => {
-      answer += piece;
-      const length = Number(/Content-Length: (\d+)\r/.exec(answer)?.[1]);
-      if (answer.length !== answer.indexOf("\r\n\r\n") + 4 + length) return;
+      response += piece;
+      const length = Number(/Content-Length: (\d+)\r/.exec(response)?.[1]);
+      if (response.length !== response.indexOf("\r\n\r\n") + 4 + length) return;
       socket.off("data", take).off("error", reject);
-      resolve(answer);
+      resolve(response);
     };
     socket.on("data", take).on("error", reject);
     socket.write(`${method} ${target} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: ${body.length}\r\n\r\n${body}`);

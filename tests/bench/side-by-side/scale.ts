@@ -15,7 +15,7 @@ import { figure, peakOf } from "./production/meters.ts";
 import { evenly, inParallel } from "./production/pace.ts";
 import { exchange, openConnection } from "./raw-client.ts";
 import { longestStall } from "./stalls.ts";
-import { put, startServer, type Terms } from "./terms.ts";
+import { put, startServer, type BenchOptions } from "./options.ts";
 
 const [keysAtFullScale, watchersAtFullScale] = [1_000_000, 4000];
 /** Scale 1 of the production catalog has 50,000 instances. */
@@ -29,11 +29,11 @@ const settled = 2000;
 
 const keyOf = (at: number): string => `apps/app-${Math.floor(at / 1000)}/settings/${at}`;
 
-export async function* scale(terms: Terms): AsyncGenerator<Figure> {
-  const keys = Math.round(keysAtFullScale * terms.scale);
-  const catalog = inventCatalog(seeded(terms.seed), catalogsAtFullScale * terms.scale);
+export async function* scale(options: BenchOptions): AsyncGenerator<Figure> {
+  const keys = Math.round(keysAtFullScale * options.scale);
+  const catalog = inventCatalog(seeded(options.seed), catalogsAtFullScale * options.scale);
   const folder = temporaryFolder();
-  const server = await startServer(terms, folder);
+  const server = await startServer(options, folder);
   yield* growth(server, { what: "key", count: keys }, () => setKeys(server, keys));
   yield* growth(server, { what: "instance", count: catalog.instances.length }, () => register(server, catalog));
   yield figure("memory with all data", "MiB", memoryOf(server.pid) / 1024);
@@ -43,7 +43,7 @@ export async function* scale(terms: Terms): AsyncGenerator<Figure> {
 
   await server.stop();
   const began = performance.now();
-  const restarted = await startServer(terms, folder);
+  const restarted = await startServer(options, folder);
   yield figure("killed, start to first write", "s", (performance.now() - began) / 1000);
   yield figure("peak memory of that start", "MiB", peakOf(restarted));
   const last = catalog.instances.findLast(({ node }) => node === catalog.nodes.at(-1)) as Instance;
@@ -51,7 +51,7 @@ export async function* scale(terms: Terms): AsyncGenerator<Figure> {
     throw new Error("the last instance is lost");
   await succeed(restarted, "GET", `/v1/kv/${keyOf(keys - 1)}`);
   await restarted.stop();
-  yield* watchers(terms);
+  yield* watchers(options);
 }
 
 async function* timed(server: RunningAgent, name: string, work: () => Promise<unknown>): AsyncGenerator<Figure> {
@@ -101,9 +101,9 @@ function change(server: RunningAgent, { instances }: Catalog): Promise<void> {
 }
 
 /** Each watches another key. Beside gigabytes of data and garbage, their memory would not show. */
-async function* watchers(terms: Terms): AsyncGenerator<Figure> {
-  const count = Math.round(watchersAtFullScale * Math.min(1, terms.scale));
-  const server = await startServer(terms);
+async function* watchers(options: BenchOptions): AsyncGenerator<Figure> {
+  const count = Math.round(watchersAtFullScale * Math.min(1, options.scale));
+  const server = await startServer(options);
   const before = memoryOf(server.pid);
   const woken: Promise<string>[] = [];
   await inParallel({ width: 16, count }, async (at) => {
@@ -119,7 +119,7 @@ async function* watchers(terms: Terms): AsyncGenerator<Figure> {
 }
 
 async function succeed(server: RunningAgent, method: string, path: string, body?: unknown): Promise<Buffer> {
-  const answer = await call(server, method, path, { body });
-  if (answer.status !== 200) throw new Error(`${method} ${path}: ${answer.status} ${answer.body.subarray(0, 300)}`);
-  return answer.body;
+  const response = await call(server, method, path, { body });
+  if (response.status !== 200) throw new Error(`${method} ${path}: ${response.status} ${response.body.subarray(0, 300)}`);
+  return response.body;
 }

@@ -3,7 +3,7 @@
  * instances, and `many` has 97.
  */
 import type { RunningAgent } from "../../support/program.ts";
-import { put } from "./terms.ts";
+import { put } from "./options.ts";
 
 const nodes = 100;
 export const instances = { few: 3, many: nodes - 3 } as const;

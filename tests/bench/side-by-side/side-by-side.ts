@@ -15,7 +15,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { findPeer } from "../../support/peer.ts";
 import { type Figure, Figures } from "./figures.ts";
-import type { Terms } from "./terms.ts";
+import type { BenchOptions } from "./options.ts";
 import { plot } from "./plot.ts";
 import { instancesPerNode, nodesAtScaleOne } from "./production/catalog.ts";
 
@@ -88,7 +88,7 @@ function end(measurement: ChildProcess): void {
 function measure(
   family: FamilyName,
   subject: Subject,
-  { seconds, scale, seed }: Omit<Terms, "command">,
+  { seconds, scale, seed }: Omit<BenchOptions, "command">,
   take: (figure: Figure) => void,
 ): Promise<string | undefined> {
   const program = join(dirname(fileURLToPath(import.meta.url)), "measure.mjs");

@@ -8,16 +8,16 @@ import { run } from "../../support/program.ts";
 import { hasRuntime, startBare } from "./bare.ts";
 import { type Figure, median } from "./figures.ts";
 import { memoryOf, processorOf } from "./process.ts";
-import { startServer, type Terms } from "./terms.ts";
+import { startServer, type BenchOptions } from "./options.ts";
 
 /** Milliseconds to wait until the work that follows a start is done. */
 const settled = 2000;
 const idle = 5000;
 const commands = 61;
 
-export async function* startup(terms: Terms): AsyncGenerator<Figure> {
+export async function* startup(options: BenchOptions): AsyncGenerator<Figure> {
   const started = performance.now();
-  const agent = await startServer(terms);
+  const agent = await startServer(options);
   yield { name: "start to first write", unit: "ms", value: performance.now() - started };
 
   await pause(settled);
@@ -36,12 +36,12 @@ export async function* startup(terms: Terms): AsyncGenerator<Figure> {
   if ("missing" in peer) throw new Error(peer.missing);
   const [own, original]: [number[], number[]] = [[], []];
   for (let at = 0; at < commands; at++) {
-    own.push(await timeOfMembers(terms.command, agent.ports.http));
+    own.push(await timeOfMembers(options.command, agent.ports.http));
     original.push(await timeOfMembers(peer.path, agent.ports.http));
   }
   const took = median(own) as number;
   yield { name: "`consul members`", unit: "ms", value: took };
-  if (terms.command === peer.path) return;
+  if (options.command === peer.path) return;
   yield {
     name: "`consul members`, in turns: our time of Consul's",
     unit: "%",

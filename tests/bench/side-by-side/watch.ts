@@ -8,7 +8,7 @@ import { hasRuntime, type Server, startBare } from "./bare.ts";
 import { type Figure, median } from "./figures.ts";
 import { memoryOf } from "./process.ts";
 import { exchange, openConnection } from "./raw-client.ts";
-import { put, startServer, type Terms } from "./terms.ts";
+import { put, startServer, type BenchOptions } from "./options.ts";
 
 const watchers = 2000;
 /**
@@ -20,8 +20,8 @@ const settled = 1000;
 const laterChanges = 5;
 const key = "/v1/kv/watched";
 
-export async function* watch(terms: Terms): AsyncGenerator<Figure> {
-  const agent = await startServer(terms);
+export async function* watch(options: BenchOptions): AsyncGenerator<Figure> {
+  const agent = await startServer(options);
   await put(agent, key, "before");
   yield* wake(agent, "");
   if (hasRuntime) yield* wake(await startBare(agent, bareWaker), "bare socket: ");
@@ -62,8 +62,8 @@ async function block(sockets: readonly Socket[], writer: Socket): Promise<() => 
   const value = `after ${index}`;
   const woken = Promise.all(
     sockets.map(async (socket) => {
-      const answer = await exchange(socket, "GET", `${key}?index=${index}&wait=5m&raw`);
-      if (!answer.endsWith(value)) throw new Error(`a watcher was told '${answer}'`);
+      const response = await exchange(socket, "GET", `${key}?index=${index}&wait=5m&raw`);
+      if (!response.endsWith(value)) throw new Error(`a watcher was told '${response}'`);
       return performance.now();
     }),
   );

@@ -1,7 +1,7 @@
 import { assert, it } from "../../support/harness.ts";
 import { accessible, sees, visit } from "../support/browser.ts";
 import { button, press } from "../support/hands.ts";
-import { answer, choose, downloaded, importFile } from "../support/keys.ts";
+import { submitDialog, choose, downloaded, importFile } from "../support/keys.ts";
 import type { Site } from "../support/site.ts";
 
 export function folders(site: () => Site): void {
@@ -29,12 +29,12 @@ export function folders(site: () => Site): void {
     await site().putKeys({ "env/a/x": "1", "env/a/y/z": "2", "env/b/x": "old" });
     await visit(site().url("kv/env/a/"), {}, async (page) => {
       await choose(page, "Rename or move…");
-      await answer(page, "env/b");
+      await submitDialog(page, "env/b");
       await sees(page, "env/b/x exists already.");
-      await answer(page, "env/a/y");
+      await submitDialog(page, "env/a/y");
       await sees(page, "Moved 2 keys.");
       await choose(page, "Copy to…");
-      await answer(page, "env/b/");
+      await submitDialog(page, "env/b/");
       await sees(page, "1 is new, 1 changes, 0 stay as they are.");
       await button(page, "Copy 2 keys").click();
       await sees(page, "Wrote 2 keys.");
@@ -48,8 +48,11 @@ export function folders(site: () => Site): void {
       await choose(page, "删除…");
       assert.ok(await button(page, "删除 204 个键").isDisabled());
       await accessible(page);
-      assert.equal(String(await downloaded(page, "先导出")), (await site().agent.insist(["kv", "export", "sessions/"])).stdout);
-      await answer(page, "sessions");
+      assert.equal(
+        String(await downloaded(page, "先导出")),
+        (await site().agent.retryConsul(["kv", "export", "sessions/"])).stdout,
+      );
+      await submitDialog(page, "sessions");
       await sees(page, "已删除 204 个键，10 分钟内可以恢复。");
       assert.deepEqual(await site().readKeys("sessions/"), {});
       const newer = { "sessions/entry-7": "newer" };

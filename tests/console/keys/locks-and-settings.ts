@@ -62,13 +62,13 @@ export function locksAndSettings(site: () => Site): void {
       };
       assert.deepEqual(await flip("Read only"), { editors: 0, buttons: 0 });
       assert.deepEqual(await flip("Read only", "Keyboard", "Live updates"), { editors: 0, buttons: 1 });
-      const asked: string[] = [];
-      page.on("request", (request) => asked.push(request.url()));
+      const requests: string[] = [];
+      page.on("request", (request) => requests.push(request.url()));
       await page.reload();
       // Between two heartbeats, a live page would have begun its blocking queries.
       for (let beats = 0; beats < 2; beats++) await page.waitForResponse(/catalog\/node\/-/);
       assert.deepEqual(
-        asked.filter((url) => url.includes("index=")),
+        requests.filter((url) => url.includes("index=")),
         [],
       );
       assert.deepEqual(await flip("Keyboard"), { editors: 1, buttons: 1 });

@@ -47,7 +47,7 @@ export const scenes: readonly Scene[] = [
   { name: "mesh-deletion", path: "intentions/*/db", when: "mesh", ready: [".seg"], act: (page) => page.keyboard.press("d") },
   { name: "mesh-new-intention", path: "intentions/create", when: "mesh", ready: [".seg"] },
   { name: "mesh-config", path: "config", when: "mesh", ready: ["td .name"] },
-  { name: "mesh-refusal", path: "config/entries?new", when: "mesh", ready: [".typing"], act: provokeRefusal },
+  { name: "mesh-refusal", path: "config/entries?new", when: "mesh", ready: [".typing"], act: provokeRejection },
   { name: "mesh-conflict", path: "config/entries/service-defaults/api", when: "mesh", ready: [".src"], act: overtakeEntry },
   { name: "mesh-query", path: "config/queries?new", when: "mesh", ready: [".typing"], act: executeQuery },
   { name: "settings", path: "settings", ready: [".pick"] },
@@ -67,7 +67,7 @@ async function save(page: Page, definition: object): Promise<void> {
   await page.keyboard.press("Control+s");
 }
 
-async function provokeRefusal(page: Page): Promise<void> {
+async function provokeRejection(page: Page): Promise<void> {
   await save(page, { Kind: "service-defaults", Name: "web", Protokol: "http" });
   await page.locator(".banner").waitFor();
 }

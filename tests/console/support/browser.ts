@@ -58,8 +58,9 @@ export async function newProfile({ language = "en", theme = "light", screen = "d
     reducedMotion: "reduce",
     permissions: ["clipboard-read", "clipboard-write"],
   });
-  // The author of a test sets PATIENCE to a few thousand milliseconds, to see mistakes sooner.
-  profile.setDefaultTimeout(Number(process.env["PATIENCE"] ?? waitLimit));
+  // The author of a test sets BROWSER_TIMEOUT to a few thousand milliseconds, to see mistakes
+  // sooner.
+  profile.setDefaultTimeout(Number(process.env["BROWSER_TIMEOUT"] ?? waitLimit));
   return profile;
 }
 

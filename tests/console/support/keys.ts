@@ -16,7 +16,7 @@ export async function choose(page: Page, name: string | RegExp): Promise<void> {
 }
 
 /** Fills the field of the open dialog, and presses Enter. */
-export async function answer(page: Page, text: string): Promise<void> {
+export async function submitDialog(page: Page, text: string): Promise<void> {
   await page.locator("dialog input").fill(text);
   await page.keyboard.press("Enter");
 }

@@ -58,7 +58,7 @@ export async function openShop(site: Site): Promise<Shop> {
   for (const [at, name] of ["consul-1", "consul-2", "consul-3", "api-03", "worker-04"].entries())
     await locate(site, name, { at, roundTrip: at * 0.35 });
   const health = { passes: true };
-  const target = createServer((_, answer) => answer.writeHead(health.passes ? 200 : 503).end(health.passes ? "up" : outage));
+  const target = createServer((_, response) => response.writeHead(health.passes ? 200 : 503).end(health.passes ? "up" : outage));
   target.on("connection", (socket) => socket.unref());
   await once(target.listen(0, "127.0.0.1").unref(), "listening");
   const address = `127.0.0.1:${(target.address() as AddressInfo).port}`;

@@ -2,14 +2,14 @@
 import { join } from "node:path";
 import { Group, type GroupOptions, type Server, until } from "../../support/group.ts";
 import { assert } from "../../support/harness.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import { RunningAgent } from "../../support/program.ts";
 import { closeBrowser } from "./browser.ts";
 
 const common = 'datacenter = "fra1" ui = true disable_update_check = true';
 /** Consul 1.8 accepts no more operations in one transaction. */
 const operationsMax = 64;
-const transactionsAbreast = 8;
+const concurrentTransactions = 8;
 
 export class Site {
   readonly group: Group;
@@ -52,13 +52,13 @@ export class Site {
   }
 
   /** Sends a text as it is, and anything else as JSON. Repeats it during an election. */
-  async put<Answer>(path: string, body: unknown = "", agent = this.agent): Promise<Answer> {
-    const answer = await insist(
+  async put<Result>(path: string, body: unknown = "", agent = this.agent): Promise<Result> {
+    const response = await waitFor(
       () => agent.request("PUT", path, typeof body === "string" ? body : JSON.stringify(body)),
       ({ status, body }) => status !== 500 || !/leader/i.test(body),
     );
-    assert.equal(answer.status, 200, `${path}: ${answer.body}`);
-    return JSON.parse(answer.body || "null") as Answer;
+    assert.equal(response.status, 200, `${path}: ${response.body}`);
+    return JSON.parse(response.body || "null") as Result;
   }
 
   /** Carries out any number of operations of /v1/txn, in no certain order. */
@@ -70,7 +70,7 @@ export class Site {
         await this.put("/v1/txn", operations.slice(next - operationsMax, next));
       }
     };
-    await Promise.all(Array.from({ length: transactionsAbreast }, work));
+    await Promise.all(Array.from({ length: concurrentTransactions }, work));
   }
 
   putKeys(values: Readonly<Record<string, string | Uint8Array>>): Promise<void> {

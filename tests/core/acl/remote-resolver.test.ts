@@ -15,7 +15,7 @@ function resolving(more: Partial<AclConfig> = {}) {
   const servers = {
     grants: grantsWith(['operator = "read"']) as Grants | undefined,
     failure: undefined as ErrorCode | "silence" | undefined,
-    asked: 0,
+    callCount: 0,
   };
   const acl = {
     defaultPolicy: "deny",
@@ -26,7 +26,7 @@ function resolving(more: Partial<AclConfig> = {}) {
     ...more,
   } as AclConfig;
   const fetch = async (given: string) => {
-    servers.asked++;
+    servers.callCount++;
     if (servers.failure === "silence") return new Promise<never>(() => {});
     if (servers.failure !== undefined) throw new AgentError(servers.failure, { message: "down" });
     return given === secret ? structuredClone(servers.grants) : undefined;
@@ -47,7 +47,7 @@ describe("RemoteResolver", () => {
     await Promise.all([level(), level(), level()]);
     servers.grants = grantsWith(['operator = "write"']);
     await clock.advance(4999);
-    assert.deepEqual([await level(), servers.asked], ["read", 1]);
+    assert.deepEqual([await level(), servers.callCount], ["read", 1]);
     await clock.advance(1);
     assert.deepEqual([resolver.resolveNow(secret), await level()], [undefined, "write"]);
   });
@@ -67,14 +67,14 @@ describe("RemoteResolver", () => {
     assert.equal(await level(), "permission-denied");
   });
 
-  for (const [downPolicy, cached, stranger] of [
+  for (const [downPolicy, cached, uncached] of [
     ["extend-cache", "read", "permission-denied"],
     ["async-cache", "read", "permission-denied"],
     ["deny", "permission-denied", "permission-denied"],
     ["allow", "write", "write"],
   ] as const) {
     for (const failure of ["connection-refused", "silence"] as const) {
-      it(`RemoteResolver with ${downPolicy} on ${failure}: cached token ${cached}, others ${stranger}`, async () => {
+      it(`RemoteResolver with ${downPolicy} on ${failure}: cached token ${cached}, others ${uncached}`, async () => {
         const { clock, servers, level } = resolving({ downPolicy, defaultPolicy: "allow" });
         await level();
         servers.failure = failure;
@@ -82,7 +82,7 @@ describe("RemoteResolver", () => {
           await clock.advance(ttl);
           const levels = Promise.all([level(), level("guess"), level("anonymous")]);
           await clock.advance(10_000);
-          assert.deepEqual(await levels, [cached, stranger, stranger]);
+          assert.deepEqual(await levels, [cached, uncached, uncached]);
         }
       });
     }
@@ -126,7 +126,7 @@ describe("RemoteResolver", () => {
     let changes = 0;
     resolver.watch(await resolver.resolve(secret), () => changes++);
     await clock.advance(2 * ttl);
-    assert.deepEqual([changes, servers.asked], [0, 3]);
+    assert.deepEqual([changes, servers.callCount], [0, 3]);
     servers.grants = undefined;
     await clock.advance(ttl + 1000);
     assert.deepEqual([changes, clock.pending], [1, 0]);

@@ -1,5 +1,5 @@
 /** tests/interop/acl-rules.test.ts compares errors and decisions with those of the real Consul. */
-import { comparedName } from "../../../core/acl/authorizer.ts";
+import { normalizeResourceName } from "../../../core/acl/authorizer.ts";
 import { checkNewRules, parseRules } from "../../../core/acl/rules.ts";
 import { templates } from "../../../core/acl/templates.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -10,7 +10,7 @@ import { damaged, permissions, policyTexts } from "../../support/acl-rules.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { rulesText } from "../../../plugins/acl/explain.ts";
-import { templateFault } from "../../../plugins/acl/admin/sources.ts";
+import { validateTemplatedPolicy } from "../../../plugins/acl/admin/sources.ts";
 
 const accessBy = (...texts: string[]) => callerWith(grantsWith(texts)).authorizer;
 
@@ -81,7 +81,7 @@ describe("Authorizer", () => {
           if (action !== "read" && action !== "list") continue;
           const each = [`${name}z`, ...names].every(
             (other) =>
-              !comparedName(resource, other).startsWith(comparedName(resource, name)) ||
+              !normalizeResourceName(resource, other).startsWith(normalizeResourceName(resource, name)) ||
               authorizer.allows(resource, action, other),
           );
           assert.equal(authorizer.allowsAll(resource, action, name), each, `${resource}:${action} ${name}`);
@@ -179,10 +179,10 @@ describe("identities and templated policies", () => {
   });
 
   it("templated policy validation requires a known template and a valid name", () => {
-    assert.equal(templateFault({ template: "builtin/service", name: "web" }), undefined);
-    assert.match(templateFault({ template: "constructor", name: "web" }) ?? "", /no such/);
-    assert.match(templateFault({ template: "builtin/node", name: "" }) ?? "", /name is required/);
-    assert.match(templateFault({ template: "builtin/node", name: 'a" {' }) ?? "", /invalid name/);
+    assert.equal(validateTemplatedPolicy({ template: "builtin/service", name: "web" }), undefined);
+    assert.match(validateTemplatedPolicy({ template: "constructor", name: "web" }) ?? "", /no such/);
+    assert.match(validateTemplatedPolicy({ template: "builtin/node", name: "" }) ?? "", /name is required/);
+    assert.match(validateTemplatedPolicy({ template: "builtin/node", name: 'a" {' }) ?? "", /invalid name/);
   });
 });
 

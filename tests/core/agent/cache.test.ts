@@ -1,7 +1,7 @@
 /** The cache of a client agent in virtual time, against servers that the test scripts. */
 import { AgentCache } from "../../../core/agent/cache/cache.ts";
-import { withoutAcls } from "../../../core/api/acl.ts";
-import type { Blocking, StoreApi } from "../../../core/api/store.ts";
+import { disabledAclApi } from "../../../core/api/acl.ts";
+import type { BlockingOptions, StoreApi } from "../../../core/api/store.ts";
 import { noMetrics } from "../../../core/ports/telemetry.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
@@ -12,7 +12,7 @@ import { constantRandom, settle, VirtualClock } from "../../support/virtual-cloc
 interface Call {
   readonly token: string | undefined;
   readonly minIndex: number | undefined;
-  answer(index: number, knownLeader?: boolean): void;
+  respond(index: number, knownLeader?: boolean): void;
   fail(code: ErrorCode): void;
 }
 
@@ -27,7 +27,7 @@ function setUp({ fetchRate = Number.POSITIVE_INFINITY, server = false } = {}) {
       const call: Call = {
         token: request.options.token,
         minIndex: blocking?.minIndex,
-        answer(index, knownLeader = true) {
+        respond(index, knownLeader = true) {
           const meta = { index, knownLeader, lastContact: 0 };
           calls.delete(call);
           resolve({ meta, rendered: request.render([] as never, meta) });
@@ -54,7 +54,7 @@ function setUp({ fetchRate = Number.POSITIVE_INFINITY, server = false } = {}) {
   const resolve = async (secret: string | undefined) => {
     checks.secrets.push(secret);
     if (checks.failure !== undefined) throw failure(checks.failure);
-    return withoutAcls.resolve(secret);
+    return disabledAclApi.resolve(secret);
   };
   const cache = new AgentCache({
     store,
@@ -66,7 +66,7 @@ function setUp({ fetchRate = Number.POSITIVE_INFINITY, server = false } = {}) {
     config: () => config,
   });
   /** Resolves with "HIT index age", "MISS index", or the code of the error. */
-  const read = ({ key = "a", token = "", bytes = 1, datacenter = "" } = {}, blocking?: Blocking): Promise<string> =>
+  const read = ({ key = "a", token = "", bytes = 1, datacenter = "" } = {}, blocking?: BlockingOptions): Promise<string> =>
     cache
       .readShared(
         { key, query: { kind: "nodes" }, options: { consistency: "stale", token, datacenter }, render: () => ({ bytes }) },
@@ -79,13 +79,13 @@ function setUp({ fetchRate = Number.POSITIVE_INFINITY, server = false } = {}) {
   const last = (): Call => [...calls].at(-1) ?? assert.fail("no call is open");
   /** Ends the newest call with an index or an error. */
   const reply = (outcome: number | ErrorCode, knownLeader = true): Promise<void> => {
-    if (typeof outcome === "number") last().answer(outcome, knownLeader);
+    if (typeof outcome === "number") last().respond(outcome, knownLeader);
     else last().fail(outcome);
     return settle();
   };
-  const fill = (asked: Parameters<typeof read>[0] = {}): Promise<string> => {
-    const found = read(asked);
-    last().answer(7);
+  const fill = (request: Parameters<typeof read>[0] = {}): Promise<string> => {
+    const found = read(request);
+    last().respond(7);
     return found;
   };
   return { cache, clock, calls, tokens, checks, read, last, reply, fill };
@@ -256,12 +256,12 @@ describe("AgentCache limits", () => {
 describe("AgentCache.follow", () => {
   it("AgentCache.follow delivers results and errors, also after a denial, until it is stopped", async () => {
     const { cache, reply, clock, calls } = setUp();
-    const heard: unknown[] = [];
+    const received: unknown[] = [];
     const end = cache.follow(
       { kind: "nodes" },
       { consistency: "default" },
-      ({ meta }) => heard.push(meta.index),
-      (error) => heard.push((error as AgentError).code),
+      ({ meta }) => received.push(meta.index),
+      (error) => received.push((error as AgentError).code),
     );
     await reply("permission-denied");
     await clock.advance(1000);
@@ -269,7 +269,7 @@ describe("AgentCache.follow", () => {
     await reply(8);
     end();
     await clock.advance(hour);
-    assert.deepEqual([heard, calls.size], [["permission-denied", 7, 8], 0]);
+    assert.deepEqual([received, calls.size], [["permission-denied", 7, 8], 0]);
   });
 });
 
@@ -302,20 +302,23 @@ describe("AgentCache.fetch", () => {
     const { cache, clock } = setUp();
     const loads: ((outcome: string | Promise<string>) => void)[] = [];
     const load = () => new Promise<string>((resolve) => loads.push(resolve));
-    const ask = async (wait: number, staleIfError = hour) => {
-      const asked = cache.fetch("a", { maxAge: 0, staleIfError, waitMax: 500 }, load);
-      const answer = asked.then(({ value }) => value, String);
+    const fetchCached = async (wait: number, staleIfError = hour) => {
+      const request = cache.fetch("a", { maxAge: 0, staleIfError, waitMax: 500 }, load);
+      const response = request.then(({ value }) => value, String);
       await settle();
       await clock.advance(wait);
-      return Promise.race([answer, settle().then(() => "waits")]);
+      return Promise.race([response, settle().then(() => "waits")]);
     };
     await cache.fetch("a", {}, async () => "old");
-    assert.deepEqual([await ask(499), await ask(1), await ask(0), await ask(9000, 100)], ["waits", "old", "old", "waits"]);
+    assert.deepEqual(
+      [await fetchCached(499), await fetchCached(1), await fetchCached(0), await fetchCached(9000, 100)],
+      ["waits", "old", "old", "waits"],
+    );
     loads[0]?.(Promise.reject(failure("no-leader")));
     await settle();
-    assert.deepEqual([await ask(0), loads.length], ["old", 2]);
+    assert.deepEqual([await fetchCached(0), loads.length], ["old", 2]);
     loads[1]?.("new");
     await settle();
-    assert.deepEqual([await ask(499), await ask(1)], ["waits", "new"]);
+    assert.deepEqual([await fetchCached(499), await fetchCached(1)], ["waits", "new"]);
   });
 });

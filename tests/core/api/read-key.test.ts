@@ -37,10 +37,10 @@ const options: fc.Arbitrary<ReadOptions> = fc.record(
   },
   usual,
 );
-const rendering = fc.array(fc.oneof(text, fc.boolean()), { maxLength: 3 });
+const encoding = fc.array(fc.oneof(text, fc.boolean()), { maxLength: 3 });
 /** Two reads that differ in one respect at most. */
 const pair: fc.Arbitrary<readonly [Read, Read]> = fc
-  .tuple(fc.tuple(query, options, rendering), fc.tuple(query, options, rendering), fc.nat(2))
+  .tuple(fc.tuple(query, options, encoding), fc.tuple(query, options, encoding), fc.nat(2))
   .map(([left, right, differs]) => [left, left.map((part, at) => (at === differs ? right[at] : part)) as unknown as Read]);
 
 describe("readKey", () => {
@@ -55,7 +55,7 @@ describe("readKey", () => {
 
   it("readKey is the same for equal reads, and for an empty or omitted datacenter and token", () => {
     fc.assert(
-      fc.property(query, options, rendering, (...read) => assert.equal(readKey(...read), readKey(...structuredClone(read)))),
+      fc.property(query, options, encoding, (...read) => assert.equal(readKey(...read), readKey(...structuredClone(read)))),
     );
     const nodes: Query = { kind: "nodes" };
     const plain = readKey(nodes, { consistency: "stale" }, ["x"]);

@@ -5,7 +5,7 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import type { Leader } from "../../../core/agent/leader/leader.ts";
 import { createLeader } from "../../support/leader.ts";
-import { Archives } from "../../../core/archive/archive.ts";
+import { Archiver } from "../../../core/archive/archive.ts";
 import type { ServerStore } from "../../../core/agent/server/store.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
@@ -30,7 +30,7 @@ class World {
   readonly catalog = new Catalog();
   readonly written: Command[] = [];
   readonly leader: Leader;
-  readonly snapshots: Archives;
+  readonly snapshots: Archiver;
   /** Called before each write. It refuses the write by throwing. */
   allow: (command: Command) => void = () => {};
   #index = 100;
@@ -44,10 +44,10 @@ class World {
     this.leader = createLeader({ ...this, write }).leader;
     const store = {
       write,
-      read: async () => ({ meta: { index: 1, knownLeader: true, lastContact: 0 }, answer: undefined }),
+      read: async () => ({ meta: { index: 1, knownLeader: true, lastContact: 0 }, result: undefined }),
       meta: (index: number) => ({ index, knownLeader: false, lastContact: 5000 }),
     } as unknown as ServerStore;
-    this.snapshots = new Archives({
+    this.snapshots = new Archiver({
       catalog: this.catalog,
       store,
       raft: { term: 3, appliedIndex: 0, servers: () => [] },
@@ -83,7 +83,7 @@ class World {
   }
 
   value(key: string): string | undefined {
-    const record = this.catalog.evaluate({ kind: "kvGet", key }).answer;
+    const record = this.catalog.evaluate({ kind: "kvGet", key }).result;
     return record === undefined ? undefined : new TextDecoder().decode(record.value);
   }
 }

@@ -1,7 +1,7 @@
 /** Odd CAs in archives. tests/interop/connect-ca.test.ts has real ones. */
 import { ConsulCa, caRecords } from "../../../core/archive/consul-ca.ts";
 import type { CaRecord } from "../../../core/catalog/model/ca-records.ts";
-import { faultOf } from "../../../core/catalog/snapshot/rows.ts";
+import { validateRow } from "../../../core/catalog/snapshot/rows.ts";
 import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
@@ -31,11 +31,11 @@ describe("the CA in an archive", () => {
 
   it("snapshot validation rejects a CA with an invalid root or configuration", () => {
     const ca = imported() as CaRecord;
-    const fault = (change: object) => faultOf("ca", { ...ca, ...change }, 3, undefined as never);
-    assert.equal(fault({}), undefined);
+    const errorOf = (change: object) => validateRow("ca", { ...ca, ...change }, 3, undefined as never);
+    assert.equal(errorOf({}), undefined);
     for (const root of [{ serial: "x" }, { notAfter: 1e20 }, { intermediates: [1] }])
-      assert.ok(fault({ root: { ...ca.root, ...root } }));
-    assert.ok(fault({ retired: [{}] }));
-    assert.ok(fault({ configuration: { ...ca.configuration, config: { LeafCertTTL: "1s" } } }));
+      assert.ok(errorOf({ root: { ...ca.root, ...root } }));
+    assert.ok(errorOf({ retired: [{}] }));
+    assert.ok(errorOf({ configuration: { ...ca.configuration, config: { LeafCertTTL: "1s" } } }));
   });
 });

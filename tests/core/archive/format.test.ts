@@ -1,6 +1,6 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { fc } from "../../support/property.ts";
-import { type ArchiveMeta, decompressed, readArchive, writeArchive } from "../../../core/archive/format.ts";
+import { type ArchiveMeta, decompressArchive, readArchive, writeArchive } from "../../../core/archive/format.ts";
 import { tarEnd, tarHeader, tarPadding } from "../../../core/archive/tar.ts";
 import { type Bytes, concat, equalBytes, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
@@ -32,7 +32,7 @@ async function read(archive: Bytes, size = 1000): Promise<{ meta: ArchiveMeta; s
 }
 
 /** Returns the error text, or undefined if the archive is accepted. */
-async function faultOf(reading: Promise<unknown>): Promise<string | undefined> {
+async function errorOf(reading: Promise<unknown>): Promise<string | undefined> {
   try {
     await reading;
     return undefined;
@@ -73,7 +73,7 @@ describe("an archive of a snapshot", () => {
       for (const mask of [1 << (at % 8), 0x20]) {
         const flipped = archive.slice();
         flipped[at] = (archive[at] as number) ^ mask;
-        assert.notEqual(await faultOf(read(flipped)), undefined, `byte ${at}`);
+        assert.notEqual(await errorOf(read(flipped)), undefined, `byte ${at}`);
       }
     }
   });
@@ -81,13 +81,13 @@ describe("an archive of a snapshot", () => {
   it("readArchive rejects a truncated snapshot", async () => {
     const archive = await archived(utf8("the state of a small cluster"));
     for (let length = 0; length < archive.length - tarEnd.length; length += 37)
-      assert.notEqual(await faultOf(read(archive.subarray(0, length))), undefined, `length ${length}`);
+      assert.notEqual(await errorOf(read(archive.subarray(0, length))), undefined, `length ${length}`);
   });
 
   it("readArchive rejects random bytes", async () => {
     await fc.assert(
       fc.asyncProperty(anyBytes, async (bytes) => {
-        assert.notEqual(await faultOf(read(bytes)), undefined);
+        assert.notEqual(await errorOf(read(bytes)), undefined);
       }),
     );
   });
@@ -95,7 +95,7 @@ describe("an archive of a snapshot", () => {
   it("readArchive rejects an oversized state.bin from its tar header alone", async () => {
     const archive = tarHeader({ name: "state.bin", size: 5000 }, 0);
     assert.equal(
-      await faultOf(readArchive(crypto, pieces(archive, 512), { stateBytesMax: 4999 })),
+      await errorOf(readArchive(crypto, pieces(archive, 512), { stateBytesMax: 4999 })),
       "failed to read snapshot file: failed to read or write snapshot data: 5000 bytes exceed the limit of 4999",
     );
   });
@@ -131,19 +131,19 @@ describe("an archive of a snapshot", () => {
   ];
   for (const [what, archive, text] of cases) {
     it(`readArchive returns Consul's error for a snapshot ${what}`, async () => {
-      const fault = await faultOf(read(archive));
+      const error = await errorOf(read(archive));
       if (what === "with broken metadata")
-        assert.match(fault ?? "", /^failed to read snapshot file: failed to decode snapshot metadata: /);
-      else assert.equal(fault, `failed to read snapshot file: ${text}`);
+        assert.match(error ?? "", /^failed to read snapshot file: failed to decode snapshot metadata: /);
+      else assert.equal(error, `failed to read snapshot file: ${text}`);
     });
   }
 
   it("readArchive returns Consul's error for a snapshot that is not a gzip file", async () => {
     const opened = (file: Bytes) =>
-      faultOf(
+      errorOf(
         readArchive(
           crypto,
-          decompressed(file, (inner) => pieces(inner, 100)),
+          decompressArchive(file, (inner) => pieces(inner, 100)),
         ),
       );
     assert.equal(await opened(utf8("")), "failed to decompress snapshot: EOF");

@@ -8,7 +8,7 @@ import { scanState, translateState } from "../../../core/archive/read-state.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { readArchive } from "../../../core/archive/format.ts";
 import { sourceOf } from "../../../core/codec/value-stream.ts";
-import { packed } from "../../../core/rpc/packed.ts";
+import { packValues } from "../../../core/rpc/packed.ts";
 import { type Encodable, encode } from "../../../core/codec/msgpack.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -81,7 +81,7 @@ describe("Consul snapshot import", () => {
   });
 
   const extended = async (type: number, value: Encodable) => concat([await captured(), Uint8Array.of(type), encode(value)]);
-  const entry = (kind: string, Entry: Encodable) => packed(kind, { Entry });
+  const entry = (kind: string, Entry: Encodable) => packValues(kind, { Entry });
   const transparent = {
     ID: "p",
     Service: "p",
@@ -111,12 +111,12 @@ describe("Consul snapshot import", () => {
   });
 
   it("Consul snapshot import rejects Enterprise namespaces and partitions, and malformed intentions", async () => {
-    const refusals: readonly (readonly [type: number, value: Encodable, reason: RegExp])[] = [
+    const rejections: readonly (readonly [type: number, value: Encodable, reason: RegExp])[] = [
       [17, { AccessorID: "a", Namespace: "team" }, /\(type 17, "a"\): it is in the namespace "team" of Consul Enterprise/],
       [2, { Key: "k", Partition: "team" }, /\(type 2, "k"\): it is in the partition "team"/],
       [22, entry("service-intentions", { Name: "db", Sources: 1 }), /\(type 22\): Sources is not a list/],
     ];
-    for (const [type, value, reason] of refusals) await assert.rejects(translated(await extended(type, value)), reason);
+    for (const [type, value, reason] of rejections) await assert.rejects(translated(await extended(type, value)), reason);
   });
 
   const filler = "x".repeat(4 * 1024 * 1024);

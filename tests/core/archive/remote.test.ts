@@ -36,11 +36,11 @@ describe("RemoteArchives cancellation", () => {
       const { stream, aborted } = silentStream();
       const snapshots = new RemoteArchives({ connect: async () => stream, datacenter: "dc1" });
       const client = new CancelSource();
-      const asked = act(snapshots, client);
+      const pending = act(snapshots, client);
       await new Promise((resolve) => setImmediate(resolve));
       assert.equal(aborted(), false);
       client.abort("gone");
-      await assert.rejects(asked, /The client disconnected/);
+      await assert.rejects(pending, /The client disconnected/);
       assert.equal(aborted(), true);
     });
 });

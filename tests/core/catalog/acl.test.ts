@@ -16,7 +16,7 @@ function filled() {
     putBindingRule("b", "m"),
   ].forEach(apply);
   apply(putToken("t", { policies: linksTo("p"), roles: linksTo("r"), authMethod: "m", isLocal: true, expires: 100 }));
-  return { catalog, apply, grants: () => catalog.evaluate({ kind: "aclGrants", by: "secretHash", value: "hash-t" }).answer };
+  return { catalog, apply, grants: () => catalog.evaluate({ kind: "aclGrants", by: "secretHash", value: "hash-t" }).result };
 }
 const ids = (rows: readonly { readonly id: string }[] = []) => rows.map(({ id }) => id);
 
@@ -44,14 +44,14 @@ describe("the tables of ACLs", () => {
     apply({ kind: "aclDelete", table: "authMethods", id: "m" });
     apply({ kind: "aclPut", table: "tokens", record: tokenOf("t"), index });
     apply(putToken("t", { authMethod: "m", isLocal: true }));
-    assert.deepEqual([grants(), catalog.evaluate({ kind: "aclBindingRules" }).answer], [undefined, []]);
+    assert.deepEqual([grants(), catalog.evaluate({ kind: "aclBindingRules" }).result], [undefined, []]);
   });
 
   it("the aclExpiring query lists local tokens in order of expiration", () => {
     const { catalog, apply } = filled();
     apply(putToken("u", { isLocal: true, expires: 99 }));
     apply(putToken("global", { expires: 1 }));
-    assert.deepEqual(ids(catalog.evaluate({ kind: "aclExpiring", isLocal: true, rowsMax: 9 }).answer), ["u", "t"]);
+    assert.deepEqual(ids(catalog.evaluate({ kind: "aclExpiring", isLocal: true, rowsMax: 9 }).result), ["u", "t"]);
   });
 
   it("snapshot save and restore preserve all ACL records and the bootstrap reset index", () => {
@@ -62,6 +62,6 @@ describe("the tables of ACLs", () => {
     copy.apply(2, { kind: "restoreChunk", id: "r", at: 0, bytes });
     copy.apply(3, { kind: "restoreEnd", id: "r", length: bytes.length });
     for (const kind of ["aclTokens", "aclPolicies", "aclRoles", "aclAuthMethods", "aclBindingRules", "aclResetIndex"] as const)
-      assert.deepEqual(copy.evaluate<typeof kind>({ kind }).answer, catalog.evaluate<typeof kind>({ kind }).answer);
+      assert.deepEqual(copy.evaluate<typeof kind>({ kind }).result, catalog.evaluate<typeof kind>({ kind }).result);
   });
 });

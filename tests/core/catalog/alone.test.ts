@@ -13,7 +13,7 @@ describe("the catalog by itself", () => {
 
     const watched = catalog.evaluate({ kind: "kvGet", key: "config/a" });
     let woken = 0;
-    const unwatch = catalog.watches.watch(watched.wakes, () => woken++);
+    const unwatch = catalog.watches.watch(watched.watchTopics, () => woken++);
 
     catalog.apply(1, { kind: "kv", op: { op: "set", key: "config/a", value: utf8("one"), flags: 0 }, now });
     catalog.apply(2, { kind: "kv", op: { op: "set", key: "other", value: utf8("x"), flags: 0 }, now });
@@ -21,9 +21,9 @@ describe("the catalog by itself", () => {
     unwatch();
     assert.equal(woken, 1);
 
-    const { index, answer } = catalog.evaluate({ kind: "kvGet", key: "config/a" });
+    const { index, result } = catalog.evaluate({ kind: "kvGet", key: "config/a" });
     assert.equal(index, 1);
-    assert.equal(text(answer?.value ?? utf8("")), "one");
+    assert.equal(text(result?.value ?? utf8("")), "one");
 
     const copy = new Catalog();
     const restoring = copy.restore();

@@ -401,9 +401,9 @@ function showTxnResult(result: TxnResult): string {
   return show(result.record);
 }
 
-function showEvaluation({ index, answer, wakes, stales }: Evaluation<unknown>): string[] {
-  const topics = `index ${index} wakes ${wakes.join(" ")}${stales.length === 0 ? "" : ` stales ${stales.join(" ")}`}`;
-  const rows = Array.isArray(answer) ? answer : answer === undefined ? [] : [answer];
+function showEvaluation({ index, result, watchTopics, invalidationTopics }: Evaluation<unknown>): string[] {
+  const topics = `index ${index} wakes ${watchTopics.join(" ")}${invalidationTopics.length === 0 ? "" : ` stales ${invalidationTopics.join(" ")}`}`;
+  const rows = Array.isArray(result) ? result : result === undefined ? [] : [result];
   return [topics, ...rows.map(show)];
 }
 

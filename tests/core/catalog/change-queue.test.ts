@@ -15,7 +15,7 @@ describe("ChangeQueue", () => {
     });
     for (const { oldest, frozen } of readers) {
       assert.equal(frozen.length, 10);
-      for (let place = 0; place < 10; place++) assert.deepEqual(frozen.at(place), change(oldest + place));
+      for (let position = 0; position < 10; position++) assert.deepEqual(frozen.at(position), change(oldest + position));
     }
   });
 });

@@ -11,7 +11,7 @@ import { fc } from "../../support/property.ts";
 import { checkFields, registration, serviceFields } from "../../support/registration.ts";
 import { anyCommand } from "./random-commands.ts";
 
-type Asked = Omit<QueryOf<"changes">, "kind">;
+type ChangesQuery = Omit<QueryOf<"changes">, "kind">;
 
 function remembering(limits: Partial<Retention> = {}, byDefault: Partial<Retention> = { isOnByDefault: true }) {
   const catalog = new Catalog();
@@ -37,16 +37,16 @@ function remembering(limits: Partial<Retention> = {}, byDefault: Partial<Retenti
           : [],
       ),
     put: (key: string, value: unknown = "") => kv({ op: "set", key, value: utf8(String(value)), flags: 0 }),
-    told: (asked: Asked) => changesOf(catalog, asked).map(nameOf),
+    told: (query: ChangesQuery) => changesOf(catalog, query).map(nameOf),
     versions: (key: string) =>
       catalog
         .evaluate<"kvHistory">({ kind: "kvHistory", key })
-        .answer.map((version) => (isDeletion(version) ? "deleted" : text(version.value))),
+        .result.map((version) => (isDeletion(version) ? "deleted" : text(version.value))),
   };
 }
 
-function changesOf(catalog: Catalog, asked: Asked = {}): Change[] {
-  return catalog.evaluate<"changes">({ kind: "changes", ...asked }).answer.filter((item) => item.kind !== "horizon");
+function changesOf(catalog: Catalog, query: ChangesQuery = {}): Change[] {
+  return catalog.evaluate<"changes">({ kind: "changes", ...query }).result.filter((item) => item.kind !== "horizon");
 }
 
 /** Names the record that a change is about. */
@@ -134,9 +134,9 @@ describe("the change log", () => {
   it("the change log advances a waiting reader's cursor before unrelated writes evict it", () => {
     const { catalog, put } = remembering({ changesMax: 160 });
     const evaluate = (index: number) => catalog.evaluate<"changes">({ kind: "changes", prefix: "quiet/", after: { index } });
-    let { index, wakes } = evaluate(1);
+    let { index, watchTopics } = evaluate(1);
     let wakings = 0;
-    catalog.watches.watch(wakes, () => {
+    catalog.watches.watch(watchTopics, () => {
       assert.deepEqual(changesOf(catalog, { prefix: "quiet/", after: { index } }), []);
       index = evaluate(index).index;
       wakings++;
@@ -150,9 +150,9 @@ describe("the change log", () => {
 
   it("the change log wakes a reader of a node or service only for that one's changes", () => {
     const { catalog, apply } = remembering();
-    const woken: Asked[] = [];
-    for (const asked of [{ node: "A" }, { node: "b" }, { service: "WEB" }, { service: "db" }])
-      catalog.watches.watch(catalog.evaluate({ kind: "changes", ...asked }).wakes, () => void woken.push(asked));
+    const woken: ChangesQuery[] = [];
+    for (const query of [{ node: "A" }, { node: "b" }, { service: "WEB" }, { service: "db" }])
+      catalog.watches.watch(catalog.evaluate({ kind: "changes", ...query }).watchTopics, () => void woken.push(query));
     apply(web("a"));
     catalog.watches.flush();
     assert.deepEqual(woken, [{ node: "A" }, { service: "WEB" }]);
@@ -273,7 +273,7 @@ describe("retention of old KV values", () => {
     put("app/keys/a", "later");
     assert.deepEqual(versions("app/keys/a"), ["later"], "an exception outlasts the switch above it");
     switchHistory("", false);
-    assert.deepEqual([catalog.evaluate({ kind: "kvHistoryRules" }).answer, catalog.past.versionsBytes], [[], 0]);
+    assert.deepEqual([catalog.evaluate({ kind: "kvHistoryRules" }).result, catalog.past.versionsBytes], [[], 0]);
   });
 
   it("KV history purges old values when a prefix's version limit becomes 0", () => {
@@ -295,7 +295,7 @@ describe("a change of the leader", () => {
     const { catalog } = remembering();
     const seen = (isShown: boolean) => {
       const resultFilter = new ResultFilter({ shows: () => isShown, showsKeysBelow: () => isShown, secretMask: "" });
-      const read = (resets: boolean) => catalog.evaluate<"changes">({ kind: "changes", resets }, resultFilter).answer;
+      const read = (resets: boolean) => catalog.evaluate<"changes">({ kind: "changes", resets }, resultFilter).result;
       return [false, true].map((resets) => read(resets).some(({ kind }) => kind === "leader"));
     };
     assert.deepEqual(

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fc } from "../../support/property.ts";
 import { compileFilter } from "../../../core/catalog/filter/filter.ts";
-import { checkedInstanceFields, instanceFields, nodeFields } from "../../../core/catalog/filter/filter-fields.ts";
+import { checkServiceNodeFields, instanceFields, nodeFields } from "../../../core/catalog/filter/filter-fields.ts";
 import { parseFilter } from "../../../core/catalog/filter/filter-parser.ts";
 import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
@@ -79,15 +79,15 @@ describe("filter expressions", () => {
         modifyIndex: 1,
       })),
     });
-    const unlike = compileFilter("Checks.Status != passing", checkedInstanceFields, filterBudget(false));
+    const unlike = compileFilter("Checks.Status != passing", checkServiceNodeFields, filterBudget(false));
     assert.equal(unlike?.(checked("passing", "critical")), true);
     assert.equal(unlike?.(checked("passing")), false);
     assert.equal(unlike?.(checked()), false);
-    assert.equal(compileFilter("Checks is empty", checkedInstanceFields, filterBudget(false))?.(checked()), true);
+    assert.equal(compileFilter("Checks is empty", checkServiceNodeFields, filterBudget(false))?.(checked()), true);
     assert.equal(
       compileFilter(
         'Node.Address == "127.0.0.1" and Service.Port == 8001',
-        checkedInstanceFields,
+        checkServiceNodeFields,
         filterBudget(false),
       )?.(checked()),
       true,
@@ -109,12 +109,12 @@ describe("filter expressions", () => {
 
   it("parseFilter limits nesting and accepts long chains of `and` and `not`", () => {
     const deep = parseFilter(`${"(".repeat(5000)}Node == x`);
-    assert.ok("fault" in deep && deep.fault.includes("nests more than"));
+    assert.ok("error" in deep && deep.error.includes("nests more than"));
     const unclosed = parseFilter(`${"(".repeat(90)}Node == x`);
-    assert.ok("fault" in unclosed && unclosed.fault.includes("Unmatched parentheses"));
+    assert.ok("error" in unclosed && unclosed.error.includes("Unmatched parentheses"));
     assert.ok("expression" in parseFilter(Array.from({ length: 3000 }, () => "Node == x").join(" and ")));
     assert.ok("expression" in parseFilter(`${"not ".repeat(3000)}Node == x`));
-    assert.ok("fault" in parseFilter("a".repeat(100_000)));
+    assert.ok("error" in parseFilter("a".repeat(100_000)));
   });
 
   it("filter expressions of random text are parsed or cleanly rejected", () => {
@@ -151,7 +151,7 @@ describe("filter expressions", () => {
     fc.assert(
       fc.property(text, (expression) => {
         const parsed = parseFilter(expression);
-        assert.ok("expression" in parsed || parsed.fault !== "");
+        assert.ok("expression" in parsed || parsed.error !== "");
         outcome(expression);
       }),
       { numRuns: 2000 },

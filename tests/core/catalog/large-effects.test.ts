@@ -68,7 +68,7 @@ describe("a session with many locks", () => {
       const world = withLocks(3000);
       world.write(command);
       assert.equal(world.catalog.sizes.keys, 0);
-      assert.equal(world.catalog.evaluate({ kind: "session", id }).answer, undefined);
+      assert.equal(world.catalog.evaluate({ kind: "session", id }).result, undefined);
       assert.ok(world.removedMax <= 510, `${world.removedMax} at once`);
     });
   }

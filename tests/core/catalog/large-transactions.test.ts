@@ -27,22 +27,22 @@ class World {
   }
 
   has(key: string): boolean {
-    return this.catalog.evaluate({ kind: "kvGet", key }).answer !== undefined;
+    return this.catalog.evaluate({ kind: "kvGet", key }).result !== undefined;
   }
 }
 
 describe("a transaction that writes and reads large trees", () => {
   it("a write transaction that reads more than 2,000 keys is rejected before it enters the log", () => {
     const { catalog } = new World(3000);
-    const refusal = catalog.refusalOf({ kind: "txn", ops: poison, now: 0 });
-    assert.ok(refusal?.kind === "txn" && refusal.errors.length === 1);
-    assert.equal(refusal.errors[0]?.opIndex, 1);
-    assert.match(refusal.errors[0]?.what ?? "", /^cannot read tree "t": a transaction that writes may read 2000 keys/);
+    const rejection = catalog.checkCommandLimits({ kind: "txn", ops: poison, now: 0 });
+    assert.ok(rejection?.kind === "txn" && rejection.errors.length === 1);
+    assert.equal(rejection.errors[0]?.opIndex, 1);
+    assert.match(rejection.errors[0]?.what ?? "", /^cannot read tree "t": a transaction that writes may read 2000 keys/);
   });
 
   it("a write transaction that reads a few keys with very large values is rejected", () => {
     const { catalog } = new World(20, "x".repeat(500_000));
-    assert.ok(catalog.refusalOf({ kind: "txn", ops: poison, now: 0 }) !== undefined);
+    assert.ok(catalog.checkCommandLimits({ kind: "txn", ops: poison, now: 0 }) !== undefined);
   });
 
   it("an oversized transaction that is already in the log applies its writes but returns no results", () => {
@@ -55,7 +55,7 @@ describe("a transaction that writes and reads large trees", () => {
 
   it("a write transaction returns all get-tree results for small trees", () => {
     const world = new World(30);
-    assert.equal(world.catalog.refusalOf({ kind: "txn", ops: poison, now: 0 }), undefined);
+    assert.equal(world.catalog.checkCommandLimits({ kind: "txn", ops: poison, now: 0 }), undefined);
     const result = world.apply({ kind: "txn", ops: poison, now: 0 });
     assert.ok(result.kind === "txn" && result.results.length === 1 + 63 * 30);
   });
@@ -93,9 +93,9 @@ describe("a transaction with a large effect", () => {
 
   it("a transaction is rejected when it deletes a node with too many services or locks", () => {
     for (const world of [busy(5000, 0), busy(0, 5000), busy(2500, 2500)]) {
-      const refusal = world.catalog.refusalOf(deletion);
-      assert.ok(refusal?.kind === "txn" && refusal.errors[0]?.opIndex === 1);
-      assert.match(refusal.errors[0].what, /^cannot delete node "n": a transaction may delete or release 5000 /);
+      const rejection = world.catalog.checkCommandLimits(deletion);
+      assert.ok(rejection?.kind === "txn" && rejection.errors[0]?.opIndex === 1);
+      assert.match(rejection.errors[0].what, /^cannot delete node "n": a transaction may delete or release 5000 /);
     }
   });
 
@@ -105,13 +105,13 @@ describe("a transaction with a large effect", () => {
       return { kind: "txn", ops: [{ on: "check", verb: "set", node: "n", check } as TxnOp], now: 0 };
     };
     const { catalog } = busy(0, 5000);
-    assert.equal(catalog.refusalOf(turned("passing")), undefined);
-    assert.ok(catalog.refusalOf(turned("critical")) !== undefined);
+    assert.equal(catalog.checkCommandLimits(turned("passing")), undefined);
+    assert.ok(catalog.checkCommandLimits(turned("critical")) !== undefined);
   });
 
   it("a transaction may delete a node with 1,000 services and 1,000 locks", () => {
     const world = busy(1000, 1000);
-    assert.equal(world.catalog.refusalOf(deletion), undefined);
+    assert.equal(world.catalog.checkCommandLimits(deletion), undefined);
     const result = world.apply(deletion);
     assert.ok(result.kind === "txn" && result.errors.length === 0);
     assert.equal(world.catalog.sizes.services + world.catalog.sizes.sessions, 0);
@@ -123,13 +123,13 @@ describe("a transaction that only reads", () => {
 
   it("a read-only transaction on large trees is read incrementally from one point in time", () => {
     const world = new World(3000);
-    const { answer } = world.catalog.evaluate({ kind: "txnRead", ops });
+    const { result } = world.catalog.evaluate({ kind: "txnRead", ops });
     const long = world.catalog.evaluateLong({ kind: "txnRead", ops });
     assert.ok(long !== undefined);
     const items = long.items();
     const found = [items.next().value, items.next().value];
     world.apply({ kind: "kv", op: { op: "deleteTree", prefix: "" }, now: 0 });
-    assert.deepEqual([...found, ...items], answer.results);
+    assert.deepEqual([...found, ...items], result.results);
     long.release();
   });
 
@@ -138,7 +138,7 @@ describe("a transaction that only reads", () => {
     const failing = [...ops, op("get", "none")];
     assert.equal(catalog.evaluateLong({ kind: "txnRead", ops: failing }), undefined);
     const errors = [{ opIndex: 4, what: `key "none" doesn't exist` }];
-    assert.deepEqual(catalog.evaluate({ kind: "txnRead", ops: failing }).answer, { results: [], errors });
+    assert.deepEqual(catalog.evaluate({ kind: "txnRead", ops: failing }).result, { results: [], errors });
   });
 
   it("a read-only transaction is rejected when its results exceed the size limit", () => {

@@ -4,7 +4,7 @@
  */
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { KvOp, Command } from "../../../core/catalog/model/commands.ts";
-import { answerOf, type Query } from "../../../core/catalog/model/queries.ts";
+import { resultFromItems, type Query } from "../../../core/catalog/model/queries.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
@@ -63,7 +63,7 @@ describe("Catalog.evaluateLong", () => {
   for (const query of queries) {
     it(`evaluateLong ignores concurrent writes: ${JSON.stringify(query)}`, () => {
       const world = filled();
-      const { answer, index, wakes, stales } = world.catalog.evaluate(query);
+      const { result, index, watchTopics, invalidationTopics } = world.catalog.evaluate(query);
       const long = world.catalog.evaluateLong(query);
       assert.ok(long !== undefined);
       const found: unknown[] = [];
@@ -85,8 +85,11 @@ describe("Catalog.evaluateLong", () => {
         });
       }
       long.release();
-      assert.deepEqual(answerOf(query.kind, found as never), answer);
-      assert.deepEqual({ index: next.value, wakes: long.wakes, stales: long.stales }, { index, wakes, stales });
+      assert.deepEqual(resultFromItems(query.kind, found as never), result);
+      assert.deepEqual(
+        { index: next.value, watchTopics: long.watchTopics, invalidationTopics: long.invalidationTopics },
+        { index, watchTopics, invalidationTopics },
+      );
     });
   }
 

@@ -10,7 +10,7 @@ describe("memoizeByRow", () => {
     const encode = memoizeByRow(({ service }: { service: string }) => encoded.push(service));
     for (const [at, service] of ["a", "b", "a"].entries()) {
       catalog.apply(at + 1, register(`n${at}`, { service }));
-      for (const entry of catalog.evaluate<"services">({ kind: "services" }).answer) encode(entry);
+      for (const entry of catalog.evaluate<"services">({ kind: "services" }).result) encode(entry);
     }
     assert.deepEqual(encoded, ["a", "b", "a"]);
   });

@@ -75,7 +75,7 @@ function restored(chunks: Iterable<Bytes>): Catalog {
   return catalog;
 }
 
-function answers(catalog: Catalog): unknown[] {
+function resultsOf(catalog: Catalog): unknown[] {
   return queries.map((query) => catalog.evaluate(query));
 }
 
@@ -86,8 +86,8 @@ describe("the list of services", () => {
         const catalog = new Catalog();
         for (const command of commands) {
           catalog.apply(catalog.lastIndex + 1, command);
-          const scanned = catalog.evaluate({ kind: "services", filter: 'ServiceName != ""' }).answer;
-          assert.deepEqual(catalog.evaluate({ kind: "services" }).answer, scanned);
+          const scanned = catalog.evaluate({ kind: "services", filter: 'ServiceName != ""' }).result;
+          assert.deepEqual(catalog.evaluate({ kind: "services" }).result, scanned);
         }
       }),
     );
@@ -106,7 +106,7 @@ describe("the catalog after random commands", () => {
         });
         assert.equal(early.hash(), whole.hash());
         assert.equal(early.lastIndex, whole.lastIndex);
-        assert.deepEqual(answers(early), answers(whole));
+        assert.deepEqual(resultsOf(early), resultsOf(whole));
       }),
     );
   });
@@ -198,18 +198,20 @@ describe("the catalog after random commands", () => {
         commands.forEach((command, at) => {
           const before = queries.map((query) => catalog.evaluate(query));
           const woken = new Set<number>();
-          const unwatches = before.map(({ wakes }, which) => catalog.watches.watch(wakes, () => woken.add(which)));
-          const followers = before.map(({ wakes, stales }) => catalog.watches.follow([...wakes, ...stales]));
+          const unwatches = before.map(({ watchTopics }, which) => catalog.watches.watch(watchTopics, () => woken.add(which)));
+          const followers = before.map(({ watchTopics, invalidationTopics }) =>
+            catalog.watches.follow([...watchTopics, ...invalidationTopics]),
+          );
           catalog.apply(at + 1, command);
           catalog.watches.flush();
           queries.forEach((query, which) => {
-            const was = before[which] as { index: number; answer: unknown; stales: readonly Topic[] };
+            const was = before[which] as { index: number; result: unknown; invalidationTopics: readonly Topic[] };
             const is = catalog.evaluate(query);
             const near = "near" in query;
             const shown = `${JSON.stringify(query)} after ${JSON.stringify(command)}`;
-            const same = is.index === was.index && JSON.stringify(is.answer) === JSON.stringify(was.answer);
+            const same = is.index === was.index && JSON.stringify(is.result) === JSON.stringify(was.result);
             if (!same) assert.ok(followers[which]?.changed, `not stale: ${shown}`);
-            const differs = JSON.stringify(is.answer) !== JSON.stringify(was.answer);
+            const differs = JSON.stringify(is.result) !== JSON.stringify(was.result);
             if (differs && !near) {
               assert.ok(woken.has(which), `not woken: ${shown}`);
               assert.ok(is.index > was.index || is.index === 1, `index ${was.index} to ${is.index}: ${shown}`);
@@ -259,7 +261,7 @@ describe("the catalog after random commands", () => {
               assert.ok(result.kind === "rejected" || (result.kind === "took" && !result.effect));
           }
         });
-        const rows = catalog.evaluate({ kind: "kvList", prefix: "" }).answer;
+        const rows = catalog.evaluate({ kind: "kvList", prefix: "" }).result;
         assert.deepEqual(
           rows.map((row) => [row.key, row.value, row.flags, row.createIndex, row.modifyIndex]),
           [...model]
@@ -275,21 +277,21 @@ describe("the catalog after random commands", () => {
     const value = Uint8Array.of(1, 2, 3);
     catalog.apply(1, { kind: "kv", op: { op: "set", key: "a", value, flags: 0 }, now: 0 });
     value.fill(9);
-    assert.deepEqual([...(catalog.evaluate({ kind: "kvGet", key: "a" }).answer?.value ?? [])], [1, 2, 3]);
+    assert.deepEqual([...(catalog.evaluate({ kind: "kvGet", key: "a" }).result?.value ?? [])], [1, 2, 3]);
   });
 
   it("the catalog never keeps a lock without its session, or a check or session without its node", () => {
     fc.assert(
       fc.property(history, (commands) => {
         const catalog = applied(commands);
-        const sessions = new Set(catalog.evaluate({ kind: "sessions" }).answer.map((session) => session.id));
-        const nodes = new Set(catalog.evaluate({ kind: "nodes" }).answer.map((node) => node.node.toLowerCase()));
-        for (const row of catalog.evaluate({ kind: "kvList", prefix: "" }).answer) {
+        const sessions = new Set(catalog.evaluate({ kind: "sessions" }).result.map((session) => session.id));
+        const nodes = new Set(catalog.evaluate({ kind: "nodes" }).result.map((node) => node.node.toLowerCase()));
+        for (const row of catalog.evaluate({ kind: "kvList", prefix: "" }).result) {
           if (row.session !== undefined) assert.ok(sessions.has(row.session));
         }
-        for (const check of catalog.evaluate({ kind: "checksInState", state: "any" }).answer)
+        for (const check of catalog.evaluate({ kind: "checksInState", state: "any" }).result)
           assert.ok(nodes.has(check.node.toLowerCase()));
-        for (const session of catalog.evaluate({ kind: "sessions" }).answer) assert.ok(nodes.has(session.node.toLowerCase()));
+        for (const session of catalog.evaluate({ kind: "sessions" }).result) assert.ok(nodes.has(session.node.toLowerCase()));
       }),
     );
   });
@@ -304,7 +306,7 @@ describe("the catalog after random commands", () => {
           fc.uint8Array({ maxLength: 60 }),
           fc
             .tuple(fc.nat(good.length - 1), fc.nat(255))
-            .map(([at, byte]) => good.map((old, place) => (place === at ? byte : old))),
+            .map(([at, byte]) => good.map((old, position) => (position === at ? byte : old))),
           fc.nat(good.length - 1).map((end) => good.slice(0, end)),
         ),
         (bytes) => {

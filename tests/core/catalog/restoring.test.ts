@@ -49,7 +49,7 @@ class Server {
   }
 
   value(key: string): string | undefined {
-    const record = this.catalog.evaluate({ kind: "kvGet", key }).answer;
+    const record = this.catalog.evaluate({ kind: "kvGet", key }).result;
     return record === undefined ? undefined : new TextDecoder().decode(record.value);
   }
 }
@@ -98,10 +98,10 @@ describe("restoring an operator's snapshot", () => {
         server.apply(...after);
         assert.deepEqual(server.apply(...restoring(old.backup(), "r", size)), { kind: "done" });
         for (const kind of ["sessions", "coordinates", "nodes", "services"] as const)
-          assert.deepEqual(server.catalog.evaluate({ kind }).answer, old.catalog.evaluate({ kind }).answer);
+          assert.deepEqual(server.catalog.evaluate({ kind }).result, old.catalog.evaluate({ kind }).result);
         assert.deepEqual(
-          server.catalog.evaluate({ kind: "kvList", prefix: "" }).answer,
-          old.catalog.evaluate({ kind: "kvList", prefix: "" }).answer,
+          server.catalog.evaluate({ kind: "kvList", prefix: "" }).result,
+          old.catalog.evaluate({ kind: "kvList", prefix: "" }).result,
         );
       }),
       { numRuns: 60 },
@@ -115,10 +115,10 @@ describe("restoring an operator's snapshot", () => {
     fresh.apply(...restoring(long.backup()));
     assert.equal(fresh.catalog.lastIndex, 1001);
     fresh.apply(set("b", "2"));
-    assert.equal(fresh.catalog.evaluate({ kind: "kvGet", key: "b" }).answer?.modifyIndex, 1002);
+    assert.equal(fresh.catalog.evaluate({ kind: "kvGet", key: "b" }).result?.modifyIndex, 1002);
     const again = fresh.restarted();
     again.apply(set("c", "3"));
-    assert.equal(again.catalog.evaluate({ kind: "kvGet", key: "c" }).answer?.modifyIndex, 1003);
+    assert.equal(again.catalog.evaluate({ kind: "kvGet", key: "c" }).result?.modifyIndex, 1003);
   });
 
   it("restoring an older snapshot of the same cluster does not lower the index", () => {
@@ -126,7 +126,7 @@ describe("restoring an operator's snapshot", () => {
     server.apply(set("a", "1"));
     const backup = server.backup();
     server.apply(set("a", "2"), ...restoring(backup), set("b", "3"));
-    assert.equal(server.catalog.evaluate({ kind: "kvGet", key: "b" }).answer?.modifyIndex, server.index);
+    assert.equal(server.catalog.evaluate({ kind: "kvGet", key: "b" }).result?.modifyIndex, server.index);
     assert.equal(server.catalog.lastIndex, server.index);
   });
 

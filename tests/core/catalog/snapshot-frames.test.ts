@@ -6,7 +6,7 @@ import { Catalog } from "../../../core/catalog/catalog.ts";
 import { type Command, commandDepthMax, type RegisterCommand } from "../../../core/catalog/model/commands.ts";
 import type { ServiceFields } from "../../../core/catalog/model/records.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
-import { frameBytesAim } from "../../../core/catalog/snapshot/snapshot.ts";
+import { frameBytesTarget } from "../../../core/catalog/snapshot/snapshot.ts";
 import { decode, encode } from "../../../core/codec/cbor.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -48,12 +48,12 @@ describe("a snapshot", () => {
   });
 
   it("a catalog snapshot puts large services and keys in separate frames", () => {
-    const text = "x".repeat(frameBytesAim);
+    const text = "x".repeat(frameBytesTarget);
     const services = Array.from({ length: 20 }, (_, at) => registering(`s${at}`, { tags: [text] }));
     const keys = Array.from({ length: 20 }, (_, at): Command => {
       const set = { on: "kv", verb: "set", key: `${text}${at}`, value: emptyBytes, flags: 0, index: 0, session: "" } as const;
       return { kind: "txn", ops: [set], now: 1 };
     });
-    assert.ok(Math.max(...saved([...services, ...keys])) < 2 * frameBytesAim);
+    assert.ok(Math.max(...saved([...services, ...keys])) < 2 * frameBytesTarget);
   });
 });

@@ -2,7 +2,7 @@
 import * as cbor from "../../../core/codec/cbor.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import * as msgpack from "../../../core/codec/msgpack.ts";
-import { exactText } from "../../../core/endpoints/wire/values.ts";
+import { exactTextField } from "../../../core/endpoints/wire/values.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const names = [0, 1, 58, 59, 61, 62, 300, 70_000].flatMap((length) =>
@@ -12,13 +12,13 @@ const names = [0, 1, 58, 59, 61, 62, 300, 70_000].flatMap((length) =>
 describe("leading byte order marks", () => {
   it("CBOR preserves leading byte order marks in keys and strings", () => {
     const value = names.map((name) => ({ [name]: name, bytes: new TextEncoder().encode(name) }));
-    for (const decode of [cbor.decode, cbor.decodeInPlace]) assert.deepEqual(decode(cbor.encode(value)), value);
+    for (const decode of [cbor.decode, cbor.decodeZeroCopy]) assert.deepEqual(decode(cbor.encode(value)), value);
   });
 
   it("msgpack preserves leading byte order marks in RPC string fields", () => {
     for (const Name of names) {
       const fields = new Fields(msgpack.decode(msgpack.encode({ Name })));
-      assert.deepEqual([fields.text("Name"), exactText(fields, "Name")], [Name, Name]);
+      assert.deepEqual([fields.text("Name"), exactTextField(fields, "Name")], [Name, Name]);
     }
   });
 });

@@ -1,4 +1,4 @@
-import { decode, decodeInPlace, depthMax, encode, encodeToCopy, tryDecode } from "../../../core/codec/cbor.ts";
+import { decode, decodeZeroCopy, depthMax, encode, encodeToScratch, tryDecode } from "../../../core/codec/cbor.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { fc } from "../../support/property.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -7,7 +7,7 @@ import { assert, describe, it } from "../../support/harness.ts";
  * Encoded before anything else in this process: the first large batch of a server once came out as
  * zeros, and no later one did.
  */
-const firstLarge = encodeToCopy([1, new Uint8Array(300_000).fill(7)]).slice();
+const firstLarge = encodeToScratch([1, new Uint8Array(300_000).fill(7)]).slice();
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 
@@ -59,7 +59,7 @@ describe("cbor", () => {
   });
 
   it("reads heads that are wider than their value needs", () => {
-    assert.deepEqual(decodeInPlace(bytes(0x82, 0x78, 1, 0x61, 0x59, 0, 1, 255)), ["a", bytes(255)]);
+    assert.deepEqual(decodeZeroCopy(bytes(0x82, 0x78, 1, 0x61, 0x59, 0, 1, 255)), ["a", bytes(255)]);
   });
 
   it("CBOR round-trips a map with more than 65,535 keys", () => {
@@ -67,14 +67,14 @@ describe("cbor", () => {
     assert.deepEqual(tryDecode(encode(large))?.value, large);
   });
 
-  it("CBOR decodeInPlace returns byte strings as views of its input", () => {
+  it("CBOR decodeZeroCopy returns byte strings as views of its input", () => {
     const value = { key: "a", value: bytes(1, 2, 3), list: [bytes(), 2n ** 63n, undefined] };
     const encoded = encode(value);
-    const decoded = decodeInPlace(encoded) as typeof value;
+    const decoded = decodeZeroCopy(encoded) as typeof value;
     assert.deepEqual(decoded, value);
     encoded[encoded.indexOf(3, encoded.indexOf(2))] = 9;
     assert.deepEqual([...decoded.value], [1, 2, 9]);
-    assert.throws(() => decodeInPlace(bytes(0xc0, 0)), /Cannot decode a record: tag 0 is not allowed/);
+    assert.throws(() => decodeZeroCopy(bytes(0xc0, 0)), /Cannot decode a record: tag 0 is not allowed/);
   });
 
   it("CBOR decode returns byte strings as copies of its input", () => {
@@ -99,18 +99,18 @@ describe("cbor", () => {
     }
   });
 
-  it("CBOR encodeToCopy produces the same bytes as encode and overwrites no earlier result", () => {
+  it("CBOR encodeToScratch produces the same bytes as encode and overwrites no earlier result", () => {
     assert.deepEqual(decode(firstLarge), [1, new Uint8Array(300_000).fill(7)]);
     const sizes = [10, 3000, 20_000, 70_000, 300_000, 10];
     const earlier: (readonly [Uint8Array, number])[] = [];
     for (const size of sizes) {
       const value = ["batch", new Uint8Array(size).fill(size)];
-      const copied = encodeToCopy(value).slice();
+      const copied = encodeToScratch(value).slice();
       earlier.push([encode(size), size]);
       assert.deepEqual(copied, encode(value));
     }
     for (const [encoded, size] of earlier) assert.equal(decode(encoded), size);
-    assert.throws(() => encodeToCopy([new Date()]), { code: "bad-request" });
+    assert.throws(() => encodeToScratch([new Date()]), { code: "bad-request" });
     assert.ok(encode("small").buffer.byteLength <= 128 * 1024, "what a large one needed is not kept for small ones");
   });
 
@@ -118,7 +118,7 @@ describe("cbor", () => {
     const large = new Uint8Array(5_000_000);
     const attempts = [
       () => void encode(large),
-      () => void encodeToCopy(large),
+      () => void encodeToScratch(large),
       () => assert.throws(() => encode([large, nested(depthMax + 1)]), { code: "bad-request" }),
       () => assert.throws(() => encode([large, 2n ** 70n]), { code: "bad-request" }),
     ];

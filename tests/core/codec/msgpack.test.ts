@@ -121,11 +121,11 @@ describe("msgpack", () => {
       fc.property(
         fc.array(fc.tuple(key, fc.string({ unit: "grapheme" })), { maxLength: 50, size: "max" }),
         key,
-        (pairs, asked) => {
+        (pairs, wanted) => {
           const bytes = Uint8Array.from([0xde, 0, pairs.length, ...pairs.flat().flatMap((part) => [...encode(part)])]);
           const expected = new Map(pairs);
           const fields = new Fields(decode(bytes));
-          for (const name of [asked, ...expected.keys()]) {
+          for (const name of [wanted, ...expected.keys()]) {
             assert.equal(fields.has(name), expected.has(name));
             assert.equal(fields.text(name), expected.get(name) ?? "");
           }

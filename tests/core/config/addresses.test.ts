@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NetworkAddress } from "../../../core/ports/host.ts";
 import { fc } from "../../support/property.ts";
-import { expandWithin } from "../../../core/config/addresses/addresses.ts";
+import { expandEmbeddedAddress } from "../../../core/config/addresses/addresses.ts";
 import { expandTemplate } from "../../../core/config/addresses/sockaddr.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "./host.ts";
@@ -30,7 +30,7 @@ it("expandTemplate matches Consul's recorded results for address templates", () 
   const found = recorded.map((line) => {
     const [template] = line.split("  =>") as [string];
     const expanded = expandTemplate(template, { interfaces });
-    return `${template}  =>  ${expanded.kind === "text" ? expanded.text : `refused: ${expanded.problem}`}`.trimEnd();
+    return `${template}  =>  ${expanded.kind === "text" ? expanded.text : `refused: ${expanded.error}`}`.trimEnd();
   });
   assert.deepEqual(found, recorded);
   assert.ok(recorded.length > 100);
@@ -95,13 +95,13 @@ describe("an address template", () => {
 });
 
 describe("a template within a longer text", () => {
-  it("expandWithin expands embedded address templates with conditions and variables, and leaves others", () => {
-    const problems: string[] = [];
-    const filled = (text: string) => expandWithin("http", text, configHost(), problems);
+  it("expandEmbeddedAddress expands embedded address templates with conditions and variables, and leaves others", () => {
+    const errors: string[] = [];
+    const filled = (text: string) => expandEmbeddedAddress("http", text, configHost(), errors);
     const lo = 'GetAllInterfaces | include "name" "lo"';
     assert.equal(filled(`http://{{ with ${lo} }}{{ attr "address" . }}{{ end }}:80/`), "http://127.0.0.1:80/");
     assert.equal(filled(`{{ $lo := ${lo} }}{{ attr "address" $lo }}`), "127.0.0.1");
     assert.equal(filled("{{ if .Other }}a{{ end }}"), "{{ if .Other }}a{{ end }}");
-    assert.deepEqual(problems, []);
+    assert.deepEqual(errors, []);
   });
 });

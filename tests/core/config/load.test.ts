@@ -1,7 +1,7 @@
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { configKeys } from "../../../core/config/schema/keys.ts";
 import { type ConfigSources, emptySources, loadConfig, loadServices } from "../../../core/config/load.ts";
-import { gaps } from "../../../core/config/schema/unsupported.ts";
+import { unsupportedKeyGroups } from "../../../core/config/schema/unsupported.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { readCases } from "./cases.ts";
@@ -9,7 +9,7 @@ import { configHost } from "./host.ts";
 
 const dev: ConfigSources = { ...emptySources, devMode: true };
 
-async function refusal(sources: ConfigSources, files: Readonly<Record<string, string>> = {}): Promise<string> {
+async function rejectReason(sources: ConfigSources, files: Readonly<Record<string, string>> = {}): Promise<string> {
   return loadConfig(sources, configHost(files)).then(
     () => "accepted",
     (error: unknown) => messageOf(error).trim(),
@@ -30,8 +30,8 @@ describe("config_entries.bootstrap", () => {
   });
 
   it("config_entries.bootstrap rejects a misspelled kind or field", async () => {
-    assert.match(await refusal(withEntry('kind = "mash"')), /invalid config entry kind/);
-    assert.match(await refusal(withEntry('kind = "service-defaults", name = "a", protocl = "http"')), /invalid config key/);
+    assert.match(await rejectReason(withEntry('kind = "mash"')), /invalid config entry kind/);
+    assert.match(await rejectReason(withEntry('kind = "service-defaults", name = "a", protocl = "http"')), /invalid config key/);
   });
 });
 
@@ -131,25 +131,25 @@ describe("templates of addresses", () => {
 
   it("loadConfig rejects an invalid template in a join list or recursor and reports which", async () => {
     for (const key of ["start_join", "retry_join", "start_join_wan", "retry_join_wan"]) {
-      const said = await refusal(hcl(`${key}=["{{ Nobody }}"]`));
+      const said = await rejectReason(hcl(`${key}=["{{ Nobody }}"]`));
       assert.equal(said, `1 error occurred:\n\t* ${key}: error parsing "{{ Nobody }}": function "Nobody" not defined`);
     }
     assert.equal(
-      await refusal(hcl('recursors=["{{ Nobody }}"]')),
+      await rejectReason(hcl('recursors=["{{ Nobody }}"]')),
       'Invalid DNS recursor template "{{ Nobody }}": function "Nobody" not defined',
     );
-    assert.equal(await refusal(hcl('recursors=["unix:///a"]')), "DNS Recursors cannot be unix sockets: unix:///a");
+    assert.equal(await rejectReason(hcl('recursors=["unix:///a"]')), "DNS Recursors cannot be unix sockets: unix:///a");
   });
 });
 
 describe("serf_lan_allowed_cidrs and serf_wan_allowed_cidrs", () => {
   it("loadConfig reports invalid serf_lan_allowed_cidrs before invalid serf_wan_allowed_cidrs", async () => {
     assert.equal(
-      await refusal(hcl('serf_wan_allowed_cidrs=["q"] serf_lan_allowed_cidrs=["10.0.0.0/8", "zz", "1.2.3.4"]')),
+      await rejectReason(hcl('serf_wan_allowed_cidrs=["q"] serf_lan_allowed_cidrs=["10.0.0.0/8", "zz", "1.2.3.4"]')),
       "serf_lan_allowed_cidrs: 2 errors occurred:\n\t* invalid cidr: zz\n\t* invalid cidr: 1.2.3.4",
     );
     assert.equal(
-      await refusal(hcl('serf_wan_allowed_cidrs=["q"]')),
+      await rejectReason(hcl('serf_wan_allowed_cidrs=["q"]')),
       "serf_wan_allowed_cidrs: 1 error occurred:\n\t* invalid cidr: q",
     );
   });
@@ -211,7 +211,7 @@ describe("config sources", () => {
     const config = await loadConfig({ ...dev, files: ["c.txt"], format: "json" }, configHost({ "c.txt": '{"node_name":"c"}' }));
     assert.equal(config.nodeName, "c");
     assert.match(
-      await refusal({ ...dev, files: ["a.hcl"], format: "json" }, { "a.hcl": "a=1" }),
+      await rejectReason({ ...dev, files: ["a.hcl"], format: "json" }, { "a.hcl": "a=1" }),
       /^failed to parse a.hcl: invalid character 'a'/,
     );
   });
@@ -228,14 +228,14 @@ describe("config sources", () => {
   });
 
   it("loadConfig rejects a file larger than 4 MiB", async () => {
-    const said = await refusal({ ...dev, files: ["a.hcl"] }, { "a.hcl": `#${"x".repeat(4 * 1024 * 1024)}` });
+    const said = await rejectReason({ ...dev, files: ["a.hcl"] }, { "a.hcl": `#${"x".repeat(4 * 1024 * 1024)}` });
     assert.equal(said, "failed to parse a.hcl: larger than 4194304 bytes");
   });
 
   it("loadConfig passes through sections that plugins declare and rejects undeclared ones", async () => {
     const config = await loadConfig({ ...hcl('mine { a = 1 b = ["x"] }'), sections: ["mine", "absent"] }, configHost());
     assert.deepEqual(config.sections, { mine: [{ a: 1, b: ["x"] }] });
-    assert.match(await refusal(hcl("mine { a = 1 }")), /invalid config key mine/);
+    assert.match(await rejectReason(hcl("mine { a = 1 }")), /invalid config key mine/);
   });
 });
 
@@ -280,7 +280,7 @@ describe("unsupported features", () => {
   }
 
   it("every unsupported config key has exactly one explanation", () => {
-    const explained = gaps.flatMap(({ keys }) => keys);
+    const explained = unsupportedKeyGroups.flatMap(({ keys }) => keys);
     assert.equal(new Set(explained).size, explained.length);
     const rows = configKeys.filter(({ status }) => status === "unsupported").map(({ key }) => key);
     assert.deepEqual(explained.sort(), rows.sort());

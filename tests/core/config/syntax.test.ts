@@ -214,8 +214,8 @@ describe("durations", () => {
     ["9223372036854775808ns", 'time: invalid duration "9223372036854775808ns"'],
     ["10000000h", 'time: invalid duration "10000000h"'],
   ];
-  for (const [text, problem] of bad)
-    it(`parseDuration rejects "${text}"`, () => assert.deepEqual(parseDuration(text), { kind: "invalid", problem }));
+  for (const [text, error] of bad)
+    it(`parseDuration rejects "${text}"`, () => assert.deepEqual(parseDuration(text), { kind: "invalid", error }));
 
   const shown: readonly (readonly [number, string])[] = [
     [0, "0s"],

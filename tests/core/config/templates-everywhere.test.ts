@@ -13,7 +13,7 @@ const single = ["bind_addr", "client_addr", "serf_lan", "serf_wan", "advertise_a
 const lists = ["retry_join", "retry_join_wan", "start_join", "start_join_wan", "recursors"];
 const check = { name: "c", interval: "1s" };
 
-function places(v4: string, v6: string): readonly object[] {
+function configsWith(v4: string, v6: string): readonly object[] {
   const address = `${v4}:81`;
   return [
     ...single.map((key) => ({ [key]: v4 })),
@@ -29,8 +29,8 @@ function places(v4: string, v6: string): readonly object[] {
 }
 
 describe("an address template", () => {
-  const templates = places('{{ GetInterfaceIP "eth1" }}', '{{ GetInterfaceIP "eth2" }}');
-  for (const [at, literal] of places("10.9.9.9", "fd00::9").entries())
+  const templates = configsWith('{{ GetInterfaceIP "eth1" }}', '{{ GetInterfaceIP "eth2" }}');
+  for (const [at, literal] of configsWith("10.9.9.9", "fd00::9").entries())
     it(`loadConfig expands address templates in ${Object.keys(literal).join(", ")}`, async () => {
       const config = await load(templates[at] as object);
       assert.deepEqual(config, await load(literal));

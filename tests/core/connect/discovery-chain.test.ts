@@ -21,7 +21,7 @@ import { deepEqual } from "../../../core/types/same.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 import { runBlocks } from "../../support/script.ts";
-import { Rig } from "../agent/acl/rig.ts";
+import { Fixture } from "../agent/acl/fixture.ts";
 
 const hcl = (words: readonly string[]) => parseHcl(words.join(" ")) as JsonObject;
 
@@ -66,49 +66,49 @@ function drawn(chain: DiscoveryChain, key: string, label: string): readonly stri
   return [`${label} → ${key}`, ...below.map((line) => `  ${line}`)];
 }
 
-function printed({ catalog }: Rig, query: Query): readonly string[] {
+function printed({ catalog }: Fixture, query: Query): readonly string[] {
   if (query.kind === "discoveryChain") {
-    const { answer } = catalog.evaluate<"discoveryChain">(query);
-    return drawn(answer, answer.StartNode, answer.Protocol + (answer.CustomizationHash ? ", customized" : ""));
+    const { result } = catalog.evaluate<"discoveryChain">(query);
+    return drawn(result, result.StartNode, result.Protocol + (result.CustomizationHash ? ", customized" : ""));
   }
   const names =
     query.kind === "gatewayServices"
       ? catalog
           .evaluate<"gatewayServices">(query)
-          .answer.map(({ link }) => `${link.Service.Name}${link.Port ? `:${link.Port}` : ""}${link.FromWildcard ? "*" : ""}`)
-      : catalog.evaluate<"checkedInstances">(query as never).answer.map(({ service }) => service.id);
+          .result.map(({ link }) => `${link.Service.Name}${link.Port ? `:${link.Port}` : ""}${link.FromWildcard ? "*" : ""}`)
+      : catalog.evaluate<"checkedInstances">(query as never).result.map(({ service }) => service.id);
   return [names.join(" ") || "none"];
 }
 
 /** Returns the text of a refusal, or "". */
-function write(rig: Rig, ...lines: readonly string[]): string {
-  const results = lines.map((line) => rig.apply(commandOf(line) as Command));
+function write(fixture: Fixture, ...lines: readonly string[]): string {
+  const results = lines.map((line) => fixture.apply(commandOf(line) as Command));
   return results.find((result) => result?.kind === "rejected")?.message ?? "";
 }
 
 runBlocks("connect", () => {
-  const rig = new Rig();
+  const fixture = new Fixture();
   // An empty table reports the index 1, so the first write of a script must come later.
-  rig.apply(registration("n1"));
-  const asked = new Set<string>();
+  fixture.apply(registration("n1"));
+  const requested = new Set<string>();
   const watch = (line: string) => {
-    const before = rig.catalog.evaluate<QueryKind>(queryOf(line));
-    const follower = rig.catalog.watches.follow(before.wakes);
+    const before = fixture.catalog.evaluate<QueryKind>(queryOf(line));
+    const follower = fixture.catalog.watches.follow(before.watchTopics);
     return () => {
-      const after = rig.catalog.evaluate<QueryKind>(queryOf(line));
-      if (!deepEqual(before.answer, after.answer)) assert.ok(follower.changed && after.index > before.index, line);
+      const after = fixture.catalog.evaluate<QueryKind>(queryOf(line));
+      if (!deepEqual(before.result, after.result)) assert.ok(follower.changed && after.index > before.index, line);
       follower.close();
     };
   };
   const run = (line: string): readonly string[] => {
     if (commandOf(line) === undefined) {
-      asked.add(line);
-      return printed(rig, queryOf(line));
+      requested.add(line);
+      return printed(fixture, queryOf(line));
     }
-    const checks = [...asked].map(watch);
-    const refusal = write(rig, line);
+    const checks = [...requested].map(watch);
+    const rejection = write(fixture, line);
     for (const check of checks) check();
-    return refusal === "" ? [] : [`refused: ${refusal}`];
+    return rejection === "" ? [] : [`refused: ${rejection}`];
   };
   // An indented line continues the one before it.
   return (lines) =>
@@ -125,59 +125,59 @@ const allHttp = 'write proxy-defaults global config { protocol = "http" }';
 describe("discovery chains", () => {
   it("a service-splitter is rejected when its discovery chain becomes too deep or too large", () => {
     const deep = times(17, (at) => `write service-splitter s${at + 1} splits { weight = 100 service = "s${at}" }`);
-    assert.match(write(new Rig(), allHttp, ...deep), /"s17" has more than 16 routers and splitters/);
+    assert.match(write(new Fixture(), allHttp, ...deep), /"s17" has more than 16 routers and splitters/);
     const halves = (at: number) => `splits { weight = 50 service = "a${at}" } splits { weight = 50 service = "b${at}" }`;
     const doubling = times(22, (at) => `write service-splitter ${"ab"[at % 2]}${(at >> 1) + 1} ${halves(at >> 1)}`);
-    assert.match(write(new Rig(), allHttp, ...doubling), /is too large/);
+    assert.match(write(new Fixture(), allHttp, ...doubling), /is too large/);
   });
 
   it("a config entry write is rejected only if it affects too many discovery chains to validate", () => {
-    const rig = new Rig();
+    const fixture = new Fixture();
     const failover = `failover "*" { datacenters = [${times(500, (at) => `"dc${at}"`)}] }`;
-    assert.equal(write(rig, ...times(30, (at) => `write service-resolver s${at} ${failover}`)), "");
-    assert.equal(write(rig, "write proxy-defaults global config { other = 1 }"), "");
-    assert.match(write(rig, allHttp), /too many discovery chains/);
+    assert.equal(write(fixture, ...times(30, (at) => `write service-resolver s${at} ${failover}`)), "");
+    assert.equal(write(fixture, "write proxy-defaults global config { other = 1 }"), "");
+    assert.match(write(fixture, allHttp), /too many discovery chains/);
   });
 
   it("a discovery chain watch is not woken by another service's config entry", () => {
-    const rig = new Rig();
-    const follower = rig.catalog.watches.follow(rig.catalog.evaluate<QueryKind>(queryOf("chain web")).wakes);
-    write(rig, 'write service-defaults db protocol = "http"');
+    const fixture = new Fixture();
+    const follower = fixture.catalog.watches.follow(fixture.catalog.evaluate<QueryKind>(queryOf("chain web")).watchTopics);
+    write(fixture, 'write service-defaults db protocol = "http"');
     assert.equal(follower.changed, false);
   });
 });
 
 describe("gateway queries under ACLs", () => {
-  function linked(): Rig {
-    const rig = new Rig();
-    rig.grant("t", "node_prefix::read service:OUT:read service:db:read");
-    write(rig, "register out terminating-gateway", "register db", "register secret");
-    write(rig, ...["out", "out2"].map((name) => `write terminating-gateway ${name} services { name = "*" }`));
-    return rig;
+  function linked(): Fixture {
+    const fixture = new Fixture();
+    fixture.grant("t", "node_prefix::read service:OUT:read service:db:read");
+    write(fixture, "register out terminating-gateway", "register db", "register secret");
+    write(fixture, ...["out", "out2"].map((name) => `write terminating-gateway ${name} services { name = "*" }`));
+    return fixture;
   }
 
   it("a gateway's service list shows only services that the token may read, also when it is large", async () => {
-    const rig = linked();
-    const links = async (line: string) => (await rig.read("t", queryOf(line))).rendered;
+    const fixture = linked();
+    const links = async (line: string) => (await fixture.read("t", queryOf(line))).rendered;
     const short = await links("links out");
-    assert.deepEqual(JSON.stringify(short.answer).match(/db|secret/g), ["db"]);
+    assert.deepEqual(JSON.stringify(short.result).match(/db|secret/g), ["db"]);
     for (const line of ["links OUT2", "connect secret"]) await assert.rejects(links(line), /Permission denied/);
-    write(rig, ...times(500, (at) => `register s${at}`));
+    write(fixture, ...times(500, (at) => `register s${at}`));
     const long = links("links out");
-    await rig.clock.advance(100);
-    assert.deepEqual(await long, { answer: short.answer, isLong: true });
+    await fixture.clock.advance(100);
+    assert.deepEqual(await long, { result: short.result, isLong: true });
   });
 
   for (const removal of ["delete terminating-gateway out", "deregister db"])
     for (const line of ["links out", "connect db"])
       it(`the ACL-filtered gateway query "${line}" reflects "${removal}" on every server`, async () => {
-        const rig = linked();
-        const { index } = (await rig.read("t", queryOf(line))).meta;
-        const waiting = rig.read("t", queryOf(line), index);
-        await rig.clock.advance(1);
-        write(rig, removal);
-        await rig.clock.advance(1);
-        for (const { meta, rendered } of [await waiting, await rig.peer().read("t", queryOf(line))])
-          assert.deepEqual([rendered.answer, meta.index > index], [[], true]);
+        const fixture = linked();
+        const { index } = (await fixture.read("t", queryOf(line))).meta;
+        const waiting = fixture.read("t", queryOf(line), index);
+        await fixture.clock.advance(1);
+        write(fixture, removal);
+        await fixture.clock.advance(1);
+        for (const { meta, rendered } of [await waiting, await fixture.peer().read("t", queryOf(line))])
+          assert.deepEqual([rendered.result, meta.index > index], [[], true]);
       });
 });

@@ -10,14 +10,14 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { readCases } from "../config/cases.ts";
 import { configHost } from "../config/host.ts";
 
-function answer(kind: string, body: string): string {
+function respond(kind: string, body: string): string {
   try {
     const parsed = parseLiteralJson(body);
-    const problem =
+    const error =
       kind === "service"
         ? validateServiceDefinition(parseServiceRegistration(parsed))
         : validateCheckDefinition(parseCheckRegistration(parsed));
-    return problem ?? "accepted";
+    return error ?? "accepted";
   } catch (error) {
     return messageOf(error);
   }
@@ -25,7 +25,7 @@ function answer(kind: string, body: string): string {
 
 describe("validation of service and check registrations", () => {
   for (const { kind, title, input, outcome } of readCases("registrations.txt")) {
-    it(`${kind} registration is validated as in Consul: ${title}`, () => assert.equal(answer(kind, input).trim(), outcome));
+    it(`${kind} registration is validated as in Consul: ${title}`, () => assert.equal(respond(kind, input).trim(), outcome));
   }
 });
 
@@ -175,15 +175,15 @@ describe("a definition in a file", () => {
 
 describe("metadata", () => {
   it("service metadata is limited to 64 pairs, 128-character keys and 512-character values", () => {
-    const problem = (meta: Record<string, string>): string | undefined =>
+    const errorOf = (meta: Record<string, string>): string | undefined =>
       validateServiceDefinition({ ...service({ Name: "a" }), meta });
     const pairs = (count: number): Record<string, string> =>
       Object.fromEntries(Array.from({ length: count }, (_, at) => [`k${at}`, ""]));
-    assert.equal(problem(pairs(64)), undefined);
-    assert.equal(problem(pairs(65)), "Invalid Service Meta: Node metadata cannot contain more than 64 key/value pairs");
-    assert.equal(problem({ [`k${"x".repeat(127)}`]: "v".repeat(512) }), undefined);
-    assert.match(String(problem({ ["x".repeat(129)]: "" })), /Key is too long \(limit: 128 characters\)$/);
-    assert.match(String(problem({ k: "v".repeat(513) })), /Value is too long \(limit: 512 characters\)$/);
+    assert.equal(errorOf(pairs(64)), undefined);
+    assert.equal(errorOf(pairs(65)), "Invalid Service Meta: Node metadata cannot contain more than 64 key/value pairs");
+    assert.equal(errorOf({ [`k${"x".repeat(127)}`]: "v".repeat(512) }), undefined);
+    assert.match(String(errorOf({ ["x".repeat(129)]: "" })), /Key is too long \(limit: 128 characters\)$/);
+    assert.match(String(errorOf({ k: "v".repeat(513) })), /Value is too long \(limit: 512 characters\)$/);
   });
 });
 

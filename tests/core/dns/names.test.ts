@@ -7,8 +7,8 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 
 /** A server's response to a query: addresses, an error, nothing, or too much for a datagram. */
-type Answer = readonly string[] | "NXDOMAIN" | "SERVFAIL" | "silence" | "cut short";
-type Zone = (name: string, type: "A" | "AAAA") => Answer;
+type Reply = readonly string[] | "NXDOMAIN" | "SERVFAIL" | "silence" | "cut short";
+type Zone = (name: string, type: "A" | "AAAA") => Reply;
 
 const rcodes: Readonly<Record<string, number>> = { SERVFAIL: 2, NXDOMAIN: 3 };
 
@@ -22,11 +22,11 @@ function machine(
   } = {},
 ) {
   const world = new VirtualWorld();
-  const asked: string[] = [];
+  const queries: string[] = [];
   const reply = (packet: Bytes, zone: Zone, server: string, over: "udp" | "tcp"): Bytes | undefined => {
     const query = dnsPacket.decode(Buffer.from(packet));
     const { name, type } = (query.questions ?? [])[0] as { name: string; type: "A" | "AAAA" };
-    asked.push(`${server} ${over} ${name} ${type}`);
+    queries.push(`${server} ${over} ${name} ${type}`);
     const found = zone(name, type);
     if (found === "silence") return undefined;
     const whole = found === "cut short" && over === "tcp" ? ["10.0.0.99"] : found;
@@ -43,13 +43,13 @@ function machine(
   const ready = Promise.all(
     Object.entries(servers).map(async ([host, zone]) => {
       const socket = await world.datagrams().bind({ host, port: 53 }, ({ from, payload }) => {
-        const answer = reply(payload, zone, host, "udp");
-        if (answer !== undefined) socket.send(from, answer);
+        const response = reply(payload, zone, host, "udp");
+        if (response !== undefined) socket.send(from, response);
       });
       await world.streams(host).listen({ host, port: 53 }, async (stream) => {
         const query = await readFrame({ stream, held: new Uint8Array(0) });
-        const answer = query === undefined ? undefined : reply(query, zone, host, "tcp");
-        if (answer !== undefined) await writeFrame(stream, answer);
+        const response = query === undefined ? undefined : reply(query, zone, host, "tcp");
+        if (response !== undefined) await writeFrame(stream, response);
       });
     }),
   );
@@ -71,7 +71,7 @@ function machine(
     const found = await world.settle(names.resolve(name).then((list) => list.join(" "), messageOf));
     return [found, world.now - begun];
   };
-  return { world, names, files, asked, resolve, ready };
+  return { world, names, files, queries, resolve, ready };
 }
 
 const zone =
@@ -83,18 +83,18 @@ const zone =
 
 describe("the host name resolver", () => {
   it("the host name resolver needs no DNS query for /etc/hosts entries, localhost and IP addresses", async () => {
-    const { resolve, asked } = machine({ hosts: "10.0.0.5 Web web.internal # a comment\n10.0.0.6 web\nnonsense web\n" });
+    const { resolve, queries } = machine({ hosts: "10.0.0.5 Web web.internal # a comment\n10.0.0.6 web\nnonsense web\n" });
     assert.deepEqual(await resolve("WEB."), ["10.0.0.5 10.0.0.6", 0]);
     assert.deepEqual(await resolve("localhost"), ["127.0.0.1 ::1", 0]);
     assert.deepEqual(await resolve("10.0.0.7"), ["10.0.0.7", 0]);
-    assert.deepEqual(asked, []);
+    assert.deepEqual(queries, []);
   });
 
   it("the host name resolver rejects an invalid name without a DNS query", async () => {
-    const { resolve, asked } = machine({ servers: { "9.9.9.9": zone({}) } });
+    const { resolve, queries } = machine({ servers: { "9.9.9.9": zone({}) } });
     for (const name of ["", "a:b:c", "-a", "a..b", "1.2.3", "a b"])
       assert.deepEqual(await resolve(name), [`lookup ${name}: no such host`, 0]);
-    assert.deepEqual(asked, []);
+    assert.deepEqual(queries, []);
   });
 
   it("the host name resolver accepts an IPv4 address with leading zeros unless it could be octal", async () => {
@@ -106,28 +106,28 @@ describe("the host name resolver", () => {
   it("Names.port looks up a port name in /etc/services, then among the well-known ports", async () => {
     const { names, files } = machine({});
     files.set("/etc/services", "postgresql 5432/tcp postgres # a comment\nsyslog\t514/udp\nbroken\nhttp 8080/udp\n");
-    const asked = [
+    const queries = [
       names.port("Postgres", "tcp"),
       names.port("syslog", "udp"),
       names.port("http", "tcp"),
       names.port("syslog", "tcp"),
     ];
-    assert.deepEqual(await Promise.all(asked), [5432, 514, 80, undefined]);
+    assert.deepEqual(await Promise.all(queries), [5432, 514, 80, undefined]);
   });
 
   it("the host name resolver shares one A and one AAAA query between concurrent lookups", async () => {
-    const { names, asked, ready, world } = machine({ servers: { "9.9.9.9": zone({ "web.example": ["10.0.0.5"] }) } });
+    const { names, queries, ready, world } = machine({ servers: { "9.9.9.9": zone({ "web.example": ["10.0.0.5"] }) } });
     await ready;
     const found = await world.settle(Promise.all([names.resolve("web.example"), names.resolve("Web.example")]));
     assert.deepEqual(found, [["10.0.0.5"], ["10.0.0.5"]]);
-    assert.deepEqual(asked, ["9.9.9.9 udp web.example A", "9.9.9.9 udp web.example AAAA"]);
+    assert.deepEqual(queries, ["9.9.9.9 udp web.example A", "9.9.9.9 udp web.example AAAA"]);
   });
 
   it("the host name resolver tries the search domains in order for a name with fewer than ndots dots", async () => {
     const resolv = "search a.example b.example\nnameserver 9.9.9.9\noptions ndots:2";
-    const { resolve, asked } = machine({ resolv, servers: { "9.9.9.9": zone({ "web.x.b.example": ["10.0.0.5"] }) } });
+    const { resolve, queries } = machine({ resolv, servers: { "9.9.9.9": zone({ "web.x.b.example": ["10.0.0.5"] }) } });
     assert.equal((await resolve("web.x"))[0], "10.0.0.5");
-    const tried = asked.filter((line) => line.endsWith(" A")).map((line) => line.split(" ")[2]);
+    const tried = queries.filter((line) => line.endsWith(" A")).map((line) => line.split(" ")[2]);
     assert.deepEqual(tried, ["web.x.a.example", "web.x.b.example"]);
   });
 
@@ -159,9 +159,9 @@ describe("the host name resolver", () => {
   });
 
   it("the host name resolver retries over TCP after a truncated answer", async () => {
-    const { resolve, asked } = machine({ servers: { "9.9.9.9": (_name, type) => (type === "A" ? "cut short" : []) } });
+    const { resolve, queries } = machine({ servers: { "9.9.9.9": (_name, type) => (type === "A" ? "cut short" : []) } });
     assert.equal((await resolve("web.example"))[0], "10.0.0.99");
-    assert.ok(asked.includes("9.9.9.9 tcp web.example A"));
+    assert.ok(queries.includes("9.9.9.9 tcp web.example A"));
   });
 
   it("the host name resolver orders IPv4 and IPv6 results by the machine's own addresses", async () => {
@@ -175,7 +175,7 @@ describe("the host name resolver", () => {
 
   it("the host name resolver reports SERVFAIL, timeouts and NXDOMAIN with Go's messages", async () => {
     const servers = {
-      "9.9.9.9": (name: string): Answer => (name === "a.example" ? "SERVFAIL" : name === "b.example" ? "silence" : "NXDOMAIN"),
+      "9.9.9.9": (name: string): Reply => (name === "a.example" ? "SERVFAIL" : name === "b.example" ? "silence" : "NXDOMAIN"),
     };
     const { resolve } = machine({ servers });
     const on = "on 9.9.9.9:53";

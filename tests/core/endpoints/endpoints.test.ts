@@ -19,7 +19,7 @@ function shown(value: Value): Shown {
   return value as null | boolean | number | bigint;
 }
 
-async function ask(
+async function call(
   { handlers }: ServedCatalog,
   method: string,
   args: Encodable,
@@ -39,7 +39,7 @@ const unknownSession = "11111111-1111-1111-1111-111111111111";
 const noPeers = "Cluster peerings are not supported by this server: leave out PeerName";
 
 /** Requests about peers, and those that Consul 1.8.7 refused, with its texts. */
-const refusals: readonly (readonly [method: string, args: Encodable, text: string])[] = [
+const rejections: readonly (readonly [method: string, args: Encodable, text: string])[] = [
   ["Health.ServiceNodes", { ServiceName: "web", PeerName: "east" }, noPeers],
   ["Catalog.Register", { Node: "n", Address: "a", Service: { Service: "web", PeerName: "east" } }, noPeers],
   ["Catalog.Deregister", { Node: "n", PeerName: "east" }, noPeers],
@@ -110,9 +110,9 @@ const refusals: readonly (readonly [method: string, args: Encodable, text: strin
 ];
 
 describe("RPC endpoint errors", () => {
-  for (const [method, args, text] of refusals) {
+  for (const [method, args, text] of rejections) {
     it(`${method} fails with: ${text}`, async () => {
-      await assert.rejects(ask(await servedCatalog(), method, args), { message: text });
+      await assert.rejects(call(await servedCatalog(), method, args), { message: text });
     });
   }
 });
@@ -122,24 +122,24 @@ const meta = { ConsistencyLevel: "", Index: 1, KnownLeader: true, LastContact: 0
 describe("RPC endpoint responses", () => {
   it("RPC reads that find nothing return nil or an empty list with the same index as Consul", async () => {
     const served = await servedCatalog();
-    assert.deepEqual(await ask(served, "KVS.Get", { ...dc, Key: "a" }), { ...meta, Entries: null });
-    assert.deepEqual(await ask(served, "KVS.ListKeys", { ...dc, Prefix: "a" }), { ...meta, Keys: null });
-    assert.deepEqual(await ask(served, "Catalog.ListNodes", dc), { ...meta, Nodes: null });
-    assert.deepEqual(await ask(served, "Catalog.ListNodes", { ...dc, Filter: "Node == x" }), { ...meta, Nodes: [] });
-    assert.deepEqual(await ask(served, "Catalog.NodeServices", { ...dc, Node: "n" }), { ...meta, NodeServices: null });
-    assert.deepEqual(await ask(served, "Catalog.NodeServiceList", { ...dc, Node: "n" }), {
+    assert.deepEqual(await call(served, "KVS.Get", { ...dc, Key: "a" }), { ...meta, Entries: null });
+    assert.deepEqual(await call(served, "KVS.ListKeys", { ...dc, Prefix: "a" }), { ...meta, Keys: null });
+    assert.deepEqual(await call(served, "Catalog.ListNodes", dc), { ...meta, Nodes: null });
+    assert.deepEqual(await call(served, "Catalog.ListNodes", { ...dc, Filter: "Node == x" }), { ...meta, Nodes: [] });
+    assert.deepEqual(await call(served, "Catalog.NodeServices", { ...dc, Node: "n" }), { ...meta, NodeServices: null });
+    assert.deepEqual(await call(served, "Catalog.NodeServiceList", { ...dc, Node: "n" }), {
       ...meta,
       NodeServices: { Node: null, Services: null },
     });
-    assert.deepEqual(await ask(served, "Internal.NodeInfo", { ...dc, Node: "n" }), { ...meta, Dump: null });
-    assert.deepEqual(await ask(served, "Txn.Read", { ...dc, Ops: [] }), { ...meta, Index: 0, Results: [], Errors: null });
-    assert.deepEqual(await ask(served, "Session.Renew", { ...dc, SessionID: unknownSession }), {
+    assert.deepEqual(await call(served, "Internal.NodeInfo", { ...dc, Node: "n" }), { ...meta, Dump: null });
+    assert.deepEqual(await call(served, "Txn.Read", { ...dc, Ops: [] }), { ...meta, Index: 0, Results: [], Errors: null });
+    assert.deepEqual(await call(served, "Session.Renew", { ...dc, SessionID: unknownSession }), {
       ...meta,
       Index: 0,
       KnownLeader: false,
       Sessions: null,
     });
-    assert.deepEqual(await ask(served, "PreparedQuery.List", dc), { ...meta, Queries: null });
+    assert.deepEqual(await call(served, "PreparedQuery.List", dc), { ...meta, Queries: null });
   });
 
   it("Catalog.Register fills in check types, check and service IDs and weights as Consul does", async () => {
@@ -153,21 +153,21 @@ describe("RPC endpoint responses", () => {
       { CheckID: "a", Definition: { AliasNode: "a", ScriptArgs: ["a"] } },
       { Name: "named", Type: "mine" },
     ];
-    await ask(served, "Catalog.Register", { ...dc, Node: "n", Address: "1.1.1.1", Service: { Service: "s" }, Checks: checks });
-    const { answer } = served.catalog.evaluate<"nodeChecks">({ kind: "nodeChecks", node: "n" });
+    await call(served, "Catalog.Register", { ...dc, Node: "n", Address: "1.1.1.1", Service: { Service: "s" }, Checks: checks });
+    const { result } = served.catalog.evaluate<"nodeChecks">({ kind: "nodeChecks", node: "n" });
     assert.deepEqual(
-      answer.map(({ checkId, type }) => `${checkId}: ${type}`),
+      result.map(({ checkId, type }) => `${checkId}: ${type}`),
       ["a: alias", "d: docker", "h: http", "named: mine", "no interval: ", "s: script", "t: ttl"],
     );
-    const service = served.catalog.evaluate<"nodeServices">({ kind: "nodeServices", node: "n" }).answer?.services[0];
+    const service = served.catalog.evaluate<"nodeServices">({ kind: "nodeServices", node: "n" }).result?.services[0];
     assert.deepEqual([service?.id, service?.weights], ["s", { passing: 1, warning: 1 }]);
   });
 
   it("Catalog.ServiceNodes prefers the legacy ServiceTag to ServiceTags, and filters only with TagFilter", async () => {
     const served = await servedCatalog();
-    await ask(served, "Catalog.Register", { ...dc, Node: "n", Address: "1.1.1.1", Service: { Service: "s", Tags: ["a", "b"] } });
+    await call(served, "Catalog.Register", { ...dc, Node: "n", Address: "1.1.1.1", Service: { Service: "s", Tags: ["a", "b"] } });
     const count = async (args: { readonly [field: string]: Encodable }): Promise<number> => {
-      const { ServiceNodes } = await ask(served, "Catalog.ServiceNodes", { ...dc, ServiceName: "s", ...args });
+      const { ServiceNodes } = await call(served, "Catalog.ServiceNodes", { ...dc, ServiceName: "s", ...args });
       return ServiceNodes === null ? 0 : (ServiceNodes as readonly Shown[]).length;
     };
     assert.equal(await count({ TagFilter: true, ServiceTags: ["a", "b"] }), 1);
@@ -179,10 +179,10 @@ describe("RPC endpoint responses", () => {
 
   it("Internal.NodeDump blocks until a registration or cancellation, and ServiceDump lists the service", async () => {
     const served = await servedCatalog();
-    const { Index } = await ask(served, "Internal.NodeDump", dc);
-    const waiting = ask(served, "Internal.NodeDump", { ...dc, MinQueryIndex: Index as number });
+    const { Index } = await call(served, "Internal.NodeDump", dc);
+    const waiting = call(served, "Internal.NodeDump", { ...dc, MinQueryIndex: Index as number });
     await served.world.pass(1000);
-    await ask(served, "Catalog.Register", {
+    await call(served, "Catalog.Register", {
       ...dc,
       Node: "n",
       Address: "1.1.1.1",
@@ -193,11 +193,11 @@ describe("RPC endpoint responses", () => {
     const [node] = Dump as readonly { readonly [key: string]: Shown }[];
     assert.equal(node?.["Node"], "n");
     assert.match(JSON.stringify(node), /"CheckID":"c".*"Service":"s"/);
-    const all = await ask(served, "Internal.ServiceDump", dc);
+    const all = await call(served, "Internal.ServiceDump", dc);
     assert.equal((all["Nodes"] as readonly Shown[]).length, 1);
-    assert.equal((await ask(served, "Internal.ServiceDump", { ...dc, UseServiceKind: true, ServiceKind: "x" }))["Nodes"], null);
+    assert.equal((await call(served, "Internal.ServiceDump", { ...dc, UseServiceKind: true, ServiceKind: "x" }))["Nodes"], null);
     const cancel = new CancelSource();
-    const left = ask(served, "Internal.NodeDump", { ...dc, MinQueryIndex: 1_000_000 }, cancel);
+    const left = call(served, "Internal.NodeDump", { ...dc, MinQueryIndex: 1_000_000 }, cancel);
     const outcome = assert.rejects(left, { code: "cancelled" });
     await served.world.pass(10);
     cancel.abort("gone");
@@ -205,7 +205,7 @@ describe("RPC endpoint responses", () => {
   });
 
   it("Operator.RaftGetConfiguration returns servers with their node names from gossip", async () => {
-    assert.deepEqual(await ask(await servedCatalog(), "Operator.RaftGetConfiguration", dc), {
+    assert.deepEqual(await call(await servedCatalog(), "Operator.RaftGetConfiguration", dc), {
       Index: 0,
       Servers: [
         {
@@ -225,13 +225,13 @@ describe("coordinates of agents", () => {
   it("Coordinate.Update batches each node's latest coordinate for 5 s, and drops and logs the excess", async () => {
     const served = await servedCatalog();
     const update = (node: string, height: number) =>
-      ask(served, "Coordinate.Update", { ...dc, Node: node, Coord: { ...coord, Height: height } });
-    await ask(served, "Catalog.Register", { ...dc, Node: "n", Address: "1.1.1.1" });
+      call(served, "Coordinate.Update", { ...dc, Node: node, Coord: { ...coord, Height: height } });
+    await call(served, "Catalog.Register", { ...dc, Node: "n", Address: "1.1.1.1" });
     await update("n", 1);
     await update("n", 2);
-    const { answer: before } = served.catalog.evaluate<"coordinates">({ kind: "coordinates" });
+    const { result: before } = served.catalog.evaluate<"coordinates">({ kind: "coordinates" });
     await served.world.pass(5001);
-    const { answer: after } = served.catalog.evaluate<"coordinates">({ kind: "coordinates" });
+    const { result: after } = served.catalog.evaluate<"coordinates">({ kind: "coordinates" });
     assert.deepEqual([before.length, after.length, after[0]?.coordinate.height], [0, 1, 2]);
 
     const written: Command[] = [];
@@ -308,7 +308,7 @@ describe("hostile requests", () => {
         const cancel = new CancelSource();
         cancel.abort("nobody waits");
         try {
-          await ask(served, method, { ...args, Datacenter: "dc1" }, cancel);
+          await call(served, method, { ...args, Datacenter: "dc1" }, cancel);
         } catch (error) {
           assert.ok(error instanceof AgentError || error instanceof Malformed, String(error));
           assert.notEqual(error.message, "");

@@ -1,5 +1,5 @@
 /** Tests which calls on the server port are passed on to another datacenter. */
-import { forwarding } from "../../../core/endpoints/dispatch/remote-datacenter.ts";
+import { withDatacenterForwarding } from "../../../core/endpoints/dispatch/remote-datacenter.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../core/codec/msgpack.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
@@ -9,8 +9,8 @@ import { assert, describe, it } from "../../support/harness.ts";
 const here: RpcHandler = async () => "here";
 const methods = ["KVS.Get", "Status.Leader", "Status.Ping", "Catalog.ListDatacenters", "Coordinate.ListDatacenters"];
 
-async function answer(method: string, fields: Encodable): Promise<Encodable> {
-  const handlers = forwarding(new Map(methods.map((name) => [name, here])), {
+async function dispatch(method: string, fields: Encodable): Promise<Encodable> {
+  const handlers = withDatacenterForwarding(new Map(methods.map((name) => [name, here])), {
     datacenter: "dc1",
     forward: async (datacenter, forwarded, args) => `${datacenter} ${forwarded} ${args.text("Key")}`,
   });
@@ -35,10 +35,10 @@ describe("RPC forwarding between datacenters", () => {
   ];
   for (const [method, fields, expected] of cases)
     it(`RPC forwarding in dc1 routes ${method} ${JSON.stringify(fields)} to: ${expected}`, async () => {
-      assert.equal(await answer(method, fields), expected);
+      assert.equal(await dispatch(method, fields), expected);
     });
 
   it("RPC forwarding rejects a Datacenter that is not a string as malformed", async () => {
-    await assert.rejects(answer("KVS.Get", { Datacenter: [1] }), { name: "Malformed" });
+    await assert.rejects(dispatch("KVS.Get", { Datacenter: [1] }), { name: "Malformed" });
   });
 });

@@ -3,7 +3,7 @@
  * must be the same as if they were handled at once.
  */
 import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
-import { ResponseDecoder } from "../../../core/agent/client/answers.ts";
+import { ResponseDecoder } from "../../../core/agent/client/response-decoder.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { Query, QueryKind } from "../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../core/codec/fields.ts";
@@ -29,7 +29,7 @@ import {
   startServer,
   testConfig,
 } from "./rpc-pair.ts";
-import { withoutAcls } from "../../../core/api/acl.ts";
+import { disabledAclApi } from "../../../core/api/acl.ts";
 
 const meta = { index: 7, knownLeader: true, lastContact: 0 };
 
@@ -38,10 +38,10 @@ async function sharedReadOf(
   method: string,
   args: { readonly [field: string]: Encodable },
 ): Promise<SharedRead<QueryKind, Reply>> {
-  let asked: SharedRead<QueryKind, Reply> | undefined;
+  let captured: SharedRead<QueryKind, Reply> | undefined;
   const store = {
     readShared(request: SharedRead<QueryKind, Reply>) {
-      asked = request;
+      captured = request;
       return Promise.resolve({ meta, rendered: { fields: {}, bytes: 0 } });
     },
   } as unknown as StoreApi;
@@ -49,7 +49,7 @@ async function sharedReadOf(
   const logger = recordingLogger([]);
   const { handlers } = rpcEndpoints({
     ...catalogOnly,
-    acl: withoutAcls,
+    acl: disabledAclApi,
     store,
     cluster: cluster(),
     config: () => config,
@@ -60,7 +60,7 @@ async function sharedReadOf(
   const from = { host: "127.0.0.9", port: 1 };
   const call = { method, from, cancel: new CancelSource() };
   await handlers.get(method)?.(new Fields(decode(encode({ Datacenter: "dc1", ...args }))), call);
-  return asked as SharedRead<QueryKind, Reply>;
+  return captured as SharedRead<QueryKind, Reply>;
 }
 
 interface Reply {
@@ -97,9 +97,9 @@ describe("incremental encoding of long RPC responses", () => {
   for (const [method, args] of calls) {
     it(`${method} ${JSON.stringify(args)} encodes the same response incrementally as at once`, async () => {
       const { query, render, renderLong } = await sharedReadOf(method, args);
-      const { answer } = catalog.evaluate<QueryKind>(query);
-      const whole = render(answer as never, meta);
-      const steps = renderLong?.(itemsOf(answer) as never, () => meta);
+      const { result } = catalog.evaluate<QueryKind>(query);
+      const whole = render(result as never, meta);
+      const steps = renderLong?.(itemsOf(result) as never, () => meta);
       assert.ok(steps !== undefined);
       let turns = 0;
       let step = steps.next();
@@ -130,8 +130,8 @@ describe("incremental encoding of long RPC responses", () => {
 });
 
 /** An answer that is no list is the only item. */
-function itemsOf(answer: unknown): readonly unknown[] {
-  return Array.isArray(answer) ? answer : [answer];
+function itemsOf(result: unknown): readonly unknown[] {
+  return Array.isArray(result) ? result : [result];
 }
 
 const long: readonly Query[] = [
@@ -180,11 +180,11 @@ describe("incremental decoding of long RPC responses", () => {
     for (const query of long) {
       const expected = served.catalog.evaluate<QueryKind>(query);
       const options = { consistency: "default" } as const;
-      const { answer, meta: said } = await served.world.settle(store.read(query, options));
-      assert.deepEqual(answer, withoutSince(expected.answer), JSON.stringify(query));
+      const { result, meta: said } = await served.world.settle(store.read(query, options));
+      assert.deepEqual(result, withoutSince(expected.result), JSON.stringify(query));
       assert.equal(said.index, expected.index);
       const shared = await served.world.settle(store.readShared(collecting(query)));
-      assert.deepEqual(shared.rendered.items, withoutSince(itemsOf(expected.answer)), JSON.stringify(query));
+      assert.deepEqual(shared.rendered.items, withoutSince(itemsOf(expected.result)), JSON.stringify(query));
       assert.deepEqual([shared.meta.index, shared.rendered.index], [expected.index, expected.index]);
     }
   });
@@ -209,8 +209,8 @@ describe("incremental decoding of long RPC responses", () => {
 
   it("ResponseDecoder rejects with rate-limited beyond its memory budget, and frees the budget afterwards", async () => {
     const clock = new VirtualClock();
-    const answers = new ResponseDecoder(clock, 1.5 * reply.length);
-    const slow = answers.rendered(method, collecting(query));
+    const decoder = new ResponseDecoder(clock, 1.5 * reply.length);
+    const slow = decoder.rendered(method, collecting(query));
     let release: (rest: Bytes | undefined) => void = () => {};
     const rest = new Promise<Bytes | undefined>((resolve) => {
       release = resolve;
@@ -218,7 +218,7 @@ describe("incremental decoding of long RPC responses", () => {
     const chunks = [Promise.resolve(reply.subarray(0, 400_000)), rest, Promise.resolve(undefined)];
     const held = slow(new ValueReader({ read: () => chunks.shift() as Promise<Bytes | undefined> }));
     await settle();
-    const other = () => answers.rendered(method, collecting(query))(new ValueReader(sourceOf(reply)));
+    const other = () => decoder.rendered(method, collecting(query))(new ValueReader(sourceOf(reply)));
     await assert.rejects(other(), { code: "rate-limited" });
     release(reply.subarray(400_000));
     await held;

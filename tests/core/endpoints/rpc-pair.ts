@@ -22,7 +22,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { platformCrypto } from "../swim/support.ts";
-import { withoutAcls } from "../../../core/api/acl.ts";
+import { disabledAclApi } from "../../../core/api/acl.ts";
 
 const random = { uint32: () => 0x80000000, fork: () => random };
 
@@ -74,7 +74,7 @@ export function catalogStore(clock: Clock): CatalogStore {
     async read(query, options) {
       check(options);
       const found = catalog.evaluate(query);
-      return { meta: meta(found.index), answer: found.answer as never };
+      return { meta: meta(found.index), result: found.result as never };
     },
     async readShared(request, blocking) {
       check(request.options);
@@ -87,7 +87,7 @@ export function catalogStore(clock: Clock): CatalogStore {
     },
     async renewSession(id) {
       check({});
-      return catalog.evaluate<"session">({ kind: "session", id }).answer !== undefined;
+      return catalog.evaluate<"session">({ kind: "session", id }).result !== undefined;
     },
   };
   return Object.assign(served, { catalog, store, apply, shared });
@@ -112,7 +112,7 @@ export async function servedCatalog(crypto: Crypto = platformCrypto): Promise<Se
   const served = catalogStore(world.clock);
   const { handlers } = rpcEndpoints({
     ...catalogOnly,
-    acl: withoutAcls,
+    acl: disabledAclApi,
     store: served.store,
     cluster: cluster(),
     config: () => config,

@@ -2,7 +2,7 @@
  * Decodes calls that were recorded between a client agent and a server of Consul 1.8.7. Encoding
  * the result must give the recorded bytes again.
  */
-import type { Answers, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
+import type { QueryResults, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, type Encodable, encode, type Value, type ValueMap, isMap } from "../../../core/codec/msgpack.ts";
 import { sourceOf, ValueReader } from "../../../core/codec/value-stream.ts";
@@ -23,7 +23,7 @@ import { decodeTxn, encodeTxnResult } from "../../../core/endpoints/txn.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import { toHex } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { withoutEmpty } from "../../support/likeness.ts";
+import { withoutEmpty } from "../../support/response-diff.ts";
 import { bytesOf, vectors } from "../swim/support.ts";
 
 /** Fields that the recorded agent filled in, and that this project leaves out. */
@@ -91,9 +91,9 @@ describe("recorded reads", () => {
       const { request, response } = await call(method.method.replace(".", "-"));
       const query = method.decode(new Fields(request.args), "dc1");
       const fields = new Fields(response.body);
-      const answer = method.decodeAnswer(fields, query as QueryOf<QueryKind>) as Answers[QueryKind];
+      const result = method.decodeResult(fields, query as QueryOf<QueryKind>) as QueryResults[QueryKind];
       const meta = encodeQueryMeta(decodeQueryMeta(fields));
-      same({ ...meta, ...method.encodeAnswer(answer, query) }, response.body);
+      same({ ...meta, ...method.encodeResult(result, query) }, response.body);
     });
   }
 });

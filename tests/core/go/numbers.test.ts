@@ -12,7 +12,7 @@ describe("a number as strconv reads it", () => {
     );
     assert.deepEqual(parseUint64("18446744073709551616", 10), {
       error: 'strconv.ParseUint: parsing "18446744073709551616": value out of range',
-      problem: "range",
+      reason: "range",
     });
   });
 
@@ -47,11 +47,11 @@ describe("a number as strconv reads it", () => {
         if (/^-?[1-9]\d*$/.test(text)) {
           const value = BigInt(text);
           const inRange = BigInt.asIntN(64, value) === value;
-          assert.ok("value" in signed ? inRange && BigInt(signed.value) === value : !inRange && signed.problem === "range");
+          assert.ok("value" in signed ? inRange && BigInt(signed.value) === value : !inRange && signed.reason === "range");
         }
         if ("value" in unsigned) assert.ok(unsigned.value >= 0 && unsigned.value < 1n << 64n);
-        if (/[^0-9a-fA-FxXoObB_+-]|__|_$|^_/.test(text)) assert.ok("error" in signed && signed.problem === "syntax");
-        if ("error" in unsigned && unsigned.problem === "syntax" && "value" in signed) assert.match(text, /^[+-]/);
+        if (/[^0-9a-fA-FxXoObB_+-]|__|_$|^_/.test(text)) assert.ok("error" in signed && signed.reason === "syntax");
+        if ("error" in unsigned && unsigned.reason === "syntax" && "value" in signed) assert.match(text, /^[+-]/);
       }),
       { numRuns: 2000 },
     );
@@ -59,13 +59,13 @@ describe("a number as strconv reads it", () => {
 
   it("atoi, parseFloat64 and parseBool name Go's strconv function in their errors", () => {
     assert.deepEqual(atoi("+12"), { value: 12 });
-    assert.deepEqual(atoi("0x1"), { error: 'strconv.Atoi: parsing "0x1": invalid syntax', problem: "syntax" });
+    assert.deepEqual(atoi("0x1"), { error: 'strconv.Atoi: parsing "0x1": invalid syntax', reason: "syntax" });
     assert.deepEqual(parseFloat64("1.5e3"), { value: 1500 });
     assert.deepEqual(parseFloat64("1e999"), {
       error: 'strconv.ParseFloat: parsing "1e999": value out of range',
-      problem: "range",
+      reason: "range",
     });
     assert.deepEqual(parseBool("T"), { value: true });
-    assert.deepEqual(parseBool("yes"), { error: 'strconv.ParseBool: parsing "yes": invalid syntax', problem: "syntax" });
+    assert.deepEqual(parseBool("yes"), { error: 'strconv.ParseBool: parsing "yes": invalid syntax', reason: "syntax" });
   });
 });

@@ -46,19 +46,19 @@ describe("linear regular expressions", () => {
     it(`Go regexp ${pattern} against ${JSON.stringify(text)}: ${outcome}`, () => {
       const result = compileRegex(pattern);
       const actual =
-        "fault" in result ? result.fault : result.regex.test(text.replaceAll("\\n", "\n")) ? "matches" : "does not match";
+        "error" in result ? result.error : result.regex.test(text.replaceAll("\\n", "\n")) ? "matches" : "does not match";
       assert.equal(actual, outcome);
     });
   }
 
   it("compileRegex reports unbalanced brackets and a trailing backslash with Go's messages", () => {
-    const faults = [
+    const errors = [
       ["[", "missing closing ]: `[`"],
       ["a(", "missing closing ): `a(`"],
       ["a)", "unexpected ): `a)`"],
       ["a\\", "trailing backslash at end of expression: ``"],
     ] as const;
-    for (const [source, fault] of faults) assert.deepEqual(compileRegex(source), { fault: `error parsing regexp: ${fault}` });
+    for (const [source, error] of errors) assert.deepEqual(compileRegex(source), { error: `error parsing regexp: ${error}` });
   });
 
   it("compileRegex applies Unicode case folding with (?i)", () => {
@@ -114,9 +114,9 @@ describe("linear regular expressions", () => {
 
   it("compileRegex rejects a pattern that is too large or nested too deeply", () => {
     const large = compileRegex("(abcdefgh){900}");
-    assert.ok("fault" in large && large.fault.includes("expression too large"));
+    assert.ok("error" in large && large.error.includes("expression too large"));
     const deep = compileRegex("(".repeat(10_000));
-    assert.ok("fault" in deep);
+    assert.ok("error" in deep);
   });
 
   it("compileRegex never throws on random patterns", () => {
@@ -124,7 +124,7 @@ describe("linear regular expressions", () => {
       fc.property(fc.string({ unit: "binary", maxLength: 30 }), fc.string({ unit: "binary", maxLength: 20 }), (pattern, text) => {
         const result = compileRegex(pattern);
         if ("regex" in result) assert.equal(typeof result.regex.test(text), "boolean");
-        else assert.match(result.fault, /^error parsing regexp: /);
+        else assert.match(result.error, /^error parsing regexp: /);
       }),
     );
     const odd = fc.string({ unit: fc.constantFrom(..."()[]{}?*+|\\^$.-:<>PpQExi1,a"), maxLength: 15 });

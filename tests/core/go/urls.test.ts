@@ -1,4 +1,4 @@
-import { proxiesOf } from "../../../core/go/http-proxy.ts";
+import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import { parseHttpUrl, resolveLocation } from "../../../core/go/http-url.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
 import { messageOf } from "../../../core/types/errors.ts";
@@ -13,7 +13,7 @@ runBlocks("urls", () => (lines) => {
         env[given.slice(0, given.indexOf("="))] = given.slice(given.indexOf("=") + 1);
         return [];
       case "ask": {
-        const proxy = proxiesOf(env)(parseHttpUrl(given));
+        const proxy = proxyFromEnvironment(env)(parseHttpUrl(given));
         return [proxy === undefined ? "directly" : `${proxy.kind} ${formatAddress(proxy)}${as(proxy.credentials)}`];
       }
       case "redirect":

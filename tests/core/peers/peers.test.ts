@@ -49,8 +49,8 @@ describe("peer transport frames", () => {
     await fc.assert(
       fc.asyncProperty(fc.array(frame, { maxLength: 8 }), fc.array(fc.nat(200)), async (frames, cuts) => {
         const all = concat(frames.map(({ type, body }) => encodeFrame(type, body)));
-        const places = [0, ...cuts.map((cut) => cut % (all.length + 1)), all.length].sort((a, b) => a - b);
-        const chunks = places.slice(1).map((place, at) => all.slice(places[at], place));
+        const positions = [0, ...cuts.map((cut) => cut % (all.length + 1)), all.length].sort((a, b) => a - b);
+        const chunks = positions.slice(1).map((position, at) => all.slice(positions[at], position));
         assert.deepEqual(
           await framesOf(chunks),
           frames.map(({ type, body }) => ({ type, body: new Uint8Array(body) })),
@@ -171,11 +171,11 @@ async function side(
   host: string,
   more: {
     readonly datacenter?: string;
-    readonly life?: string;
+    readonly bootId?: string;
     readonly report?: Partial<ServerStatus>;
     readonly edition?: () => number;
     readonly log?: (message: string) => void;
-    readonly answer?: (from: string, body: Bytes) => Promise<Bytes>;
+    readonly respond?: (from: string, body: Bytes) => Promise<Bytes>;
   } = {},
 ): Promise<Side> {
   const messages: string[] = [];
@@ -191,11 +191,11 @@ async function side(
     logger: { ...(silent as object), log: (_level: string, message: string) => more.log?.(message) } as never,
     nodeId: id,
     datacenter: more.datacenter ?? "dc1",
-    life: more.life ?? `life of ${id}`,
+    bootId: more.bootId ?? `life of ${id}`,
   });
   peers.start({
     onMessage: (from, message) => void messages.push(`${from}: ${text(message)}`),
-    onRequest: more.answer ?? (async (from, body) => utf8(`${from} said ${text(body)}`)),
+    onRequest: more.respond ?? (async (from, body) => utf8(`${from} said ${text(body)}`)),
     onGone: (peer) => void gone.push(peer),
     onUnreachable: (peer) => void resets.push(peer),
     report: () => ({
@@ -271,7 +271,7 @@ describe("the peer transport between two servers", () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     let code: "rate-limited" | "connection-refused" = "rate-limited";
-    await side(world, "b", "10.0.0.2", { answer: () => Promise.reject(new AgentError(code, { message: "not now" })) });
+    await side(world, "b", "10.0.0.2", { respond: () => Promise.reject(new AgentError(code, { message: "not now" })) });
     a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(100);
     await assert.rejects(world.settle(a.peers.request("b", utf8("x"), 1000)), { code: "rate-limited", message: "not now" });
@@ -324,7 +324,7 @@ describe("the peer transport between two servers", () => {
   it("Peers.request distinguishes an unsent request, a timeout and a lost response by error code", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
-    const b = await side(world, "b", "10.0.0.2", { answer: () => new Promise(() => {}) });
+    const b = await side(world, "b", "10.0.0.2", { respond: () => new Promise(() => {}) });
     await assert.rejects(a.peers.request("b", utf8("x"), 1000), { code: "connection-refused" });
     a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(100);
@@ -340,7 +340,7 @@ describe("the peer transport between two servers", () => {
   it("Peers.request reports a request as unsent if it was still queued when the connection closed", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
-    const b = await side(world, "b", "10.0.0.2", { answer: () => new Promise(() => {}) });
+    const b = await side(world, "b", "10.0.0.2", { respond: () => new Promise(() => {}) });
     a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(100);
     // More than the network takes at once: what comes later has to wait.
@@ -405,7 +405,7 @@ describe("detection of a stopped peer server", () => {
     a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(1000);
     const stopped = b.stop();
-    const again = await side(world, "b", "10.0.0.2", { life: "another life" });
+    const again = await side(world, "b", "10.0.0.2", { bootId: "another life" });
     await stopped;
     await world.pass(5000);
     assert.deepEqual(a.gone, ["b"]);
@@ -421,7 +421,7 @@ describe("another address for a voter", () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2");
-    const second = await side(world, "b", "10.0.0.3", { life: "second", report });
+    const second = await side(world, "b", "10.0.0.3", { bootId: "second", report });
     a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(1000);
     a.peers.connectTo(new Map([["b", located("10.0.0.2", ...others, "10.0.0.3")]]));
@@ -494,7 +494,7 @@ describe("a link after a change of the TLS settings", () => {
     let edition = 0;
     const a = await side(world, "a", "10.0.0.1", { edition: () => edition });
     await side(world, "b", "10.0.0.2", {
-      answer: (_from, body) => new Promise((resolve) => world.clock.after(Number(text(body)), () => resolve(utf8("done")))),
+      respond: (_from, body) => new Promise((resolve) => world.clock.after(Number(text(body)), () => resolve(utf8("done")))),
     });
     a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
     await world.pass(1000);

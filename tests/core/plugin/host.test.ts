@@ -96,13 +96,13 @@ describe("the plugin host", () => {
         if (text === "") throw new Error("empty greeting");
       },
     };
-    const heard: string[] = [];
+    const received: string[] = [];
     const owner: Plugin = {
       name: "owner",
-      setup: ({ extensions }) => ({ start: async () => void heard.push(...extensions(point)) }),
+      setup: ({ extensions }) => ({ start: async () => void received.push(...extensions(point)) }),
     };
     await host([owner, { name: "one", setup: ({ extend }) => extend(point, "hello") }]).start();
-    assert.deepEqual(heard, ["hello"]);
+    assert.deepEqual(received, ["hello"]);
     await assert.rejects(host([{ name: "two", setup: ({ extend }) => extend(point, "") }]).start(), /empty greeting/);
   });
 
@@ -116,15 +116,15 @@ describe("the plugin host", () => {
 
 describe("hooks", () => {
   it("hooks.notify calls every listener even if one throws", () => {
-    const heard: string[] = [];
+    const received: string[] = [];
     const broken: string[] = [];
     const hooks = createHooks((hook) => broken.push(hook));
     hooks.onNotify("leaderChanged", () => {
       throw new Error("x");
     });
-    hooks.onNotify("leaderChanged", ({ leader }) => void heard.push(String(leader)));
+    hooks.onNotify("leaderChanged", ({ leader }) => void received.push(String(leader)));
     hooks.notify("leaderChanged", { leader: "a" });
-    assert.deepEqual([heard, broken], [["a"], ["leaderChanged"]]);
+    assert.deepEqual([received, broken], [["a"], ["leaderChanged"]]);
   });
 
   it("hooks.filter passes the value through the filters in registration order", () => {

@@ -1,7 +1,7 @@
 /** The entries that a follower keeps in memory while its disk refuses writes. */
 import type { LogEntry } from "../../../core/ports/storage.ts";
 import { entryCommand, entryPiece, raftTiming } from "../../../core/raft/messages.ts";
-import { cut } from "../../../core/raft/pieces.ts";
+import { splitIntoPieces } from "../../../core/raft/pieces.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -10,7 +10,7 @@ import { constantRandom } from "../../support/virtual-clock.ts";
 type Payload = Pick<LogEntry, "type" | "data">;
 
 const commands = (count: number): Payload[] => Array(count).fill({ type: entryCommand, data: utf8("x") });
-const threePieces: Payload[] = cut(utf8("abcdefghij"), 12).map((data) => ({ type: entryPiece, data }));
+const threePieces: Payload[] = splitIntoPieces(utf8("abcdefghij"), 12).map((data) => ({ type: entryPiece, data }));
 
 /** A follower that drops its applied entries once it holds eight that are not on its disk. */
 function follower() {

@@ -1,6 +1,6 @@
 /** Three drivers over a network of encoded messages, in virtual time, as the agent runs them. */
 import { MemoryRaftStore, MemorySnapshotStore } from "../../../adapters/shared/memory.ts";
-import { type Clock, runNext, type Timer } from "../../../core/ports/clock.ts";
+import { type Clock, runInMicrotask, type Timer } from "../../../core/ports/clock.ts";
 import { loadRaft, RaftDriver } from "../../../core/raft/driver.ts";
 import { type Configuration, entryCommand, type RaftLimits, raftTiming } from "../../../core/raft/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../core/raft/wire.ts";
@@ -48,7 +48,7 @@ class Halting implements Clock {
   }
   soon(fire: () => void): void {
     this.#soon.push(fire);
-    runNext(() => this.#runSoon());
+    runInMicrotask(() => this.#runSoon());
   }
 
   arrive(message: () => void): void {
@@ -281,15 +281,15 @@ describe("a group of Raft drivers", () => {
   it("a Raft leader backs off from sending a snapshot to a follower that cannot store it", async () => {
     const { group, behind } = await oneBehind();
     const member = group.members.get(behind) as Member;
-    let refusals = 0;
+    let rejections = 0;
     const save = member.snapshots.save.bind(member.snapshots);
     member.snapshots.save = () => {
-      refusals++;
+      rejections++;
       return Promise.reject(new Error("no space left on device"));
     };
     await group.start(behind);
     await group.pass(60_000);
-    assert.ok(refusals > 3 && refusals < 10, `${refusals} times in a minute`);
+    assert.ok(rejections > 3 && rejections < 10, `${rejections} times in a minute`);
     member.snapshots.save = save;
     await group.pass(31_000);
     assert.equal(member.contents.length, 50);

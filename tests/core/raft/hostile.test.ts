@@ -2,7 +2,7 @@
  * A peer, or an attacker that poses as one, may send anything. The machine keeps its invariants.
  * It throws only `log-conflict`, and leaves its log as it was.
  */
-import { below, type Random } from "../../../core/ports/random.ts";
+import { randomBelow, type Random } from "../../../core/ports/random.ts";
 import type { LogEntry } from "../../../core/ports/storage.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { entryCommand, entryConfiguration, type RaftMessage, type WriteTicket } from "../../../core/raft/messages.ts";
@@ -27,21 +27,24 @@ const kinds: readonly RaftMessage["kind"][] = [
 ];
 
 function drawMessage(random: Random, machine: RaftMachine): RaftMessage {
-  const number = () => (below(random, 20) === 0 ? below(random, 2 ** 32) * 2 ** 20 : below(random, machine.lastIndex + 4));
+  const number = () =>
+    randomBelow(random, 20) === 0 ? randomBelow(random, 2 ** 32) * 2 ** 20 : randomBelow(random, machine.lastIndex + 4);
   const term =
-    below(random, 30) === 0 ? 2 ** 52 : Math.max(0, machine.term + below(random, 3) - (below(random, 2) === 0 ? 1 : 0));
-  const truth = () => below(random, 2) === 0;
+    randomBelow(random, 30) === 0
+      ? 2 ** 52
+      : Math.max(0, machine.term + randomBelow(random, 3) - (randomBelow(random, 2) === 0 ? 1 : 0));
+  const truth = () => randomBelow(random, 2) === 0;
   const previousIndex = number();
-  const entries: LogEntry[] = Array.from({ length: below(random, 4) }, (_, at) => ({
-    index: below(random, 10) === 0 ? number() : previousIndex + 1 + at,
-    term: below(random, 10) === 0 ? number() : Math.max(0, term - below(random, 2)),
-    type: below(random, 5) === 0 ? entryConfiguration : entryCommand,
-    data: below(random, 3) === 0 ? encodeConfiguration(configuration) : new Uint8Array(below(random, 9)),
+  const entries: LogEntry[] = Array.from({ length: randomBelow(random, 4) }, (_, at) => ({
+    index: randomBelow(random, 10) === 0 ? number() : previousIndex + 1 + at,
+    term: randomBelow(random, 10) === 0 ? number() : Math.max(0, term - randomBelow(random, 2)),
+    type: randomBelow(random, 5) === 0 ? entryConfiguration : entryCommand,
+    data: randomBelow(random, 3) === 0 ? encodeConfiguration(configuration) : new Uint8Array(randomBelow(random, 9)),
   }));
   return {
-    kind: kinds[below(random, kinds.length)],
-    from: ["b", "c", "z", "a"][below(random, 4)],
-    to: below(random, 10) === 0 ? "z" : "a",
+    kind: kinds[randomBelow(random, kinds.length)],
+    from: ["b", "c", "z", "a"][randomBelow(random, 4)],
+    to: randomBelow(random, 10) === 0 ? "z" : "a",
     term,
     lastIndex: number(),
     lastTerm: number(),
@@ -81,8 +84,8 @@ function runSeed(seed: number): Set<string> {
   let term = 0;
   let committed = 0;
   for (let step = 0; step < 150; step++) {
-    const draw = below(random, 10);
-    now += below(random, 40);
+    const draw = randomBelow(random, 10);
+    now += randomBelow(random, 40);
     if (draw === 0) stepTrapped(machine, now, { kind: "wake" });
     else if (draw === 1)
       stepTrapped(machine, now, { kind: "propose", id: step, entries: [{ type: entryCommand, data: new Uint8Array(4) }] });

@@ -9,7 +9,7 @@ import { type ServerRequest, decodeRequest, encodeRequest } from "../../../core/
 import { encode } from "../../../core/codec/cbor.ts";
 import type { LogEntry } from "../../../core/ports/storage.ts";
 import { entryCommand, entryNoop, entryPiece } from "../../../core/raft/messages.ts";
-import { Assembler, commandBytesMax, cut, pieceBytesMax, wholeBytesMax } from "../../../core/raft/pieces.ts";
+import { Assembler, commandBytesMax, splitIntoPieces, pieceBytesMax, unsplitBytesMax } from "../../../core/raft/pieces.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -17,7 +17,7 @@ import { openSingle } from "../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 const entriesOf = (command: Uint8Array, pieceBytes: number, from = 1, term = 1): LogEntry[] =>
-  cut(command, pieceBytes).map((data, at) => ({ index: from + at, term, type: entryPiece, data }));
+  splitIntoPieces(command, pieceBytes).map((data, at) => ({ index: from + at, term, type: entryPiece, data }));
 const wholes = (entries: readonly LogEntry[]): readonly LogEntry[] => entries.filter(({ type }) => type === entryCommand);
 
 describe("chunked Raft commands", () => {
@@ -104,7 +104,7 @@ describe("snapshots during a chunked command", () => {
       },
     });
     await settle();
-    const [first, second, third] = cut(utf8("abcdefghij"), 12) as [Uint8Array, Uint8Array, Uint8Array];
+    const [first, second, third] = splitIntoPieces(utf8("abcdefghij"), 12) as [Uint8Array, Uint8Array, Uint8Array];
     for (const data of [first, second]) await driver.proposeAll([{ type: entryPiece, data }]);
     await settle();
     assert.ok(assembler.midway);
@@ -119,14 +119,14 @@ describe("snapshots during a chunked command", () => {
 });
 
 describe("forwarding of large writes to the leader", () => {
-  const command = encode({ kind: "barrier", filler: new Uint8Array(3 * wholeBytesMax) });
+  const command = encode({ kind: "barrier", filler: new Uint8Array(3 * unsplitBytesMax) });
 
   function pair(lose: (request: Extract<ServerRequest, { kind: "writePiece" }>) => AgentError | undefined = () => undefined) {
     const clock = new VirtualClock();
     const written: Uint8Array[] = [];
     const receiver = new WriteReceiver({ clock, write: async (whole) => written.push(whole) });
     const sender = new WriteSender({
-      async ask(_leader, request) {
+      async send(_leader, request) {
         const arrived = decodeRequest(encodeRequest(request));
         assert.ok(arrived?.kind === "writePiece" && arrived.piece.length <= pieceBytesMax);
         const lost = lose(arrived);
@@ -145,7 +145,7 @@ describe("forwarding of large writes to the leader", () => {
 
   it("two large writes forwarded to the leader concurrently do not mix their chunks", async () => {
     const { sender, written } = pair();
-    const other = encode({ kind: "barrier", filler: new Uint8Array(2 * wholeBytesMax).fill(7) });
+    const other = encode({ kind: "barrier", filler: new Uint8Array(2 * unsplitBytesMax).fill(7) });
     await Promise.all([sender.send("leader", command, 1000), sender.send("leader", other, 1000)]);
     assert.deepEqual(new Set(written), new Set([command, other]));
   });
@@ -174,7 +174,7 @@ describe("forwarding of large writes to the leader", () => {
 
   it("the leader rejects forwarded chunks that do not form a valid command", async () => {
     const { receiver } = pair();
-    const [piece] = cut(utf8("not a command"));
+    const [piece] = splitIntoPieces(utf8("not a command"));
     await assert.rejects(receiver.take("x", { kind: "writePiece", id: 1, number: 0, piece: piece as Uint8Array }), {
       code: "bad-request",
     });

@@ -6,7 +6,7 @@
 import type { LogEntry } from "../../../core/ports/storage.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { entryCommand, raftTiming, type RaftMessage, type SnapshotPoint } from "../../../core/raft/messages.ts";
-import { RaftMachine, type RaftRestored } from "../../../core/raft/raft.ts";
+import { RaftMachine, type RestoredRaftState } from "../../../core/raft/raft.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { seededRandom } from "../../support/raft-driver.ts";
 
@@ -14,7 +14,7 @@ const configuration = encodeConfiguration({ servers: ["a", "b", "c"].map((id) =>
 const point = (index: number, term: number): SnapshotPoint => ({ index, term, configuration, configurationIndex: 1 });
 const entry = (index: number, term: number): LogEntry => ({ index, term, type: entryCommand, data: new Uint8Array(1) });
 
-function follower(restored: Partial<RaftRestored>) {
+function follower(restored: Partial<RestoredRaftState>) {
   const machine = new RaftMachine({
     id: "b",
     random: seededRandom(1),
@@ -51,7 +51,7 @@ describe("a follower that was sent a snapshot", () => {
 });
 
 describe("Raft startup from a snapshot ahead of the log", () => {
-  const cases: readonly (readonly [string, Partial<RaftRestored>])[] = [
+  const cases: readonly (readonly [string, Partial<RestoredRaftState>])[] = [
     ["is empty", { snapshot: point(50, 5), compacted: 20 }],
     ["ends before it", { snapshot: point(50, 5), entries: [entry(21, 3), entry(22, 4)], compacted: 20 }],
   ];

@@ -6,7 +6,7 @@ import { fc } from "../../support/property.ts";
 import type { HardState, LogEntry } from "../../../core/ports/storage.ts";
 import { type Configuration, entryCommand, type RaftMessage } from "../../../core/raft/messages.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
-import { type StoredState, type Recovered, recoveryTerm } from "../../../core/raft/recovery.ts";
+import { type StoredState, type RecoveryRecord, recoveryTerm } from "../../../core/raft/recovery.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { seededRandom } from "../../support/raft-driver.ts";
@@ -20,7 +20,7 @@ interface Server {
   readonly id: string;
   hardState: HardState;
   entries: LogEntry[];
-  recovered: Recovered | undefined;
+  recovered: RecoveryRecord | undefined;
   machine: RaftMachine | undefined;
 }
 
@@ -29,11 +29,11 @@ class Group {
   now = 0;
   #network: RaftMessage[] = [];
   #proposals = 0;
-  readonly #founders: Configuration;
+  readonly #initialServers: Configuration;
   readonly #seed: number;
 
   constructor(ids: readonly string[], seed: number) {
-    this.#founders = configurationOf(ids);
+    this.#initialServers = configurationOf(ids);
     this.#seed = seed;
     const hardState = { term: 0, votedFor: undefined };
     this.servers = ids.map((id) => ({ id, hardState, entries: [], recovered: undefined, machine: undefined }));
@@ -47,7 +47,7 @@ class Group {
       timing,
       restored: held(server),
       recovered: server.recovered,
-      bootstrap: this.#founders,
+      bootstrap: this.#initialServers,
       now: this.now,
     });
     this.#turn(server);

@@ -37,9 +37,9 @@ import {
   type RaftServer,
   type SnapshotPoint,
 } from "../../../core/raft/messages.ts";
-import { Assembler, cut } from "../../../core/raft/pieces.ts";
-import { RaftMachine, type RaftRestored } from "../../../core/raft/raft.ts";
-import { type Recovered, recoveryTerm } from "../../../core/raft/recovery.ts";
+import { Assembler, splitIntoPieces } from "../../../core/raft/pieces.ts";
+import { RaftMachine, type RestoredRaftState } from "../../../core/raft/raft.ts";
+import { type RecoveryRecord, recoveryTerm } from "../../../core/raft/recovery.ts";
 import type { TakenWrite } from "../../../core/raft/disk.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { trapAmbient } from "../../support/harness.ts";
@@ -55,7 +55,7 @@ interface Server {
   hardState: HardState;
   entries: LogEntry[];
   snapshot: SnapshotPoint | undefined;
-  recovered: Recovered | undefined;
+  recovered: RecoveryRecord | undefined;
   machine: RaftMachine | undefined;
   assembler: Assembler;
   slow: boolean;
@@ -142,7 +142,7 @@ export class RaftScript {
         return;
       case "pieces": {
         const [, word = "", bytes = "1"] = words;
-        const entries = cut(utf8(word), Number(bytes) + pieceHeadBytes).map((data) => ({ type: entryPiece, data }));
+        const entries = splitIntoPieces(utf8(word), Number(bytes) + pieceHeadBytes).map((data) => ({ type: entryPiece, data }));
         this.#feed(first, { kind: "propose", id: ++this.#ids, entries });
         return;
       }
@@ -410,7 +410,7 @@ export class RaftScript {
 }
 
 /** Copied, because the store is a single array, and a machine must not see it change. */
-function restoredOf({ hardState, entries, snapshot }: Server): RaftRestored {
+function restoredOf({ hardState, entries, snapshot }: Server): RestoredRaftState {
   return { hardState, entries: entries.slice(), snapshot };
 }
 

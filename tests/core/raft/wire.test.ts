@@ -44,10 +44,10 @@ describe("raft wire", () => {
 
   it("Raft decodeMessage rejects truncated input and never throws on corrupted or random bytes", () => {
     fc.assert(
-      fc.property(anyMessage, fc.nat(), fc.nat(255), (message, place, change) => {
+      fc.property(anyMessage, fc.nat(), fc.nat(255), (message, position, change) => {
         const encoded = encodeMessage(message).slice();
-        assert.equal(decodeMessage(encoded.subarray(0, place % encoded.length)), undefined);
-        encoded[place % encoded.length] = change;
+        assert.equal(decodeMessage(encoded.subarray(0, position % encoded.length)), undefined);
+        encoded[position % encoded.length] = change;
         decodeMessage(encoded);
       }),
       { numRuns: 1000 },

@@ -46,15 +46,15 @@ describe("unauthenticated callers at the server port", () => {
     await world.settle(client.call(at, "Status.Ping", {}, { timeout: 1000 }));
     for (let number = 0; number < 50; number++)
       await world.settle(world.streams(`10.1.0.${number}`).connect(at, { timeout: 1000 }));
-    const newcomer = new RpcClient({ streams: world.streams("127.0.0.10"), clock: world.clock });
-    for (const caller of [client, newcomer]) await world.settle(caller.call(at, "Status.Ping", {}, { timeout: 1000 }));
+    const newClient = new RpcClient({ streams: world.streams("127.0.0.10"), clock: world.clock });
+    for (const caller of [client, newClient]) await world.settle(caller.call(at, "Status.Ping", {}, { timeout: 1000 }));
   });
 
   it("the RPC server rate-limits failing TLS handshakes from one address", async () => {
     let handshakes = 0;
     const secure = () => Promise.reject(new Error(`handshake ${++handshakes} failed`));
     const limits = { connectionsPerClientMax: () => 1000, handshakeTimeout: 5000 };
-    const { world } = await serving(ping, { limits, acceptor: { secure, refusal: () => undefined, onChange() {} } });
+    const { world } = await serving(ping, { limits, acceptor: { secure, rejectReason: () => undefined, onChange() {} } });
     for (let number = 0; number < 400; number++) {
       const type = number % 2 === 0 ? firstByte.tls : firstByte.tlsInsecure;
       void world
@@ -129,8 +129,8 @@ describe("the server port", () => {
     const waiting = client.call(at, "KVS.Get", { Key: "a" });
     assert.equal(text((await world.settle(client.call(at, "Status.Leader", {}))) as Bytes), "127.0.0.1:8300");
     release();
-    const answer = (await world.settle(waiting)) as ReadonlyMap<string, Value>;
-    assert.equal(text(answer.get("Key") as Bytes), "a");
+    const response = (await world.settle(waiting)) as ReadonlyMap<string, Value>;
+    assert.equal(text(response.get("Key") as Bytes), "a");
   });
 
   it("the RPC server responds to non-multiplexed calls in order, and closes after an unknown method", async () => {
@@ -150,16 +150,16 @@ describe("the server port", () => {
 
   it("the RPC server returns Go's net/rpc errors for an unknown service or method, or a name without a dot", async () => {
     const { world, client } = await serving({ "Status.Ping": async () => ({}) });
-    const refusal = (method: string) =>
+    const rejectReason = (method: string) =>
       world.settle(
         client.call(at, method, {}).then(
           () => "",
           (error: Error) => error.message,
         ),
       );
-    assert.equal(await refusal("Nope.Ping"), "rpc: can't find service Nope.Ping");
-    assert.equal(await refusal("Status.Nope"), "rpc: can't find method Status.Nope");
-    assert.equal(await refusal("Nope"), "rpc: service/method request ill-formed: Nope");
+    assert.equal(await rejectReason("Nope.Ping"), "rpc: can't find service Nope.Ping");
+    assert.equal(await rejectReason("Status.Nope"), "rpc: can't find method Status.Nope");
+    assert.equal(await rejectReason("Nope"), "rpc: service/method request ill-formed: Nope");
   });
 
   it("RpcClient derives the error code from a handler's message, and the next call succeeds", async () => {

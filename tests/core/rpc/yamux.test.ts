@@ -181,11 +181,11 @@ describe("yamux", () => {
     const { client, accepted } = sessions();
     const stream = client.open();
     await settled();
-    let heard = 0;
-    (accepted[0] as YamuxStream).cancel.addEventListener("abort", () => heard++);
+    let received = 0;
+    (accepted[0] as YamuxStream).cancel.addEventListener("abort", () => received++);
     stream.abort(new Error("changed my mind"));
     await settled();
-    assert.equal(heard, 1);
+    assert.equal(received, 1);
   });
 
   it("yamux ends the session only when a keepalive gets no response within 10 s", async () => {

@@ -16,10 +16,10 @@ import { Fields } from "../../../core/codec/fields.ts";
 import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { checkDefinitionTable, serviceDefinitionTable } from "../../../core/config/definitions/tables.ts";
 import {
-  decodeCheckedInstance,
+  decodeCheckServiceNode,
   decodeInstance,
   decodeSession,
-  encodeCheckedInstance,
+  encodeCheckServiceNode,
   encodeInstance,
   encodeSession,
 } from "../../../core/endpoints/wire/records.ts";
@@ -35,7 +35,7 @@ import { serviceHealth } from "../../../plugins/grpc/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../plugins/grpc/protobuf.ts";
 import { parseServiceRegistration } from "../../../plugins/http/registration/parse.ts";
 import { contentHash } from "../../../plugins/http/routes/content-hash.ts";
-import { agentServiceJson, checkedInstanceJson } from "../../../plugins/http/shapes.ts";
+import { agentServiceJson, checkServiceNodeJson } from "../../../plugins/http/shapes.ts";
 import { watchShapes } from "../../../plugins/watches/shapes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -54,7 +54,7 @@ const received = (struct: Struct) => new Fields(decode(encode(struct)));
 const [node, check, fields] = [filled(nodeTable), filled(checkTable), filled(serviceFieldsTable)];
 const service = { ...filled(serviceTable), node: node.node };
 const instance = { node, service, checks: [check] };
-const reply = JSON.parse(checkedInstanceJson(instance));
+const reply = JSON.parse(checkServiceNodeJson(instance));
 const definition = { ...filled(serviceDefinitionTable), checks: [], sidecar: undefined };
 
 describe("record tables", () => {
@@ -70,14 +70,14 @@ describe("record tables", () => {
   });
 
   it("msgpack keeps every field of a node, a service, a check and a session", () => {
-    assert.deepEqual(decodeCheckedInstance(received(encodeCheckedInstance(instance))), instance);
+    assert.deepEqual(decodeCheckServiceNode(received(encodeCheckServiceNode(instance))), instance);
     assert.deepEqual(decodeInstance(received(encodeInstance(instance))).service, service);
     assert.deepEqual(decodeSession(received(encodeSession(filled(sessionTable)))), filled(sessionTable));
   });
 
   it("the protobuf messages have a number for every field except Proxy.MutualTLSMode", () => {
-    const bytes = encodeMessage(serviceHealth, { CheckServiceNode: encodeCheckedInstance(instance) });
-    const decoded = decodeCheckedInstance(decodeMessage(serviceHealth, bytes).fields("CheckServiceNode"));
+    const bytes = encodeMessage(serviceHealth, { CheckServiceNode: encodeCheckServiceNode(instance) });
+    const decoded = decodeCheckServiceNode(decodeMessage(serviceHealth, bytes).fields("CheckServiceNode"));
     assert.deepEqual(decoded, { ...instance, service: { ...service, proxy: without(service.proxy ?? {}, "MutualTLSMode") } });
   });
 
@@ -96,7 +96,7 @@ describe("record tables", () => {
       now: 5,
     });
     const indexes = { createIndex: 7, modifyIndex: 7 };
-    assert.deepEqual(catalog.evaluate<"nodeInfo">({ kind: "nodeInfo", node: node.node }).answer, {
+    assert.deepEqual(catalog.evaluate<"nodeInfo">({ kind: "nodeInfo", node: node.node }).result, {
       node: { ...host, ...indexes },
       services: [{ ...plain, node: node.node, ...indexes }],
       checks: [{ ...own, since: 5, ...indexes }],

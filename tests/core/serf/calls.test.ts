@@ -46,13 +46,13 @@ describe("calls between Serf members", () => {
     const pair = new Pair();
     pair.delays = (count) => (count % 5 === 0 ? [] : count % 3 === 0 ? [2, 400] : [count % 40]);
     const request = Uint8Array.from({ length: callBytesMax }, (_, at) => at % 251);
-    assert.deepEqual(await pair.call(request), { kind: "answered", answer: request.slice().reverse() });
+    assert.deepEqual(await pair.call(request), { kind: "completed", response: request.slice().reverse() });
     assert.deepEqual(pair.served, [request]);
     assert.equal(pair.clock.pending, 0);
   });
 
   for (const [workTime, kind] of [
-    [40_000, "answered"],
+    [40_000, "completed"],
     [55_000, "lost"],
   ] as const) {
     it(`a call between Serf members whose handler takes ${workTime} ms ends as "${kind}"`, async () => {
@@ -80,7 +80,7 @@ describe("calls between Serf members", () => {
   it("a call between Serf members cannot be replayed, even to a restarted callee", async () => {
     const pair = new Pair();
     await pair.call();
-    const recorded = pair.sent.filter(({ way }) => way === "ask");
+    const recorded = pair.sent.filter(({ way }) => way === "request");
     for (const callee of [pair.callee, pair.member("callee")]) for (const fragment of recorded) callee.receive(fragment);
     assert.equal(pair.served.length, 1);
   });

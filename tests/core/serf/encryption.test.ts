@@ -64,16 +64,16 @@ const outcome = (work: Promise<unknown>): Promise<string> =>
 describe("gossip keyring changes", () => {
   it("a gossip keyring change is acknowledged only after it is stored", async () => {
     const world = new VirtualWorld();
-    const asks: (() => void)[] = [];
-    const storeKeys = () => new Promise<void>((resolve) => asks.push(resolve));
+    const pendingWrites: (() => void)[] = [];
+    const storeKeys = () => new Promise<void>((resolve) => pendingWrites.push(resolve));
     const { pool } = await started(world, "a", { keyring: new Keyring([old]), storeKeys });
     let done = false;
     const change = pool.keys("install", fresh).then(() => {
       done = true;
     });
     await world.pass(500);
-    assert.deepEqual([asks.length, done], [1, false]);
-    asks[0]?.();
+    assert.deepEqual([pendingWrites.length, done], [1, false]);
+    pendingWrites[0]?.();
     await world.pass(1);
     await change;
     assert.equal(done, true);
@@ -99,8 +99,8 @@ describe("gossip keyring changes", () => {
   it("a gossip keyring change is rejected while 64 others wait for a hanging disk", async () => {
     const world = new VirtualWorld();
     const { pool, log } = await started(world, "a", { keyring: new Keyring([old]), storeKeys: () => new Promise(() => {}) });
-    const asked = Array.from({ length: 70 }, () => outcome(pool.keys("use", old)));
-    const outcomes = await world.settle(Promise.all(asked));
+    const requests = Array.from({ length: 70 }, () => outcome(pool.keys("use", old)));
+    const outcomes = await world.settle(Promise.all(requests));
     assert.equal(outcomes.filter((text) => text === "1/1 nodes reported failure").length, 6);
     assert.equal(outcomes.filter((text) => text === "0/1 nodes reported success").length, 64);
     assert.ok(
@@ -327,20 +327,20 @@ describe("replayed gossip", () => {
       keys: [a, b, c].map((pool) => pool.ownKeys()),
       members: [a, b, c].map((pool) => pool.members().map(({ name, status }) => `${name} ${status}`)),
     });
-    const [before, heard] = [state(), events.slice()];
+    const [before, received] = [state(), events.slice()];
     const agreed = ["a alive", "b alive", "c alive", "d left"];
     for (const seen of before.members.slice(0, 2)) assert.deepEqual([...seen].sort(), agreed);
 
-    const stranger = await world.datagrams().bind({ host: "10.0.0.9", port: 1 }, () => {});
+    const outsider = await world.datagrams().bind({ host: "10.0.0.9", port: 1 }, () => {});
     assert.ok(recorded.length > 200, `${recorded.length}`);
     // Shuffle a copy: the answers to replayed packets must not be replayed, too.
     const played = shuffle(random, recorded.slice());
     for (const [at, { to, payload }] of [...played, ...played].entries()) {
-      stranger.send(to, payload);
+      outsider.send(to, payload);
       if (at % 5 === 0) await world.pass(20);
     }
     await world.pass(60_000);
-    assert.deepEqual(events, heard);
+    assert.deepEqual(events, received);
     assert.deepEqual(state().keys, before.keys);
     const after = state().members;
     for (const seen of after.slice(0, 2)) assert.deepEqual([...seen].sort(), agreed);

@@ -7,7 +7,7 @@ import { fc } from "../../support/property.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { decode, Malformed, type Value, isMap } from "../../../core/codec/msgpack.ts";
 import { sourceOf } from "../../../core/codec/value-stream.ts";
-import { consulVersion, serfDefaults } from "../../../core/serf/config.ts";
+import { consulProtocolVersions, serfDefaults } from "../../../core/serf/config.ts";
 import { SerfMachine } from "../../../core/serf/serf.ts";
 import { decodeCoordinate, decodeSerf, decodeState, decodeTags } from "../../../core/serf/wire.ts";
 import { lanDefaults } from "../../../core/swim/config.ts";
@@ -60,7 +60,7 @@ function machine(): SerfMachine {
       name: "self",
       address: Uint8Array.of(10, 0, 0, 1),
       port: 7946,
-      version: consulVersion,
+      version: consulProtocolVersions,
       membersMax: 64,
     },
     serf: { ...serfDefaults, name: "self", tags: { role: "node" } },
@@ -141,8 +141,8 @@ describe("hostile gossip", () => {
   it("openPacket returns at most 1,024 messages for a mutated gossip packet", () => {
     fc.assert(
       fc.property(mutilated(packets), (packet) => {
-        const { messages, problems } = openPacket(packet, options);
-        assert.ok(messages.length <= 1024 && problems.length <= 1025, `${messages.length} ${problems.length}`);
+        const { messages, errors } = openPacket(packet, options);
+        assert.ok(messages.length <= 1024 && errors.length <= 1025, `${messages.length} ${errors.length}`);
       }),
       runs,
     );
@@ -180,7 +180,7 @@ describe("hostile gossip", () => {
         const message = await received(bytes);
         if (message?.kind !== "pushPull") return;
         onlyMalformed(() => decodeState(message.userState));
-        if (victim.mergeRefusal(message) === undefined) victim.step(0, { kind: "remoteState", state: message });
+        if (victim.mergeRejectReason(message) === undefined) victim.step(0, { kind: "remoteState", state: message });
         victim.takeEvents();
         assert.ok(victim.swim.members.length <= 64);
         assert.equal(victim.swim.member("self")?.condition, "alive");

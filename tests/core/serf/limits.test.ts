@@ -5,7 +5,7 @@
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { encode, Malformed } from "../../../core/codec/msgpack.ts";
 import type { ByteSource } from "../../../core/codec/value-stream.ts";
-import { consulVersion, serfDefaults } from "../../../core/serf/config.ts";
+import { consulProtocolVersions, serfDefaults } from "../../../core/serf/config.ts";
 import { EventRing } from "../../../core/serf/events.ts";
 import type { SerfEvent } from "../../../core/serf/inputs.ts";
 import { LamportClock, lamportMax } from "../../../core/serf/lamport.ts";
@@ -33,7 +33,7 @@ function machine(name = "self", lastByte = 1): SerfMachine {
       name,
       address: Uint8Array.of(10, 0, 0, lastByte),
       port: 7946,
-      version: consulVersion,
+      version: consulProtocolVersions,
       membersMax: 64,
     },
     serf: { ...serfDefaults, name, tags: { role: "node" } },
@@ -70,7 +70,7 @@ const aliveOf = (node: string, lastByte: number, incarnation = 1): Alive => ({
   address: Uint8Array.of(10, 0, 0, lastByte),
   port: 7946,
   meta: undefined,
-  version: consulVersion,
+  version: consulProtocolVersions,
 });
 
 describe("limits on one gossip packet", () => {
@@ -78,17 +78,17 @@ describe("limits on one gossip packet", () => {
     const ping = (sequence: number): Bytes => encodeMessage({ kind: "ping", sequence, node: "", origin: undefined });
     const parts = Array.from({ length: 200 }, (_, at) => ping(at));
     const packet = packPacket(parts, { checksum: false, compress: true, sealer: plain });
-    const { messages, problems } = openPacket(packet, { sealer: plain, verifyIncoming: true });
+    const { messages, errors } = openPacket(packet, { sealer: plain, verifyIncoming: true });
     assert.equal(messages.length, 8);
-    assert.deepEqual(problems, ["it holds more than 8 pings"]);
+    assert.deepEqual(errors, ["it holds more than 8 pings"]);
   });
 
   it("openPacket accepts 100 other gossip messages beside a ping", () => {
     const parts = Array.from({ length: 100 }, (_, at) => encodeMessage(aliveOf(`n${at}`, at)));
     const ping = encodeMessage({ kind: "ping", sequence: 1, node: "", origin: undefined });
     const packet = packPacket([ping, ...parts], { checksum: true, compress: true, sealer: plain });
-    const { messages, problems } = openPacket(packet, { sealer: plain, verifyIncoming: true });
-    assert.deepEqual([messages.length, problems], [101, []]);
+    const { messages, errors } = openPacket(packet, { sealer: plain, verifyIncoming: true });
+    assert.deepEqual([messages.length, errors], [101, []]);
   });
 });
 
@@ -98,7 +98,7 @@ describe("limits on push/pull state", () => {
       Addr: Uint8Array.of(10, 0, 0, 9),
       Name: "x",
       State: 0,
-      Vsn: consulVersion,
+      Vsn: consulProtocolVersions,
       Junk: new Uint8Array(60_000),
     });
     let given = 0;
@@ -158,7 +158,7 @@ describe("forged Lamport times", () => {
         emit(member, aliveOf("c", 3));
         tellSerf(member, { kind: "userEvent", time, name: "far", payload, coalesce: false });
         tellSerf(member, { kind: "join", time, node: "c" });
-        tellSerf(member, { kind: "join", time, node: "stranger" });
+        tellSerf(member, { kind: "join", time, node: "outsider" });
         emit(member, { kind: "dead", node: "c", incarnation: 1, from: "b" });
         member.takeEvents();
       }
@@ -173,13 +173,13 @@ describe("forged Lamport times", () => {
       );
       assert.equal(other.members.get("c")?.status, "left", `${time}`);
       // A member that joins later also learns the state, and receives later events.
-      const newcomer = machine("d", 4);
-      newcomer.step(0, { kind: "remoteState", state: victim.localState(true), joining: true });
-      newcomer.takeEvents();
+      const newMember = machine("d", 4);
+      newMember.step(0, { kind: "remoteState", state: victim.localState(true), joining: true });
+      newMember.takeEvents();
       victim.step(0, { kind: "userEvent", name: "later", payload, coalesce: false });
-      for (const message of gossipOf(victim)) if (message.kind === "user") emit(newcomer, message);
+      for (const message of gossipOf(victim)) if (message.kind === "user") emit(newMember, message);
       assert.ok(
-        eventsOf(newcomer, "user").some(({ name }) => name === "later"),
+        eventsOf(newMember, "user").some(({ name }) => name === "later"),
         `${time}`,
       );
     }
@@ -221,17 +221,17 @@ describe("user events", () => {
 
 describe("Serf query responses", () => {
   it("Serf limits the query responses that it accepts from unknown member names", () => {
-    const asker = machine();
-    asker.step(0, { kind: "query", token: 1, name: "who", payload: undefined });
-    const asked = gossipOf(asker)
+    const requester = machine();
+    requester.step(0, { kind: "query", token: 1, name: "who", payload: undefined });
+    const sent = gossipOf(requester)
       .flatMap((message) => (message.kind === "user" ? [decodeSerf(message.payload)] : []))
       .find((message) => message.kind === "query");
-    assert.ok(asked?.kind === "query");
-    asker.takeEvents();
-    const { time, id } = asked;
+    assert.ok(sent?.kind === "query");
+    requester.takeEvents();
+    const { time, id } = sent;
     for (let at = 0; at < 5000; at++)
-      tellSerf(asker, { kind: "queryResponse", time, id, from: `forged ${at}`, flags: 0, payload: undefined });
-    assert.equal(eventsOf(asker, "answer").length, 64 + 2);
+      tellSerf(requester, { kind: "queryResponse", time, id, from: `forged ${at}`, flags: 0, payload: undefined });
+    assert.equal(eventsOf(requester, "response").length, 64 + 2);
   });
 
   it("Serf does not relay a query response larger than 1,024 bytes", () => {
@@ -249,15 +249,15 @@ describe("incarnations near the end of their 32 bits", () => {
   const last = 0xffff0000;
 
   it("a SWIM member can refute a suspicion at the highest accepted incarnation", () => {
-    const accused = machine("b", 2);
+    const suspected = machine("b", 2);
     const observer = machine();
     emit(observer, aliveOf("b", 2));
     for (const incarnation of [last, last + 1, last + 2]) {
       const suspect = { kind: "suspect" as const, node: "b", incarnation, from: "evil" };
       emit(observer, suspect);
       assert.equal(observer.swim.member("b")?.condition, "suspect");
-      emit(accused, suspect);
-      const refutation = gossipOf(accused).find((message) => message.kind === "alive" && message.incarnation > incarnation);
+      emit(suspected, suspect);
+      const refutation = gossipOf(suspected).find((message) => message.kind === "alive" && message.incarnation > incarnation);
       assert.ok(refutation !== undefined, `${incarnation}`);
       emit(observer, refutation);
       assert.equal(observer.swim.member("b")?.condition, "alive");
@@ -283,19 +283,19 @@ describe("incarnations near the end of their 32 bits", () => {
       { ...aliveOf("b", 2, last + 256), meta: utf8("forged") },
       { ...aliveOf("b", 2, 0xffffffff), meta: utf8("forged") },
     ]) {
-      const accused = machine("b", 2);
+      const suspected = machine("b", 2);
       const observer = machine();
       emit(observer, aliveOf("b", 2));
-      emit(accused, forged);
+      emit(suspected, forged);
       // Gossip is sent repeatedly.
-      for (let round = 0; round < 2; round++) for (const message of gossipOf(accused)) emit(observer, message);
+      for (let round = 0; round < 2; round++) for (const message of gossipOf(suspected)) emit(observer, message);
       const known = (): number => observer.swim.member("b")?.incarnation ?? 0;
       emit(observer, { kind: "suspect", node: "b", incarnation: known(), from: "c" });
       assert.equal(observer.swim.member("b")?.condition, "suspect");
-      emit(accused, { kind: "suspect", node: "b", incarnation: known(), from: "c" });
-      for (let round = 0; round < 2; round++) for (const message of gossipOf(accused)) emit(observer, message);
+      emit(suspected, { kind: "suspect", node: "b", incarnation: known(), from: "c" });
+      for (let round = 0; round < 2; round++) for (const message of gossipOf(suspected)) emit(observer, message);
       assert.equal(observer.swim.member("b")?.condition, "alive", JSON.stringify(forged));
-      assert.equal(known(), accused.swim.member("b")?.incarnation);
+      assert.equal(known(), suspected.swim.member("b")?.incarnation);
       // A member at the very end of the accepted range is accepted again only after it was
       // forgotten.
       if (known() > last + 256) continue;
@@ -323,9 +323,9 @@ describe("reflected gossip packets", () => {
     emit(self, aliveOf("b", 2));
     for (const message of gossipOf(self)) emit(self, message, own);
     assert.equal(self.swim.member("self")?.incarnation, 1);
-    const accusation = { kind: "suspect" as const, node: "b", incarnation: 1, from: "self" };
-    for (let at = 0; at < 5; at++) emit(self, accusation, own);
-    assert.equal(self.swim.evidence.accusations("b").at(-1)?.confirmations.length, 0);
+    const suspicion = { kind: "suspect" as const, node: "b", incarnation: 1, from: "self" };
+    for (let at = 0; at < 5; at++) emit(self, suspicion, own);
+    assert.equal(self.swim.evidence.suspicions("b").at(-1)?.confirmations.length, 0);
     // If the member itself had sent this message, it would mean that it leaves. But it has not sent
     // it.
     emit(self, { kind: "dead", node: "self", incarnation: 1, from: "self" }, own);
@@ -373,8 +373,8 @@ describe("gossip key rotation", () => {
       });
     const keyring = new Keyring([key(1)]);
     const opens = (packet: Bytes): boolean => {
-      const { messages, problems } = openPacket(packet, { sealer: { crypto: platformCrypto, keyring }, verifyIncoming: true });
-      assert.equal(messages.length + problems.length, 1);
+      const { messages, errors } = openPacket(packet, { sealer: { crypto: platformCrypto, keyring }, verifyIncoming: true });
+      assert.equal(messages.length + errors.length, 1);
       return messages.length === 1;
     };
     const [old, young] = [sealed(1), sealed(2)];

@@ -194,14 +194,14 @@ describe("a gossip pool", () => {
     world.isolate("10.0.0.3");
     await world.pass(40_000);
     for (const { pool } of [a, b]) {
-      const [accusation] = pool.evidence("c").accusations;
-      assert.ok(accusation !== undefined);
-      assert.equal(accusation.outcome, "dead");
-      assert.ok(accusation.at >= before && accusation.at <= world.clock.wall());
-      assert.ok((accusation.settledAt ?? 0) >= accusation.at);
-      assert.deepEqual(pool.evidence("nobody").accusations, []);
+      const [suspicion] = pool.evidence("c").suspicions;
+      assert.ok(suspicion !== undefined);
+      assert.equal(suspicion.outcome, "dead");
+      assert.ok(suspicion.at >= before && suspicion.at <= world.clock.wall());
+      assert.ok((suspicion.settledAt ?? 0) >= suspicion.at);
+      assert.deepEqual(pool.evidence("nobody").suspicions, []);
     }
-    const probes = [a, b].flatMap(({ pool }) => pool.evidence("c").accusations.map(({ grounds }) => grounds));
+    const probes = [a, b].flatMap(({ pool }) => pool.evidence("c").suspicions.map(({ cause }) => cause));
     const probe = probes.find(({ kind }) => kind === "probe");
     assert.ok(probe?.kind === "probe" && probe.helpers.length === 1 && probe.stream !== "unasked", JSON.stringify(probes));
   });
@@ -256,11 +256,11 @@ describe("a gossip pool", () => {
     await world.pass(3000);
     world.heal("10.0.0.1");
     await world.pass(1000);
-    const { stalls, accusations } = a.pool.evidence();
+    const { stalls, suspicions } = a.pool.evidence();
     assert.equal(stalls.length, 1);
-    assert.ok((stalls[0]?.late ?? 0) > 2500 && (stalls[0]?.late ?? 0) <= 3000, JSON.stringify(stalls));
+    assert.ok((stalls[0]?.lag ?? 0) > 2500 && (stalls[0]?.lag ?? 0) <= 3000, JSON.stringify(stalls));
     assert.deepEqual(
-      accusations.filter(({ grounds }) => grounds.kind === "probe"),
+      suspicions.filter(({ cause }) => cause.kind === "probe"),
       [],
     );
     assert.ok(a.log.some((line) => /was paused for \d+ms/.test(line)));
@@ -343,16 +343,16 @@ describe("a gossip pool", () => {
     await world.settle(b.pool.join(["10.0.0.1"]));
     await a.pool.userEvent("deploy", utf8("v1"), false);
     await world.pass(2000);
-    const heard = b.events.flatMap((event) => (event.kind === "user" ? [`${event.name} ${text(event.payload)}`] : []));
-    assert.deepEqual(heard, ["deploy v1"]);
+    const received = b.events.flatMap((event) => (event.kind === "user" ? [`${event.name} ${text(event.payload)}`] : []));
+    assert.deepEqual(received, ["deploy v1"]);
     await assert.rejects(a.pool.userEvent("deploy", new Uint8Array(600), false), { code: "too-large" });
   });
 
   it("a gossip pool keeps out a member that its merge check rejects, whichever side joins", async () => {
     const world = new VirtualWorld();
     const refuse: NonNullable<PoolOptions["serf"]>["refuse"] = (members) => {
-      const stranger = members.find((member) => member.tags["dc"] !== "dc1");
-      return stranger === undefined ? undefined : `Member '${stranger.name}' part of wrong datacenter '${stranger.tags["dc"]}'`;
+      const outsider = members.find((member) => member.tags["dc"] !== "dc1");
+      return outsider === undefined ? undefined : `Member '${outsider.name}' part of wrong datacenter '${outsider.tags["dc"]}'`;
     };
     const a = await agent(world, "a", "10.0.0.1", { tags: { dc: "dc1" }, serf: { refuse: refuse as never } });
     const b = await agent(world, "b", "10.0.0.2", { tags: { dc: "dc2" } });

@@ -1,9 +1,9 @@
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { applyKeyRequest, encodeKeyRequest, encodeKeyResponse, summarise } from "../../../core/serf/keys.ts";
+import { applyKeyRequest, encodeKeyRequest, encodeKeyResponse, summarizeKeyResponses } from "../../../core/serf/keys.ts";
 import { createPool, type Pool, type PoolEvent } from "../../../core/serf/pool.ts";
 import { type Query, responseFlags } from "../../../core/serf/messages.ts";
 import { passesFilters, QueryRing } from "../../../core/serf/query-ring.ts";
-import { consulVersion, serfDefaults } from "../../../core/serf/config.ts";
+import { consulProtocolVersions, serfDefaults } from "../../../core/serf/config.ts";
 import { SerfMachine } from "../../../core/serf/serf.ts";
 import { decodeSerf, encodeSerf } from "../../../core/serf/wire.ts";
 import { lanDefaults } from "../../../core/swim/config.ts";
@@ -16,7 +16,7 @@ import { bytesOf, keysOf, platformCrypto, vectors } from "../swim/support.ts";
 
 const key = (fill: number) => new Uint8Array(16).fill(fill);
 
-const question: Query = {
+const query: Query = {
   kind: "query",
   time: 5,
   id: 1,
@@ -74,8 +74,8 @@ describe("queries", () => {
   it("a Serf query reaches every member once and returns no responses if none responds", async () => {
     const { world, all } = await agents(4, () => []);
     const [first] = all as [(typeof all)[0]];
-    const answers = await world.settle(first.pool.query("load", utf8("now")));
-    assert.deepEqual(answers, []);
+    const responses = await world.settle(first.pool.query("load", utf8("now")));
+    assert.deepEqual(responses, []);
     for (const { events } of all)
       assert.equal(events.filter((event) => event.kind === "query" && event.name === "load").length, 1);
   });
@@ -89,32 +89,39 @@ describe("queries", () => {
 
   it("Serf's QueryRing admits a query once and rejects one that is too old", () => {
     const ring = new QueryRing();
-    assert.equal(ring.admit(question, 6), true);
-    assert.equal(ring.admit(question, 6), false);
-    assert.equal(ring.admit({ ...question, id: 2 }, 6), true);
-    assert.equal(ring.admit({ ...question, id: 3 }, 1000), false);
+    assert.equal(ring.admit(query, 6), true);
+    assert.equal(ring.admit(query, 6), false);
+    assert.equal(ring.admit({ ...query, id: 2 }, 6), true);
+    assert.equal(ring.admit({ ...query, id: 3 }, 1000), false);
   });
 
   it("Serf's QueryRing does not readmit a query whose slot a later Lamport time has taken", () => {
     const ring = new QueryRing();
-    assert.equal(ring.admit(question, 517), true);
-    assert.equal(ring.admit({ ...question, time: 517 }, 517), true);
-    assert.equal(ring.admit(question, 517), false);
-    assert.equal(ring.admit({ ...question, time: 517 }, 517), false);
+    assert.equal(ring.admit(query, 517), true);
+    assert.equal(ring.admit({ ...query, time: 517 }, 517), true);
+    assert.equal(ring.admit(query, 517), false);
+    assert.equal(ring.admit({ ...query, time: 517 }, 517), false);
   });
 
   it("a restarted Serf member ignores key change queries up to its saved query clock", () => {
     const resume = { clock: 9, eventClock: 9, queryClock: 9 };
     const machine = new SerfMachine({
       random: createRandom(seedOf("resumed")),
-      swim: { ...lanDefaults, ...gossip, name: "a", address: Uint8Array.of(10, 0, 0, 1), port: 8301, version: consulVersion },
+      swim: {
+        ...lanDefaults,
+        ...gossip,
+        name: "a",
+        address: Uint8Array.of(10, 0, 0, 1),
+        port: 8301,
+        version: consulProtocolVersions,
+      },
       serf: { ...serfDefaults, name: "a", tags: {}, gossipInterval: 200 },
       keyring: new Keyring([key(1), key(2)]),
       resume,
     });
     machine.step(0, { kind: "start" });
     const receive = (time: number) => {
-      const payload = encodeSerf({ ...question, time, id: time, name: "_serf_use-key", payload: encodeKeyRequest(key(2)) });
+      const payload = encodeSerf({ ...query, time, id: time, name: "_serf_use-key", payload: encodeKeyRequest(key(2)) });
       machine.step(1, {
         kind: "datagram",
         from: { host: "10.0.0.2", port: 8301 },
@@ -128,17 +135,18 @@ describe("queries", () => {
 
   it("Serf's QueryRing accepts one ack and one response per member until the deadline", () => {
     const ring = new QueryRing();
-    ring.asked(question, 100);
-    const answer = { kind: "queryResponse", time: 5, id: 1, from: "b", flags: 0, payload: undefined } as const;
-    const heard = (response: typeof answer | { flags: number }) => ring.answered({ ...answer, ...response }, 9) !== undefined;
-    assert.deepEqual([heard(answer), heard(answer), heard({ flags: responseFlags.ack })], [true, false, true]);
+    ring.register(query, 100);
+    const result = { kind: "queryResponse", time: 5, id: 1, from: "b", flags: 0, payload: undefined } as const;
+    const accepts = (response: typeof result | { flags: number }) =>
+      ring.recordResponse({ ...result, ...response }, 9) !== undefined;
+    assert.deepEqual([accepts(result), accepts(result), accepts({ flags: responseFlags.ack })], [true, false, true]);
     assert.equal(ring.wakeAt, 100);
     assert.equal(ring.expire(100).length, 1);
-    assert.equal(ring.answered({ ...answer, from: "c" }, 9), undefined);
+    assert.equal(ring.recordResponse({ ...result, from: "c" }, 9), undefined);
   });
 
   it("Serf query filters match by node name or tag regexp, and never pass if invalid or unknown", () => {
-    const passes = (filters: Query["filters"], tags = { role: "db" }) => passesFilters({ ...question, filters }, "a", tags);
+    const passes = (filters: Query["filters"], tags = { role: "db" }) => passesFilters({ ...query, filters }, "a", tags);
     assert.equal(passes(undefined), true);
     assert.equal(passes([{ kind: "nodes", nodes: ["b", "a"] }]), true);
     assert.equal(passes([{ kind: "nodes", nodes: ["b"] }]), false);
@@ -203,14 +211,16 @@ describe("the keys of a pool", () => {
       const sealer = { crypto: platformCrypto, keyring: new Keyring(keysOf(vector)) };
       const [message] = openPacket(bytesOf(vector.hex), { sealer, verifyIncoming: true }).messages;
       assert.ok(message?.kind === "user");
-      const answer = decodeSerf(message.payload);
-      assert.ok(answer.kind === "queryResponse" && answer.payload !== undefined);
-      const [[from, summary]] = [[answer.from, summarise([{ from: answer.from, payload: answer.payload }], 1)]] as const;
+      const response = decodeSerf(message.payload);
+      assert.ok(response.kind === "queryResponse" && response.payload !== undefined);
+      const [[from, summary]] = [
+        [response.from, summarizeKeyResponses([{ from: response.from, payload: response.payload }], 1)],
+      ] as const;
       assert.deepEqual([summary.errors, summary.messages], [0, {}], from);
       const keys = Object.keys(summary.keys);
       const [primaryKey] = Object.keys(summary.primaryKeys) as [string];
       const encoded = encodeKeyResponse({ result: true, message: "", keys, primaryKey }, () => true);
-      assert.equal(toHex(encoded), toHex(answer.payload));
+      assert.equal(toHex(encoded), toHex(response.payload));
     }
   });
 
@@ -219,12 +229,12 @@ describe("the keys of a pool", () => {
     const fits = (payload: Uint8Array) => payload.length <= 500;
     const encoded = encodeKeyResponse({ result: true, message: "", keys, primaryKey: keys[0] as string }, fits);
     assert.ok(fits(encoded));
-    const summary = summarise([{ from: "a", payload: encoded }], 1);
+    const summary = summarizeKeyResponses([{ from: "a", payload: encoded }], 1);
     assert.match(summary.messages["a"] as string, /^truncated key list response, showing first \d+ of 60 keys$/);
   });
 
   it("a malformed keyring query response counts as an error of its member", () => {
-    const summary = summarise(
+    const summary = summarizeKeyResponses(
       [
         { from: "a", payload: emptyBytes },
         { from: "b", payload: Uint8Array.of(8, 0xc1) },

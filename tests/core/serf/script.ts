@@ -20,8 +20,8 @@
  * named. Nothing is random.
  */
 import type { Address } from "../../../core/ports/net.ts";
-import { below } from "../../../core/ports/random.ts";
-import { serfDefaults, consulVersion, type SerfConfig } from "../../../core/serf/config.ts";
+import { randomBelow } from "../../../core/ports/random.ts";
+import { serfDefaults, consulProtocolVersions, type SerfConfig } from "../../../core/serf/config.ts";
 import type { SerfEvent, SerfInput } from "../../../core/serf/inputs.ts";
 import {
   queryFlags,
@@ -42,7 +42,7 @@ import { constantRandom } from "../../support/virtual-clock.ts";
 
 const packetBytesMax = 1400;
 const port = 7946;
-const asker = "10.0.0.9";
+const requester = "10.0.0.9";
 
 export class SerfScript {
   readonly #hosts = new Hosts();
@@ -50,7 +50,7 @@ export class SerfScript {
   #machine: SerfMachine | undefined;
   #now = 0;
   #printed: string[] = [];
-  #asked: { readonly time: number; readonly id: number } | undefined;
+  #lastQuery: { readonly time: number; readonly id: number } | undefined;
 
   run(commands: readonly string[]): string[] {
     this.#printed = [];
@@ -70,14 +70,14 @@ export class SerfScript {
         return;
       case "alive":
       case "gone":
-        this.#receive(this.#aboutMember(command, name, options), asker);
+        this.#receive(this.#aboutMember(command, name, options), requester);
         return;
       case "join":
       case "leave":
       case "event":
       case "query":
       case "answer":
-        this.#receive({ kind: "user", payload: encodeSerf(this.#said(command, plain, options)) }, asker);
+        this.#receive({ kind: "user", payload: encodeSerf(this.#said(command, plain, options)) }, requester);
         return;
       case "state":
         this.#merge(line, options, plain);
@@ -87,7 +87,7 @@ export class SerfScript {
         return;
       case "ask":
         // The query's time comes from the clock, and its random ID is always the same here.
-        this.#asked = { time: this.#running().times.query, id: below(constantRandom(0.5), 0x7fffffff) };
+        this.#lastQuery = { time: this.#running().times.query, id: randomBelow(constantRandom(0.5), 0x7fffffff) };
         this.#step({ kind: "query", token: 1, name, payload: undefined, relayFactor: number(options, "relay", 0) });
         return;
       case "announce":
@@ -129,7 +129,7 @@ export class SerfScript {
       name: "self",
       address: bytesOfIp("10.0.0.1"),
       port,
-      version: consulVersion,
+      version: consulProtocolVersions,
       gossipInterval: Number.POSITIVE_INFINITY,
       pushPullInterval: Number.POSITIVE_INFINITY,
     };
@@ -173,13 +173,13 @@ export class SerfScript {
       case "event":
         return { kind: "userEvent", time, name, payload: utf8(detail), coalesce: false };
       case "answer":
-        return this.#answer(name, payload, plain.includes("ack"));
+        return this.#response(name, payload, plain.includes("ack"));
       default:
         return {
           kind: "query",
           time,
           id: number(options, "id", 1),
-          address: bytesOfIp(asker),
+          address: bytesOfIp(requester),
           port,
           sourceNode: "asker",
           filters: filtersOf(options),
@@ -192,9 +192,9 @@ export class SerfScript {
     }
   }
 
-  #answer(from: string, payload: Bytes | undefined, ack: boolean): QueryResponse {
-    if (this.#asked === undefined) throw new Error("ask comes first");
-    const { time, id } = this.#asked;
+  #response(from: string, payload: Bytes | undefined, ack: boolean): QueryResponse {
+    if (this.#lastQuery === undefined) throw new Error("ask comes first");
+    const { time, id } = this.#lastQuery;
     return { kind: "queryResponse", time, id, from, flags: ack ? responseFlags.ack : 0, payload };
   }
 
@@ -276,10 +276,10 @@ export class SerfScript {
       case "query":
         this.#print(`query ${event.name} from ${event.from}`);
         return;
-      case "answer":
+      case "response":
         this.#print(`answered by ${event.from}: ${text(event.payload)}`);
         return;
-      case "answered":
+      case "completed":
         this.#print("no more answers");
         return;
       case "keys":
@@ -305,7 +305,7 @@ export class SerfScript {
   }
 
   #nameAt(host: string): string {
-    return host === asker ? "asker" : this.#hosts.nameAt(host);
+    return host === requester ? "asker" : this.#hosts.nameAt(host);
   }
 
   #print(what: string): void {

@@ -1,4 +1,4 @@
-import { below } from "../../../core/ports/random.ts";
+import { randomBelow } from "../../../core/ports/random.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -106,7 +106,7 @@ describe("a pool in virtual time", () => {
     const random = createRandom(seedOf("events"));
     const fired = new Set<string>();
     for (let number = 0; number < 30; number++) {
-      const host = simulation.hosts[below(random, 12)] as Host;
+      const host = simulation.hosts[randomBelow(random, 12)] as Host;
       fired.add(`deploy ${number}`);
       simulation.feed(host, { kind: "userEvent", name: "deploy", payload: utf8(String(number)), coalesce: false });
       simulation.pass(100);
@@ -114,9 +114,11 @@ describe("a pool in virtual time", () => {
     // The next push-pull exchange brings the events that gossip has missed.
     simulation.pass(90_000);
     for (const host of simulation.hosts) {
-      const heard = host.events.flatMap(({ event }) => (event.kind === "user" ? [`${event.name} ${text(event.payload)}`] : []));
-      assert.equal(heard.length, fired.size, host.name);
-      assert.deepEqual(new Set(heard), fired);
+      const received = host.events.flatMap(({ event }) =>
+        event.kind === "user" ? [`${event.name} ${text(event.payload)}`] : [],
+      );
+      assert.equal(received.length, fired.size, host.name);
+      assert.deepEqual(new Set(received), fired);
     }
   });
 
@@ -176,25 +178,25 @@ describe("a pool in virtual time", () => {
   it("Serf membership converges after random crashes, pauses and partitions end", () => {
     for (let seed = 0; seed < 12; seed++) {
       const random = createRandom(seedOf(`swarm ${seed}`));
-      const size = 3 + below(random, 6);
+      const size = 3 + randomBelow(random, 6);
       const simulation = pool(size, `swarm ${seed}`);
       simulation.faults = {
-        lossPerMille: below(random, 300),
-        duplicatesPerMille: below(random, 100),
+        lossPerMille: randomBelow(random, 300),
+        duplicatesPerMille: randomBelow(random, 100),
         delayMin: 1,
-        delayMax: 1 + below(random, 200),
+        delayMax: 1 + randomBelow(random, 200),
       };
       for (let round = 0; round < 15; round++) {
-        const host = simulation.hosts[1 + below(random, size - 1)] as Host;
-        const what = below(random, 5);
+        const host = simulation.hosts[1 + randomBelow(random, size - 1)] as Host;
+        const what = randomBelow(random, 5);
         if (what === 0) host.down = true;
         else if (what === 1 && host.down) {
           simulation.restart(host);
           simulation.join(host, simulation.hosts[0] as Host);
         } else if (what === 2) host.cut = !host.cut;
-        else if (what === 3) host.pausedUntil = simulation.now + below(random, 10_000);
+        else if (what === 3) host.pausedUntil = simulation.now + randomBelow(random, 10_000);
         else simulation.feed(host, { kind: "userEvent", name: "e", payload: utf8(`${round}`), coalesce: false });
-        simulation.pass(below(random, 20_000));
+        simulation.pass(randomBelow(random, 20_000));
       }
       simulation.faults = calm;
       for (const host of simulation.hosts) {

@@ -5,8 +5,8 @@
  */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { type GossipConfig, lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
-import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
-import { consulVersion, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";
+import { randomBelow, randomBetween, type Random } from "../../../core/ports/random.ts";
+import { consulProtocolVersions, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";
 import type { SerfEvent, SerfInput } from "../../../core/serf/inputs.ts";
 import { SerfMachine } from "../../../core/serf/serf.ts";
 import { parseSocketIp } from "../../../core/go/ip.ts";
@@ -169,7 +169,7 @@ export class PoolSimulation {
     const address = parseSocketIp(ip) as Bytes;
     return new SerfMachine({
       random: this.#random.fork(`${name} ${this.now}`),
-      swim: { ...lanDefaults, ...this.#swim, name, address, port, version: consulVersion },
+      swim: { ...lanDefaults, ...this.#swim, name, address, port, version: consulProtocolVersions },
       serf: { ...serfDefaults, ...this.#serf, name, tags: { role: "node", id: name } },
     });
   }
@@ -208,9 +208,9 @@ export class PoolSimulation {
 
   #transmit(from: Host, ip: string, packet: Bytes): void {
     const { lossPerMille, duplicatesPerMille, delayMin, delayMax } = this.faults;
-    const copies = below(this.#random, 1000) < duplicatesPerMille ? 2 : 1;
+    const copies = randomBelow(this.#random, 1000) < duplicatesPerMille ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
-      if (below(this.#random, 1000) < lossPerMille) continue;
+      if (randomBelow(this.#random, 1000) < lossPerMille) continue;
       this.#after(randomBetween(this.#random, delayMin, delayMax), () => {
         const target = this.#byIp.get(ip);
         if (target === undefined || !this.#reaches(from, target)) return;
@@ -224,11 +224,11 @@ export class PoolSimulation {
       this.#after(target.pausedUntil - this.now, () => this.#deliver(target, from, packet));
       return;
     }
-    const { messages, problems } = openPacket(packet, {
+    const { messages, errors } = openPacket(packet, {
       sealer: { crypto: platformCrypto, keyring: new Keyring() },
       verifyIncoming: true,
     });
-    assert.deepEqual(problems, []);
+    assert.deepEqual(errors, []);
     for (const message of messages) this.feed(target, { kind: "datagram", from: { host: from.ip, port }, message });
   }
 
@@ -238,7 +238,7 @@ export class PoolSimulation {
       if (target === undefined || host.down || !this.#reaches(host, target)) return;
       const ours = host.machine.localState(join);
       const theirs = target.machine.localState(join);
-      assert.equal(target.machine.mergeRefusal(ours), undefined);
+      assert.equal(target.machine.mergeRejectReason(ours), undefined);
       this.feed(target, { kind: "remoteState", state: ours });
       this.#after(5, () => this.feed(host, { kind: "remoteState", state: theirs, joining }));
     });

@@ -15,7 +15,7 @@ import { VirtualWorld } from "../../support/virtual.ts";
 const name = "serf/local.snapshot";
 const options = { rejoinAfterLeave: false };
 
-class Place {
+class Fixture {
   readonly world = new VirtualWorld();
   readonly calls: string[] = [];
   readonly log: string[] = [];
@@ -66,75 +66,77 @@ const alive = (...names: readonly string[]) => new Map(names.map((one) => [one, 
 
 describe("the Serf snapshot file", () => {
   it("the Serf snapshot file is created once and then only has changes appended", async () => {
-    const place = new Place();
-    await place.open();
-    assert.deepEqual(await place.become({ alive: alive("a"), clock: 1 }), ["put"]);
-    assert.deepEqual(await place.become({ alive: alive("a", "b"), clock: 2 }), ['append "alive: b 10.0.0.1:8301\\nclock: 2\\n"']);
-    assert.deepEqual(await place.become({ alive: alive("b"), eventClock: 7 }), ['append "not-alive: a\\nevent-clock: 7\\n"']);
-    assert.deepEqual(await place.become({}), []);
+    const fixture = new Fixture();
+    await fixture.open();
+    assert.deepEqual(await fixture.become({ alive: alive("a"), clock: 1 }), ["put"]);
+    assert.deepEqual(await fixture.become({ alive: alive("a", "b"), clock: 2 }), [
+      'append "alive: b 10.0.0.1:8301\\nclock: 2\\n"',
+    ]);
+    assert.deepEqual(await fixture.become({ alive: alive("b"), eventClock: 7 }), ['append "not-alive: a\\nevent-clock: 7\\n"']);
+    assert.deepEqual(await fixture.become({}), []);
     assert.equal(
-      place.text,
+      fixture.text,
       "alive: a 10.0.0.1:8301\nclock: 1\nevent-clock: 0\nquery-clock: 0\nalive: b 10.0.0.1:8301\nclock: 2\nnot-alive: a\nevent-clock: 7\n",
     );
-    assert.deepEqual(parseSnapshot(place.text, options), place.content);
+    assert.deepEqual(parseSnapshot(fixture.text, options), fixture.content);
   });
 
   it("the Serf snapshot file is written at most twice a second", async () => {
-    const place = new Place();
-    await place.open();
-    await place.become({ clock: 1 });
-    place.calls.length = 0;
-    for (let clock = 2; clock < 100; clock++) await place.become({ clock }, 10).then(() => undefined);
-    await place.world.pass(1000);
-    assert.ok(place.text.split("\n").length <= 4 + 3, place.text);
+    const fixture = new Fixture();
+    await fixture.open();
+    await fixture.become({ clock: 1 });
+    fixture.calls.length = 0;
+    for (let clock = 2; clock < 100; clock++) await fixture.become({ clock }, 10).then(() => undefined);
+    await fixture.world.pass(1000);
+    assert.ok(fixture.text.split("\n").length <= 4 + 3, fixture.text);
   });
 
   it("the Serf snapshot file gets only the differences appended after a restart", async () => {
-    const place = new Place();
-    place.held = utf8("alive: a 10.0.0.1:8301\nalive: gone 10.0.0.9:8301\nclock: 3\nevent-clock: 2\nquery-clock: 0\n");
-    await place.open();
-    assert.deepEqual(await place.become({ alive: alive("a"), clock: 5, eventClock: 2 }), [
+    const fixture = new Fixture();
+    fixture.held = utf8("alive: a 10.0.0.1:8301\nalive: gone 10.0.0.9:8301\nclock: 3\nevent-clock: 2\nquery-clock: 0\n");
+    await fixture.open();
+    assert.deepEqual(await fixture.become({ alive: alive("a"), clock: 5, eventClock: 2 }), [
       'append "not-alive: gone\\nclock: 5\\n"',
     ]);
   });
 
   it("the Serf snapshot file is rewritten if its last line is incomplete", async () => {
-    const place = new Place();
-    place.held = utf8("alive: a 10.0.0.1:8301\nalive: b 10.0.0.2:83");
-    await place.open();
-    assert.deepEqual(await place.become({ alive: alive("a") }), ["put"]);
-    assert.equal(place.text, "alive: a 10.0.0.1:8301\nclock: 0\nevent-clock: 0\nquery-clock: 0\n");
+    const fixture = new Fixture();
+    fixture.held = utf8("alive: a 10.0.0.1:8301\nalive: b 10.0.0.2:83");
+    await fixture.open();
+    assert.deepEqual(await fixture.become({ alive: alive("a") }), ["put"]);
+    assert.equal(fixture.text, "alive: a 10.0.0.1:8301\nclock: 0\nevent-clock: 0\nquery-clock: 0\n");
   });
 
   it("the Serf snapshot file is compacted at a size limit that grows with the member count", async () => {
-    const place = new Place();
-    await place.open();
+    const fixture = new Fixture();
+    await fixture.open();
     let largest = 0;
     let puts = 0;
     for (let round = 0; round < 40; round++) {
       const members = Array.from({ length: 400 }, (_, at) => `node-${round % 2}-${at}`);
-      puts += (await place.become({ alive: alive(...members) })).filter((call) => call === "put").length;
-      largest = Math.max(largest, place.text.length);
-      assert.deepEqual(parseSnapshot(place.text, options), place.content);
+      puts += (await fixture.become({ alive: alive(...members) })).filter((call) => call === "put").length;
+      largest = Math.max(largest, fixture.text.length);
+      assert.deepEqual(parseSnapshot(fixture.text, options), fixture.content);
     }
     assert.ok(largest <= 128 * 1024, `${largest} bytes`);
     assert.ok(puts > 2 && puts < 20, `${puts} times`);
     for (let port = 1; port <= 5; port++) {
       const many = Array.from({ length: 2000 }, (_, at) => [`node-${at}`, { host: "10.0.0.1", port }] as const);
-      await place.become({ alive: new Map(many) });
+      await fixture.become({ alive: new Map(many) });
     }
-    assert.ok(place.text.length > 2 * 128 * 1024 && place.text.length <= 2000 * 256, `${place.text.length} bytes`);
+    assert.ok(fixture.text.length > 2 * 128 * 1024 && fixture.text.length <= 2000 * 256, `${fixture.text.length} bytes`);
   });
 
   it("the Serf snapshot file is fsynced on leave and on close", async () => {
-    const place = new Place();
-    await place.open();
-    await place.become({ alive: alive("a"), clock: 1 });
-    assert.deepEqual(await place.become({ clock: 2, left: true }), ['append "clock: 2\\nleave\\n" sync']);
-    assert.deepEqual(parseSnapshot(place.text, options).alive, new Map());
-    assert.deepEqual(parseSnapshot(place.text, { rejoinAfterLeave: true }).alive, alive("a"));
+    const fixture = new Fixture();
+    await fixture.open();
+    await fixture.become({ alive: alive("a"), clock: 1 });
+    assert.deepEqual(await fixture.become({ clock: 2, left: true }), ['append "clock: 2\\nleave\\n" sync']);
+    assert.deepEqual(parseSnapshot(fixture.text, options).alive, new Map());
+    assert.deepEqual(parseSnapshot(fixture.text, { rejoinAfterLeave: true }).alive, alive("a"));
 
-    const other = new Place();
+    const other = new Fixture();
     await other.open();
     await other.become({ clock: 1 });
     await other.become({ clock: 2 });
@@ -144,51 +146,51 @@ describe("the Serf snapshot file", () => {
   });
 
   it("the Serf snapshot file records members again after a restart that follows a leave", async () => {
-    const place = new Place();
-    place.held = utf8("alive: a 10.0.0.1:8301\nclock: 3\nleave\n");
-    await place.open();
-    await place.become({ alive: alive("b"), clock: 9 });
-    assert.deepEqual(parseSnapshot(place.text, options), { ...emptySnapshot, alive: alive("b"), clock: 9 });
+    const fixture = new Fixture();
+    fixture.held = utf8("alive: a 10.0.0.1:8301\nclock: 3\nleave\n");
+    await fixture.open();
+    await fixture.become({ alive: alive("b"), clock: 9 });
+    assert.deepEqual(parseSnapshot(fixture.text, options), { ...emptySnapshot, alive: alive("b"), clock: 9 });
   });
 
   it("the Serf snapshot file recovers from a full disk by retrying compaction every 30 s", async () => {
-    const place = new Place();
-    await place.open();
-    await place.become({ alive: alive("a") });
-    place.full = true;
-    assert.deepEqual(await place.become({ alive: alive("a", "b") }), ['append "alive: b 10.0.0.1:8301\\n"']);
+    const fixture = new Fixture();
+    await fixture.open();
+    await fixture.become({ alive: alive("a") });
+    fixture.full = true;
+    assert.deepEqual(await fixture.become({ alive: alive("a", "b") }), ['append "alive: b 10.0.0.1:8301\\n"']);
     // Half of that line was written, and does not count.
-    assert.deepEqual(parseSnapshot(place.text, options).alive, alive("a"));
-    assert.deepEqual(await place.become({ clock: 2 }, 29_000), []);
-    assert.deepEqual(await place.become({ clock: 3 }, 2000), ["put fails"]);
-    place.full = false;
-    assert.deepEqual(await place.become({ clock: 4 }, 31_000), ["put"]);
-    assert.deepEqual(parseSnapshot(place.text, options), place.content);
-    assert.deepEqual(place.log, [
+    assert.deepEqual(parseSnapshot(fixture.text, options).alive, alive("a"));
+    assert.deepEqual(await fixture.become({ clock: 2 }, 29_000), []);
+    assert.deepEqual(await fixture.become({ clock: 3 }, 2000), ["put fails"]);
+    fixture.full = false;
+    assert.deepEqual(await fixture.become({ clock: 4 }, 31_000), ["put"]);
+    assert.deepEqual(parseSnapshot(fixture.text, options), fixture.content);
+    assert.deepEqual(fixture.log, [
       "serf: Failed to update snapshot: no space left on device",
       "serf: Attempting compaction to recover from error...",
       "serf: Compaction failed, will reattempt after 30s: no space left on device",
       "serf: Attempting compaction to recover from error...",
       "serf: Finished compaction, successfully recovered from error state",
     ]);
-    assert.deepEqual(await place.become({ clock: 5 }), ['append "clock: 5\\n"']);
+    assert.deepEqual(await fixture.become({ clock: 5 }), ['append "clock: 5\\n"']);
   });
 
   it("the Serf snapshot file is ignored and replaced if it is too large", async () => {
-    const place = new Place();
-    place.files.get = async () => {
+    const fixture = new Fixture();
+    fixture.files.get = async () => {
       throw new AgentError("too-large", { message: "Cannot read it" });
     };
-    await place.open();
-    assert.match(place.log[0] ?? "", /^serf: Snapshot is ignored/);
-    assert.deepEqual(await place.become({ clock: 1 }), ["put"]);
+    await fixture.open();
+    assert.match(fixture.log[0] ?? "", /^serf: Snapshot is ignored/);
+    assert.deepEqual(await fixture.become({ clock: 1 }), ["put"]);
   });
 
   it("the Serf snapshot file omits a member whose name is empty or could inject lines", async () => {
-    const place = new Place();
-    await place.open();
-    await place.become({ alive: alive("a", "x\nleave", "y ", "") });
-    assert.deepEqual(parseSnapshot(place.text, options).alive, alive("a"));
+    const fixture = new Fixture();
+    await fixture.open();
+    await fixture.become({ alive: alive("a", "x\nleave", "y ", "") });
+    assert.deepEqual(parseSnapshot(fixture.text, options).alive, alive("a"));
   });
 
   it("the Serf snapshot file parses up to its last complete line when truncated at any byte", () => {

@@ -42,8 +42,8 @@ function innermost(vector: Vector): string {
 
 /** Checks a datagram, the messages in it, and the parts of them that belong to Serf. */
 function datagram(vector: Vector): boolean {
-  const { messages, problems } = openPacket(bytesOf(vector.hex), { sealer: sealerOf(vector), verifyIncoming: true });
-  assert.deepEqual(problems, []);
+  const { messages, errors } = openPacket(bytesOf(vector.hex), { sealer: sealerOf(vector), verifyIncoming: true });
+  assert.deepEqual(errors, []);
   assert.ok(messages.length > 0);
   assert.equal(
     toHex(packPacket(messages.map(encodeMessage), { checksum: false, compress: false, sealer: plainly })),
@@ -126,8 +126,8 @@ async function call(vector: Vector): Promise<void> {
   same(concat([header, encode(request.args as Encodable)]), bytesOf(vector.hex));
   const response = await readResponse(new ValueReader(sourceOf(bytesOf(vector.response_hex as string))));
   assert.ok(response !== undefined);
-  const answered = { sequence: response.sequence, method: request.method };
-  same(concat(encodeResponse(answered, response.error, response.body as Encodable)), bytesOf(vector.response_hex as string));
+  const replyTo = { sequence: response.sequence, method: request.method };
+  same(concat(encodeResponse(replyTo, response.error, response.body as Encodable)), bytesOf(vector.response_hex as string));
 }
 
 /**
@@ -178,9 +178,9 @@ function snapshot(vector: Vector): void {
   const request = bytesOf(vector.hex);
   assert.equal(request[0], 5);
   same(encode(decode(request.subarray(1)) as Encodable), request.subarray(1));
-  const answer = bytesOf(vector.response_hex as string);
-  const { value, end } = decodeFirst(answer, 0);
-  same(encode(value as Encodable), answer.subarray(0, end));
+  const response = bytesOf(vector.response_hex as string);
+  const { value, end } = decodeFirst(response, 0);
+  same(encode(value as Encodable), response.subarray(0, end));
 }
 
 const classes: readonly {

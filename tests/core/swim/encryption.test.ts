@@ -8,7 +8,7 @@ import { Malformed } from "../../../core/codec/msgpack.ts";
 import { sourceOf } from "../../../core/codec/value-stream.ts";
 import { encryptionOverhead, open, seal } from "../../../core/swim/encryption.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
-import { compressed, openPacket, packPacket } from "../../../core/swim/packets.ts";
+import { compressPayload, openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream, type StreamMessage } from "../../../core/swim/streams.ts";
 import { type Bytes, concat, emptyBytes, toHex } from "../../../core/types/bytes.ts";
 import { finish } from "../../../core/types/steps.ts";
@@ -101,8 +101,8 @@ describe("encrypted gossip packets", () => {
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.integer({ min: 0, max: 14 }), fc.boolean(), (noise, type, old) => {
         const inner = Uint8Array.of(type, ...noise);
         const packet = old ? sealOld(inner, emptyBytes) : seal(sealer, key, inner, emptyBytes);
-        const { messages, problems } = openPacket(packet, strict);
-        assert.ok(messages.length > 0 || problems.length > 0 || type === 7);
+        const { messages, errors } = openPacket(packet, strict);
+        assert.ok(messages.length > 0 || errors.length > 0 || type === 7);
       }),
     );
   });
@@ -115,12 +115,12 @@ describe("encrypted gossip packets", () => {
         const options = { sealer: { crypto: platformCrypto, keyring: new Keyring(keysOf(vector)) }, verifyIncoming: true };
         const whole = bytesOf(vector.hex);
         assert.ok(openPacket(whole, options).messages.length > 0);
-        const place = 1 + (at % (whole.length - 1));
+        const position = 1 + (at % (whole.length - 1));
         const changed = whole.slice();
-        changed[place] = (changed[place] as number) ^ change;
-        for (const packet of [whole.subarray(0, place), changed]) {
-          const { messages, problems } = openPacket(packet, options);
-          assert.deepEqual([messages, problems], [[], ["No installed keys could decrypt the message"]]);
+        changed[position] = (changed[position] as number) ^ change;
+        for (const packet of [whole.subarray(0, position), changed]) {
+          const { messages, errors } = openPacket(packet, options);
+          assert.deepEqual([messages, errors], [[], ["No installed keys could decrypt the message"]]);
         }
       }),
     );
@@ -135,7 +135,7 @@ describe("encrypted gossip packets", () => {
         compress: true,
         sealer: round === 2 ? sealer : plain,
       });
-    assert.ok(openPacket(packet, strict).problems.includes("compressed content is broken or too large"));
+    assert.ok(openPacket(packet, strict).errors.includes("compressed content is broken or too large"));
   });
 
   it("openPacket reads an undecryptable packet as plaintext when verifyIncoming is off", () => {
@@ -151,7 +151,7 @@ describe("encrypted gossip packets", () => {
 
 describe("encrypted gossip streams", () => {
   const strict = { sealer, compress: true, verifyIncoming: true };
-  const refusal = (frame: Bytes, options: Parameters<typeof readStream>[1] = strict): Promise<string> =>
+  const rejectReason = (frame: Bytes, options: Parameters<typeof readStream>[1] = strict): Promise<string> =>
     readStream(sourceOf(frame), options).then(() => "read", messageOf);
   const frameOf = (inner: Bytes, length = inner.length + encryptionOverhead): Bytes => {
     const head = Uint8Array.of(10, length >>> 24, length >>> 16, length >>> 8, length);
@@ -178,12 +178,12 @@ describe("encrypted gossip streams", () => {
         async (vector: Vector, at, change) => {
           const options = { ...strict, sealer: { crypto: platformCrypto, keyring: new Keyring(keysOf(vector)) } };
           const whole = bytesOf(vector.hex);
-          const place = 1 + (at % (whole.length - 1));
-          assert.notEqual(await refusal(whole.subarray(0, place), options), "read");
+          const position = 1 + (at % (whole.length - 1));
+          assert.notEqual(await rejectReason(whole.subarray(0, position), options), "read");
           const changed = whole.slice();
           // The byte at 5 is the version. Change the one after it instead.
-          changed[place === 5 ? 6 : place] = (changed[place === 5 ? 6 : place] as number) ^ change;
-          assert.notEqual(await refusal(changed, options), "read");
+          changed[position === 5 ? 6 : position] = (changed[position === 5 ? 6 : position] as number) ^ change;
+          assert.notEqual(await rejectReason(changed, options), "read");
         },
       ),
       { numRuns: 50 },
@@ -192,15 +192,15 @@ describe("encrypted gossip streams", () => {
 
   it("gossip readStream rejects an encrypted frame whose declared length is too large or too small", async () => {
     const head = Uint8Array.of(10, 0x01, 0x40, 0, 1);
-    assert.equal(await refusal(head), "Remote node state is larger than limit (20971521)");
-    assert.equal(await refusal(Uint8Array.of(10, 0, 0, 0, 0)), "No installed keys could decrypt the message");
-    assert.equal(await refusal(frameOf(emptyBytes, 20)), "No installed keys could decrypt the message");
+    assert.equal(await rejectReason(head), "Remote node state is larger than limit (20971521)");
+    assert.equal(await rejectReason(Uint8Array.of(10, 0, 0, 0, 0)), "No installed keys could decrypt the message");
+    assert.equal(await rejectReason(frameOf(emptyBytes, 20)), "No installed keys could decrypt the message");
   });
 
   it("gossip readStream rejects an encrypted frame that decompresses to more than 20 MiB", async () => {
-    const bomb = compressed(new Uint8Array(20 * 1024 * 1024 + 1));
+    const bomb = compressPayload(new Uint8Array(20 * 1024 * 1024 + 1));
     assert.ok(bomb.length < 100_000, `${bomb.length}`);
-    assert.equal(await refusal(frameOf(bomb)), "compressed content is broken or too large");
+    assert.equal(await rejectReason(frameOf(bomb)), "compressed content is broken or too large");
   });
 
   it("gossip readStream charges decompressed bytes to a budget that concurrent streams share", async () => {

@@ -37,7 +37,7 @@ describe("a roster", () => {
             table.delete(name);
             model.delete(name);
           } else {
-            const held = table.shared(name, (state) => state.value === value) ?? { name, value };
+            const held = table.interned(name, (state) => state.value === value) ?? { name, value };
             const number = table.put(held);
             assert.equal(table.at(number), held);
             if (what === "share") table.share(number, held);
@@ -73,13 +73,13 @@ describe("a roster", () => {
     const alone = { name: "a", value: 1 };
     one.share(one.put(alone), alone);
     assert.equal(
-      one.shared("a", () => true),
+      one.interned("a", () => true),
       undefined,
     );
     const both = { name: "a", value: 2 };
     other.share(other.put(both), both);
     assert.equal(
-      one.shared("a", ({ value }) => value === 2),
+      one.interned("a", ({ value }) => value === 2),
       both,
     );
     assert.throws(() => Object.assign(both, { value: 3 }), TypeError);

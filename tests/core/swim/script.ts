@@ -31,7 +31,7 @@ import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { SwimDelegate } from "../../../core/swim/delegate.ts";
 import type { SuspicionCause } from "../../../core/swim/evidence.ts";
 import { formatIp } from "../../../core/go/ip.ts";
-import type { MemberClaim, MemberCondition, SwimMessage } from "../../../core/swim/messages.ts";
+import type { PushNodeState, MemberCondition, SwimMessage } from "../../../core/swim/messages.ts";
 import { type SwimInput, SwimMachine } from "../../../core/swim/swim.ts";
 import { decodeMessage } from "../../../core/swim/wire.ts";
 import { type Bytes, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
@@ -56,7 +56,7 @@ export class SwimScript {
   #meta: Bytes = emptyBytes;
   #now = 0;
   #printed: string[] = [];
-  #answering = false;
+  #responding = false;
 
   run(commands: readonly string[]): string[] {
     this.#printed = [];
@@ -72,7 +72,7 @@ export class SwimScript {
         for (const [key, value] of options) this.#config = { ...this.#config, [key]: value === "off" ? false : Number(value) };
         return;
       case "answering":
-        this.#answering = true;
+        this.#responding = true;
         return;
       case "start":
         this.#machine = new SwimMachine({ config: this.#config, random: constantRandom(0.5), delegate: this.#delegate() });
@@ -103,7 +103,7 @@ export class SwimScript {
         this.#step({ kind: "update" });
         return;
       case "doubt":
-        this.#step({ kind: "doubt", node: name });
+        this.#step({ kind: "probeNow", node: name });
         return;
       case "leave":
         this.#step({ kind: "leave" });
@@ -168,7 +168,7 @@ export class SwimScript {
     }
   }
 
-  #described(name: string, options: Options): Pick<MemberClaim, "address" | "port" | "meta" | "version"> {
+  #described(name: string, options: Options): Pick<PushNodeState, "address" | "port" | "meta" | "version"> {
     return {
       address: bytesOfIp(options.get("ip") ?? this.#hosts.of(name)),
       port: Number(options.get("port") ?? 7946),
@@ -183,14 +183,14 @@ export class SwimScript {
   }
 
   #merge(claims: readonly string[]): void {
-    const members = claims.map((claim): MemberClaim => {
+    const members = claims.map((claim): PushNodeState => {
       const [name = "", state = "", incarnation = ""] = claim.split("/");
       return { name, condition: state as MemberCondition, incarnation: Number(incarnation), ...this.#described(name, new Map()) };
     });
     const state = { join: false, members, userState: emptyBytes };
-    const refusal = this.#running().mergeRefusal(state);
-    if (refusal === undefined) this.#step({ kind: "remoteState", state });
-    else this.#print(`refused: ${refusal}`);
+    const rejection = this.#running().mergeRejectReason(state);
+    if (rejection === undefined) this.#step({ kind: "remoteState", state });
+    else this.#print(`refused: ${rejection}`);
   }
 
   #pass(duration: number): void {
@@ -207,7 +207,7 @@ export class SwimScript {
     stepTrapped(machine, this.#now, input);
     for (const packet of machine.takePackets(packetBytesMax)) {
       const first = decodeMessage(packet.parts[0] as Bytes);
-      if (this.#answering && first.kind === "ping") {
+      if (this.#responding && first.kind === "ping") {
         machine.step(this.#now, {
           kind: "datagram",
           from: packet.to,
@@ -251,7 +251,7 @@ export class SwimScript {
       meta: () => this.#meta,
       ackPayload: () => undefined,
       acked: (member, roundTrip) => {
-        if (!this.#answering) this.#print(`${member.name} answered after ${roundTrip}ms`);
+        if (!this.#responding) this.#print(`${member.name} answered after ${roundTrip}ms`);
       },
       received: (payload) => this.#print(`received ${text(payload)}`),
       hasBroadcasts: () => false,
@@ -275,15 +275,15 @@ export class SwimScript {
 
   #explain(): void {
     const { evidence } = this.#running();
-    for (const { node, incarnation, at, by, grounds, confirmations, ...end } of evidence.accusations()) {
+    for (const { node, incarnation, at, by, cause, confirmations, ...end } of evidence.suspicions()) {
       const confirmed = confirmations.map((one) => `, confirmed by ${one.by} at ${one.at}ms`).join("");
       const settled = end.settledAt === undefined ? "" : ` at ${end.settledAt}ms`;
       const judge = end.settledBy === undefined ? "" : ` by ${end.settledBy}`;
       const returned = end.returnedAt === undefined ? "" : `, back at ${end.returnedAt}ms`;
-      this.#print(`${node} inc=${incarnation} accused by ${by} at ${at}ms, ${groundsText(grounds)}${confirmed}`);
+      this.#print(`${node} inc=${incarnation} accused by ${by} at ${at}ms, ${causeText(cause)}${confirmed}`);
       this.#print(`  ${end.outcome}${judge}${settled}${returned}`);
     }
-    for (const { at, late } of evidence.stalls) this.#print(`stalled for ${late}ms until ${at}ms`);
+    for (const { at, lag } of evidence.stalls) this.#print(`stalled for ${lag}ms until ${at}ms`);
   }
 
   #running(): SwimMachine {
@@ -296,8 +296,8 @@ export class SwimScript {
   }
 }
 
-function groundsText(grounds: SuspicionCause): string {
-  if (grounds.kind !== "probe") return `heard by ${grounds.kind}`;
-  const helpers = grounds.helpers.map(({ via, answer }) => ` ${via}:${answer}`).join("");
-  return `probed at ${grounds.sentAt}ms for ${grounds.timeout}ms, helpers${helpers || " none"}, stream ${grounds.stream}, own health ${grounds.health}`;
+function causeText(cause: SuspicionCause): string {
+  if (cause.kind !== "probe") return `heard by ${cause.kind}`;
+  const helpers = cause.helpers.map(({ via, result }) => ` ${via}:${result}`).join("");
+  return `probed at ${cause.sentAt}ms for ${cause.timeout}ms, helpers${helpers || " none"}, stream ${cause.stream}, own health ${cause.health}`;
 }

@@ -16,8 +16,8 @@ describe("the stall detector", () => {
   });
 
   it("the SWIM stall detector postpones deadlines by the stall plus a grace period, and counts missed probes", () => {
-    assert.deepEqual(stallOf({ dueAt: 1000, now: 1251, config }), { late: 251, awareness: 1, postpone: 751 });
-    assert.deepEqual(stallOf({ dueAt: 1000, now: 9000, config }), { late: 8000, awareness: 9, postpone: 8500 });
+    assert.deepEqual(stallOf({ dueAt: 1000, now: 1251, config }), { lag: 251, awareness: 1, postpone: 751 });
+    assert.deepEqual(stallOf({ dueAt: 1000, now: 9000, config }), { lag: 8000, awareness: 9, postpone: 8500 });
   });
 
   it("the SWIM stall detector is disabled by an infinite stallTolerance", () => {
@@ -31,10 +31,10 @@ describe("the evidence log", () => {
 
   it("the SWIM EvidenceLog keeps at most 512 suspicions and drops the oldest", () => {
     const log = new EvidenceLog();
-    for (let number = 0; number < 2000; number++) log.accused(number, about(`n${number}`, "accuser"), { kind: "gossip" });
-    assert.ok(log.accusations().length <= 512, `${log.accusations().length}`);
-    assert.equal(log.accusations().at(-1)?.node, "n1999");
-    assert.deepEqual(log.accusations("n3"), []);
+    for (let number = 0; number < 2000; number++) log.suspected(number, about(`n${number}`, "accuser"), { kind: "gossip" });
+    assert.ok(log.suspicions().length <= 512, `${log.suspicions().length}`);
+    assert.equal(log.suspicions().at(-1)?.node, "n1999");
+    assert.deepEqual(log.suspicions("n3"), []);
     // Reports about a forgotten accusation change nothing.
     log.confirmed(2000, "n3", "late");
     log.refuted(2000, "n3");
@@ -42,12 +42,12 @@ describe("the evidence log", () => {
 
   it("the SWIM EvidenceLog keeps at most 16 confirmations per suspicion and 64 stalls", () => {
     const log = new EvidenceLog();
-    log.accused(0, about("n", "accuser"), { kind: "gossip" });
+    log.suspected(0, about("n", "accuser"), { kind: "gossip" });
     for (let number = 0; number < 100; number++) {
       log.confirmed(number, "n", `m${number}`);
       log.stalled(number, 1000);
     }
-    assert.equal(log.accusations("n")[0]?.confirmations.length, 16);
+    assert.equal(log.suspicions("n")[0]?.confirmations.length, 16);
     assert.ok(log.stalls.length <= 64);
   });
 });

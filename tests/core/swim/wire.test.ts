@@ -37,8 +37,8 @@ describe("gossip packets", () => {
   for (const vector of packets) {
     it(`the gossip packet ${vector.file} decodes and re-encodes to the same message bytes`, () => {
       const sealer = sealerOf(vector);
-      const { messages, problems } = openPacket(bytesOf(vector.hex), { sealer, verifyIncoming: true });
-      assert.deepEqual(problems, []);
+      const { messages, errors } = openPacket(bytesOf(vector.hex), { sealer, verifyIncoming: true });
+      assert.deepEqual(errors, []);
       assert.ok(messages.length > 0);
       const plain = packPacket(messages.map(encodeMessage), {
         checksum: false,
@@ -48,7 +48,7 @@ describe("gossip packets", () => {
       assert.equal(toHex(plain), innermost(vector));
       // Through all layers of this program, and back.
       const packed = packPacket(messages.map(encodeMessage), { checksum: true, compress: true, sealer });
-      assert.deepEqual(openPacket(packed, { sealer, verifyIncoming: true }), { messages, problems: [] });
+      assert.deepEqual(openPacket(packed, { sealer, verifyIncoming: true }), { messages, errors: [] });
     });
   }
 
@@ -70,14 +70,14 @@ describe("gossip packets", () => {
     const [vector] = vectors(/012-ml-alive-crc/) as [Vector];
     const packet = bytesOf(vector.hex);
     packet[packet.length - 1] = (packet[packet.length - 1] as number) ^ 1;
-    const { messages, problems } = openPacket(packet, { sealer: sealerOf(vector), verifyIncoming: true });
-    assert.deepEqual([messages, problems], [[], ["its checksum is wrong"]]);
+    const { messages, errors } = openPacket(packet, { sealer: sealerOf(vector), verifyIncoming: true });
+    assert.deepEqual([messages, errors], [[], ["its checksum is wrong"]]);
   });
 
   it("openPacket returns the complete parts of a truncated compound message", () => {
     const [vector] = vectors(/010-ml-compound-ping-suspect\.json/) as [Vector];
     const packet = bytesOf(vector.hex);
-    const { messages, problems } = openPacket(packet.subarray(0, packet.length - 1), {
+    const { messages, errors } = openPacket(packet.subarray(0, packet.length - 1), {
       sealer: sealerOf(vector),
       verifyIncoming: true,
     });
@@ -85,7 +85,7 @@ describe("gossip packets", () => {
       messages.map((message) => message.kind),
       ["ping"],
     );
-    assert.deepEqual(problems, ["compound is truncated: 1 of 2 parts are missing"]);
+    assert.deepEqual(errors, ["compound is truncated: 1 of 2 parts are missing"]);
   });
 
   it("openPacket with a gossip key drops plaintext unless verifyIncoming is off", () => {
@@ -100,8 +100,8 @@ describe("gossip packets", () => {
     const sealer = { crypto: platformCrypto, keyring: open };
     for (let round = 0; round < 3; round++)
       packet = packPacket(new Array<Bytes>(20).fill(packet), { checksum: false, compress: true, sealer });
-    const { problems } = openPacket(packet, { sealer, verifyIncoming: true });
-    assert.ok(problems.includes("compressed content is broken or too large"), problems.join());
+    const { errors } = openPacket(packet, { sealer, verifyIncoming: true });
+    assert.ok(errors.includes("compressed content is broken or too large"), errors.join());
   });
 
   it("openPacket never throws on random bytes in any layer of a gossip packet", () => {
@@ -157,7 +157,7 @@ describe("gossip streams", () => {
   it("gossip readStream rejects an encryption or key mismatch with memberlist's messages", async () => {
     const keyring = new Keyring([new Uint8Array(16)]);
     const [plain, sealed] = [...vectors(/033-pp/), ...vectors(/038-pp/)] as [Vector, Vector];
-    const refusal = (vector: Vector, ring: Keyring) =>
+    const rejectReason = (vector: Vector, ring: Keyring) =>
       readStream(sourceOf(bytesOf(vector.hex)), {
         sealer: { crypto: platformCrypto, keyring: ring },
         compress: true,
@@ -166,9 +166,9 @@ describe("gossip streams", () => {
         () => "none",
         (error: Error) => error.message,
       );
-    assert.equal(await refusal(plain, keyring), "Encryption is configured but remote state is not encrypted");
-    assert.equal(await refusal(sealed, open), "Remote state is encrypted and encryption is not configured");
-    assert.equal(await refusal(sealed, keyring), "No installed keys could decrypt the message");
+    assert.equal(await rejectReason(plain, keyring), "Encryption is configured but remote state is not encrypted");
+    assert.equal(await rejectReason(sealed, open), "Remote state is encrypted and encryption is not configured");
+    assert.equal(await rejectReason(sealed, keyring), "No installed keys could decrypt the message");
   });
 
   it("gossip readStream rejects declared lengths beyond the limit without reading the content", async () => {

@@ -1,16 +1,16 @@
 /** The slots and the time that callers get before they have proved anything. */
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { meteredHandshake } from "../../../core/time/metered-handshake.ts";
-import { slotsWithin, UnauthenticatedSlots, TimeBudget } from "../../../core/time/unauthenticated.ts";
+import { capSlotsByDescriptors, UnauthenticatedSlots, TimeBudget } from "../../../core/time/unauthenticated.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 describe("the slots of unauthenticated callers", () => {
-  function evictedAfter(placesMax: number, arrivals: string): string {
-    const places = new UnauthenticatedSlots(placesMax);
+  function evictedAfter(slotsMax: number, arrivals: string): string {
+    const slots = new UnauthenticatedSlots(slotsMax);
     const evicted: string[] = [];
     for (const name of arrivals.split(" ")) {
-      const leave = places.take(name.charAt(0), () => void evicted.push(name));
+      const leave = slots.take(name.charAt(0), () => void evicted.push(name));
       if (name.endsWith("!")) for (let times = 0; times < 2; times++) leave();
     }
     return evicted.join(" ");
@@ -22,8 +22,8 @@ describe("the slots of unauthenticated callers", () => {
     assert.equal(evictedAfter(3, "m x1 x2 x3 x4 y"), "x1 x2 x3"));
   it("UnauthenticatedSlots frees a released slot, and tolerates a second release", () =>
     assert.equal(evictedAfter(2, "m! n! a b c"), "a"));
-  it("slotsWithin gives unauthenticated connections an eighth of the file descriptor limit", () => {
-    assert.deepEqual([slotsWithin(1024, 4096), slotsWithin(undefined, 4096)], [128, 4096]);
+  it("capSlotsByDescriptors gives unauthenticated connections an eighth of the file descriptor limit", () => {
+    assert.deepEqual([capSlotsByDescriptors(1024, 4096), capSlotsByDescriptors(undefined, 4096)], [128, 4096]);
   });
 });
 

@@ -45,8 +45,8 @@ describe("Waiters", () => {
     const { waiters, add } = world(1);
     const gone = new CancelSource();
     gone.abort(undefined);
-    assert.deepEqual([waiters.refusal(gone)?.code, waiters.refusal(undefined)], ["cancelled", undefined]);
+    assert.deepEqual([waiters.rejectReason(gone)?.code, waiters.rejectReason(undefined)], ["cancelled", undefined]);
     void add(100);
-    assert.equal(waiters.refusal(undefined)?.code, "rate-limited");
+    assert.equal(waiters.rejectReason(undefined)?.code, "rate-limited");
   });
 });

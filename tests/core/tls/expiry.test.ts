@@ -1,6 +1,6 @@
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { noMetrics } from "../../../core/ports/mod.ts";
-import { Expiry } from "../../../core/tls/expiry.ts";
+import { ExpiryMonitor } from "../../../core/tls/expiry.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "../config/host.ts";
 
@@ -11,7 +11,7 @@ describe("the expiry of a certificate", () => {
     const { tls } = await loadConfig({ ...emptySources, fragments: ['data_dir = "/data" cert_file = "a"'] }, configHost());
     let [now, seconds] = [0, 0];
     const lines: string[] = [];
-    const expiry = new Expiry({
+    const expiry = new ExpiryMonitor({
       clock: { wall: () => now },
       logger: { log: (level) => void lines.push(`${now / day} ${level}`) },
       metrics: { ...noMetrics, gauge: () => ({ set: (value) => (seconds = value) }) },

@@ -28,13 +28,13 @@ export function meshAsOf18(json: unknown): unknown {
   return Object.fromEntries(kept.map(([key, value]) => [withoutPartitions(key), meshAsOf18(value)] as const).sort());
 }
 
-/** `answer` is a head and a body, or the output of a command. */
-export function meshAnswerAsOf18(answer: string): string {
-  const [json = ""] = /^[[{]$.*^[\]}]$|^[[{].*[\]}]$/ms.exec(answer) ?? [];
+/** `response` is a head and a body, or the output of a command. */
+export function meshResponseAsOf18(response: string): string {
+  const [json = ""] = /^[[{]$.*^[\]}]$|^[[{].*[\]}]$/ms.exec(response) ?? [];
   try {
-    return answer.replace(json, () => JSON.stringify(meshAsOf18(JSON.parse(json)), null, 2));
+    return response.replace(json, () => JSON.stringify(meshAsOf18(JSON.parse(json)), null, 2));
   } catch {
-    return withoutPartitions(answer);
+    return withoutPartitions(response);
   }
 }
 

@@ -8,7 +8,7 @@ import { noAgentAdvice } from "../../../plugins/cli/api/api.ts";
 import { waitLimit } from "../../support/wait-limit.ts";
 import { type RunningAgent, run } from "../../support/program.ts";
 import type { Act, Step } from "./steps.ts";
-import { type Answer, exchange, readAnswer, request } from "./wire.ts";
+import { type Reply, exchange, parseReply, request } from "./wire.ts";
 
 /** Least time between sending a request and the next step, in milliseconds. */
 const leadMin = 20;
@@ -35,7 +35,7 @@ export class Side {
   readonly #consul: string;
   readonly #folder: string;
   readonly #saved = new Map<string, string>();
-  readonly #started = new Map<string, Promise<Answer>>();
+  readonly #started = new Map<string, Promise<Reply>>();
 
   /** Commands run in `folder`. */
   constructor(agent: RunningAgent, consul: string, folder: string) {
@@ -66,13 +66,13 @@ export class Side {
    * answers would contain it or not by chance. Ours must have ended its session when it exits.
    */
   async endLockSessions(): Promise<void> {
-    const ask = (method: string, target: string) =>
+    const send = (method: string, target: string) =>
       request(this.agent.ports.http, { method, target, headers: [], body: undefined });
-    const sessions = JSON.parse((await ask("GET", "/v1/session/list")).body) as { ID: string; Name: string }[];
-    for (const { ID, Name } of sessions) if (Name.startsWith("Consul lock for")) await ask("PUT", `/v1/session/destroy/${ID}`);
+    const sessions = JSON.parse((await send("GET", "/v1/session/list")).body) as { ID: string; Name: string }[];
+    for (const { ID, Name } of sessions) if (Name.startsWith("Consul lock for")) await send("PUT", `/v1/session/destroy/${ID}`);
   }
 
-  async answer(step: Step): Promise<string> {
+  async runStep(step: Step): Promise<string> {
     const began = performance.now();
     const text = (await this.#act(step, step.act)).replace(ownRelease, "");
     if (changesAgent(step.act)) await this.#settle();
@@ -93,7 +93,7 @@ export class Side {
     });
   }
 
-  #request(act: Extract<Act, { kind: "http" | "start" }>, target = act.target): Promise<Answer> {
+  #request(act: Extract<Act, { kind: "http" | "start" }>, target = act.target): Promise<Reply> {
     const headers = act.headers.map((header) => this.#fill(header));
     const body = act.body === undefined ? undefined : this.#fill(act.body);
     return request(this.agent.ports.http, { method: act.method, target: this.#fill(target), headers, body });
@@ -120,7 +120,7 @@ export class Side {
       }
       case "raw":
         return write(
-          readAnswer(
+          parseReply(
             await exchange(this.agent.ports.http, Buffer.from(this.#fill(act.bytes), "latin1"), openMax),
             act.bytes.split(" ")[0] ?? "",
           ),
@@ -172,8 +172,8 @@ export class Side {
    * Repeats a request until the body matches. It blocks on the answer's index or, without one, asks
    * at intervals.
    */
-  async #until(act: Extract<Act, { kind: "http" }>, wanted: RegExp): Promise<Answer> {
-    let last: Answer | undefined;
+  async #until(act: Extract<Act, { kind: "http" }>, wanted: RegExp): Promise<Reply> {
+    let last: Reply | undefined;
     let index = "0";
     const plain = act.target + (act.target.includes("?") ? "&" : "?");
     for (const began = performance.now(); performance.now() - began < waitLimit; ) {
@@ -222,7 +222,7 @@ function writeCommand({ compare, ignoring }: Step, code: number | null, stdout: 
   return `exit ${code}\n${shown.replace(/^[A-Za-z0-9+/]{43}=$/m, "<key>")}--- stderr\n${stderr}`;
 }
 
-function write({ status, headers, body }: Answer, step: Step): string {
+function write({ status, headers, body }: Reply, step: Step): string {
   const shown = headers.filter((header) => !step.ignoring.includes(header.slice(0, header.indexOf(":"))));
   return `${status}\n${shown.join("\n")}\n\n${writeBody(body, step)}`;
 }

@@ -13,7 +13,7 @@ export interface RequestHead {
   readonly body: string | undefined;
 }
 
-export interface Answer {
+export interface Reply {
   /** `200 OK` */
   readonly status: string;
   /** `Name: value`, sorted, without Date; the framing of the body is checked and left out. */
@@ -43,14 +43,14 @@ export function exchange(port: number, bytes: Uint8Array | string, wait = waitLi
   });
 }
 
-export async function request(port: number, { method, target, headers, body }: RequestHead): Promise<Answer> {
+export async function request(port: number, { method, target, headers, body }: RequestHead): Promise<Reply> {
   const content = body === undefined ? Buffer.alloc(0) : Buffer.from(body);
   const length = body === undefined && (method === "GET" || method === "HEAD") ? [] : [`Content-Length: ${content.length}`];
   const head = [`${method} ${target} HTTP/1.1`, "Host: consul", "Connection: close", ...length, ...headers, "", ""];
-  return readAnswer(await exchange(port, Buffer.concat([Buffer.from(head.join("\r\n")), content])), method);
+  return parseReply(await exchange(port, Buffer.concat([Buffer.from(head.join("\r\n")), content])), method);
 }
 
-export function readAnswer(bytes: Buffer, method: string): Answer {
+export function parseReply(bytes: Buffer, method: string): Reply {
   const end = bytes.indexOf("\r\n\r\n");
   if (end < 0) return { status: "(no answer)", headers: [], body: bytes.toString() };
   const [first, ...lines] = bytes.subarray(0, end).toString("latin1").split("\r\n") as [string, ...string[]];

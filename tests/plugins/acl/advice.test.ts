@@ -1,6 +1,6 @@
 import type { Permission } from "../../../core/acl/authorizer.ts";
 import { AclExplainer } from "../../../plugins/acl/explain.ts";
-import { Denials, denialsPerTokenMax } from "../../../core/acl/denials.ts";
+import { DenialLog, denialsPerTokenMax } from "../../../core/acl/denials.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { callerWith, grantsWith } from "../../support/acl-grants.ts";
 import { permissions, policyTexts } from "../../support/acl-rules.ts";
@@ -75,7 +75,7 @@ describe("AclExplainer.suggest", () => {
 describe("Denials", () => {
   it("Denials keeps a bounded list of each token's latest denied permissions for an hour", async () => {
     const clock = new VirtualClock();
-    const denials = new Denials(clock);
+    const denials = new DenialLog(clock);
     denials.note("quiet", key("read", "a"));
     denials.note("quiet", key("read", "a"));
     denials.note("quiet", { resource: "session", action: "write" });

@@ -1,6 +1,6 @@
 /** The leader's routine for ACLs, in virtual time. */
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { AclRoutine } from "../../../plugins/acl/leader/leader.ts";
+import { AclLeaderRoutine } from "../../../plugins/acl/leader/leader.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { AclConfig } from "../../../core/config/acl.ts";
@@ -17,17 +17,17 @@ function leaderIn(datacenter: string, initialManagement = "", catalog = new Cata
     return result;
   };
   const config = { datacenter, acl: { isEnabled: true, primaryDatacenter: "dc1", initialManagement } as AclConfig };
-  const routine = new AclRoutine({ catalog, clock, config, crypto: createCrypto(), raft: { write }, logger: silent });
+  const routine = new AclLeaderRoutine({ catalog, clock, config, crypto: createCrypto(), raft: { write }, logger: silent });
   const secrets = () =>
     catalog
       .evaluate<"aclTokens">({ kind: "aclTokens" })
-      .answer.map(({ secret }) => secret)
+      .result.map(({ secret }) => secret)
       .sort();
   return { catalog, clock, routine, write, secrets };
 }
 
 describe("a leader with ACLs", () => {
-  it("AclRoutine writes the built-in records once, and a token for each initial management secret", async () => {
+  it("AclLeaderRoutine writes the built-in records once, and a token for each initial management secret", async () => {
     const { catalog, routine, secrets } = leaderIn("dc1", "first");
     await routine.initialize();
     await routine.initialize();
@@ -41,7 +41,7 @@ describe("a leader with ACLs", () => {
     ["dc1", []],
     ["dc2", ["secret-global"]],
   ] as const)
-    it(`AclRoutine deletes the expired tokens that ${datacenter} owns and leaves no timer`, async () => {
+    it(`AclLeaderRoutine deletes the expired tokens that ${datacenter} owns and leaves no timer`, async () => {
       const { clock, routine, write, secrets } = leaderIn(datacenter);
       routine.start();
       await write(putToken("global", { expires: clock.wall() + 200_000 }));
@@ -54,7 +54,7 @@ describe("a leader with ACLs", () => {
       assert.deepEqual([secrets(), clock.pending], [left, 0]);
     });
 
-  it("AclRoutine deletes no expired tokens after it is stopped", async () => {
+  it("AclLeaderRoutine deletes no expired tokens after it is stopped", async () => {
     const { clock, routine, write, secrets } = leaderIn("dc1");
     await write(putToken("a", { expires: clock.wall() }));
     routine.start();

@@ -1,19 +1,19 @@
-import { listLegacy } from "../../../plugins/acl/admin/legacy.ts";
+import { listLegacyTokens } from "../../../plugins/acl/admin/legacy.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
 import { putToken } from "../../support/acl-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { Rig } from "../../core/agent/acl/rig.ts";
+import { Fixture } from "../../core/agent/acl/fixture.ts";
 
 describe("the list of legacy tokens", () => {
-  it("listLegacy finds a legacy ACL token among 2,000 tokens without reading them all at once", async () => {
-    const { store, clock, catalog } = new Rig();
+  it("listLegacyTokens finds a legacy ACL token among 2,000 tokens without reading them all at once", async () => {
+    const { store, clock, catalog } = new Fixture();
     const tokens = Array.from({ length: 2000 }, (_, at) =>
       putToken(`id-${at}`, { secret: `s${at}`, ...(at === 7 && { legacy: { type: "client", rules: "" } }) }),
     );
     for (const token of tokens) catalog.apply(catalog.lastIndex + 1, token);
     const readShared: StoreApi["readShared"] = (request, blocking) =>
       store.readShared({ ...request, render: () => assert.fail("all tokens were read in one turn") }, blocking);
-    const [listed] = await Promise.all([listLegacy({ readShared }, { minIndex: 0, wait: 0 }), clock.advance(1000)]);
+    const [listed] = await Promise.all([listLegacyTokens({ readShared }, { minIndex: 0, wait: 0 }), clock.advance(1000)]);
     assert.equal(listed.tokens.map(({ secret }) => secret).join(), "s7");
   });
 });

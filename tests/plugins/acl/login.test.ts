@@ -1,7 +1,7 @@
 /** tests/interop/acl-login.test.ts compares claims, settings and errors with the real Consul. */
 import { SignJWT, UnsecuredJWT } from "jose";
 import type { StoredRule } from "../../../plugins/acl/login/binding.ts";
-import { Logins } from "../../../plugins/acl/login/login.ts";
+import { Authenticator } from "../../../plugins/acl/login/login.ts";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
@@ -11,7 +11,7 @@ import { testIssuer, variable } from "../../support/jwt.ts";
 import { selectorCases, selectorClaims, selectorMappings } from "../../support/selectors.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-const [issuer, stranger, { ca }] = await Promise.all([testIssuer(), testIssuer(), testAuthority()]);
+const [issuer, otherIssuer, { ca }] = await Promise.all([testIssuer(), testIssuer(), testAuthority()]);
 const now = new VirtualClock().wall() / 1000;
 const valid = { iat: now, exp: now + 3600 };
 const ruleOf = (more: Partial<StoredRule> = {}): StoredRule => ({
@@ -28,9 +28,9 @@ const ruleOf = (more: Partial<StoredRule> = {}): StoredRule => ({
 function methodOf(type: string, config: JsonObject, pages: Record<string, unknown> = {}) {
   const clock = new VirtualClock();
   const requests: HttpClientRequest[] = [];
-  const request = async (asked: HttpClientRequest) => {
-    requests.push(asked);
-    const page = pages[asked.url];
+  const request = async (outgoing: HttpClientRequest) => {
+    requests.push(outgoing);
+    const page = pages[outgoing.url];
     return {
       status: page ? 200 : 404,
       statusText: "",
@@ -39,7 +39,7 @@ function methodOf(type: string, config: JsonObject, pages: Record<string, unknow
       body: utf8(JSON.stringify(page ?? "private")),
     };
   };
-  const logins = new Logins({ clock, httpClient: { request } });
+  const logins = new Authenticator({ clock, httpClient: { request } });
   const method = { id: "m", type, config };
   const bind = async (bearer: string | Promise<string>, rules = [ruleOf()]) => logins.bind(method, rules, await bearer, "dc1");
   const services = async (...given: Parameters<typeof bind>) =>
@@ -53,7 +53,7 @@ describe("a login with a JWT", () => {
   for (const algorithm of ["RS256", "PS256", "ES256", "ES384", "ES512", "EdDSA"]) {
     it(`JWT login verifies ${algorithm} unless JWTSupportedAlgs excludes it`, async () => {
       const { pem, sign } = await testIssuer(algorithm);
-      const method = methodOf("jwt", { JWTValidationPubKeys: [stranger.pem, pem] });
+      const method = methodOf("jwt", { JWTValidationPubKeys: [otherIssuer.pem, pem] });
       await method.check();
       assert.deepEqual(await method.services(sign(valid)), ["web"]);
       await assert.rejects(
@@ -70,9 +70,9 @@ describe("a login with a JWT", () => {
       "no algorithm": new UnsecuredJWT(valid).encode(),
       "no signature": `${header}.${payload}.`,
       "the public key as an HMAC secret": new SignJWT(valid).setProtectedHeader({ alg: "HS256" }).sign(utf8(issuer.pem)),
-      "other claims": `${header}.${(await stranger.sign({ ...valid, sub: "root" })).split(".")[1]}.${signature}`,
-      "its own key": stranger.sign(valid, { jwk: stranger.jwk }),
-      "the address of its own key": stranger.sign(valid, { jku: "https://stranger.test/keys", kid: "../../key" }),
+      "other claims": `${header}.${(await otherIssuer.sign({ ...valid, sub: "root" })).split(".")[1]}.${signature}`,
+      "its own key": otherIssuer.sign(valid, { jwk: otherIssuer.jwk }),
+      "the address of its own key": otherIssuer.sign(valid, { jku: "https://outsider.test/keys", kid: "../../key" }),
     };
     for (const [name, forgery] of Object.entries(forgeries)) await assert.rejects(bind(forgery), /no known key/, name);
     assert.deepEqual(requests, []);
@@ -164,14 +164,14 @@ describe("a login with a JWT", () => {
       { "https://id.test/keys": published },
     );
     await bind(issuer.sign(valid));
-    for (let tries = 0; tries < 3; tries++) await assert.rejects(bind(stranger.sign(valid)), /no known key/);
+    for (let tries = 0; tries < 3; tries++) await assert.rejects(bind(otherIssuer.sign(valid)), /no known key/);
     assert.deepEqual(
       requests.map(({ tls }) => tls),
       [{ caPem: [ca] }],
     );
-    published.keys.push(stranger.jwk);
+    published.keys.push(otherIssuer.jwk);
     await clock.advance(5000);
-    await bind(stranger.sign(valid));
+    await bind(otherIssuer.sign(valid));
     published.keys.shift();
     await clock.advance(5 * 60_000);
     await assert.rejects(bind(issuer.sign(valid)), /no known key/);

@@ -1,5 +1,5 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { anonymous } from "../../../core/acl/acl.ts";
+import { anonymousToken } from "../../../core/acl/acl.ts";
 import { AclReplicator, type AclReplicatorOptions } from "../../../plugins/acl/leader/replication.ts";
 import { type AclCommand, type AclRecordKind, aclRecordQuery } from "../../../core/catalog/model/acl-records.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
@@ -12,8 +12,8 @@ const apply = (catalog: Catalog, command: AclCommand) => catalog.apply(catalog.l
 const end = (table: "tokens" | "policies", id: string): AclCommand => ({ kind: "aclDelete", table, id });
 
 function read(catalog: Catalog, query: QueryOf<"aclTokens">) {
-  const { index, answer } = catalog.evaluate<"aclTokens">(query);
-  return { meta: { index }, answer };
+  const { index, result } = catalog.evaluate<"aclTokens">(query);
+  return { meta: { index }, result };
 }
 
 /** A primary datacenter whose blocking queries answer at `wake`. */
@@ -34,7 +34,7 @@ class Primary {
     const table = method.includes("Token") ? "tokens" : method.includes("Role") ? "roles" : "policies";
     const records = Object.values(args)
       .flat()
-      .map((id) => this.catalog.evaluate<AclRecordKind>(aclRecordQuery(table, id)).answer);
+      .map((id) => this.catalog.evaluate<AclRecordKind>(aclRecordQuery(table, id)).result);
     return records.map((record) => (table === "tokens" && this.hidesSecrets ? { ...record, secret: "<hidden>" } : record));
   }
   wake(): void {
@@ -77,7 +77,7 @@ function twoDatacenters(replicatesTokens = true) {
     return written.splice(0).join(" ");
   };
   const tokens = () =>
-    read(catalog, { kind: "aclTokens" }).answer.map(({ id, secret, description }) => `${id} ${secret} ${description}`.trim());
+    read(catalog, { kind: "aclTokens" }).result.map(({ id, secret, description }) => `${id} ${secret} ${description}`.trim());
   return { primary, catalog, clock, replicator, change, tokens };
 }
 
@@ -85,13 +85,13 @@ describe("ACL replication", () => {
   it("ACL replication writes each change once, in link order, the anonymous token last (CVE-2020-25201)", async () => {
     const { change, primary } = twoDatacenters();
     const first = [
-      putToken(anonymous.accessor),
+      putToken(anonymousToken.accessor),
       putToken("t", { roles: linksTo("r") }),
       putToken("u"),
       putRole("r"),
       putPolicy("p"),
     ];
-    assert.equal(await change(...first), `+p +r +t +u +${anonymous.accessor}`);
+    assert.equal(await change(...first), `+p +r +t +u +${anonymousToken.accessor}`);
     assert.equal(await change(), "");
     assert.equal(
       await change(end("policies", "p"), putPolicy("q"), putRole("r", { policies: linksTo("q") }), end("tokens", "u")),
@@ -109,7 +109,7 @@ describe("ACL replication", () => {
     await change(putPolicy("a"), putPolicy("b"));
     await change(putPolicy("a", { name: "x" }), putPolicy("b", { name: "a" }), putPolicy("a", { name: "b" }));
     assert.deepEqual(
-      catalog.evaluate<"aclPolicies">({ kind: "aclPolicies" }).answer.map(({ name }) => name),
+      catalog.evaluate<"aclPolicies">({ kind: "aclPolicies" }).result.map(({ name }) => name),
       ["b", "a"],
     );
   });
@@ -154,9 +154,9 @@ describe("ACL replication", () => {
 
   it("ACL replication marks the ACL bootstrap as done, so a promoted secondary cannot be taken over", async () => {
     const { change, catalog, tokens } = twoDatacenters();
-    await change(putToken(anonymous.accessor));
-    assert.notEqual(catalog.evaluate({ kind: "aclResetIndex" }).answer, 0);
-    await change(putToken(anonymous.accessor, { description: "changed" }));
+    await change(putToken(anonymousToken.accessor));
+    assert.notEqual(catalog.evaluate({ kind: "aclResetIndex" }).result, 0);
+    await change(putToken(anonymousToken.accessor, { description: "changed" }));
     assert.match(tokens().join(), /changed/);
   });
 });

@@ -1,7 +1,7 @@
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
-import { proxiesOf } from "../../../core/go/http-proxy.ts";
+import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import type { Address, HttpClient, Logger } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
@@ -12,17 +12,17 @@ import { createHttpClient } from "../../../adapters/shared/http-client.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 const runtime = createRuntime({ logSink: () => {} });
 const entryAt = (endpoint: string, token = "s3cret"): string =>
   `provider=atlas infrastructure=me/a endpoint=${endpoint} token=${token}`;
 
-async function serve(answer: (request: Request) => Response | Promise<Response>) {
+async function serve(respond: (request: Request) => Response | Promise<Response>) {
   const listener = await runtime.httpServer.serve({
     at: { host: "127.0.0.1", port: 0 },
-    fetch: (request) => answer(request as Request),
+    fetch: (request) => respond(request as Request),
     limits: { headerBytesMax: 4096, connectionsPerClientMax: () => 100 },
   });
   return { url: `http://127.0.0.1:${(listener.local as Address).port}`, [Symbol.asyncDispose]: () => listener.close(0) };
@@ -83,9 +83,9 @@ describe("provider=atlas", () => {
     ["a redirect", () => new Response(null, { status: 307, headers: { location: "/elsewhere" } }), /status 307/],
     ["the token in an error", () => Response.json({ error: "bad\ns3cret" }, { status: 401 }), /bad hidden \(status 401\)/],
   ];
-  for (const [name, answer, error] of lies)
+  for (const [name, respond, error] of lies)
     it(`provider=atlas reports an error when the rendezvous server returns ${name}`, async () => {
-      await using liar = await serve(answer);
+      await using liar = await serve(respond);
       await assert.rejects(find(liar.url), error);
     });
 
@@ -95,7 +95,7 @@ describe("provider=atlas", () => {
     const client = createHttpClient({
       clock,
       tls: runtime.tls,
-      proxies: proxiesOf({}),
+      proxies: proxyFromEnvironment({}),
       connect: (to) => runtime.streams.connect(to as Address, { timeout: 60_000 }),
     });
     await assert.rejects(find(slow.url, client), /Timeout|deadline/);
@@ -104,10 +104,10 @@ describe("provider=atlas", () => {
   it("provider=atlas renews its lease in time, backs off with one warning, and clamps the lease time", async () => {
     const [clock, stop] = [new VirtualClock(), new AbortController()];
     const leases = [30_000, null, null, null, -5, 1e15, 30_000];
-    const [asked, changed, logged]: [number[], number[], string[]] = [[], [], []];
+    const [requests, changed, logged]: [number[], number[], string[]] = [[], [], []];
     const httpClient: HttpClient = {
       async request() {
-        asked.push(clock.monotonic() / 1000);
+        requests.push(clock.monotonic() / 1000);
         return { status: 200, statusText: "", headers: {}, truncated: false, body: utf8(`{"leaseTime":${leases.shift()}}`) };
       },
     };
@@ -125,7 +125,7 @@ describe("provider=atlas", () => {
     await clock.advance(320_000);
     stop.abort();
     await watching;
-    assert.deepEqual(asked, [0, 10, 11, 13, 17, 18, 318]);
+    assert.deepEqual(requests, [0, 10, 11, 13, 17, 18, 318]);
     assert.deepEqual([changed, logged, clock.pending], [[17, 18, 318], ["info", "warn", "info"], 0]);
   });
 
@@ -137,7 +137,7 @@ describe("provider=atlas", () => {
     const config = { bootstrap: true, retry_join: [entryAt(host.url, token)], retry_join_wan: [entryAt(host.url, token)] };
     await using east = await createAgent({ config: { ...config, datacenter: "east" } });
     await using west = await createAgent({ config: { ...config, datacenter: "west" } });
-    await insist(
+    await waitFor(
       async () => [east.cluster.members("wan"), west.api.discovered()],
       (lists) => lists.every(({ length }) => length === 2),
     );

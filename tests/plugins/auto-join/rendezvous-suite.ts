@@ -2,8 +2,8 @@
 import {
   createCode,
   createKeyPair,
-  type Grant,
-  openAnswer,
+  type JoinGrant,
+  openResponse,
   redeemPath,
   sealDeposit,
   sealRequest,
@@ -26,7 +26,7 @@ export interface Subject {
   close(): Promise<void>;
 }
 
-interface Answer {
+interface Reply {
   readonly status: number;
   readonly error: string;
   readonly id: string;
@@ -44,25 +44,25 @@ class Visitor {
     this.#subject = subject;
   }
 
-  async send(method: string, path: string, token: string, body?: unknown): Promise<Answer> {
+  async send(method: string, path: string, token: string, body?: unknown): Promise<Reply> {
     const init = { method, headers: { authorization: `Bearer ${token}` }, body: JSON.stringify(body) ?? null };
     const response = await this.#subject.fetch(path, init, this);
-    return { ...((await response.json()) as Answer), status: response.status };
+    return { ...((await response.json()) as Reply), status: response.status };
   }
 
-  admin(method: string, path = "", body?: unknown): Promise<Answer> {
+  admin(method: string, path = "", body?: unknown): Promise<Reply> {
     return this.send(method, `/v1/admin/tokens${path}`, suiteOptions.adminToken, body);
   }
 
-  create(infrastructure = "me/a"): Promise<Answer> {
+  create(infrastructure = "me/a"): Promise<Reply> {
     return this.admin("POST", "", { infrastructure });
   }
 
-  register(token: string, n: number, fields: object = {}, infrastructure = "me/a"): Promise<Answer> {
+  register(token: string, n: number, fields: object = {}, infrastructure = "me/a"): Promise<Reply> {
     return this.send("PUT", `/v1/infrastructures/${infrastructure}/lease`, token, { ...agent(n), ...fields });
   }
 
-  find(token: string, { infrastructure = "me/a", pool = "lan", datacenter = "dc1" } = {}): Promise<Answer> {
+  find(token: string, { infrastructure = "me/a", pool = "lan", datacenter = "dc1" } = {}): Promise<Reply> {
     return this.send("GET", `/v1/infrastructures/${infrastructure}/addresses?pool=${pool}&datacenter=${datacenter}`, token);
   }
 }
@@ -114,15 +114,15 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.equal((await visitor.send("POST", "/v1/admin/invites", "", invite)).status, 401);
     await visitor.send("POST", "/v1/admin/invites", suiteOptions.adminToken, invite);
     const [own, thiefs] = [await createKeyPair(web), await createKeyPair(web)];
-    let heard = "";
+    let received = "";
     const redeem = async (pair: typeof own) => {
       const enrollment = { issuer, secret, pair, node: "n1" };
-      heard = JSON.stringify(await visitor.send("POST", redeemPath, "", await sealRequest(web, enrollment)));
-      return openAnswer(web, enrollment, JSON.parse(heard));
+      received = JSON.stringify(await visitor.send("POST", redeemPath, "", await sealRequest(web, enrollment)));
+      return openResponse(web, enrollment, JSON.parse(received));
     };
-    const grant = (await redeem(own)) as Grant;
+    const grant = (await redeem(own)) as JoinGrant;
     assert.deepEqual([grant.gossipKey, (await visitor.find(grant.token)).status], ["the key", 200]);
-    assert.ok(!(heard + JSON.stringify(await subject.inspect())).includes(grant.token));
+    assert.ok(!(received + JSON.stringify(await subject.inspect())).includes(grant.token));
     await subject.restart();
     assert.deepEqual([await redeem(own), await redeem(thiefs)], [grant, "used-up"]);
     visitor.now += 1000;
@@ -192,7 +192,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
 
   async "the rendezvous server enforces its lease and token limits under concurrency and lists servers first"(visitor) {
     const { token } = await visitor.create();
-    const refusedOf = async (length: number, send: (n: number) => Promise<Answer>): Promise<number> =>
+    const refusedOf = async (length: number, send: (n: number) => Promise<Reply>): Promise<number> =>
       (await Promise.all(Array.from({ length }, (_, n) => send(n)))).filter(({ status }) => status === 409).length;
     await visitor.register(token, 99, { role: "server" });
     visitor.now++;

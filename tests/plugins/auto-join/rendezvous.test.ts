@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { openDiskStorage } from "../../../adapters/compose/rendezvous.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { createCode, createKeyPair, sealRequest } from "../../../core/acl/join-code-exchange.ts";
-import { defaultTerms } from "../../../core/catalog/model/join-code-records.ts";
+import { defaultJoinCodeLimits } from "../../../core/catalog/model/join-code-records.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import {
   createRendezvous,
@@ -92,7 +92,7 @@ describe("the rendezvous server", () => {
     const count = async (prefix: string) => [...(await disk.list(prefix))].length;
     const [web, issuer] = [createCrypto().web(), { kind: "rendezvous", url: "http://meet" } as const];
     const { secret, keys } = await createCode(web, issuer);
-    await post("admin/invites", { ...keys, ...defaultTerms, infrastructure: "me/a", deposit: "00" });
+    await post("admin/invites", { ...keys, ...defaultJoinCodeLimits, infrastructure: "me/a", deposit: "00" });
     const request = await sealRequest(web, { issuer, secret, pair: await createKeyPair(web), node: "new" });
     assert.deepEqual([await post("redeem", request), await count("tokens/")], [500, 0]);
     isFull = false;

@@ -1,5 +1,5 @@
 /** An agent's joins with providers that behave and misbehave, in virtual time. */
-import { Joins } from "../../../core/agent/members/retry-join.ts";
+import { ConfiguredJoins } from "../../../core/agent/members/retry-join.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { Logger, Runtime } from "../../../core/ports/mod.ts";
 import type { DiscoveryProvider } from "../../../core/plugin/discovery.ts";
@@ -24,7 +24,7 @@ async function joining(provider: Omit<DiscoveryProvider, "name">, settings: obje
   const join = async (addresses: readonly string[]) =>
     addresses.every((address) => down.has(address)) ? assert.fail("refused") : joined.push(addresses) && addresses.length;
   const fragments = [JSON.stringify({ data_dir: "/data", retry_join: ["provider=mine"], ...settings })];
-  const joins = new Joins({
+  const joins = new ConfiguredJoins({
     clock,
     logger,
     random: constantRandom(),
@@ -103,10 +103,10 @@ describe("retry_join with a discovery provider", () => {
   });
 
   it("retry_join joins a server that a slow provider finds later without waiting for retry_interval", async () => {
-    let answer = (_found: string[]): void => {};
-    const { clock, joined } = await joining({ discover: () => new Promise<string[]>((resolve) => (answer = resolve)) });
+    let respond = (_found: string[]): void => {};
+    const { clock, joined } = await joining({ discover: () => new Promise<string[]>((resolve) => (respond = resolve)) });
     for (const found of [[], ["10.0.0.9"]]) {
-      answer(found);
+      respond(found);
       await settle();
       await clock.advance(5000);
     }

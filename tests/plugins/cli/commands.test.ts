@@ -34,7 +34,7 @@ interface Case {
   readonly files: Record<string, string>;
   stdin: string;
   readonly requests: { start: string; headers: string[]; body: string[] }[];
-  readonly answers: { status: number; body: string[]; headers: Record<string, string>; error?: string }[];
+  readonly responses: { status: number; body: string[]; headers: Record<string, string>; error?: string }[];
   readonly out: Expected;
   readonly err: Expected;
   exit: number;
@@ -52,7 +52,7 @@ function parseCases(script: string): Case[] {
         files: {},
         stdin: "",
         requests: [],
-        answers: [],
+        responses: [],
         out: { exact: [], parts: [] },
         err: { exact: [], parts: [] },
         exit: 0,
@@ -73,13 +73,13 @@ function parseCases(script: string): Case[] {
       else if (/^(GET|POST|PUT|DELETE) /.test(rest)) current.requests.push({ start: rest, headers: [], body: [] });
       else current.requests.at(-1)?.headers.push(rest);
     } else if (word === "<") {
-      if (rest.startsWith("|")) current.answers.at(-1)?.body.push(rest.slice(1));
-      else if (rest.startsWith("error ")) current.answers.push({ status: 0, body: [], headers: {}, error: rest.slice(6) });
+      if (rest.startsWith("|")) current.responses.at(-1)?.body.push(rest.slice(1));
+      else if (rest.startsWith("error ")) current.responses.push({ status: 0, body: [], headers: {}, error: rest.slice(6) });
       else if (/^[a-z-]+: /.test(rest))
-        (current.answers.at(-1) as Case["answers"][number]).headers[rest.split(": ")[0] as string] = rest.split(
+        (current.responses.at(-1) as Case["responses"][number]).headers[rest.split(": ")[0] as string] = rest.split(
           ": ",
         )[1] as string;
-      else current.answers.push({ status: Number(rest), body: [], headers: {} });
+      else current.responses.push({ status: Number(rest), body: [], headers: {} });
     } else if (word === "out" || word === "err")
       (rest.startsWith("|") ? current[word].exact : current[word].parts).push(rest.slice(1));
     else if (word === "exit") current.exit = Number(rest);
@@ -105,10 +105,10 @@ const connect = async ({ host, port }: Address): Promise<Pick<ByteStream, "abort
 
 async function runCase(each: Case): Promise<void> {
   const host = new FakeHost({ argv: shellWords(each.line), env: each.env, files: each.files, stdin: each.stdin });
-  const answers: Scripted[] = each.answers.map(({ status, body, headers, error }) =>
+  const responses: Scripted[] = each.responses.map(({ status, body, headers, error }) =>
     error === undefined ? { status, headers, body: body.join("\n") } : { error },
   );
-  const httpClient = new ScriptedHttpClient(answers);
+  const httpClient = new ScriptedHttpClient(responses);
   const context = {
     argv: host.argv,
     host,

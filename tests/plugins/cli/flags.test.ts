@@ -20,7 +20,7 @@ function parsed(...args: string[]) {
   return result as Extract<typeof result, { kind: "parsed" }>;
 }
 
-function problem(...args: string[]): string {
+function errorOf(...args: string[]): string {
   const result = parseFlags(flags, args);
   return result.kind === "invalid" ? result.message : result.kind;
 }
@@ -83,31 +83,31 @@ describe("parseFlags", () => {
   });
 
   it("parseFlags returns the error messages of Go's flag package", () => {
-    assert.equal(problem("-zz"), "flag provided but not defined: -zz");
-    assert.equal(problem("--zz=1"), "flag provided but not defined: -zz");
-    assert.equal(problem("-toString"), "flag provided but not defined: -toString");
-    assert.equal(problem("-name"), "flag needs an argument: -name");
-    assert.equal(problem("---name"), "bad flag syntax: ---name");
-    assert.equal(problem("-=v"), "bad flag syntax: -=v");
-    assert.equal(problem("--=v"), "bad flag syntax: --=v");
-    assert.equal(problem("-on=F1"), 'invalid boolean value "F1" for -on: parse error');
-    assert.equal(problem("-on="), 'invalid boolean value "" for -on: parse error');
+    assert.equal(errorOf("-zz"), "flag provided but not defined: -zz");
+    assert.equal(errorOf("--zz=1"), "flag provided but not defined: -zz");
+    assert.equal(errorOf("-toString"), "flag provided but not defined: -toString");
+    assert.equal(errorOf("-name"), "flag needs an argument: -name");
+    assert.equal(errorOf("---name"), "bad flag syntax: ---name");
+    assert.equal(errorOf("-=v"), "bad flag syntax: -=v");
+    assert.equal(errorOf("--=v"), "bad flag syntax: --=v");
+    assert.equal(errorOf("-on=F1"), 'invalid boolean value "F1" for -on: parse error');
+    assert.equal(errorOf("-on="), 'invalid boolean value "" for -on: parse error');
     assert.equal(
-      problem("-loud=x\n"),
+      errorOf("-loud=x\n"),
       'invalid boolean value "x\\n" for -loud: strconv.ParseBool: parsing "x\\n": invalid syntax',
     );
-    assert.equal(problem("-n=x"), 'invalid value "x" for flag -n: parse error');
-    assert.equal(problem("-n", ""), 'invalid value "" for flag -n: parse error');
-    assert.equal(problem("-big=-1"), 'invalid value "-1" for flag -big: parse error');
-    assert.equal(problem("-big=99999999999999999999"), 'invalid value "99999999999999999999" for flag -big: value out of range');
-    assert.equal(problem("-port=0x1F"), 'invalid value "0x1F" for flag -port: strconv.Atoi: parsing "0x1F": invalid syntax');
-    assert.equal(problem("-wait=1"), 'invalid value "1" for flag -wait: parse error');
-    assert.equal(problem("-meta=x"), 'invalid value "x" for flag -meta: Missing "=" value in argument: x');
+    assert.equal(errorOf("-n=x"), 'invalid value "x" for flag -n: parse error');
+    assert.equal(errorOf("-n", ""), 'invalid value "" for flag -n: parse error');
+    assert.equal(errorOf("-big=-1"), 'invalid value "-1" for flag -big: parse error');
+    assert.equal(errorOf("-big=99999999999999999999"), 'invalid value "99999999999999999999" for flag -big: value out of range');
+    assert.equal(errorOf("-port=0x1F"), 'invalid value "0x1F" for flag -port: strconv.Atoi: parsing "0x1F": invalid syntax');
+    assert.equal(errorOf("-wait=1"), 'invalid value "1" for flag -wait: parse error');
+    assert.equal(errorOf("-meta=x"), 'invalid value "x" for flag -meta: Missing "=" value in argument: x');
   });
 
   it("parseFlags treats -h and -help as a help request, except as a value or positional argument", () => {
-    assert.equal(problem("-h"), "help");
-    assert.equal(problem("-on", "--help=1"), "help");
+    assert.equal(errorOf("-h"), "help");
+    assert.equal(errorOf("-on", "--help=1"), "help");
     assert.equal(parsed("-name", "-h").values.name, "-h");
     assert.deepEqual(parsed("a", "-h").positional, ["a", "-h"]);
   });

@@ -3,7 +3,7 @@
  * its child processes end.
  */
 import type { Cancel } from "../../../core/types/cancel.ts";
-import type { ProcessExit, LiveCommand, ProcessRunner } from "../../../core/ports/process-runner.ts";
+import type { ProcessExit, StreamingCommand, ProcessRunner } from "../../../core/ports/process-runner.ts";
 import type { HttpClient } from "../../../core/ports/http.ts";
 import { CommandError } from "../../../plugins/cli/command.ts";
 import { command } from "../../../plugins/cli/commands/lock.ts";
@@ -15,7 +15,7 @@ import { settle } from "../../support/virtual-clock.ts";
 import { type AgentUnderTest, createAgentUnderTest } from "../http/agent-under-test.ts";
 
 interface Child {
-  readonly command: LiveCommand;
+  readonly command: StreamingCommand;
   readonly signals: string[];
   end(end: ProcessExit): void;
 }
@@ -31,10 +31,10 @@ class SignalledHost extends FakeHost {
   }
 }
 
-function httpClientOf({ app }: AgentUnderTest, asked: string[], network: { drops?: RegExp }): HttpClient {
+function httpClientOf({ app }: AgentUnderTest, requests: string[], network: { drops?: RegExp }): HttpClient {
   return {
     async request({ method, url, headers, body, cancel }) {
-      asked.push(`${method} ${url}`);
+      requests.push(`${method} ${url}`);
       if (network.drops?.test(url)) return new Promise(() => {});
       const request = new Request(url, {
         method,
@@ -72,12 +72,12 @@ function lock(agent: AgentUnderTest, ...words: readonly string[]) {
     },
   };
   const state: { code?: number } = {};
-  const asked: string[] = [];
+  const requests: string[] = [];
   const network: { drops?: RegExp } = {};
   // Does not use the command table, because that loads commands from the disk when they are called.
   const parsed = parseFlags(command.flags, words);
   assert.ok(parsed.kind === "parsed");
-  const context = { argv: host.argv, host, httpClient: httpClientOf(agent, asked, network), clock: agent.clock, processes };
+  const context = { argv: host.argv, host, httpClient: httpClientOf(agent, requests, network), clock: agent.clock, processes };
   const call = { ...parsed, context: context as unknown as CliContext, flags: parsed.values, args: parsed.positional };
   void command.run(call).then(
     (code) => {
@@ -89,7 +89,7 @@ function lock(agent: AgentUnderTest, ...words: readonly string[]) {
       state.code = error.exitCode;
     },
   );
-  return { host, children, state, asked, network };
+  return { host, children, state, requests, network };
 }
 
 /**
@@ -301,7 +301,7 @@ describe("consul lock", () => {
     await agent.clock.advance(3_000);
     await quiet();
     const id =
-      waiter.asked
+      waiter.requests
         .find((line) => line.includes("/renew/"))
         ?.split("/")
         .at(-1) ?? assert.fail("no renewal");
@@ -339,9 +339,9 @@ describe("consul lock", () => {
 
   it("`consul lock` renews its session after a fifth of the TTL", async () => {
     const agent = await createAgentUnderTest();
-    const { asked } = lock(agent, "a", "x");
+    const { requests } = lock(agent, "a", "x");
     await quiet();
-    const renewals = (): number => asked.filter((line) => line.includes("/v1/session/renew/")).length;
+    const renewals = (): number => requests.filter((line) => line.includes("/v1/session/renew/")).length;
     await agent.clock.advance(2_999);
     await quiet();
     assert.equal(renewals(), 0);

@@ -134,13 +134,13 @@ describe("consul migrate in", () => {
   });
 
   it("`consul migrate in` needs -force for a newer local snapshot, an unreadable log or an unknown node ID", async () => {
-    for (const [files, refusal] of [
+    for (const [files, rejection] of [
       [{ "raft/snapshots/2-90-1/meta.json": "{}" }, /a later snapshot, 2-90-1/],
       [{ "raft/raft.db": "no database" }, /Cannot read the log in .* no valid meta page/],
       [{ "node-id": "another" }, /not among the servers/],
     ] as const) {
       const dataDir = ofConsul([], files);
-      assert.match((await migrate("in", dataDir, plain)).output, refusal);
+      assert.match((await migrate("in", dataDir, plain)).output, rejection);
       assert.equal((await migrate("in", dataDir, plain, "-force")).code, 0);
     }
   });
@@ -251,8 +251,9 @@ describe("consul migrate save", () => {
       applied_index: "25",
       fsm_pending: "0",
     };
-    let asked = 0;
-    const self = () => JSON.stringify({ DebugConfig: { LeaveOnTerm }, Stats: { raft: { ...raft, ...(asked++ > 0 && later) } } });
+    let callCount = 0;
+    const self = () =>
+      JSON.stringify({ DebugConfig: { LeaveOnTerm }, Stats: { raft: { ...raft, ...(callCount++ > 0 && later) } } });
     const bodyOf = (url: string): Bytes => (url.includes("/snapshot") ? archive : Buffer.from(self()));
     const httpClient = { request: async ({ url }: { url: string }) => ({ status: 200, headers: {}, body: bodyOf(url) }) };
     return consul(["migrate", "save", join(folder, `saved-${++made}.snap`)], { context: { httpClient } });

@@ -2,12 +2,12 @@
 import { fc } from "../../support/property.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { entries } from "../../../plugins/cli/command-table.ts";
-import { nearest, runCommandLine } from "../../../plugins/cli/command-line.ts";
+import { closestMatch, runCommandLine } from "../../../plugins/cli/command-line.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
 import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
-import { record, table } from "../../../plugins/cli/table.ts";
+import { formatRecord, formatTable } from "../../../plugins/cli/table.ts";
 import { encodeQuery, escapeHost, escapePath } from "../../../core/go/url.ts";
 import { FakeHost, ScriptedHttpClient } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -114,14 +114,14 @@ describe("URL escaping", () => {
 describe("tables", () => {
   it("CLI tables pad columns by code points and do not pad the last column", () => {
     assert.equal(
-      table([
+      formatTable([
         ["a", "b", "c"],
         ["é𝒳", "", " trimmed "],
       ]),
       "a   b  c\né𝒳     trimmed",
     );
     assert.equal(
-      record([
+      formatRecord([
         ["Key", "a"],
         ["CreateIndex", ""],
       ]),
@@ -133,12 +133,12 @@ describe("tables", () => {
 describe("nearest", () => {
   it("nearest() suggests a command for a typo and nothing for unrelated input", () => {
     const commands = ["members", "monitor", "join", "kv", "leave"];
-    assert.equal(nearest("memebrs", commands), "members");
-    assert.equal(nearest("mambers", commands), "members");
-    assert.equal(nearest("jion", commands), "join");
-    assert.equal(nearest("kvv", commands), "kv");
-    assert.equal(nearest("zzzzzz", commands), undefined);
-    assert.equal(nearest("x", commands), undefined);
+    assert.equal(closestMatch("memebrs", commands), "members");
+    assert.equal(closestMatch("mambers", commands), "members");
+    assert.equal(closestMatch("jion", commands), "join");
+    assert.equal(closestMatch("kvv", commands), "kv");
+    assert.equal(closestMatch("zzzzzz", commands), undefined);
+    assert.equal(closestMatch("x", commands), undefined);
   });
 });
 

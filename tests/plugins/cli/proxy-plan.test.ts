@@ -6,12 +6,12 @@ const flags = { service: "web", listen: "", "service-addr": "", upstream: [] };
 
 describe("the listeners of consul connect proxy", () => {
   it("`consul connect proxy -upstream` binds to loopback unless it names a host", () => {
-    const { entrances } = planOfFlags({ ...flags, upstream: ["near.query:[::1]:2", "db:1"] });
-    assert.deepEqual(entrances.map(nameOf), ["127.0.0.1:1->service:default/db", "[::1]:2->prepared_query:default/near"]);
+    const { listeners } = planOfFlags({ ...flags, upstream: ["near.query:[::1]:2", "db:1"] });
+    assert.deepEqual(listeners.map(nameOf), ["127.0.0.1:1->service:default/db", "[::1]:2->prepared_query:default/near"]);
   });
 
   it("`consul connect proxy` reports each missing or invalid flag", () => {
-    for (const [changes, fault] of [
+    for (const [changes, error] of [
       [{ service: "" }, /-service or -proxy-id must be specified/],
       [{ listen: ":1" }, /-service-addr must be specified/],
       [{ listen: "80" }, /-listen: address 80: missing port/],
@@ -20,14 +20,14 @@ describe("the listeners of consul connect proxy", () => {
       [{ upstream: ["db:65536"] }, /between 1 and 65535/],
       [{ upstream: ["a:1", "b:1"] }, /an address of its own/],
     ] as const)
-      assert.throws(() => planOfFlags({ ...flags, ...changes }), fault);
+      assert.throws(() => planOfFlags({ ...flags, ...changes }), error);
   });
 
   it("`consul connect proxy` prefers the addresses in Proxy.Config to the registered ones", () => {
     const Config = { bind_address: "::", bind_port: "3", local_service_address: "app:4", handshake_timeout_ms: 5 };
     const proxy = { DestinationServiceName: "web", LocalServicePort: 2, Config };
     assert.deepEqual(
-      planOfRegistration({ ID: "p", Kind: "connect-proxy", Address: "10.0.0.1", Port: 1, Proxy: proxy }).entrances,
+      planOfRegistration({ ID: "p", Kind: "connect-proxy", Address: "10.0.0.1", Port: 1, Proxy: proxy }).listeners,
       [{ kind: "inbound", at: { host: "::", port: 3 }, to: { host: "app", port: 4 }, timeout: 1000, handshakeTimeout: 5 }],
     );
   });

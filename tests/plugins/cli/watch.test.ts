@@ -21,11 +21,11 @@ interface Watched {
  */
 async function watch(options: {
   readonly words: readonly string[];
-  readonly answers: readonly Scripted[];
+  readonly responses: readonly Scripted[];
   readonly exits: readonly number[];
 }): Promise<Watched> {
   const host = new FakeHost({ argv: ["watch", "-type=key", "-key=a", ...options.words] });
-  const httpClient = new ScriptedHttpClient([{ status: 200, body: "{}" }, ...options.answers]);
+  const httpClient = new ScriptedHttpClient([{ status: 200, body: "{}" }, ...options.responses]);
   const children: ProcessCommand[] = [];
   const pauses: number[] = [];
   const processes: ProcessRunner = {
@@ -67,7 +67,7 @@ describe("consul watch", () => {
   it("`consul watch` runs the handler for the first result and each change, with JSON on stdin", async () => {
     const { code, host, targets, children } = await watch({
       words: ["./go", "now"],
-      answers: [state(5, "MQ=="), state(7, "Mg==")],
+      responses: [state(5, "MQ=="), state(7, "Mg==")],
       exits: [0, 1],
     });
     assert.deepEqual(targets, ["/v1/kv/a", "/v1/kv/a?index=5"]);
@@ -97,7 +97,7 @@ describe("consul watch", () => {
   it("`consul watch -shell=false` runs the handler directly, with the token and index in its environment", async () => {
     const { children } = await watch({
       words: ["-shell=false", "-token=t", "-stale", "./go", "a b"],
-      answers: [state(5, "MQ==")],
+      responses: [state(5, "MQ==")],
       exits: [2],
     });
     assert.deepEqual(children[0]?.argv, ["./go", "a b"]);
@@ -108,7 +108,7 @@ describe("consul watch", () => {
     const same = state(5, "MQ==");
     const { targets, children, pauses } = await watch({
       words: ["x"],
-      answers: [same, same, state(6, "MQ=="), state(7, "Mg==")],
+      responses: [same, same, state(6, "MQ=="), state(7, "Mg==")],
       exits: [0, 0, 1],
     });
     assert.deepEqual(targets, ["/v1/kv/a", "/v1/kv/a?index=5", "/v1/kv/a?index=5", "/v1/kv/a?index=6"]);
@@ -118,7 +118,7 @@ describe("consul watch", () => {
 
   it("`consul watch` retries a failed query with backoff and resets its index", async () => {
     const refused = { error: "dial tcp: connect: connection refused" };
-    const answers = [
+    const responses = [
       state(5, "MQ=="),
       refused,
       refused,
@@ -126,7 +126,7 @@ describe("consul watch", () => {
       state(5, "MQ=="),
       state(9, "Mg=="),
     ];
-    const { host, targets, children, pauses } = await watch({ words: ["x"], answers, exits: [0, 1] });
+    const { host, targets, children, pauses } = await watch({ words: ["x"], responses, exits: [0, 1] });
     assert.deepEqual(pauses, [5_000, 20_000, 45_000]);
     assert.deepEqual(targets.slice(2), ["/v1/kv/a", "/v1/kv/a", "/v1/kv/a", "/v1/kv/a?index=5"]);
     assert.equal(children.length, 2);
@@ -140,7 +140,7 @@ describe("consul watch", () => {
   it("`consul watch` resets its index when X-Consul-Index goes backwards", async () => {
     const { targets } = await watch({
       words: ["x"],
-      answers: [state(50, "MQ=="), state(3, "Mg=="), state(4, "Mw==")],
+      responses: [state(50, "MQ=="), state(3, "Mg=="), state(4, "Mw==")],
       exits: [0, 0, 1],
     });
     assert.deepEqual(targets, ["/v1/kv/a", "/v1/kv/a?index=50", "/v1/kv/a"]);

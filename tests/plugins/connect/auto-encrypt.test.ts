@@ -4,15 +4,15 @@ import "reflect-metadata/lite";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { certificates } from "../../../adapters/shared/certificates.ts";
 import { Fields } from "../../../core/codec/fields.ts";
-import { enrolCall, signIntermediateCall } from "../../../plugins/connect/ca/rpc.ts";
-import type { Names } from "../../../core/ports/certificates.ts";
+import { autoEncryptSignCall, signIntermediateCall } from "../../../plugins/connect/ca/rpc.ts";
+import type { SubjectAltNames } from "../../../core/ports/certificates.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { autoEncryptConfigs } from "../../support/auto-encrypt.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist, waitLimit } from "../../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../../support/wait-limit.ts";
 import { temporaryFolder } from "../../support/system.ts";
 
 const library = await import("@peculiar/x509");
@@ -20,7 +20,7 @@ const headers = { "X-Consul-Token": managementSecret };
 const ownNode = 'node "c1" { policy = "write" }';
 const uriOf = (node: string, datacenter = "dc1") => `spiffe://unknown.consul/agent/client/dc/${datacenter}/id/${node}`;
 const keys = await certificates.createKeys();
-const requestOf = (names: Partial<Names>) =>
+const requestOf = (names: Partial<SubjectAltNames>) =>
   certificates.createRequest(keys, { commonName: "c1", dnsNames: [], ipAddresses: [], uris: [uriOf("c1")], ...names });
 
 /** A request that our own port would never make: for a server's subject, and for a CA. */
@@ -65,7 +65,7 @@ describe("auto_encrypt", () => {
       const acl = { enabled: true, tokens: { agent: await tokenWith(agent.fetch, `node "${round}" { policy = "write" }`) } };
       await using joined = await createAgent({ config: { ...client, acl, node_name: round, retry_join: [agent.joinAddress] } });
       assert.equal(await (await joined.fetch("/v1/kv/a", { method: "PUT", body: round, headers })).json(), true);
-      roots.push((await joined.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" })).answer);
+      roots.push((await joined.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" })).result);
     }
     assert.deepEqual(roots[1], roots[0]);
   });
@@ -81,7 +81,7 @@ describe("auto_encrypt", () => {
       "a, DNS:b",
       "a\0b",
     ];
-    const rows: readonly (readonly [request: string | Promise<string>, refusal: RegExp, token?: string])[] = [
+    const rows: readonly (readonly [request: string | Promise<string>, rejection: RegExp, token?: string])[] = [
       [requestOf({}), /Permission denied/, ""],
       // A caller without any permission is refused before its request is read.
       ["no request", /Permission denied/, ""],
@@ -103,23 +103,23 @@ describe("auto_encrypt", () => {
       [library.PemConverter.encode(Buffer.alloc(5000, "3080", "hex"), "CERTIFICATE REQUEST"), /Cannot accept/],
       ["A".repeat(9000), /longer than/],
     ];
-    for (const [request, refusal, token] of rows) {
-      const ask = async () => server.call("AutoEncrypt.Sign", await request, token).then(() => "signed", messageOf);
-      assert.match(await insist(ask, (answer) => !answer.includes("Rate limit")), refusal);
+    for (const [request, rejection, token] of rows) {
+      const send = async () => server.call("AutoEncrypt.Sign", await request, token).then(() => "signed", messageOf);
+      assert.match(await waitFor(send, (response) => !response.includes("Rate limit")), rejection);
     }
     await assert.rejects(server.call("ConnectCA.Sign", await requestOf({}), ""), /Permission denied/);
   });
 
   it("ConnectCA.Sign signs an ingress gateway's wildcards and hosts, but none that matches a server name", async () => {
     await using server = await signer();
-    const { answer } = await server.agent.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" });
-    const uris = [`spiffe://${answer.trustDomain}/ns/default/dc/dc1/svc/gateway`];
+    const { result } = await server.agent.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" });
+    const uris = [`spiffe://${result.trustDomain}/ns/default/dc/dc1/svc/gateway`];
     const sign = (dnsNames: readonly string[]) => {
-      const ask = async () =>
+      const send = async () =>
         server
           .call("ConnectCA.Sign", await requestOf({ uris, dnsNames }), managementSecret)
           .then((reply) => new Fields(reply).text("CertPEM"), messageOf);
-      return insist(ask, (said) => !said.includes("Rate limit"));
+      return waitFor(send, (said) => !said.includes("Rate limit"));
     };
     const hosts = ["*.ingress.consul.", "*.ingress.dc1.consul.", "*.example.com", "server.example.com", "example.com:8443"];
     const cert = await sign(hosts);
@@ -131,12 +131,12 @@ describe("auto_encrypt", () => {
 
   it("ConnectCA.SignIntermediate denies a node's token and issues a CA certificate with path length 0", async () => {
     await using server = await signer();
-    const { answer } = await server.agent.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" });
-    const ask = async (uri: string, token?: string) =>
+    const { result } = await server.agent.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" });
+    const send = async (uri: string, token?: string) =>
       server.call("ConnectCA.SignIntermediate", await requestOf({ uris: [uri] }), token);
-    await assert.rejects(ask(`spiffe://${answer.trustDomain}`), /Permission denied/);
-    await assert.rejects(ask("spiffe://other.consul", managementSecret), /must have the one URI/);
-    const cert = signIntermediateCall("").result(await ask(`spiffe://${answer.trustDomain}`, managementSecret));
+    await assert.rejects(send(`spiffe://${result.trustDomain}`), /Permission denied/);
+    await assert.rejects(send("spiffe://other.consul", managementSecret), /must have the one URI/);
+    const cert = signIntermediateCall("").result(await send(`spiffe://${result.trustDomain}`, managementSecret));
     assert.equal(new library.X509Certificate(cert).getExtension(library.BasicConstraintsExtension)?.pathLength, 0);
   });
 
@@ -144,7 +144,7 @@ describe("auto_encrypt", () => {
     await using server = await signer();
     const request = await greedyRequest(strong);
     const reply = await server.call("AutoEncrypt.Sign", request);
-    const { cert, roots } = enrolCall(request).result(reply);
+    const { cert, roots } = autoEncryptSignCall(request).result(reply);
     const { clusterId } = roots.roots[0]!;
     const issued = new library.X509Certificate(cert);
     assert.equal(issued.subject, `CN=c1.agnt.${clusterId.slice(0, 8)}.consul`);
@@ -159,7 +159,7 @@ describe("auto_encrypt", () => {
     const { agent, call } = server;
     const request = await requestOf({});
     const enrolled = await call("AutoEncrypt.Sign", request);
-    const answers = await Promise.all([
+    const responses = await Promise.all([
       enrolled,
       agent.store.read({ kind: "caRoots" }, { consistency: "default" }),
       ...["Roots", "ConfigurationGet"].map((name) => call(`ConnectCA.${name}`, "", managementSecret).catch(messageOf)),
@@ -167,7 +167,7 @@ describe("auto_encrypt", () => {
         (await agent.fetch(`/v1/${path}`, { headers })).text(),
       ),
     ]);
-    const shown = JSON.stringify(answers, (_, value) =>
+    const shown = JSON.stringify(responses, (_, value) =>
       isMap(value) ? [...value] : value instanceof Uint8Array ? Buffer.from(value).toString() : value,
     );
     assert.deepEqual([shown.split("BEGIN CERTIFICATE").length - 1, shown.includes("PRIVATE KEY")], [6, false]);
@@ -175,7 +175,7 @@ describe("auto_encrypt", () => {
     await using other = await signer();
     const body = await (await agent.fetch("/v1/snapshot", { headers })).arrayBuffer();
     assert.equal((await other.agent.fetch("/v1/snapshot", { method: "PUT", body, headers })).status, 200);
-    const { result } = enrolCall(request);
+    const { result } = autoEncryptSignCall(request);
     assert.deepEqual(result(await other.call("AutoEncrypt.Sign", request, managementSecret)).roots, result(enrolled).roots);
     assert.equal(other.agent.api.tls.serving("rpc").caPem?.at(-1), result(enrolled).roots.roots[0]!.cert);
   });

@@ -5,13 +5,13 @@ import { CaProvider } from "../../../plugins/connect/ca/provider.ts";
 import { Ca } from "../../../plugins/connect/ca/ca.ts";
 import { leafValidity } from "../../../plugins/connect/ca/roots.ts";
 import { SigningLimit } from "../../../plugins/connect/ca/signing-limit.ts";
-import { CaRoutine } from "../../../plugins/connect/ca/leader.ts";
+import { CaLeaderRoutine } from "../../../plugins/connect/ca/leader.ts";
 import type { CaRecord } from "../../../core/catalog/model/ca-records.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 const hour = 3_600_000;
@@ -22,7 +22,7 @@ class Leader {
   readonly catalog = new Catalog();
   readonly acl = { isEnabled: false, primaryDatacenter: "dc1" };
   readonly provider: CaProvider;
-  readonly routine: CaRoutine;
+  readonly routine: CaLeaderRoutine;
   readonly #ca: Ca;
   #wake: (() => void) | undefined;
 
@@ -47,13 +47,13 @@ class Leader {
       datacenters: { store: () => primary },
     };
     this.provider = new CaProvider(options as never);
-    this.routine = new CaRoutine({ ...options, provider: this.provider } as never);
+    this.routine = new CaLeaderRoutine({ ...options, provider: this.provider } as never);
     this.#ca = new Ca({ ...options, provider: this.provider } as never);
   }
 
   async read() {
-    const { index, answer } = this.catalog.evaluate({ kind: "caRoots" });
-    return { meta: { index }, answer };
+    const { index, result } = this.catalog.evaluate({ kind: "caRoots" });
+    return { meta: { index }, result };
   }
   readShared(): Promise<void> {
     return new Promise((resolve) => {
@@ -65,7 +65,7 @@ class Leader {
   }
   /** Lets time pass, and the secondary datacenter make one whole round. */
   async round(clock: VirtualClock, time: number): Promise<void> {
-    const idle = () => insist(async () => this.#wake, Boolean);
+    const idle = () => waitFor(async () => this.#wake, Boolean);
     const wake = await idle();
     this.#wake = undefined;
     await clock.advance(time);
@@ -81,8 +81,8 @@ class Leader {
   }
 }
 
-describe("CaRoutine", () => {
-  it("CaRoutine is idle until the CA is first used and prunes an old root after twice LeafCertTTL", async () => {
+describe("CaLeaderRoutine", () => {
+  it("CaLeaderRoutine is idle until the CA is first used and prunes an old root after twice LeafCertTTL", async () => {
     const clock = new VirtualClock();
     const leader = new Leader(clock);
     leader.routine.start();
@@ -121,7 +121,7 @@ describe("CaRoutine", () => {
     secondary.acl.primaryDatacenter = "dc2";
     secondary.routine.start();
     await clock.advance(1);
-    const promoted = await insist(
+    const promoted = await waitFor(
       async () => secondary.record,
       ({ intermediate }) => intermediate === "",
     );
@@ -162,9 +162,10 @@ describe("SigningLimit", () => {
   it("the CSR rate limit serves other callers while one floods it, and leaves no timer", async () => {
     const clock = new VirtualClock();
     const limit = new SigningLimit(clock);
-    const ask = (sender: string) => limit.run(sender, { perSecondMax: 50, concurrentMax: 0 }, async () => sender).catch(() => "");
-    for (let count = 0; count < 1000; count++) void ask("flood");
-    const served = Promise.all([..."aaabbb"].map(ask));
+    const send = (sender: string) =>
+      limit.run(sender, { perSecondMax: 50, concurrentMax: 0 }, async () => sender).catch(() => "");
+    for (let count = 0; count < 1000; count++) void send("flood");
+    const served = Promise.all([..."aaabbb"].map(send));
     await clock.advance(500);
     assert.deepEqual([(await served).join(""), clock.pending], ["aaabbb", 0]);
   });

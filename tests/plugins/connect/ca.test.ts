@@ -1,12 +1,12 @@
 /** The servers' certificate authority, asked through whole agents. */
 import { X509Certificate } from "node:crypto";
 import { certificates } from "../../../adapters/shared/certificates.ts";
-import type { Names } from "../../../core/ports/certificates.ts";
+import type { SubjectAltNames } from "../../../core/ports/certificates.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { autoEncryptConfigs } from "../../support/auto-encrypt.ts";
 import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import { connectOf } from "../../support/connect.ts";
 
 type Agent = Awaited<ReturnType<typeof createAgent>>;
@@ -16,11 +16,11 @@ const connect = { enabled: true, ca_config: { cluster_id: clusterId, leaf_cert_t
 const web = `spiffe://${clusterId}.consul/ns/default/dc/dc1/svc/web`;
 const keys = await certificates.createKeys();
 
-async function sign(agent: Agent, names: Partial<Names> = {}, token = "") {
+async function sign(agent: Agent, names: Partial<SubjectAltNames> = {}, token = "") {
   const fields = { commonName: "any", dnsNames: [], ipAddresses: [], uris: [web], ...names };
   return connectOf(agent).ca.sign(await certificates.createRequest(keys, fields), { token });
 }
-const rootsAt = async ({ store }: Agent) => (await store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" })).answer;
+const rootsAt = async ({ store }: Agent) => (await store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" })).result;
 const configure = (agent: Agent, config: Record<string, string | number | boolean>, isForced = false) =>
   connectOf(agent).ca.configure({ provider: "consul", config, isForced });
 
@@ -41,7 +41,7 @@ describe("the certificate authority", () => {
       [{ uris: [`spiffe://${clusterId}.consul`] }, /service or agent ID/],
       [{ dnsNames: ["server.dc1.consul"] }, /do not cover "server\.DC\.DOMAIN"/],
     ] as const;
-    for (const [names, refusal] of rows) await assert.rejects(sign(agent, names, managementSecret), refusal);
+    for (const [names, rejection] of rows) await assert.rejects(sign(agent, names, managementSecret), rejection);
   });
 
   it("the Connect CA is disabled if the servers disable Connect, whatever the client's configuration", async () => {
@@ -94,7 +94,7 @@ describe("the certificate authority", () => {
       [{ PrivateKey, RootCert: RootCert + PrivateKey }, /must hold no private key/],
       [{ PrivateKey, RootCert }, /does not support cross-signing/],
     ] as const;
-    for (const [config, refusal] of rows) await assert.rejects(configure(agent, config), refusal);
+    for (const [config, rejection] of rows) await assert.rejects(configure(agent, config), rejection);
     assert.deepEqual(await rootsAt(agent), before);
     await configure(agent, { PrivateKey, RootCert }, true);
     const { roots, activeId } = await rootsAt(agent);
@@ -143,7 +143,7 @@ describe("the certificate authority", () => {
     await configure(agent, { PrivateKey: keys.privateKey });
     const [rotated, roots] = [await save(), await get("/v1/connect/ca/roots")];
     await restore(unused);
-    const anew = await insist(
+    const anew = await waitFor(
       () => get("/v1/connect/ca/roots"),
       (body) => body.includes("RootCert"),
     );

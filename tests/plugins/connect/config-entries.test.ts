@@ -11,7 +11,7 @@ import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { putDefaults } from "../../support/routing-records.ts";
 import { settle } from "../../support/virtual-clock.ts";
-import { Rig } from "../../core/agent/acl/rig.ts";
+import { Fixture } from "../../core/agent/acl/fixture.ts";
 
 describe("config entries at a client agent", () => {
   let cluster: ClusterHandle;
@@ -21,12 +21,12 @@ describe("config entries at a client agent", () => {
   });
   after(() => cluster.stop());
 
-  async function ask(method: string, path: string, body?: object) {
+  async function send(method: string, path: string, body?: object) {
     const client = cluster.clients[0] as ClusterMember;
     const response = await client.fetch(`/v1/config${path}`, { method, ...(body && { body: JSON.stringify(body) }) });
     return response.ok ? JSON.parse(await response.text()) : response.text();
   }
-  const names = async (path: string) => (await ask("GET", path)).map(({ Name }: { Name: string }) => Name).join();
+  const names = async (path: string) => (await send("GET", path)).map(({ Name }: { Name: string }) => Name).join();
 
   it("config_entries.bootstrap writes all its entries regardless of their order", async () => {
     assert.equal(await names("/"), "in,global,web,web,web,web,out");
@@ -36,20 +36,20 @@ describe("config entries at a client agent", () => {
     assert.equal(await names("/?filter=Name!=web"), "in,global,out");
     assert.equal(await names("/ingress-gateway?filter=Listeners.Services.Name==db"), "in");
     assert.equal(await names("/service-resolver?filter=Subsets.v1.OnlyPassing==true"), "");
-    assert.match(await ask("GET", "/service-defaults?filter=Foo==1"), /Selector "Foo" is not valid/);
+    assert.match(await send("GET", "/service-defaults?filter=Foo==1"), /Selector "Foo" is not valid/);
   });
 
   it("DELETE /v1/config/:kind/:name?cas deletes only at the matching ModifyIndex", async () => {
-    const { ModifyIndex } = await ask("GET", "/terminating-gateway/out");
-    assert.equal(await ask("DELETE", `/terminating-gateway/out?cas=${ModifyIndex + 1}`), false);
-    assert.equal(await ask("DELETE", `/terminating-gateway/out?cas=${ModifyIndex}`), true);
+    const { ModifyIndex } = await send("GET", "/terminating-gateway/out");
+    assert.equal(await send("DELETE", `/terminating-gateway/out?cas=${ModifyIndex + 1}`), false);
+    assert.equal(await send("DELETE", `/terminating-gateway/out?cas=${ModifyIndex}`), true);
     assert.equal(await names("/terminating-gateway"), "");
   });
 
   it("GET /v1/config/:kind at a client agent returns every entry of a large list", async () => {
     const all = Array.from({ length: 20 }, (_, at) => `g${at + 10}`);
     const Services = [{ Name: "db", SNI: "x".repeat(20_000) }];
-    await Promise.all(all.map((Name) => ask("PUT", "", { Kind: "terminating-gateway", Name, Services })));
+    await Promise.all(all.map((Name) => send("PUT", "", { Kind: "terminating-gateway", Name, Services })));
     assert.equal(await names("/terminating-gateway?filter=Name!=out"), all.join());
   });
 });
@@ -74,9 +74,9 @@ describe("config_entries.bootstrap", () => {
       raft: { write },
       logger: { log: (_level: string, _message: string, { name }: { name: string }) => logged.push(name) },
     } as never).reconfigure?.();
-    const { answer } = catalog.evaluate<"configEntries">({ kind: "configEntries", entryKinds });
+    const { result } = catalog.evaluate<"configEntries">({ kind: "configEntries", entryKinds });
     assert.deepEqual(
-      answer.map(({ entry }) => entry),
+      result.map(({ entry }) => entry),
       [putDefaults("web").entry, gateway],
     );
     assert.deepEqual(logged, ["tcp"]);
@@ -86,11 +86,11 @@ describe("config_entries.bootstrap", () => {
 describe("ACLs on config entries", () => {
   const options = { consistency: "default", token: "t" } as const;
   const remove = (name: string) => ({ kind: "configEntryDelete", entryKind: "service-defaults", name }) as const;
-  function filled(): Rig {
-    const rig = new Rig();
-    rig.apply(putDefaults("web"), putDefaults("db"));
-    rig.grant("t", "service:web:write");
-    return rig;
+  function filled(): Fixture {
+    const fixture = new Fixture();
+    fixture.apply(putDefaults("web"), putDefaults("db"));
+    fixture.grant("t", "service:web:write");
+    return fixture;
   }
 
   const watched = [
@@ -100,20 +100,20 @@ describe("ACLs on config entries", () => {
   ] as const;
   for (const [query, removed] of watched)
     it(`a blocking ${query.kind} query with a service token returns when the entry of ${removed} is deleted`, async () => {
-      const rig = filled();
+      const fixture = filled();
       const request = { key: "k", query, options, render: () => ({}) };
-      const { index: minIndex } = (await rig.aclStore.readShared<typeof query.kind, object>(request)).meta;
-      const waiting = rig.aclStore.readShared<typeof query.kind, object>(request, { minIndex, wait: 60_000 });
+      const { index: minIndex } = (await fixture.aclStore.readShared<typeof query.kind, object>(request)).meta;
+      const waiting = fixture.aclStore.readShared<typeof query.kind, object>(request, { minIndex, wait: 60_000 });
       await settle();
-      rig.apply(remove(removed));
-      await rig.clock.advance(1000);
+      fixture.apply(remove(removed));
+      await fixture.clock.advance(1000);
       assert.ok((await waiting).meta.index > minIndex);
     });
 
   it("a token cannot write the service-defaults of a denied service by changing the name's letter case", async () => {
-    const rig = new Rig();
-    rig.grant("t", "service_prefix::write service:db:deny");
-    await assert.rejects(rig.aclStore.write(putDefaults("DB"), options), /Permission denied/);
+    const fixture = new Fixture();
+    fixture.grant("t", "service_prefix::write service:db:deny");
+    await assert.rejects(fixture.aclStore.write(putDefaults("DB"), options), /Permission denied/);
   });
 
   const codeForEnvoy = {
@@ -124,11 +124,11 @@ describe("ACLs on config entries", () => {
   };
   for (const [name, fields] of Object.entries(codeForEnvoy))
     it(`writing service-defaults with ${name} requires mesh:write`, async () => {
-      const rig = filled();
-      rig.grant("operator", 'service:web:write mesh = "write"');
+      const fixture = filled();
+      fixture.grant("operator", 'service:web:write mesh = "write"');
       const command = { ...putDefaults("web"), entry: parseEntry({ Kind: "service-defaults", Name: "web", ...fields }) };
-      await assert.rejects(rig.aclStore.write(command, options), /lacks permission 'mesh:write'/);
-      await rig.aclStore.write(command, { token: "operator" });
+      await assert.rejects(fixture.aclStore.write(command, options), /lacks permission 'mesh:write'/);
+      await fixture.aclStore.write(command, { token: "operator" });
     });
 
   it("a service token can neither resolve another service's config nor write entries as replication", async () => {

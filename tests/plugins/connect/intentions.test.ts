@@ -2,7 +2,7 @@
 import { after, before } from "node:test";
 import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 
 const permissions = [{ Action: "allow", HTTP: { PathPrefix: "/v1", Methods: ["GET"] } }];
 
@@ -23,7 +23,7 @@ describe("intentions addressed by source and destination", () => {
 
   for (const role of ["servers", "clients"] as const) {
     /** The JSON of the answer, or the status and text of an error. */
-    const ask = async (line: string, body?: object) => {
+    const send = async (line: string, body?: object) => {
       const [method = "", path] = line.split(" ");
       const reply = await cluster[role][0]?.fetch(`/v1/${path}`, { method, ...(body && { body: JSON.stringify(body) }) });
       const text = (await reply?.text()) ?? "";
@@ -33,37 +33,37 @@ describe("intentions addressed by source and destination", () => {
     const entry = `config/service-intentions/${role}`;
     const head = { Kind: "service-intentions", Name: role };
     const authorized = async (reason: RegExp) => {
-      const question = { Target: role, ClientCertURI: "spiffe://a.consul/ns/default/dc/dc1/svc/web" };
-      const { Authorized } = await insist(
-        () => ask("POST agent/connect/authorize", question),
+      const request = { Target: role, ClientCertURI: "spiffe://a.consul/ns/default/dc/dc1/svc/web" };
+      const { Authorized } = await waitFor(
+        () => send("POST agent/connect/authorize", request),
         ({ Reason }) => reason.test(Reason),
       );
       return Authorized;
     };
     const verdict = async (reason: RegExp) => {
       const Allowed = await authorized(reason);
-      assert.deepEqual(await ask(`GET ${exact.replace("exact", "check")}`), { Allowed });
+      assert.deepEqual(await send(`GET ${exact.replace("exact", "check")}`), { Allowed });
       return Allowed;
     };
 
     it(`${role}: authorize follows each write to /v1/connect/intentions/exact (CVE-2021-36213)`, async () => {
       assert.equal(await verdict(/^Default intention policy/), false);
-      assert.equal(await ask(`PUT ${exact}`, { Action: "allow", SourcePeer: "", DestinationPartition: "default" }), true);
-      const first = await ask(`GET ${exact}`);
+      assert.equal(await send(`PUT ${exact}`, { Action: "allow", SourcePeer: "", DestinationPartition: "default" }), true);
+      const first = await send(`GET ${exact}`);
       assert.equal(await verdict(/^Matched L4 intention: \S+ => \S+ \(.*Precedence: 9, Action: ALLOW\)$/), true);
-      await ask(`PUT ${exact}`, first);
-      assert.deepEqual(await ask(`GET ${exact}`), first);
-      await ask(`PUT ${exact}`, { Permissions: permissions });
-      const { ID, Action, Permissions } = await ask(`GET ${exact}`);
+      await send(`PUT ${exact}`, first);
+      assert.deepEqual(await send(`GET ${exact}`), first);
+      await send(`PUT ${exact}`, { Permissions: permissions });
+      const { ID, Action, Permissions } = await send(`GET ${exact}`);
       assert.deepEqual([ID, Action, Permissions], [undefined, undefined, permissions]);
       assert.equal(await verdict(/^Matched L7 intention: .*, Permissions: \d\)$/), false);
-      assert.deepEqual([await ask(`DELETE ${exact}`), await ask(`DELETE ${exact}`)], [true, true]);
-      assert.equal(await ask(`GET ${exact}`), "404 Intention not found");
+      assert.deepEqual([await send(`DELETE ${exact}`), await send(`DELETE ${exact}`)], [true, true]);
+      assert.equal(await send(`GET ${exact}`), "404 Intention not found");
     });
 
     it(`${role}: a service-intentions entry replaces all sources, and a stale ?cas cannot undo a deletion`, async () => {
-      await ask(`PUT ${exact}`, { Action: "allow" });
-      await ask(`PUT ${exact.replace("web", "old")}`, { Action: "allow" });
+      await send(`PUT ${exact}`, { Action: "allow" });
+      await send(`PUT ${exact.replace("web", "old")}`, { Action: "allow" });
       const given = {
         ...head,
         meta: [{ by: "ci" }],
@@ -72,20 +72,20 @@ describe("intentions addressed by source and destination", () => {
           { name: "web", permissions },
         ],
       };
-      assert.deepEqual([await ask("PUT config?cas=0", given), await ask("PUT config", given)], [false, true]);
-      const read = await ask(`GET ${entry}`);
+      assert.deepEqual([await send("PUT config?cas=0", given), await send("PUT config", given)], [false, true]);
+      const read = await send(`GET ${entry}`);
       assert.deepEqual(read.Sources, [
         { Name: "web", Permissions: permissions, Precedence: 9, Type: "consul" },
         { Name: "*", Action: "deny", Precedence: 8, Type: "consul" },
       ]);
-      assert.equal(await ask(`PUT config?cas=${read.ModifyIndex}`, read), true);
-      assert.deepEqual(await ask("GET config/service-intentions?filter=Meta.by==ci"), [read]);
-      assert.deepEqual(await ask("GET config/service-intentions?filter=Meta.by==me"), []);
-      assert.equal(await ask(`DELETE ${exact}`), true);
-      assert.equal(await ask(`PUT config?cas=${read.ModifyIndex}`, read), false);
-      assert.equal(await ask(`DELETE ${entry}?cas=${read.ModifyIndex}`), false);
-      await ask(`DELETE ${entry}`);
-      assert.match(await ask(`GET ${entry}`), /^404 Config entry not found/);
+      assert.equal(await send(`PUT config?cas=${read.ModifyIndex}`, read), true);
+      assert.deepEqual(await send("GET config/service-intentions?filter=Meta.by==ci"), [read]);
+      assert.deepEqual(await send("GET config/service-intentions?filter=Meta.by==me"), []);
+      assert.equal(await send(`DELETE ${exact}`), true);
+      assert.equal(await send(`PUT config?cas=${read.ModifyIndex}`, read), false);
+      assert.equal(await send(`DELETE ${entry}?cas=${read.ModifyIndex}`), false);
+      await send(`DELETE ${entry}`);
+      assert.match(await send(`GET ${entry}`), /^404 Config entry not found/);
     });
 
     it(`${role}: Connect authorize ignores intentions from a peer and denies when a JWT is required`, async () => {
@@ -93,14 +93,14 @@ describe("intentions addressed by source and destination", () => {
         { Name: "web", Action: "allow" },
         { Name: "web", Peer: "east", Action: "allow" },
       ];
-      await ask("PUT config", { ...head, Sources: [remote, { Name: "*", Action: "deny" }] });
+      await send("PUT config", { ...head, Sources: [remote, { Name: "*", Action: "deny" }] });
       assert.equal(await verdict(/^Matched L4 intention: default\/\* .*Action: DENY/), false);
-      assert.deepEqual(await ask("GET connect/intentions/match?by=source&name=web").then(({ web }) => web.length), 1);
-      await ask("PUT config", { ...head, Sources: [remote, local], JWT: { Providers: [{ Name: "okta" }] } });
+      assert.deepEqual(await send("GET connect/intentions/match?by=source&name=web").then(({ web }) => web.length), 1);
+      await send("PUT config", { ...head, Sources: [remote, local], JWT: { Providers: [{ Name: "okta" }] } });
       assert.equal(await authorized(/demands a JWT/), false);
-      await ask(`PUT ${exact.replace("web", "api")}`, { Action: "deny" });
-      await ask(`DELETE ${exact}`);
-      const { Sources, JWT } = await ask(`GET ${entry}`);
+      await send(`PUT ${exact.replace("web", "api")}`, { Action: "deny" });
+      await send(`DELETE ${exact}`);
+      const { Sources, JWT } = await send(`GET ${entry}`);
       assert.deepEqual(
         Sources.map(({ Name, Peer }: typeof remote) => [Name, Peer]),
         [
@@ -109,39 +109,39 @@ describe("intentions addressed by source and destination", () => {
         ],
       );
       assert.deepEqual(JWT, { Providers: [{ Name: "okta" }] });
-      await ask(`DELETE ${entry}`);
+      await send(`DELETE ${entry}`);
     });
 
     it(`${role}: L7 intentions prevent changing the destination's protocol to tcp`, async () => {
-      await ask(`PUT ${exact}`, { Permissions: permissions });
+      await send(`PUT ${exact}`, { Permissions: permissions });
       for (const change of [{ Kind: "service-defaults", Name: role, Protocol: "tcp" }, { Kind: "proxy-defaults" }])
-        assert.match(await ask("PUT config", change), /incompatible with L7 intentions/);
-      await ask(`DELETE ${entry}`);
+        assert.match(await send("PUT config", change), /incompatible with L7 intentions/);
+      await send(`DELETE ${entry}`);
     });
 
     it(`${role}: PUT /v1/connect/intentions/exact fails if a legacy intention would lose its Meta`, async () => {
-      const { ID } = await ask("POST connect/intentions", {
+      const { ID } = await send("POST connect/intentions", {
         SourceName: "a",
         DestinationName: role,
         Action: "deny",
         Meta: { by: "ci" },
       });
-      assert.match(await ask(`PUT ${exact}`, { Action: "allow" }), /would lose its Meta/);
-      assert.equal(await ask(`DELETE connect/intentions/${ID}`), true);
+      assert.match(await send(`PUT ${exact}`, { Action: "allow" }), /would lose its Meta/);
+      assert.equal(await send(`DELETE connect/intentions/${ID}`), true);
     });
 
     it(`${role}: an intention write with an invalid source or unsupported field is rejected as a whole`, async () => {
       const good = { Name: "web", Action: "allow" };
-      for (const [source, fault] of [
+      for (const [source, error] of [
         [good, /defines "web" more than once/],
         [{ Name: "a" }, /Sources\[1\].*Action must be set/s],
         [{ ...good, Name: "a", SamenessGroup: "east" }, /Sources\[1\].SamenessGroup is a feature of Consul Enterprise/],
         [{ ...good, Name: "a", Permissions: permissions }, /Action must be omitted/],
         [{ Name: "a", Permissions: [{ Action: "deny", HTTP: { PathExact: "x" } }] }, /doesn't start with/],
       ] as const)
-        assert.match(await ask("PUT config", { ...head, Sources: [good, source] }), fault);
-      assert.match(await ask(`PUT ${exact}`, { Action: "allow", JWT: { Providers: [{ Name: "a" }] } }), /^400 .*JWT/);
-      assert.deepEqual(await ask("GET connect/intentions"), []);
+        assert.match(await send("PUT config", { ...head, Sources: [good, source] }), error);
+      assert.match(await send(`PUT ${exact}`, { Action: "allow", JWT: { Providers: [{ Name: "a" }] } }), /^400 .*JWT/);
+      assert.deepEqual(await send("GET connect/intentions"), []);
     });
   }
 });
@@ -156,7 +156,7 @@ describe("service-intentions in config_entries.bootstrap", () => {
     await assert.rejects(start("denied"), /bootstrap: service-intentions\/\*: Sources\[0\]/);
     const agent = await start("deny");
     const check = async () => (await agent.fetch("/v1/connect/intentions/check?source=a&destination=b")).text();
-    await insist(check, (answer) => answer.includes("false")).finally(() => agent.stop());
+    await waitFor(check, (response) => response.includes("false")).finally(() => agent.stop());
   });
 });
 
@@ -168,12 +168,12 @@ describe("Connect authorize without a leader", () => {
       const body = JSON.stringify({ Target, ClientCertURI: "spiffe://a.consul/ns/default/dc/dc1/svc/web" });
       return (await client.fetch("/v1/agent/connect/authorize", { method: "POST", body })).status;
     };
-    await insist(
+    await waitFor(
       () => status("known"),
       (code) => code === 200,
     );
     await leader.kill();
-    await insist(
+    await waitFor(
       () => client.fetch("/v1/connect/intentions?stale"),
       ({ ok }) => ok,
     );

@@ -2,7 +2,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createNodeApiRuntime } from "../../../adapters/node-api/runtime.ts";
 import { certificates } from "../../../adapters/shared/certificates.ts";
-import { Holder } from "../../../plugins/connect/leaf-holder.ts";
+import { LeafRenewer } from "../../../plugins/connect/leaf-holder.ts";
 import { LeafCertificates } from "../../../plugins/connect/leaf-certificates.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
@@ -23,7 +23,7 @@ function holding(chance = 0.5) {
     if (signer.failure) throw signer.failure;
     return { index, cert: "", key: "", serial: "", uri: "", notBefore: clock.wall(), notAfter: clock.wall() + 100 * hour };
   };
-  const holder = new Holder({ clock, sign, random: constantRandom(chance), logger: silent, spread: () => 30_000 });
+  const holder = new LeafRenewer({ clock, sign, random: constantRandom(chance), logger: silent, spread: () => 30_000 });
   /** The first of the roots is the active one. */
   const after = async (time: number, roots = "a") => {
     await clock.advance(time);

@@ -8,7 +8,7 @@ import { httpPlugin } from "../../../plugins/http/plugin.ts";
 import { aclConfig, managementSecret } from "../../support/acl.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 
 describe("the RPC methods of Connect", () => {
   it("Connect RPC methods reject unknown and anonymous callers despite a management default token", async () => {
@@ -56,7 +56,7 @@ describe("an agent without the connect plugin", () => {
     await agent.store.write({ kind: "configEntryPut", entry: { Kind: "service-defaults", Name: "web", Protocol: "http" } });
     const body = JSON.stringify({ Kind: "connect-proxy", Name: "proxy", Port: 1, Proxy: { DestinationServiceName: "web" } });
     assert.equal((await agent.fetch("/v1/agent/service/register", { method: "PUT", body })).status, 200);
-    await insist(
+    await waitFor(
       async () => (await agent.fetch("/v1/agent/service/proxy")).text(),
       (text) => /"protocol": ?"http"/.test(text),
     );

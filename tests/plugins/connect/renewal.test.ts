@@ -10,7 +10,7 @@ const minute = 60_000;
 const address = { host: "10.0.0.1", port: 8300 };
 
 /** Certificates live for 100 minutes, and are called by the name of their root. */
-async function client(servers: { root: string; refusal?: string | undefined; isReadable?: boolean }) {
+async function client(servers: { root: string; rejection?: string | undefined; isReadable?: boolean }) {
   const clock = new VirtualClock();
   const adopted: string[] = [];
   const roots = () => ({ roots: [], activeId: servers.root, trustDomain: "" });
@@ -27,13 +27,13 @@ async function client(servers: { root: string; refusal?: string | undefined; isR
     config: { datacenter: "dc1", nodeName: "c1", autoEncrypt: { tls: true, allowTls: false, dnsSan: [], ipSan: [] } },
     tls: { adopt: ({ cert }) => adopted.push(cert), trustAlso: () => {} },
     servers: () => [address],
-    async ask() {
-      if (servers.refusal !== undefined) throw new Error(servers.refusal);
+    async callServer() {
+      if (servers.rejection !== undefined) throw new Error(servers.rejection);
       return { cert: servers.root, roots: roots(), manualRoots: [], verifyServerHostname: true };
     },
     onAdopted: () => {},
   });
-  const read = async () => (servers.isReadable === false ? Promise.reject(new Error("EOF")) : { answer: roots() });
+  const read = async () => (servers.isReadable === false ? Promise.reject(new Error("EOF")) : { result: roots() });
   const running = subject.run({ read } as unknown as StoreApi);
   await settle();
   return { clock, adopted, subject, servers, running };
@@ -60,11 +60,11 @@ describe("a client with auto_encrypt", () => {
     });
 
   it("an auto_encrypt client without a certificate blocks its RPCs, reports the cause and keeps retrying", async () => {
-    const { clock, subject, servers } = await client({ root: "a", refusal: "Permission denied" });
+    const { clock, subject, servers } = await client({ root: "a", rejection: "Permission denied" });
     const connect = () => subject.awaitCertificate(minute).then(() => "connected");
     await Promise.all([assert.rejects(connect(), /no certificate yet: Permission denied/), clock.advance(10 * minute)]);
     const waiting = connect();
-    servers.refusal = undefined;
+    servers.rejection = undefined;
     await clock.advance(minute / 2);
     assert.equal(await waiting, "connected");
   });

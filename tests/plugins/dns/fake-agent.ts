@@ -2,11 +2,11 @@
  * An agent whose catalog consists of three lists. It implements as much of the store's interface as
  * DNS needs, in the simplest way.
  */
-import type { Answers, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
-import type { CheckedInstance, CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
+import type { QueryResults, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
+import type { CheckServiceNode, CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
-import type { Consistency, Shared, SharedRead, StoreApi } from "../../../core/api/store.ts";
+import type { Consistency, CachedResult, SharedRead, StoreApi } from "../../../core/api/store.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { formatIp, parseUnmappedIp } from "../../../core/go/ip.ts";
 
@@ -53,10 +53,10 @@ class FakeStore {
   /** How often the lists were searched. */
   evaluations = 0;
   lastContact = 0;
-  readonly #shared = new Map<string, object>();
+  readonly #cache = new Map<string, object>();
 
   changed(): void {
-    this.#shared.clear();
+    this.#cache.clear();
   }
 
   async read<Kind extends QueryKind>(
@@ -72,59 +72,59 @@ class FakeStore {
     ) {
       throw new AgentError("no-datacenter", { message: "No path to datacenter" });
     }
-    return { meta: { index: 1, knownLeader: true, lastContact: this.lastContact }, answer: this.#evaluate(query) };
+    return { meta: { index: 1, knownLeader: true, lastContact: this.lastContact }, result: this.#evaluate(query) };
   }
 
   async readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
-  ): Promise<Shared<Rendered>> {
-    const { meta, answer } = await this.read(request.query, request.options);
-    const rendered = request.render(answer, meta);
-    this.#shared.set(request.key, rendered);
+  ): Promise<CachedResult<Rendered>> {
+    const { meta, result } = await this.read(request.query, request.options);
+    const rendered = request.render(result, meta);
+    this.#cache.set(request.key, rendered);
     return { meta, rendered };
   }
 
-  sharedNow<Rendered extends object>(key: string): Shared<Rendered> | undefined {
-    const rendered = this.local && this.failure === undefined ? this.#shared.get(key) : undefined;
+  sharedNow<Rendered extends object>(key: string): CachedResult<Rendered> | undefined {
+    const rendered = this.local && this.failure === undefined ? this.#cache.get(key) : undefined;
     return rendered === undefined
       ? undefined
       : { meta: { index: 1, knownLeader: true, lastContact: this.lastContact }, rendered: rendered as Rendered };
   }
 
-  #evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Answers[Kind] {
+  #evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): QueryResults[Kind] {
     this.evaluations++;
-    const asked = query as QueryOf<QueryKind>;
-    switch (asked.kind) {
+    const typedQuery = query as QueryOf<QueryKind>;
+    switch (typedQuery.kind) {
       case "checkedInstances":
-        return this.#instances(asked) as unknown as Answers[Kind];
+        return this.#instances(typedQuery) as unknown as QueryResults[Kind];
       case "nodeServices": {
-        const name = asked.node.toLowerCase();
+        const name = typedQuery.node.toLowerCase();
         const node =
           this.nodes.find((one) => one.node.toLowerCase() === name) ??
           (name.length >= 2 ? this.nodes.find((one) => one.id.startsWith(name)) : undefined);
-        return (node === undefined ? undefined : { node, services: [] }) as Answers[Kind];
+        return (node === undefined ? undefined : { node, services: [] }) as QueryResults[Kind];
       }
       case "nodes":
-        return this.nodes as unknown as Answers[Kind];
+        return this.nodes as unknown as QueryResults[Kind];
       case "preparedQueries":
-        return [] as unknown as Answers[Kind];
+        return [] as unknown as QueryResults[Kind];
       case "byAddress": {
         const same = (address: string): boolean => {
           const ip = parseUnmappedIp(address);
-          return ip !== undefined && formatIp(ip) === asked.address;
+          return ip !== undefined && formatIp(ip) === typedQuery.address;
         };
         const nodes = this.nodes.filter((node) => same(node.address));
         const services = this.services
           .filter((service) => same(service.address))
           .map((service) => ({ service, node: this.#nodeOf(service) }));
-        return { nodes, services } as unknown as Answers[Kind];
+        return { nodes, services } as unknown as QueryResults[Kind];
       }
       default:
-        throw new Error(`DNS asked for ${asked.kind}`);
+        throw new Error(`DNS asked for ${typedQuery.kind}`);
     }
   }
 
-  #instances(query: QueryOf<"checkedInstances">): CheckedInstance[] {
+  #instances(query: QueryOf<"checkedInstances">): CheckServiceNode[] {
     return this.services
       .filter((service) => {
         if (query.through === "connect") return service.kind === "connect-proxy" && service.meta?.["for"] === query.service;

@@ -1,6 +1,6 @@
 /** Behaviour that scripts cannot test: randomness, waiting, failures and reloads. */
-import { FetchedValues } from "../../../core/agent/cache/fetched.ts";
-import type { Execution } from "../../../core/api/prepared-queries.ts";
+import { FetchCache } from "../../../core/agent/cache/fetched.ts";
+import type { ExecuteRequest } from "../../../core/api/prepared-queries.ts";
 import dnsPacket from "dns-packet";
 import { AgentError } from "../../../core/types/errors.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
@@ -24,14 +24,14 @@ function withInstances(
   return on;
 }
 
-async function ask(on: Bench, name: string, type = "A", edns?: number): Promise<dnsPacket.Packet> {
-  const reply = await on.answer(encodeQuery(name, type, { edns }), "udp");
+async function query(on: Bench, name: string, type = "A", edns?: number): Promise<dnsPacket.Packet> {
+  const reply = await on.respond(encodeQuery(name, type, { edns }), "udp");
   assert.ok(reply !== undefined);
   return dnsPacket.decode(Buffer.from(reply));
 }
 
 function addresses(message: dnsPacket.Packet): string {
-  return (message.answers ?? []).map((answer) => (answer as { data: unknown }).data).join(" ");
+  return (message.answers ?? []).map((result) => (result as { data: unknown }).data).join(" ");
 }
 
 describe("DNS service lookups", () => {
@@ -39,7 +39,7 @@ describe("DNS service lookups", () => {
     const on = withInstances(3);
     const seen = new Map<string, number>();
     for (let round = 0; round < 6000; round++) {
-      const order = addresses(await ask(on, "web.service.consul"));
+      const order = addresses(await query(on, "web.service.consul"));
       seen.set(order, (seen.get(order) ?? 0) + 1);
     }
     assert.equal(seen.size, 6);
@@ -50,7 +50,7 @@ describe("DNS service lookups", () => {
     const on = withInstances(20);
     const seen = new Set<string>();
     for (let round = 0; round < 200; round++)
-      for (const address of addresses(await ask(on, "web.service.consul")).split(" ")) seen.add(address);
+      for (const address of addresses(await query(on, "web.service.consul")).split(" ")) seen.add(address);
     assert.equal(seen.size, 20);
   });
 
@@ -58,7 +58,7 @@ describe("DNS service lookups", () => {
     const on = withInstances(5000, (at) => `10.0.${at >> 8}.${at & 255}`);
     const seen = new Set<string>();
     for (let round = 0; round < 300; round++) {
-      const three = addresses(await ask(on, "web.service.consul")).split(" ");
+      const three = addresses(await query(on, "web.service.consul")).split(" ");
       assert.equal(new Set(three).size, 3);
       for (const address of three) seen.add(address);
     }
@@ -69,7 +69,7 @@ describe("DNS service lookups", () => {
     const on = withInstances(10, (at) => (at === 1 ? "10.0.0.1" : "10.0.0.2"));
     let first = 0;
     for (let round = 0; round < 1000; round++) {
-      const order = addresses(await ask(on, "web.service.consul"));
+      const order = addresses(await query(on, "web.service.consul"));
       assert.equal(order.split(" ").length, 2);
       if (order.startsWith("10.0.0.2")) first++;
     }
@@ -78,14 +78,14 @@ describe("DNS service lookups", () => {
 
   it("DNS service lookups query the catalog once, and again only after a change", async () => {
     const on = withInstances(2);
-    await ask(on, "web.service.consul");
+    await query(on, "web.service.consul");
     await settle();
     const searched = on.agent.store.evaluations;
-    for (let round = 0; round < 10; round++) await ask(on, "web.service.consul", round % 2 === 0 ? "A" : "SRV");
+    for (let round = 0; round < 10; round++) await query(on, "web.service.consul", round % 2 === 0 ? "A" : "SRV");
     assert.equal(on.agent.store.evaluations, searched);
     on.agent.store.services.pop();
     on.agent.store.changed();
-    assert.equal((await ask(on, "web.service.consul")).answers?.length, 1);
+    assert.equal((await query(on, "web.service.consul")).answers?.length, 1);
   });
 
   it("DNS marks the results for missing services and nodes as negative, so that a server caches few", async () => {
@@ -98,19 +98,19 @@ describe("DNS service lookups", () => {
       if (request.isNegative?.(result.rendered)) negative.push(request.query.kind);
       return result;
     };
-    for (const name of ["web.service", "none.service", "none.node"]) await ask(on, `${name}.consul`);
+    for (const name of ["web.service", "none.service", "none.node"]) await query(on, `${name}.consul`);
     assert.deepEqual(negative, ["checkedInstances", "nodeServices"]);
   });
 
   it("DNS service lookups use the new domain and service_ttl after a reload", async () => {
     const on = withInstances(1);
-    await ask(on, "web.service.consul");
+    await query(on, "web.service.consul");
     await settle();
     const { dns } = on.agent.agent.config;
     on.agent.configure({ domain: "example.", dns: { ...dns, serviceTtl: { web: 9000 } } });
-    const message = await ask(on, "web.service.example");
+    const message = await query(on, "web.service.example");
     assert.equal((message.answers?.[0] as { ttl?: number } | undefined)?.ttl, 9);
-    assert.equal(((await ask(on, "web.service.consul")) as unknown as { rcode: string }).rcode, "REFUSED");
+    assert.equal(((await query(on, "web.service.consul")) as unknown as { rcode: string }).rcode, "REFUSED");
   });
 });
 
@@ -118,15 +118,15 @@ describe("DNS lookups through a remote server", () => {
   it("DNS answers service and node lookups from a remote server's catalog", async () => {
     const on = withInstances(1);
     on.agent.store.local = false;
-    assert.equal(addresses(await ask(on, "web.service.consul")), "10.0.0.1");
-    assert.equal(addresses(await ask(on, "node-a.node.consul")), "127.0.0.1");
+    assert.equal(addresses(await query(on, "web.service.consul")), "10.0.0.1");
+    assert.equal(addresses(await query(on, "node-a.node.consul")), "127.0.0.1");
   });
 
   it("DNS answers correctly if the query's buffer is overwritten during a remote lookup", async () => {
     const on = withInstances(1);
     on.agent.store.local = false;
     const packet = encodeQuery("web.service.consul", "A");
-    const reply = on.answer(packet, "udp");
+    const reply = on.respond(packet, "udp");
     packet.fill(0xff);
     assert.deepEqual(printReply((await reply) as Uint8Array), [
       "NOERROR aa rd 52 bytes",
@@ -146,7 +146,7 @@ describe("DNS lookups through a remote server", () => {
       store.local = false;
       store.read = (query, options) =>
         query.kind === "nodes" ? Promise.reject(new AgentError(code, { message: code })) : read(query, options);
-      const reply = (await on.answer(encodeQuery("rack.node.consul", "A"), "udp")) as Uint8Array;
+      const reply = (await on.respond(encodeQuery("rack.node.consul", "A"), "udp")) as Uint8Array;
       assert.equal(printReply(reply)[0]?.split(" ")[0], rcode);
     });
 
@@ -156,12 +156,12 @@ describe("DNS lookups through a remote server", () => {
     for (const local of [true, false]) {
       on.agent.store.local = local;
       for (const name of ["web.service.consul", "node-a.node.consul", "consul"]) {
-        const reply = (await on.answer(encodeQuery(name, name === "consul" ? "NS" : "A"), "udp")) as Uint8Array;
+        const reply = (await on.respond(encodeQuery(name, name === "consul" ? "NS" : "A"), "udp")) as Uint8Array;
         assert.match(printReply(reply)[0] as string, /^SERVFAIL aa rd/);
       }
     }
     on.agent.store.failure = new AgentError("no-datacenter", { message: "No path to datacenter" });
-    const reply = (await on.answer(encodeQuery("web.service.dc9.consul", "A"), "udp")) as Uint8Array;
+    const reply = (await on.respond(encodeQuery("web.service.dc9.consul", "A"), "udp")) as Uint8Array;
     assert.match(printReply(reply)[0] as string, /^NXDOMAIN aa rd/);
   });
 });
@@ -171,56 +171,56 @@ describe("DNS prepared query lookups", () => {
     const on = withInstances(9);
     const { nodes, services } = on.agent.store;
     const instances = services.flatMap((service) => nodes.map((node) => ({ node, service, checks: [] })));
-    const asked: Execution[] = [];
+    const executions: ExecuteRequest[] = [];
     on.executor.execute = async (execution) => {
-      asked.push(execution);
-      const answer = { service: "web", instances, isShuffled, dnsTtl: "7s", datacenter: "dc2", failovers: 1 };
-      return { meta: { index: 0, knownLeader: true, lastContact: 0 }, answer };
+      executions.push(execution);
+      const result = { service: "web", instances, isShuffled, dnsTtl: "7s", datacenter: "dc2", failovers: 1 };
+      return { meta: { index: 0, knownLeader: true, lastContact: 0 }, result };
     };
     const orders = async () => {
       const seen = new Set<string>();
-      for (let round = 0; round < 5; round++) seen.add(addresses(await ask(on, "q.query.consul")));
+      for (let round = 0; round < 5; round++) seen.add(addresses(await query(on, "q.query.consul")));
       return [...seen];
     };
-    return { on, asked, orders };
+    return { on, executions, orders };
   }
 
   it("DNS executes a prepared query for each question and keeps its order by distance", async () => {
-    const { asked, orders } = executing(false);
-    assert.deepEqual([await orders(), asked.length], [["10.0.0.1 10.0.0.2 10.0.0.3"], 5]);
+    const { executions, orders } = executing(false);
+    assert.deepEqual([await orders(), executions.length], [["10.0.0.1 10.0.0.2 10.0.0.3"], 5]);
   });
 
   it("DNS returns NOTIMP for a prepared query if the agent cannot execute prepared queries", async () => {
     const on = bench(undefined, { executesQueries: false });
-    const reply = (await on.answer(encodeQuery("q.query.consul", "A"), "udp")) as Uint8Array;
+    const reply = (await on.respond(encodeQuery("q.query.consul", "A"), "udp")) as Uint8Array;
     assert.match(printReply(reply)[0] as string, /^NOTIMP/);
   });
 
   it("DNS passes the EDNS client subnet to a prepared query and scopes the answer to that subnet", async () => {
-    const { on, asked } = executing(false);
-    const reply = await on.answer(encodeQuery("_a.b._tcp.query.consul", "SRV", { edns: 1232, subnet: "192.0.2.0/24" }), "udp");
-    assert.deepEqual(asked, [{ idOrName: "a.b", sourceIp: "192.0.2.0" }]);
+    const { on, executions } = executing(false);
+    const reply = await on.respond(encodeQuery("_a.b._tcp.query.consul", "SRV", { edns: 1232, subnet: "192.0.2.0/24" }), "udp");
+    assert.deepEqual(executions, [{ idOrName: "a.b", sourceIp: "192.0.2.0" }]);
     assert.match(printReply(reply as Uint8Array).join(), / 7 SRV .*addr.dc2.consul.*subnet 192.0.2.0\/24\/24/);
   });
 
   it("DNS with use_cache reshuffles a cached prepared query result and serves it while servers are down", async () => {
-    const { on, asked, orders } = executing(true);
+    const { on, executions, orders } = executing(true);
     const { agent, configure } = on.agent;
     const clock = new VirtualClock();
-    const values = new FetchedValues(clock);
+    const values = new FetchCache(clock);
     Object.assign(agent, { cache: { fetch: values.fetch.bind(values, "") } });
     configure({ dns: { ...agent.config.dns, useCache: true, cacheMaxAge: 0 } });
-    assert.deepEqual([(await orders()).length, asked.length], [5, 1]);
+    assert.deepEqual([(await orders()).length, executions.length], [5, 1]);
     await clock.advance(1000);
-    assert.deepEqual([(await orders()).length, asked.length], [5, 2]);
+    assert.deepEqual([(await orders()).length, executions.length], [5, 2]);
     on.executor.execute = () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" }));
     await clock.advance(1000);
     assert.equal((await orders()).length, 5);
     on.executor.execute = () => new Promise(() => {});
-    const answer = ask(on, "q.query.consul").then(addresses);
+    const result = query(on, "q.query.consul").then(addresses);
     await settle();
     await clock.advance(500);
-    assert.match(await Promise.race([answer, settle().then(() => "held back by a silent server")]), /^10\./);
+    assert.match(await Promise.race([result, settle().then(() => "held back by a silent server")]), /^10\./);
   });
 
   it("DNS with use_cache omits failed nodes from a stale prepared query result", async () => {
@@ -231,36 +231,36 @@ describe("DNS prepared query lookups", () => {
       service: serviceRecord({ node, service: "web", id: "web" }),
       checks: [],
     }));
-    const answer = { service: "web", instances, isShuffled: false, dnsTtl: "", datacenter: "dc1", failovers: 0 };
-    on.executor.execute = async () => ({ meta: { index: 0, knownLeader: true, lastContact: 0 }, answer });
+    const result = { service: "web", instances, isShuffled: false, dnsTtl: "", datacenter: "dc1", failovers: 0 };
+    on.executor.execute = async () => ({ meta: { index: 0, knownLeader: true, lastContact: 0 }, result });
     const clock = new VirtualClock();
-    const values = new FetchedValues(clock);
+    const values = new FetchCache(clock);
     Object.assign(agent, {
       cache: { fetch: values.fetch.bind(values, "") },
       cluster: { members: () => [{ name: "down", status: "failed" }] },
       local: { checks: new Map(), services: new Map() },
     });
     configure({ dns: { ...agent.config.dns, useCache: true, serveStaleMaxAge: 60_000 } });
-    assert.equal(addresses(await ask(on, "q.query.consul")), "10.0.0.1 10.0.0.2");
+    assert.equal(addresses(await query(on, "q.query.consul")), "10.0.0.1 10.0.0.2");
     on.executor.execute = () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" }));
     await clock.advance(30_000);
-    assert.equal(addresses(await ask(on, "q.query.consul")), "10.0.0.1");
+    assert.equal(addresses(await query(on, "q.query.consul")), "10.0.0.1");
   });
 
   it("DNS with use_cache serves a stale prepared query result with a 5s TTL until serve_stale_max_age", async () => {
     const { on } = executing(true);
     const { agent, configure } = on.agent;
     const clock = new VirtualClock();
-    const values = new FetchedValues(clock);
+    const values = new FetchCache(clock);
     Object.assign(agent, { cache: { fetch: values.fetch.bind(values, "") } });
     configure({ dns: { ...agent.config.dns, useCache: true, serveStaleMaxAge: 60_000 } });
-    const answerAfter = async (duration: number): Promise<string> => {
+    const responseAfter = async (duration: number): Promise<string> => {
       await clock.advance(duration);
-      return printReply((await on.answer(encodeQuery("q.query.consul", "A"), "udp")) as Uint8Array).join();
+      return printReply((await on.respond(encodeQuery("q.query.consul", "A"), "udp")) as Uint8Array).join();
     };
-    for (const duration of [0, 500]) assert.match(await answerAfter(duration), / 7 A /);
+    for (const duration of [0, 500]) assert.match(await responseAfter(duration), / 7 A /);
     on.executor.execute = () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" }));
-    assert.match(await answerAfter(30_000), / 5 A /);
-    assert.match(await answerAfter(30_000), /SERVFAIL/);
+    assert.match(await responseAfter(30_000), / 5 A /);
+    assert.match(await responseAfter(30_000), /SERVFAIL/);
   });
 });

@@ -82,7 +82,7 @@ function withCatalog(): ReturnType<typeof bench> {
 describe("malformed and unusual DNS packets", () => {
   for (const [name, hex, expected] of cases) {
     it(name, async () => {
-      const reply = await withCatalog().answer(fromHex(hex) as Uint8Array, "udp");
+      const reply = await withCatalog().respond(fromHex(hex) as Uint8Array, "udp");
       if (!expected.startsWith("=")) {
         assert.equal(reply === undefined ? "" : toHex(reply), expected);
         return;
@@ -103,7 +103,7 @@ describe("malformed and unusual DNS packets", () => {
         bytes,
         utf8("\u0004node\u0006consul\u0000\u0000\u0001\u0000\u0001"),
       ]);
-      const reply = await withCatalog().answer(packet, "udp");
+      const reply = await withCatalog().respond(packet, "udp");
       assert.ok(reply !== undefined);
       assert.equal((reply[3] as number) & 15, 3);
       assert.deepEqual(reply.subarray(12, packet.length), packet.subarray(12));
@@ -129,7 +129,7 @@ describe("DNS fuzzing", () => {
     const on = withCatalog();
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 80 }), async (packet) => {
-        const reply = await on.answer(packet, "udp");
+        const reply = await on.respond(packet, "udp");
         if (reply !== undefined) assert.deepEqual(reply.subarray(0, 2), packet.subarray(0, 2));
       }),
       { numRuns: 2000 },
@@ -149,7 +149,7 @@ describe("DNS fuzzing", () => {
         async (name, type, edns, changes, transport) => {
           const packet = encodeQuery(name, type, { edns });
           for (const [at, byte] of changes) if (at < packet.length) packet[at] = byte;
-          const reply = await on.answer(packet, transport);
+          const reply = await on.respond(packet, transport);
           if (reply === undefined) return;
           dnsPacket.decode(Buffer.from(reply));
           if (changes.length === 0 && transport === "udp")

@@ -21,7 +21,7 @@ class Bench {
   readonly fake = fakeAgent();
   readonly announced: unknown[] = [];
   #lastId = 0;
-  readonly life: Lifecycle;
+  readonly lifecycle: Lifecycle;
 
   constructor() {
     this.fake.store.nodes.push(nodeRecord({ node: "node-a", address: "127.0.0.1" }));
@@ -45,12 +45,12 @@ class Bench {
       extensions: () => [],
       announce: (_surface: string, address: unknown) => this.announced.push(address),
     };
-    this.life = dnsPlugin.setup(context as unknown as PluginContext<undefined>) as Lifecycle;
+    this.lifecycle = dnsPlugin.setup(context as unknown as PluginContext<undefined>) as Lifecycle;
   }
 
   async start(port = 0): Promise<number> {
     this.fake.configure({ dnsAddrs: [{ host: "127.0.0.1", port }] });
-    await this.life.start?.();
+    await this.lifecycle.start?.();
     return (this.announced[0] as { port: number }).port;
   }
 
@@ -86,7 +86,7 @@ function recursorReply(question: Bytes, rcode = 0): Bytes {
   });
 }
 
-const webAnswer = ["NOERROR aa rd 52 bytes", "answer: web.service.consul 0 A 10.0.0.1"];
+const webResponse = ["NOERROR aa rd 52 bytes", "answer: web.service.consul 0 A 10.0.0.1"];
 
 describe("the DNS plugin", () => {
   it("the DNS plugin listens on the same UDP and TCP port and announces it", async () => {
@@ -98,8 +98,8 @@ describe("the DNS plugin", () => {
     await settle();
     const [sent] = bench.datagrams.sent;
     assert.deepEqual(sent?.to, client);
-    assert.deepEqual(printReply(sent?.payload as Bytes), webAnswer);
-    await bench.life.stop?.(0);
+    assert.deepEqual(printReply(sent?.payload as Bytes), webResponse);
+    await bench.lifecycle.stop?.(0);
     assert.equal(bench.datagrams.sockets.size + bench.streams.listening.size, 0);
   });
 
@@ -123,7 +123,7 @@ describe("the DNS plugin", () => {
   it("the DNS plugin rejects a Unix socket address", async () => {
     const bench = new Bench();
     bench.fake.configure({ dnsAddrs: [{ path: "/tmp/dns" }] });
-    await assert.rejects(bench.life.start?.() ?? Promise.resolve(), /DNS address cannot be a unix socket/);
+    await assert.rejects(bench.lifecycle.start?.() ?? Promise.resolve(), /DNS address cannot be a unix socket/);
   });
 });
 
@@ -134,7 +134,7 @@ describe("DNS over TCP", () => {
     const bytes = framed(encodeQuery("web.service.consul", "A"));
     for (const byte of [...bytes, ...bytes]) stream.feed(Uint8Array.of(byte));
     await settle();
-    assert.deepEqual(stream.written.map(unframed), [webAnswer, webAnswer]);
+    assert.deepEqual(stream.written.map(unframed), [webResponse, webResponse]);
   });
 
   it("DNS over TCP batches pipelined answers into one write before closing on an invalid frame", async () => {
@@ -147,7 +147,7 @@ describe("DNS over TCP", () => {
     await bench.clock.advance(1);
     await settle();
     const halves = stream.written.slice(1).flatMap((both) => [both.slice(0, both.length / 2), both.slice(both.length / 2)]);
-    assert.deepEqual(halves.map(unframed), [webAnswer, webAnswer]);
+    assert.deepEqual(halves.map(unframed), [webResponse, webResponse]);
     assert.ok(stream.aborted);
   });
 
@@ -224,35 +224,35 @@ describe("DNS over TCP", () => {
 });
 
 describe("DNS recursion", () => {
-  async function asking(recursors: readonly string[]): Promise<{ bench: Bench; port: number }> {
+  async function queryRecursors(recursors: readonly string[]): Promise<{ bench: Bench; port: number }> {
     const bench = new Bench();
     bench.fake.configure({ recursors });
     return { bench, port: await bench.start() };
   }
 
   it("DNS recursion uses a new message ID and source port, and replies with the client's ID", async () => {
-    const { bench, port } = await asking(["9.9.9.9"]);
+    const { bench, port } = await queryRecursors(["9.9.9.9"]);
     const question = encodeQuery("Example.com", "A");
     bench.datagrams.deliver(port, client, question);
     question.fill(0);
     await settle();
-    const asked = bench.datagrams.sent[0];
-    assert.deepEqual(asked?.to, recursor);
-    assert.notEqual(asked?.from, port);
-    assert.deepEqual(asked?.payload.subarray(0, 2), Uint8Array.of(0xab, 1));
+    const forwarded = bench.datagrams.sent[0];
+    assert.deepEqual(forwarded?.to, recursor);
+    assert.notEqual(forwarded?.from, port);
+    assert.deepEqual(forwarded?.payload.subarray(0, 2), Uint8Array.of(0xab, 1));
 
-    bench.datagrams.deliver(asked?.from as number, recursor, recursorReply(asked?.payload as Bytes));
+    bench.datagrams.deliver(forwarded?.from as number, recursor, recursorReply(forwarded?.payload as Bytes));
     await settle();
-    const answered = bench.datagrams.sent[1];
-    assert.deepEqual([answered?.from, answered?.to], [port, client]);
-    assert.deepEqual([...(answered?.payload.subarray(0, 2) ?? [])], [0x12, 0x34]);
-    assert.deepEqual(printReply(answered?.payload as Bytes).slice(1), ["answer: Example.com 60 A 8.8.8.8"]);
+    const response = bench.datagrams.sent[1];
+    assert.deepEqual([response?.from, response?.to], [port, client]);
+    assert.deepEqual([...(response?.payload.subarray(0, 2) ?? [])], [0x12, 0x34]);
+    assert.deepEqual(printReply(response?.payload as Bytes).slice(1), ["answer: Example.com 60 A 8.8.8.8"]);
     assert.deepEqual([...bench.datagrams.sockets.keys()], [port]);
     assert.equal(bench.clock.pending, 0);
   });
 
   it("DNS recursion turns NXDOMAIN into NOERROR for the reverse name of an address prefix", async () => {
-    const { bench, port } = await asking(["9.9.9.9"]);
+    const { bench, port } = await queryRecursors(["9.9.9.9"]);
     for (const [name, status] of [
       ["0.10.in-addr.arpa", "NOERROR"],
       ["d.f.ip6.arpa", "NOERROR"],
@@ -261,34 +261,34 @@ describe("DNS recursion", () => {
     ] as const) {
       bench.datagrams.deliver(port, client, encodeQuery(name, "A"));
       await settle();
-      const asked = bench.datagrams.sent.at(-1);
-      bench.datagrams.deliver(asked?.from as number, recursor, recursorReply(asked?.payload as Bytes, 3));
+      const forwarded = bench.datagrams.sent.at(-1);
+      bench.datagrams.deliver(forwarded?.from as number, recursor, recursorReply(forwarded?.payload as Bytes, 3));
       await settle();
       assert.equal(printReply(bench.datagrams.sent.at(-1)?.payload as Bytes)[0]?.split(" ")[0], status, name);
     }
   });
 
   it("DNS recursion accepts only a reply from the recursor with the matching ID and question", async () => {
-    const { bench, port } = await asking(["9.9.9.9"]);
+    const { bench, port } = await queryRecursors(["9.9.9.9"]);
     bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
     await settle();
-    const asked = bench.datagrams.sent[0];
-    const good = recursorReply(asked?.payload as Bytes);
+    const forwarded = bench.datagrams.sent[0];
+    const good = recursorReply(forwarded?.payload as Bytes);
     const forged = Uint8Array.from(good);
     forged[1] = 99;
     const other = recursorReply(Uint8Array.from([0xab, 1, ...encodeQuery("example.org", "A").subarray(2)]));
-    for (const reply of [forged, other, new Uint8Array(3), asked?.payload as Bytes])
-      bench.datagrams.deliver(asked?.from as number, recursor, reply);
-    bench.datagrams.deliver(asked?.from as number, { ...recursor, host: "6.6.6.6" }, good);
+    for (const reply of [forged, other, new Uint8Array(3), forwarded?.payload as Bytes])
+      bench.datagrams.deliver(forwarded?.from as number, recursor, reply);
+    bench.datagrams.deliver(forwarded?.from as number, { ...recursor, host: "6.6.6.6" }, good);
     await settle();
     assert.equal(bench.datagrams.sent.length, 1);
-    bench.datagrams.deliver(asked?.from as number, { ...recursor, host: `::ffff:${recursor.host}` }, good);
+    bench.datagrams.deliver(forwarded?.from as number, { ...recursor, host: `::ffff:${recursor.host}` }, good);
     await settle();
     assert.equal(bench.datagrams.sent.length, 2);
   });
 
   it("DNS recursion tries the next recursor after SERVFAIL or a timeout, and passes NXDOMAIN on", async () => {
-    const { bench, port } = await asking(["9.9.9.9", "[2001:db8::1]:5353", "9.9.9.8:54"]);
+    const { bench, port } = await queryRecursors(["9.9.9.9", "[2001:db8::1]:5353", "9.9.9.8:54"]);
     bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
     await settle();
     const first = bench.datagrams.sent[0];
@@ -304,24 +304,24 @@ describe("DNS recursion", () => {
   });
 
   it("DNS recursion re-resolves a recursor's host name and skips the recursor while that fails", async () => {
-    const { bench, port } = await asking(["dns.example:54", "9.9.9.9"]);
-    const ask = async (): Promise<string> => {
+    const { bench, port } = await queryRecursors(["dns.example:54", "9.9.9.9"]);
+    const query = async (): Promise<string> => {
       bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
       await settle();
       const { host, port: at } = bench.datagrams.sent.at(-1)?.to ?? client;
       return `${host} ${at}`;
     };
-    assert.equal(await ask(), "9.9.9.9 53");
+    assert.equal(await query(), "9.9.9.9 53");
     bench.streams.names.set("dns.example", "10.0.0.5");
-    assert.equal(await ask(), "10.0.0.5 54");
+    assert.equal(await query(), "10.0.0.5 54");
     bench.streams.names.set("dns.example", "10.0.0.6");
     await bench.clock.advance(60_000);
-    await ask();
-    assert.equal(await ask(), "10.0.0.6 54");
+    await query();
+    assert.equal(await query(), "10.0.0.6 54");
   });
 
   it("DNS recursion shuffles the recursors with recursor_strategy = random", async () => {
-    const { bench, port } = await asking(["9.9.9.8", "9.9.9.9"]);
+    const { bench, port } = await queryRecursors(["9.9.9.8", "9.9.9.9"]);
     bench.fake.configure({ dns: { ...bench.fake.agent.config.dns, recursorStrategy: "random" } });
     bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
     await settle();
@@ -329,7 +329,7 @@ describe("DNS recursion", () => {
   });
 
   it("DNS recursion returns SERVFAIL when every recursor fails", async () => {
-    const { bench, port } = await asking(["9.9.9.9"]);
+    const { bench, port } = await queryRecursors(["9.9.9.9"]);
     bench.datagrams.deliver(port, client, encodeQuery("example.com", "A", { edns: 1232 }));
     await settle();
     await bench.clock.advance(2000);
@@ -337,7 +337,7 @@ describe("DNS recursion", () => {
   });
 
   it("DNS recursion forwards a TCP query over TCP", async () => {
-    const { bench, port } = await asking(["9.9.9.9"]);
+    const { bench, port } = await queryRecursors(["9.9.9.9"]);
     const stream = bench.connection(port);
     stream.feed(framed(encodeQuery("example.com", "A")));
     await settle();
@@ -349,18 +349,18 @@ describe("DNS recursion", () => {
   });
 
   it("DNS recursion truncates a reply that exceeds the client's UDP size", async () => {
-    const { bench, port } = await asking(["9.9.9.9"]);
+    const { bench, port } = await queryRecursors(["9.9.9.9"]);
     bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
     await settle();
-    const asked = bench.datagrams.sent[0];
-    const reply = recursorReply(asked?.payload as Bytes);
-    bench.datagrams.deliver(asked?.from as number, recursor, Uint8Array.from([...reply, ...new Uint8Array(600)]));
+    const forwarded = bench.datagrams.sent[0];
+    const reply = recursorReply(forwarded?.payload as Bytes);
+    bench.datagrams.deliver(forwarded?.from as number, recursor, Uint8Array.from([...reply, ...new Uint8Array(600)]));
     await settle();
     assert.deepEqual(printReply(bench.datagrams.sent[1]?.payload as Bytes), ["NOERROR tc rd ra 29 bytes"]);
   });
 
   it("DNS recursion returns SERVFAIL beyond 256 pending queries of one client, but not to other clients", async () => {
-    const { bench, port } = await asking(["9.9.9.9"]);
+    const { bench, port } = await queryRecursors(["9.9.9.9"]);
     for (let at = 0; at < 257; at++) bench.datagrams.deliver(port, client, encodeQuery(`n${at}.example.com`, "A"));
     bench.datagrams.deliver(port, { host: "10.0.0.99", port: 5000 }, encodeQuery("example.com", "A"));
     await settle();

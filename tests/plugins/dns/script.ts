@@ -41,7 +41,7 @@ export interface Bench {
   readonly executor: QueryExecutor;
   /** The addresses that the recursor returns, by name. */
   readonly recursor: Map<string, readonly string[]>;
-  answer(packet: Bytes, transport: "udp" | "tcp"): MaybePromise<Bytes | undefined>;
+  respond(packet: Bytes, transport: "udp" | "tcp"): MaybePromise<Bytes | undefined>;
 }
 
 export function bench(random = constantRandom(0), { executesQueries = true } = {}): Bench {
@@ -67,7 +67,7 @@ export function bench(random = constantRandom(0), { executesQueries = true } = {
     server,
     recursor,
     executor,
-    answer: (packet, transport) => server.answer(packet, transport, "127.0.0.1"),
+    respond: (packet, transport) => server.respond(packet, transport, "127.0.0.1"),
   };
 }
 
@@ -133,7 +133,7 @@ export async function runBlock(on: Bench, commands: readonly string[]): Promise<
         const edns = options.plain["edns"] === undefined ? undefined : Number(options.plain["edns"]);
         const packet = encodeQuery(first, second, { edns, subnet: options.plain["subnet"] });
         const transport = words.includes("tcp") ? "tcp" : "udp";
-        const reply = await on.answer(packet, transport);
+        const reply = await on.respond(packet, transport);
         printed.push(...(reply === undefined ? ["no answer"] : printReply(reply)));
         break;
       }
@@ -192,7 +192,7 @@ export function encodeQuery(
   return dnsPacket.encode(message as unknown as dnsPacket.Packet);
 }
 
-interface LooseAnswer {
+interface LooseRecord {
   readonly name: string;
   readonly type: string;
   readonly ttl?: number;
@@ -210,7 +210,7 @@ interface LooseAnswer {
 export function printReply(reply: Bytes): string[] {
   const message = dnsPacket.decode(Buffer.from(reply)) as unknown as Record<
     "answers" | "authorities" | "additionals",
-    readonly LooseAnswer[]
+    readonly LooseRecord[]
   > & {
     readonly rcode: string;
     readonly flags: number;
@@ -234,7 +234,7 @@ export function printReply(reply: Bytes): string[] {
   return lines;
 }
 
-function printRecord(record: LooseAnswer): string {
+function printRecord(record: LooseRecord): string {
   if (record.type === "OPT") {
     const subnets = (record.options ?? []).map(
       (option) => ` subnet ${option.ip}/${option.sourcePrefixLength}/${option.scopePrefixLength}`,

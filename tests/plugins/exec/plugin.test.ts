@@ -2,14 +2,14 @@
 import { metricSinks, type Plugin } from "../../../core/plugin/mod.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 
 describe("an agent's plugins", () => {
   it("an agent ignores a `consul exec` event by default and logs that remote exec is disabled", async () => {
     const lines: string[] = [];
     await using agent = await createAgent({ config: { log_level: "info" }, log: (line) => void lines.push(line) });
     await agent.fetch("/v1/event/fire/_rexec", { method: "PUT", body: "{}" });
-    await insist(
+    await waitFor(
       async () => lines.join("\n"),
       (log) => log.includes("ignoring remote exec event, disabled."),
     );

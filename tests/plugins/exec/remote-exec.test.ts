@@ -2,7 +2,7 @@ import { RemoteExec } from "../../../plugins/exec/remote-exec.ts";
 import type { Command, KvOp } from "../../../core/catalog/model/commands.ts";
 import type { UserEvent } from "../../../core/api/events.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
-import type { ProcessExit, LiveCommand, Logger, ProcessRunner } from "../../../core/ports/mod.ts";
+import type { ProcessExit, StreamingCommand, Logger, ProcessRunner } from "../../../core/ports/mod.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -17,7 +17,7 @@ function createExec(job: object | string | undefined) {
   const written: string[] = [];
   const reads: string[] = [];
   const lines: string[] = [];
-  const started: LiveCommand[] = [];
+  const started: StreamingCommand[] = [];
   const signals: string[] = [];
   let end: (end: ProcessExit) => void = () => {};
   const state = { gone: false };
@@ -27,7 +27,7 @@ function createExec(job: object | string | undefined) {
       assert.equal(token, "agent");
       reads.push(`${consistency} ${key}`);
       const value = job === undefined ? undefined : utf8(typeof job === "string" ? job : JSON.stringify(job));
-      return { meta: { index: 1, knownLeader: true, lastContact: 0 }, answer: value && { value } };
+      return { meta: { index: 1, knownLeader: true, lastContact: 0 }, result: value && { value } };
     },
     async write(command: Command, { token }: Record<string, string>) {
       assert.equal(token, "agent");
@@ -66,7 +66,7 @@ function createExec(job: object | string | undefined) {
   return { exec, clock, host, written, reads, lines, started, signals, state, print, end: (how: ProcessExit) => end(how) };
 }
 
-function ask(payload = '{"Prefix":"_rexec","Session":"s1"}'): UserEvent {
+function execEvent(payload = '{"Prefix":"_rexec","Session":"s1"}'): UserEvent {
   const filters = { nodeFilter: "", serviceFilter: "", tagFilter: "" };
   return { name: "_rexec", id: "e1", payload: utf8(payload), version: 1, time: 1, ...filters };
 }
@@ -80,7 +80,7 @@ const second = 1e9;
 describe("remote execution", () => {
   it("remote exec acknowledges a job, runs it in a shell, and writes its output and then its exit code", async () => {
     const { exec, written, started, print, end } = createExec({ Command: "uptime | cut -c1", Wait: 2 * second });
-    exec.handle(ask());
+    exec.handle(execEvent());
     await quiet();
     assert.deepEqual(written, ["_rexec/s1/n1/ack="]);
     assert.deepEqual(started[0]?.argv.slice(-3), ["/bin/zsh", "-c", "uptime | cut -c1"]);
@@ -96,7 +96,7 @@ describe("remote execution", () => {
       ["a//b/", "a/b/s1"],
     ]) {
       const { exec, reads, written } = createExec({ Command: "x", Wait: second });
-      exec.handle(ask(JSON.stringify({ Prefix: prefix, Session: "s1" })));
+      exec.handle(execEvent(JSON.stringify({ Prefix: prefix, Session: "s1" })));
       await quiet();
       assert.deepEqual(reads, [`stale ${folder}/job`]);
       assert.deepEqual(written, [`${folder}/n1/ack=`]);
@@ -105,14 +105,14 @@ describe("remote execution", () => {
 
   it("remote exec runs Args directly, without a shell", async () => {
     const { exec, started } = createExec({ Args: ["printf", "a b"], Wait: second });
-    exec.handle(ask());
+    exec.handle(execEvent());
     await quiet();
     assert.deepEqual(started[0]?.argv, ["printf", "a b"]);
   });
 
   it("remote exec writes a Script to a temporary file and deletes it afterwards", async () => {
     const { exec, started, host, end } = createExec({ Script: btoa("echo hi\n"), Wait: second });
-    exec.handle(ask());
+    exec.handle(execEvent());
     await quiet();
     const file = started[0]?.argv.at(-1) as string;
     assert.equal(file, "/tmp/rexec-unique");
@@ -124,7 +124,7 @@ describe("remote execution", () => {
 
   it("remote exec flushes output at 4 KiB or after 500ms", async () => {
     const { exec, written, clock, print } = createExec({ Command: "x", Wait: 60 * second });
-    exec.handle(ask());
+    exec.handle(execEvent());
     await quiet();
     void print("little");
     await quiet();
@@ -142,7 +142,7 @@ describe("remote execution", () => {
 
   it("remote exec writes an empty heartbeat every Wait interval while a command prints nothing", async () => {
     const { exec, written, clock } = createExec({ Command: "sleep 5", Wait: 2 * second });
-    exec.handle(ask());
+    exec.handle(execEvent());
     await quiet();
     await clock.advance(4_000);
     await quiet();
@@ -151,7 +151,7 @@ describe("remote execution", () => {
 
   it("remote exec kills the command and logs an error when the caller's session is gone", async () => {
     const { exec, signals, state, print, end, written, lines } = createExec({ Command: "yes", Wait: second });
-    exec.handle(ask());
+    exec.handle(execEvent());
     await quiet();
     state.gone = true;
     void print("y".repeat(5000));
@@ -165,7 +165,7 @@ describe("remote execution", () => {
 
   it("remote exec reports exit code 255 for a command that cannot start", async () => {
     const { exec, written, end } = createExec({ Command: "x", Wait: second });
-    exec.handle(ask());
+    exec.handle(execEvent());
     await quiet();
     end({ kind: "failed", error: new Error("no shell") });
     await quiet();
@@ -174,7 +174,7 @@ describe("remote execution", () => {
 
   it("remote exec retries a stale read of a missing job at the leader, then gives up", async () => {
     const { exec, reads, written } = createExec(undefined);
-    exec.handle(ask());
+    exec.handle(execEvent());
     await quiet();
     assert.deepEqual(reads, ["stale _rexec/s1/job", "default _rexec/s1/job"]);
     assert.deepEqual(written, []);
@@ -183,7 +183,7 @@ describe("remote execution", () => {
   for (const job of ["nonsense", "[]", '{"Command":7}', '{"Script":"%"}', '{"Wait":1}'])
     it(`remote exec does not acknowledge or run the invalid job ${job}`, async () => {
       const { exec, written, started, lines } = createExec(job);
-      exec.handle(ask());
+      exec.handle(execEvent());
       await quiet();
       assert.deepEqual([written, started], [[], []]);
       assert.ok(lines.includes("error failed to decode remote exec spec"));
@@ -191,7 +191,7 @@ describe("remote execution", () => {
 
   it("remote exec logs and ignores an event with a malformed payload", async () => {
     const { exec, reads, lines } = createExec({ Command: "x" });
-    exec.handle(ask("nonsense"));
+    exec.handle(execEvent("nonsense"));
     await quiet();
     assert.deepEqual(reads, []);
     assert.ok(lines.includes("error failed to decode remote exec event"));
@@ -199,7 +199,7 @@ describe("remote execution", () => {
 
   it("remote exec runs at most 64 jobs at a time", async () => {
     const { exec, started, lines } = createExec({ Command: "sleep", Wait: second });
-    for (let job = 0; job < 70; job++) exec.handle(ask());
+    for (let job = 0; job < 70; job++) exec.handle(execEvent());
     await quiet();
     assert.equal(started.length, 64);
     assert.equal(lines.filter((line) => line.startsWith("warn ignoring remote exec event")).length, 6);

@@ -1,16 +1,16 @@
 /** Subscriptions to a catalog, without HTTP/2. */
-import { anybody } from "../../../core/acl/acl.ts";
-import { withoutAcls } from "../../../core/api/acl.ts";
+import { unrestrictedCaller } from "../../../core/acl/acl.ts";
+import { disabledAclApi } from "../../../core/api/acl.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
-import type { CheckedInstance } from "../../../core/catalog/model/records.ts";
+import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, encode } from "../../../core/codec/msgpack.ts";
-import { decodeCheckedInstance, encodeCheckedInstance } from "../../../core/endpoints/wire/records.ts";
+import { decodeCheckServiceNode, encodeCheckServiceNode } from "../../../core/endpoints/wire/records.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { queryOf } from "../../../core/endpoints/subscribe.ts";
-import { code, messagesOf } from "../../../plugins/grpc/grpc.ts";
+import { statusCodes, messagesOf } from "../../../plugins/grpc/grpc.ts";
 import { event, serviceHealth, subscribeRequest } from "../../../plugins/grpc/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../plugins/grpc/protobuf.ts";
 import { subscribeMethod } from "../../../plugins/grpc/subscribe.ts";
@@ -34,17 +34,23 @@ function serverWith({ step = 0, hidden = "" } = {}) {
     now += step;
     return now;
   };
-  const authorizer = { ...anybody.authorizer, allows: (_resource: string, _action: string, name?: string) => name !== hidden };
-  const asked: string[] = [];
+  const authorizer = {
+    ...unrestrictedCaller.authorizer,
+    allows: (_resource: string, _action: string, name?: string) => name !== hidden,
+  };
+  const requests: string[] = [];
   const method = subscribeMethod({
     clock: { wall: () => 0, monotonic, soon, after: () => assert.fail("a subscription has no timers") },
-    acl: { ...withoutAcls, resolve: async (token) => (token === "" ? anybody : { ...anybody, authorizer }) },
+    acl: {
+      ...disabledAclApi,
+      resolve: async (token) => (token === "" ? unrestrictedCaller : { ...unrestrictedCaller, authorizer }),
+    },
     datacenter: "dc1",
-    server: { catalog, store: { fresh: async (mode: string) => void asked.push(mode) } } as never,
+    server: { catalog, store: { fresh: async (mode: string) => void requests.push(mode) } } as never,
   });
   return {
     catalog,
-    asked,
+    requests,
     apply(command: Command): void {
       catalog.apply(catalog.lastIndex + 1, command);
       catalog.watches.flush();
@@ -60,7 +66,7 @@ function serverWith({ step = 0, hidden = "" } = {}) {
 
 /** Holds a view as an agent of Consul does. */
 class Client {
-  readonly instances = new Map<string, CheckedInstance>();
+  readonly instances = new Map<string, CheckServiceNode>();
   readonly cancel = new CancelSource();
   readonly status: ReturnType<ReturnType<typeof subscribeMethod>>;
   /** The index and the size of each message. */
@@ -86,7 +92,7 @@ class Client {
     if (fields.flag("EndOfSnapshot")) this.atEndOfSnapshot = [...this.instances.keys()];
     if (fields.has("ServiceHealth")) {
       const update = decodeMessage(serviceHealth, fields.bytes("ServiceHealth") as Bytes);
-      const instance = decodeCheckedInstance(update.fields("CheckServiceNode"));
+      const instance = decodeCheckServiceNode(update.fields("CheckServiceNode"));
       if (update.signed("Op") === 1) this.instances.delete(nameOf(instance));
       else this.instances.set(nameOf(instance), instance);
     }
@@ -94,13 +100,13 @@ class Client {
   }
 }
 
-function nameOf({ node, service }: CheckedInstance): string {
+function nameOf({ node, service }: CheckServiceNode): string {
   return `${node.node}/${service.id}`;
 }
 
 /** The instance as a client gets it by the msgpack RPC. */
-function overRpc(instance: CheckedInstance): CheckedInstance {
-  return decodeCheckedInstance(new Fields(decode(encode(encodeCheckedInstance(instance)))));
+function overRpc(instance: CheckServiceNode): CheckServiceNode {
+  return decodeCheckServiceNode(new Fields(decode(encode(encodeCheckServiceNode(instance)))));
 }
 
 describe("gRPC Subscribe", () => {
@@ -126,7 +132,7 @@ describe("gRPC Subscribe", () => {
       }
       await server.settled();
       for (const { subject, Token, client } of all) {
-        const seen = server.catalog.evaluate(queryOf(subject)).answer.filter(({ node }) => Token === "" || node.node !== "n2");
+        const seen = server.catalog.evaluate(queryOf(subject)).result.filter(({ node }) => Token === "" || node.node !== "n2");
         assert.deepEqual(client.instances, new Map(seen.map((instance) => [nameOf(instance), overRpc(instance)])));
         client.cancel.abort();
         await client.status;
@@ -185,7 +191,7 @@ describe("gRPC Subscribe", () => {
       await server.settled();
       server.apply(register("n", { tags, port }));
     }
-    assert.equal((await slow.status).code, code.resourceExhausted);
+    assert.equal((await slow.status).code, statusCodes.resourceExhausted);
     await server.settled();
     assert.equal(fast.instances.get("n/web")?.service.port, 20);
   });
@@ -227,7 +233,7 @@ describe("gRPC Subscribe", () => {
     const server = serverWith();
     server.apply(register("n", {}));
     for (const Index of [0, 1, 2]) server.subscribe("web", { Index });
-    assert.deepEqual(server.asked, ["stale", "stale", "default"]);
+    assert.deepEqual(server.requests, ["stale", "stale", "default"]);
   });
 });
 
@@ -264,9 +270,9 @@ describe("protobuf", () => {
     const taggedAddresses = { wan: { address: "a", port: 0 } };
     const command = register("n", { kind: "connect-proxy", proxy, ports, taggedAddresses, meta: { a: "" }, tags: ["", "t"] });
     server.apply({ ...command, checks: [{ ...check, interval: "1s", timeout: "2s", exposedPort: 3 }] } as Command);
-    const instance = server.catalog.instances.one("n", "web") as CheckedInstance;
-    const bytes = encodeMessage(serviceHealth, { CheckServiceNode: encodeCheckedInstance(instance) });
-    assert.deepEqual(decodeCheckedInstance(decodeMessage(serviceHealth, bytes).fields("CheckServiceNode")), overRpc(instance));
+    const instance = server.catalog.instances.one("n", "web") as CheckServiceNode;
+    const bytes = encodeMessage(serviceHealth, { CheckServiceNode: encodeCheckServiceNode(instance) });
+    assert.deepEqual(decodeCheckServiceNode(decodeMessage(serviceHealth, bytes).fields("CheckServiceNode")), overRpc(instance));
   });
 
   it("protobuf decodeMessage throws only Malformed for corrupt bytes and limits nesting to 32 levels", () => {
@@ -275,7 +281,7 @@ describe("protobuf", () => {
     });
     const damaged = fc
       .tuple(fc.nat(valid.length - 1), fc.nat(255))
-      .map(([at, byte]) => valid.map((old, place) => (place === at ? byte : old)));
+      .map(([at, byte]) => valid.map((old, position) => (position === at ? byte : old)));
     fc.assert(
       fc.property(fc.oneof(fc.uint8Array(), damaged), (bytes) => {
         try {

@@ -86,9 +86,9 @@ describe("ACL bypass attempts", () => {
     const socket = connect(Number(new URL(agent.url!).port), "127.0.0.1");
     const headers = ["Host: localhost", "Connection: close", `X-Consul-Token: ${secret}`];
     socket.write([`${line} HTTP/1.1`, ...headers, `Content-Length: ${Buffer.byteLength(content)}`, "", content].join("\r\n"));
-    let answer = "";
-    for await (const piece of socket) answer += piece;
-    return answer;
+    let response = "";
+    for await (const piece of socket) response += piece;
+    return response;
   }
 
   const put = (secret: string, path: string, body: string) =>
@@ -113,9 +113,9 @@ describe("ACL bypass attempts", () => {
         // A manager's read leaves its answer in the cache, and proves that there is a secret.
         const whole = line.startsWith("GET") ? await send(managementSecret, line) : treasure;
         if (status === 200 || status === 403) assert.match(whole, leak, line);
-        const answer = await send(token, line, body);
-        if (!answer.startsWith(`HTTP/1.1 ${status}`) || leak.test(answer))
-          flaws.push(`${line} ${JSON.stringify(body)}: ${answer}`);
+        const response = await send(token, line, body);
+        if (!response.startsWith(`HTTP/1.1 ${status}`) || leak.test(response))
+          flaws.push(`${line} ${JSON.stringify(body)}: ${response}`);
       }
       assert.deepEqual(flaws, []);
     });

@@ -12,7 +12,7 @@ import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { joinCodesAt } from "../../support/join-codes.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 
 const canary = "ca9a2100-0000-4000-8000-000000000000";
 const recovery = "ca9a2100-0000-4000-8000-000000000001";
@@ -28,12 +28,12 @@ const plugin: Plugin = {
   },
 };
 
-function ask(token: string, line: string, body?: object, at = agent): Promise<Response> {
+function send(token: string, line: string, body?: object, at = agent): Promise<Response> {
   const [method = "", path = ""] = line.split(" ");
   return at.fetch(path, { method, headers: { "X-Consul-Token": token }, body: body ? JSON.stringify(body) : null });
 }
 
-const statusOf = async (...request: Parameters<typeof ask>) => (await ask(...request)).status;
+const statusOf = async (...request: Parameters<typeof send>) => (await send(...request)).status;
 const routes = () => [
   ...apiRoutes({ agent: agent.api } as ApiContext),
   ...agent.extensions(httpRoutes).filter(({ path, kind }) => kind !== "page" && !["/v1/silent", "/v1/open"].includes(path)),
@@ -46,8 +46,8 @@ async function revoke(secret: string): Promise<void> {
 
 async function untilCatalogHas(services: string, at = agent): Promise<void> {
   const read = async () =>
-    Object.keys((await (await ask(managementSecret, "GET /v1/catalog/services", undefined, at)).json()) as object);
-  await insist(read, (names) => names.join(" ") === services);
+    Object.keys((await (await send(managementSecret, "GET /v1/catalog/services", undefined, at)).json()) as object);
+  await waitFor(read, (names) => names.join(" ") === services);
 }
 
 describe("an agent that denies by default", () => {
@@ -72,7 +72,7 @@ describe("an agent that denies by default", () => {
     for (const { path, methods } of routes()) {
       for (const method of methods) {
         const target = `${path}${path.endsWith("/") ? "x" : ""}?enable=true&%74oken=${canary}`;
-        const response = await ask("", `${method} ${target}`, method === "GET" ? undefined : { Name: "x" });
+        const response = await send("", `${method} ${target}`, method === "GET" ? undefined : { Name: "x" });
         if (response.ok) served.push(path);
         said.push(JSON.stringify([...response.headers]), await response.text());
       }
@@ -87,7 +87,7 @@ describe("an agent that denies by default", () => {
       "/v1/status/leader",
       "/v1/status/peers",
     ]);
-    for (const path of ["self", "metrics"]) said.push(await (await ask(recovery, `GET /v1/agent/${path}`)).text());
+    for (const path of ["self", "metrics"]) said.push(await (await send(recovery, `GET /v1/agent/${path}`)).text());
     assert.match(said.join(), /"ACLsEnabled": ?true/);
     assert.match(lines.join(), /token=<hidden>/);
     assert.deepEqual(
@@ -105,34 +105,34 @@ describe("an agent that denies by default", () => {
 
   it("the HTTP API does not redirect a URL that contains ?token", async () => {
     assert.equal(await statusOf("", `GET /v1//agent/self?token=${recovery}`), 200);
-    const refused = await ask("", `PUT /v1/kv//a?token=${canary}`);
+    const refused = await send("", `PUT /v1/kv//a?token=${canary}`);
     assert.deepEqual([refused.status, (await refused.text()).includes(canary)], [400, false]);
-    const head = await ask("", `HEAD /v1/kv//a?token=${canary}`);
+    const head = await send("", `HEAD /v1/kv//a?token=${canary}`);
     assert.deepEqual([head.status, head.headers.get("location")], [400, null]);
   });
 
   it("a plugin's HTTP route requires agent:read or agent:write unless it is declared open", async () => {
     const reader = await tokenWith(agent.fetch, 'agent "n1" { policy = "read" }');
-    const asked = [
+    const requests = [
       statusOf("", "GET /v1/silent"),
       statusOf(reader, "GET /v1/silent"),
       statusOf(reader, "PUT /v1/silent"),
       statusOf("", "PUT /v1/open"),
     ];
-    assert.deepEqual(await Promise.all(asked), [403, 200, 403, 200]);
+    assert.deepEqual(await Promise.all(requests), [403, 200, 403, 200]);
   });
 
   it("revoking a token ends its blocking agent queries and its monitor and metrics streams", async () => {
     const token = await tokenWith(agent.fetch, `agent "n1" { policy = "read" } ${writesWeb}`);
-    await ask(managementSecret, "PUT /v1/agent/service/register", { Name: "web" });
-    const hash = (await ask(token, "GET /v1/agent/service/web")).headers.get("x-consul-contenthash");
+    await send(managementSecret, "PUT /v1/agent/service/register", { Name: "web" });
+    const hash = (await send(token, "GET /v1/agent/service/web")).headers.get("x-consul-contenthash");
     const waits = [statusOf(token, `GET /v1/agent/service/web?hash=${hash}`), statusOf(token, "GET /v1/event/list?index=1")];
-    const streams = await Promise.all(["monitor", "metrics/stream"].map((path) => ask(token, `GET /v1/agent/${path}`)));
+    const streams = await Promise.all(["monitor", "metrics/stream"].map((path) => send(token, `GET /v1/agent/${path}`)));
     const texts = streams.map((stream) => stream.text());
     // The token may not read this event, which therefore must not end its wait.
-    await ask(managementSecret, "PUT /v1/event/fire/hidden");
-    await ask(managementSecret, "GET /v1/event/list?index=1");
-    await ask(recovery, "PUT /v1/agent/token/dns", { Token: "" });
+    await send(managementSecret, "PUT /v1/event/fire/hidden");
+    await send(managementSecret, "GET /v1/event/list?index=1");
+    await send(recovery, "PUT /v1/agent/token/dns", { Token: "" });
     await revoke(token);
     assert.deepEqual(await Promise.all(waits), [403, 403]);
     assert.match((await Promise.all(texts)).join(), /Updated agent's ACL token/);
@@ -142,7 +142,7 @@ describe("an agent that denies by default", () => {
 
   it("anti-entropy syncs a service with its request's token and deregisters it even after revocation", async () => {
     const token = await tokenWith(agent.fetch, writesWeb);
-    await ask(token, "PUT /v1/agent/service/register", { Name: "web", Token: managementSecret });
+    await send(token, "PUT /v1/agent/service/register", { Name: "web", Token: managementSecret });
     assert.equal(agent.api.local.services.get("web")?.token, token);
     await untilCatalogHas("consul web");
     const squatter = { Name: "_node_maintenance", ServiceID: "web", TTL: "1h" };
@@ -155,7 +155,7 @@ describe("an agent that denies by default", () => {
 
   it("GET /v1/agent/members sets X-Consul-Results-Filtered-By-ACLs, but not for the anonymous token", async () => {
     const header = async (token: string) =>
-      (await ask(token, "GET /v1/agent/members")).headers.get("x-consul-results-filtered-by-acls");
+      (await send(token, "GET /v1/agent/members")).headers.get("x-consul-results-filtered-by-acls");
     assert.deepEqual(await Promise.all([await tokenWith(agent.fetch, writesWeb), "", managementSecret].map(header)), [
       "true",
       null,
@@ -179,9 +179,9 @@ describe("an agent that denies by default", () => {
     const start = () => createAgent({ config, dataDir, listen: "none" });
     let kept = await start();
     try {
-      await kept.local.registerService({ name: "stranger" });
+      await kept.local.registerService({ name: "outsider" });
       await untilCatalogHas("consul", kept);
-      await ask(managementSecret, "PUT /v1/agent/token/config_file_service_registration", { Token: managementSecret }, kept);
+      await send(managementSecret, "PUT /v1/agent/token/config_file_service_registration", { Token: managementSecret }, kept);
       await kept.ready();
       await untilCatalogHas("consul filed", kept);
       assert.equal(readFileSync(file, "utf8"), `{"config_file_service_registration":"${managementSecret}"}`);

@@ -3,27 +3,27 @@
  * Function calls replace Raft and gossip. Its state is that of the Consul agent from which
  * tests/cases/http was recorded.
  */
-import { withoutAcls } from "../../../core/api/acl.ts";
+import { disabledAclApi } from "../../../core/api/acl.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { compression } from "../../../adapters/node-api/compression.ts";
 import { AgentCache } from "../../../core/agent/cache/cache.ts";
 import { Events } from "../../../core/agent/events/events.ts";
 import { LocalState } from "../../../core/agent/local/local.ts";
-import { Archives, ArchiveFiles } from "../../../core/archive/archive.ts";
+import { Archiver, ArchiveFiles } from "../../../core/archive/archive.ts";
 import { Registrations } from "../../../core/agent/local/registrations.ts";
 import { RoutedArchives } from "../../../core/archive/remote.ts";
 import { QueryCache } from "../../../core/agent/server/blocking-queries.ts";
 import { iterateChanges } from "../../../core/api/changes.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
-import type { Answers, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
+import type { QueryResults, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
-import type { Blocking, ReadOptions, SharedRead, StoreApi } from "../../../core/api/store.ts";
+import type { BlockingOptions, ReadOptions, SharedRead, StoreApi } from "../../../core/api/store.ts";
 import type { Member } from "../../../core/api/cluster.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
-import type { LogFollow, Logger, LogLevel, Metrics } from "../../../core/ports/telemetry.ts";
+import type { LogMonitor, Logger, LogLevel, Metrics } from "../../../core/ports/telemetry.ts";
 import { AgentError, noPathToDatacenter } from "../../../core/types/errors.ts";
 import type { HttpApp } from "../../../plugins/http/app.ts";
 import { aclRoutes } from "../../../plugins/acl/routes/routes.ts";
@@ -103,17 +103,17 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     nodeId,
     version: "1.8.7",
     store: Object.assign(store, { counted: <Result>(call: () => Promise<Result>) => call() }),
-    cache: new AgentCache({ store, clock, random, tokens, acl: withoutAcls, metrics: silentMetrics, config: () => config }),
+    cache: new AgentCache({ store, clock, random, tokens, acl: disabledAclApi, metrics: silentMetrics, config: () => config }),
     local,
     cluster: createCluster(),
     autopilot: { configuration: notServed, configure: notServed, health: notServed },
-    acl: withoutAcls,
+    acl: disabledAclApi,
     tokens,
     addresses: () => [],
     events,
     snapshots: new RoutedArchives({
       here: new ArchiveFiles(
-        new Archives({
+        new Archiver({
           catalog,
           store: Object.assign(store, { meta }),
           raft: { term: 2, appliedIndex: 0, servers: () => [{ id: nodeId, address: "127.0.0.1:18701", voter: true }] },
@@ -138,7 +138,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     stats: () => ({ consul: { server: "true" } }),
   } satisfies AgentApi & { config: AgentConfig };
   const followers = new Set<{ readonly level: LogLevel; readonly take: (line: string) => void }>();
-  const logFollow: LogFollow = {
+  const logFollow: LogMonitor = {
     follow({ level }, take) {
       const follower = { level, take };
       followers.add(follower);
@@ -185,10 +185,13 @@ function createStore({ catalog, shared, clock, apply, isLeading }: StoreParts): 
     now: () => clock.wall(),
     async read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions) {
       check(options);
-      const { index, answer } = catalog.evaluate<Kind>(query);
-      return { meta: { index, knownLeader: true, lastContact: 0 }, answer: answer as Answers[Kind] };
+      const { index, result } = catalog.evaluate<Kind>(query);
+      return { meta: { index, knownLeader: true, lastContact: 0 }, result: result as QueryResults[Kind] };
     },
-    async readShared<Kind extends QueryKind, Rendered extends object>(request: SharedRead<Kind, Rendered>, blocking?: Blocking) {
+    async readShared<Kind extends QueryKind, Rendered extends object>(
+      request: SharedRead<Kind, Rendered>,
+      blocking?: BlockingOptions,
+    ) {
       check(request.options);
       return shared.read(request, blocking);
     },
@@ -198,7 +201,7 @@ function createStore({ catalog, shared, clock, apply, isLeading }: StoreParts): 
       return apply(command);
     },
     async renewSession(id) {
-      return catalog.evaluate<"session">({ kind: "session", id }).answer !== undefined;
+      return catalog.evaluate<"session">({ kind: "session", id }).result !== undefined;
     },
   };
 }

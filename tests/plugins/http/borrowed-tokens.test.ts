@@ -5,9 +5,9 @@ import { assert, describe, it } from "../../support/harness.ts";
 
 const check = { TTL: "1h", Status: "passing" };
 
-async function withAgent(act: (rig: Awaited<ReturnType<typeof start>>) => Promise<void>): Promise<void> {
-  const rig = await start();
-  await act(rig).finally(() => rig.agent.stop());
+async function withAgent(act: (fixture: Awaited<ReturnType<typeof start>>) => Promise<void>): Promise<void> {
+  const fixture = await start();
+  await act(fixture).finally(() => fixture.agent.stop());
 }
 
 /** An agent with the service "kv" of its own, and "far", which only the catalog has on its node. */

@@ -2,10 +2,10 @@
 import type { ReadMeta, SharedRead } from "../../../core/api/store.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
-import { type ApiContext, serveShared, type SharedOptions } from "../../../plugins/http/context.ts";
+import { type ApiContext, serveShared, type ServeSharedOptions } from "../../../plugins/http/context.ts";
 import type { DirectRequest } from "../../../core/ports/http.ts";
 import { ParsedRequest } from "../../../plugins/http/request.ts";
-import { HotReads } from "../../../plugins/http/hot-reads.ts";
+import { HotReadCache } from "../../../plugins/http/hot-reads.ts";
 import type { ReadParameters } from "../../../plugins/http/query.ts";
 import { parseQueryString, type QueryValues } from "../../../plugins/http/query-string.ts";
 import { rendered } from "../../../plugins/http/shared.ts";
@@ -14,8 +14,8 @@ import { assert, describe, it } from "../../support/harness.ts";
 const meta: ReadMeta = { index: 7, knownLeader: false, lastContact: 0 };
 const path = "/v1/nodes";
 
-function ask(readShared: (read: SharedRead<"nodes", object>) => Promise<object>, options: Partial<SharedOptions<"nodes">>) {
-  const hot = new HotReads();
+function send(readShared: (read: SharedRead<"nodes", object>) => Promise<object>, options: Partial<ServeSharedOptions<"nodes">>) {
+  const hot = new HotReadCache();
   const context = { agent: { config: {}, store: { readShared } } } as unknown as ApiContext;
   const arrived = { method: "GET", target: `${path}?index=7` } as DirectRequest;
   const request = new ParsedRequest(
@@ -37,15 +37,15 @@ function ask(readShared: (read: SharedRead<"nodes", object>) => Promise<object>,
 
 describe("serveShared and the request target cache", () => {
   it("serveShared caches a request target while its first blocking query is still waiting", () => {
-    assert.ok(ask(() => new Promise(() => {}), { dependsOnlyOnTarget: true }).hot.get(path));
+    assert.ok(send(() => new Promise(() => {}), { dependsOnlyOnTarget: true }).hot.get(path));
   });
 
   it("serveShared does not cache a request target without dependsOnlyOnTarget", () => {
-    assert.equal(ask(() => new Promise(() => {}), {}).hot.get(path), undefined);
+    assert.equal(send(() => new Promise(() => {}), {}).hot.get(path), undefined);
   });
 
   it("serveShared does not cache a request target after falling back to a stale read without a leader", async () => {
-    const { hot, reply } = ask(
+    const { hot, reply } = send(
       async ({ options }) => {
         if (options.consistency !== "stale") throw new AgentError("no-leader", { message: "No cluster leader" });
         return { meta, rendered: rendered(200, emptyBytes, meta, undefined) };

@@ -8,22 +8,22 @@ import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts
 
 const from = { host: "127.0.0.1", port: 40_000 };
 
-async function ask({ app }: AgentUnderTest, target: string, init: RequestInit = {}): Promise<Response> {
+async function send({ app }: AgentUnderTest, target: string, init: RequestInit = {}): Promise<Response> {
   return app.fetch(new Request(`http://127.0.0.1${target}`, init), from);
 }
 
-const fire = (agent: AgentUnderTest, name: string): Promise<Response> => ask(agent, `/v1/event/fire/${name}`, { method: "PUT" });
+const fire = (agent: AgentUnderTest, name: string): Promise<Response> => send(agent, `/v1/event/fire/${name}`, { method: "PUT" });
 
 /** Fires an event and returns the new index. */
 async function indexAfter(agent: AgentUnderTest, name: string): Promise<string> {
   await fire(agent, name);
-  return (await ask(agent, "/v1/event/list")).headers.get("x-consul-index") as string;
+  return (await send(agent, "/v1/event/list")).headers.get("x-consul-index") as string;
 }
 
 /** Sends a request, and shows the reply as soon as there is one. */
 function watch(agent: AgentUnderTest, target: string, signal?: AbortSignal) {
   const state: { names?: readonly string[]; index?: string | null } = {};
-  void ask(agent, target, signal === undefined ? {} : { signal }).then(async (response) => {
+  void send(agent, target, signal === undefined ? {} : { signal }).then(async (response) => {
     state.index = response.headers.get("x-consul-index");
     state.names = ((await response.json()) as readonly { readonly Name: string }[]).map(({ Name }) => Name);
   });
@@ -33,11 +33,11 @@ function watch(agent: AgentUnderTest, target: string, signal?: AbortSignal) {
 describe("/v1/event/list", () => {
   it("GET /v1/event/list derives its index from the newest event's ID, or returns 1 without events", async () => {
     const agent = await createAgentUnderTest();
-    assert.equal((await ask(agent, "/v1/event/list")).headers.get("x-consul-index"), "1");
+    assert.equal((await send(agent, "/v1/event/list")).headers.get("x-consul-index"), "1");
     const { ID } = (await (await fire(agent, "a")).json()) as { readonly ID: string };
     const digits = ID.replaceAll("-", "");
     const folded = BigInt(`0x${digits.slice(0, 16)}`) ^ BigInt(`0x${digits.slice(16)}`);
-    assert.equal((await ask(agent, "/v1/event/list")).headers.get("x-consul-index"), String(folded));
+    assert.equal((await send(agent, "/v1/event/list")).headers.get("x-consul-index"), String(folded));
   });
 
   it("GET /v1/event/list blocks for the next event only when given the current index", async () => {
@@ -87,7 +87,7 @@ describe("/v1/event/list", () => {
     const agent = await createAgentUnderTest();
     const before = agent.clock.pending;
     const client = new AbortController();
-    void ask(agent, "/v1/event/list?index=1", { signal: client.signal }).catch(() => {});
+    void send(agent, "/v1/event/list?index=1", { signal: client.signal }).catch(() => {});
     await settle();
     assert.equal(agent.clock.pending, before + 1);
     client.abort();

@@ -1,26 +1,26 @@
 /** Tests /v1/agent/evidence, which Consul does not have. */
-import { withoutAcls } from "../../../core/api/acl.ts";
+import { disabledAclApi } from "../../../core/api/acl.ts";
 import type { Evidence } from "../../../core/api/cluster.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts";
-import { ask } from "./support.ts";
+import { send } from "./support.ts";
 
 const at = Date.UTC(2026, 0, 2, 3, 4, 5, 678);
 
 const evidence: Evidence = {
   health: 2,
-  accusations: [
+  suspicions: [
     {
       node: 'a "b"',
       incarnation: 7,
       at,
       by: "node-a",
-      grounds: {
+      cause: {
         kind: "probe",
         sentAt: at - 1000,
         directTimeout: 500,
         timeout: 1000.4,
-        helpers: [{ via: "node-c", answer: "nack" }],
+        helpers: [{ via: "node-c", result: "nack" }],
         stream: "failed",
         health: 1,
       },
@@ -31,14 +31,14 @@ const evidence: Evidence = {
       returnedAt: undefined,
     },
   ],
-  stalls: [{ at, late: 1200.6 }],
+  stalls: [{ at, lag: 1200.6 }],
 };
 
-async function agentThatSays(asked: string[]): Promise<AgentUnderTest> {
+async function agentThatSays(requests: string[]): Promise<AgentUnderTest> {
   const agent = await createAgentUnderTest();
   Object.assign(agent.agent.cluster, {
     evidence(pool: string, node?: string) {
-      asked.push(`${pool} ${node}`);
+      requests.push(`${pool} ${node}`);
       return evidence;
     },
   });
@@ -48,7 +48,7 @@ async function agentThatSays(asked: string[]): Promise<AgentUnderTest> {
 describe("/v1/agent/evidence", () => {
   it("GET /v1/agent/evidence returns timestamps, whole milliseconds and null for unset times", async () => {
     const agent = await agentThatSays([]);
-    const response = await ask(agent, { target: "/v1/agent/evidence" });
+    const response = await send(agent, { target: "/v1/agent/evidence" });
     assert.equal(response.status, 200);
     assert.equal(
       await response.text(),
@@ -64,24 +64,24 @@ describe("/v1/agent/evidence", () => {
     const agent = await agentThatSays([]);
     const seenBy = async (node: string) => {
       const access = { allows: (_resource: string, _action: string, name: string) => name === node };
-      Object.assign(agent.agent, { acl: { ...withoutAcls, resolve: async () => ({ authorizer: access }) } });
-      return (await ask(agent, { target: "/v1/agent/evidence" })).text();
+      Object.assign(agent.agent, { acl: { ...disabledAclApi, resolve: async () => ({ authorizer: access }) } });
+      return (await send(agent, { target: "/v1/agent/evidence" })).text();
     };
     assert.match(await seenBy("node-a"), /"Accusations":\[\]/);
     assert.deepEqual((await seenBy('a "b"')).match(/node-.|hidden/g), ["hidden", "hidden", "hidden", "hidden"]);
   });
 
   it("GET /v1/agent/evidence selects a member with ?node and the WAN pool with ?wan", async () => {
-    const asked: string[] = [];
-    const agent = await agentThatSays(asked);
-    await ask(agent, { target: "/v1/agent/evidence?node=node-b" });
-    await ask(agent, { target: "/v1/agent/evidence?wan=1" });
-    assert.deepEqual(asked, ["lan node-b", "wan undefined"]);
+    const requests: string[] = [];
+    const agent = await agentThatSays(requests);
+    await send(agent, { target: "/v1/agent/evidence?node=node-b" });
+    await send(agent, { target: "/v1/agent/evidence?wan=1" });
+    assert.deepEqual(requests, ["lan node-b", "wan undefined"]);
   });
 
   it("/v1/agent/evidence returns 501 without gossip and 405 for PUT", async () => {
     const agent = await createAgentUnderTest();
-    assert.equal((await ask(agent, { target: "/v1/agent/evidence" })).status, 501);
-    assert.equal((await ask(agent, { method: "PUT", target: "/v1/agent/evidence", body: "" })).status, 405);
+    assert.equal((await send(agent, { target: "/v1/agent/evidence" })).status, 501);
+    assert.equal((await send(agent, { method: "PUT", target: "/v1/agent/evidence", body: "" })).status, 405);
   });
 });

@@ -10,7 +10,7 @@ import { parseQueryString } from "../../../plugins/http/query-string.ts";
 import { parseTarget } from "../../../plugins/http/target.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { createAgentUnderTest } from "./agent-under-test.ts";
-import { ask, askDirectly, directRequest } from "./support.ts";
+import { send, sendDirectly, directRequest } from "./support.ts";
 
 const piece = fc.constantFrom(
   "/v1",
@@ -77,7 +77,7 @@ const method = fc.constantFrom("GET", "PUT", "DELETE", "POST", "OPTIONS", "HEAD"
 const excluded = /[?&](?:index|hash)=|\/leave/;
 
 /** Texts that show an error in the agent's own code. */
-const ourFault = /assertion failed|unreachable|undefined|is not a function|Cannot read|TypeError|\[object/;
+const internalError = /assertion failed|unreachable|undefined|is not a function|Cannot read|TypeError|\[object/;
 
 describe("hostile requests", () => {
   it("the HTTP API handles random paths and query strings without an internal error", async () => {
@@ -86,11 +86,11 @@ describe("hostile requests", () => {
       fc.asyncProperty(method, path, query, fc.string({ maxLength: 40 }), async (verb, somePath, someQuery, body) => {
         const target = `${somePath}${someQuery}`;
         if (excluded.test(target)) return;
-        const direct = await askDirectly(agent, { method: verb, target, body });
-        assert.ok(!ourFault.test(text(direct.body)), `${verb} ${target}: ${text(direct.body)}`);
-        const response = await ask(agent, { method: verb, target, body });
-        const answer = await response.text();
-        assert.ok(!ourFault.test(answer), `${verb} ${target}: ${answer}`);
+        const direct = await sendDirectly(agent, { method: verb, target, body });
+        assert.ok(!internalError.test(text(direct.body)), `${verb} ${target}: ${text(direct.body)}`);
+        const response = await send(agent, { method: verb, target, body });
+        const result = await response.text();
+        assert.ok(!internalError.test(result), `${verb} ${target}: ${result}`);
       }),
       { numRuns: 1500 },
     );
@@ -116,9 +116,9 @@ describe("hostile requests", () => {
         fc.constantFrom(...targets),
         fc.oneof(fc.json(), nearlyRight, fc.string(), fc.uint8Array({ maxLength: 60 })),
         async (target, body) => {
-          const response = await ask(agent, { method: "PUT", target, body });
-          const answer = await response.text();
-          assert.ok(!ourFault.test(answer), `${target} ${String(body)}: ${answer}`);
+          const response = await send(agent, { method: "PUT", target, body });
+          const result = await response.text();
+          assert.ok(!internalError.test(result), `${target} ${String(body)}: ${result}`);
         },
       ),
       { numRuns: 1500 },

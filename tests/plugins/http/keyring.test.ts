@@ -2,12 +2,12 @@
  * Tests /v1/operator/keyring with a keyring that records its requests and gives prepared answers.
  * The texts are those of Consul 1.8.7.
  */
-import type { KeyringAnswer, KeyringApi, KeyringRequest } from "../../../core/api/keyring.ts";
+import type { KeyringResponse, KeyringApi, KeyringRequest } from "../../../core/api/keyring.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { createAgentUnderTest } from "./agent-under-test.ts";
 
 const key = "tbLJg26ZJyJ9pK3qhc9jig==";
-const pool: KeyringAnswer = {
+const pool: KeyringResponse = {
   wan: false,
   datacenter: "dc1",
   segment: "",
@@ -18,32 +18,32 @@ const pool: KeyringAnswer = {
   error: "",
 };
 
-async function ask(
+async function send(
   method: string,
   target: string,
   body: string | undefined,
-  answers: readonly KeyringAnswer[] | "client" = [pool],
+  responses: readonly KeyringResponse[] | "client" = [pool],
 ) {
   const under = await createAgentUnderTest();
-  const asked: KeyringRequest[] = [];
+  const requests: KeyringRequest[] = [];
   const keyring: KeyringApi = {
     run(request) {
-      asked.push(request);
-      return Promise.resolve(answers === "client" ? [] : answers);
+      requests.push(request);
+      return Promise.resolve(responses === "client" ? [] : responses);
     },
   };
-  if (answers !== "client") Object.assign(under.agent, { keyring });
+  if (responses !== "client") Object.assign(under.agent, { keyring });
   const init = { method, ...(body === undefined ? {} : { body, headers: { "Content-Length": String(body.length) } }) };
   const request = new Request(`http://127.0.0.1/v1/operator/keyring${target}`, init);
   const response = await under.app.fetch(request, { host: "127.0.0.1", port: 1 });
-  return { asked, status: response.status, type: response.headers.get("content-type"), body: await response.text() };
+  return { requests, status: response.status, type: response.headers.get("content-type"), body: await response.text() };
 }
 
 const json = JSON.stringify({ Key: key });
 
 describe("/v1/operator/keyring", () => {
   const list = { operation: "list", key: "", relayFactor: 0, localOnly: false };
-  const asks: readonly (readonly [method: string, target: string, body: string | undefined, asked: object])[] = [
+  const cases: readonly (readonly [method: string, target: string, body: string | undefined, requests: object])[] = [
     ["GET", "", undefined, list],
     ["GET", "?relay-factor=5&local-only=T", undefined, { ...list, relayFactor: 5, localOnly: true }],
     ["GET", "?relay-factor=%2B0&local-only=false&dc=elsewhere", undefined, list],
@@ -58,10 +58,10 @@ describe("/v1/operator/keyring", () => {
     ],
     ["POST", "?relay-factor=1", `{"RelayFactor":9}`, { ...list, operation: "install", relayFactor: 1 }],
   ];
-  for (const [method, target, body, expected] of asks)
+  for (const [method, target, body, expected] of cases)
     it(`the keyring receives ${method} /v1/operator/keyring${target} ${body ?? ""}`.trim(), async () => {
-      const { asked, status } = await ask(method, target, body);
-      assert.deepEqual([status, asked], [200, [expected]]);
+      const { requests, status } = await send(method, target, body);
+      assert.deepEqual([status, requests], [200, [expected]]);
     });
 
   const refused: readonly (readonly [method: string, target: string, body: string | undefined, status: number, said: string])[] =
@@ -109,16 +109,16 @@ describe("/v1/operator/keyring", () => {
     ];
   for (const [method, target, body, status, said] of refused)
     it(`the HTTP API rejects ${method} /v1/operator/keyring${target} ${body ?? ""}`.trim(), async () => {
-      const answer = await ask(method, target, body);
-      assert.deepEqual([answer.status, answer.body, answer.asked], [status, said, []]);
+      const response = await send(method, target, body);
+      assert.deepEqual([response.status, response.body, response.requests], [status, said, []]);
     });
 
   it("GET /v1/operator/keyring lists the pools in order, with their keys and the members' messages", async () => {
-    const answers = [
+    const responses = [
       { ...pool, wan: true, keys: { b: 1, a: 2 }, messages: { "n2.dc1": "truncated <1>" } },
       { ...pool, segment: "alpha" },
     ];
-    const { status, type, body } = await ask("GET", "", undefined, answers);
+    const { status, type, body } = await send("GET", "", undefined, responses);
     assert.deepEqual([status, type], [200, "application/json"]);
     assert.equal(
       body,
@@ -130,16 +130,16 @@ describe("/v1/operator/keyring", () => {
   it("/v1/operator/keyring returns 500 listing only the failed pools and their members' messages", async () => {
     const error = "2/2 nodes reported failure";
     const messages = { n2: "Requested key is not in the keyring", n1: "Requested key is not in the keyring" };
-    const answers = [
+    const responses = [
       { ...pool, wan: true, messages: { "n1.dc1": "fine" } },
       { ...pool, error, messages },
       { ...pool, datacenter: "dc2" },
     ];
     for (const [method, body] of [["GET"], ["PUT", json]] as const) {
-      const answer = await ask(method, "", body, answers);
-      assert.equal(answer.status, 500);
+      const response = await send(method, "", body, responses);
+      assert.equal(response.status, 500);
       assert.equal(
-        answer.body,
+        response.body,
         "3 errors occurred:\n\t* dc1 (LAN) error: 2/2 nodes reported failure\n\t* n1: Requested key is not in the keyring\n" +
           "\t* n2: Requested key is not in the keyring\n\n",
       );
@@ -147,9 +147,9 @@ describe("/v1/operator/keyring", () => {
   });
 
   it("/v1/operator/keyring returns an empty 200 for a successful change, and 500 at a client agent", async () => {
-    assert.deepEqual(await ask("POST", "", json).then(({ status, type, body }) => [status, type, body]), [200, null, ""]);
-    const { status, body } = await ask("GET", "", undefined, "client");
+    assert.deepEqual(await send("POST", "", json).then(({ status, type, body }) => [status, type, body]), [200, null, ""]);
+    const { status, body } = await send("GET", "", undefined, "client");
     assert.deepEqual([status, body], [500, "keyring operations must run against a server node"]);
-    assert.equal((await ask("GET", "?relay-factor=9", undefined, "client")).status, 400);
+    assert.equal((await send("GET", "?relay-factor=9", undefined, "client")).status, 400);
   });
 });

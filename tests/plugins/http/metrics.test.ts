@@ -112,7 +112,7 @@ describe("HTTP request metrics", () => {
     const metrics = new CountedMetrics();
     for (const path of ["/v1/catalog/connect/", "/v1/catalog/service/", "/v1/catalog/nodes"]) {
       const route = new RouteMetrics(metrics, path, "n1");
-      for (const status of [200, 400, 500]) route.onAnswered("GET", status, 0, 1);
+      for (const status of [200, 400, 500]) route.onResponse("GET", status, 0, 1);
     }
     const counted = [...metrics.told].filter(([shown]) => shown.startsWith("Counters"));
     assert.deepEqual(Object.fromEntries(counted), {
@@ -126,15 +126,15 @@ describe("HTTP request metrics", () => {
   });
 
   it("RouteMetrics creates no metric for an unknown HTTP method", () => {
-    const asked: string[] = [];
+    const requests: string[] = [];
     const sample: typeof noMetrics.sample = (name) => {
-      asked.push(name);
+      requests.push(name);
       return noMetrics.sample(name);
     };
     const metrics = { ...noMetrics, sample };
     const route = new RouteMetrics(metrics, "/v1/kv/", "n1");
-    for (const method of ["GET", "BREW", "GET", "x".repeat(100)]) route.onAnswered(method, 200, 0, 1);
-    assert.deepEqual(asked, ["http.GET.v1.kv._"]);
+    for (const method of ["GET", "BREW", "GET", "x".repeat(100)]) route.onResponse(method, 200, 0, 1);
+    assert.deepEqual(requests, ["http.GET.v1.kv._"]);
   });
 });
 

@@ -2,7 +2,7 @@
 import { settle } from "../../support/virtual-clock.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts";
-import { askDirectly } from "./support.ts";
+import { sendDirectly } from "./support.ts";
 
 async function monitor({ app }: AgentUnderTest, query = "", init: RequestInit = {}): Promise<Response> {
   const request = new Request(`http://127.0.0.1/v1/agent/monitor${query}`, init);
@@ -40,7 +40,7 @@ describe("/v1/agent/monitor", () => {
 
   it("GET /v1/agent/monitor returns a stream to the socket handler", async () => {
     const agent = await createAgentUnderTest();
-    const { stream } = await askDirectly(agent, { target: "/v1/agent/monitor" });
+    const { stream } = await sendDirectly(agent, { target: "/v1/agent/monitor" });
     agent.writeLog("info", "one");
     assert.equal(await readerOf(new Response(stream)).read(), "one\n");
   });

@@ -7,7 +7,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { knownOddNames, oddName } from "../../support/names.ts";
 import { fc } from "../../support/property.ts";
 import { createAgentUnderTest } from "./agent-under-test.ts";
-import { ask, askDirectly, headerOf } from "./support.ts";
+import { send, sendDirectly, headerOf } from "./support.ts";
 
 const echo = (path: string): Route => ({ path, methods: [], handle: ({ rest }) => textReply(200, `${path} ${rest}`) });
 const runs = { numRuns: 15 + knownOddNames.length, examples: knownOddNames.map((name): [string] => [name]) };
@@ -22,7 +22,7 @@ describe("the name in a path", () => {
       fc.asyncProperty(oddName, async (name) => {
         for (const route of routes) {
           const target = route + encodeURIComponent(name).replaceAll(".", "%2E");
-          assert.equal(text((await askDirectly(agent, { method: "DELETE", target })).body), `${route} ${name}`);
+          assert.equal(text((await sendDirectly(agent, { method: "DELETE", target })).body), `${route} ${name}`);
         }
       }),
       runs,
@@ -31,7 +31,7 @@ describe("the name in a path", () => {
   it("escapeExactPath keeps any KV key intact through the URL normalization of a fetch Request", () =>
     fc.assert(
       fc.asyncProperty(oddName, async (name) => {
-        const response = await ask(agent, { method: "DELETE", target: escapeExactPath(`/v1/kv/${name}`) });
+        const response = await send(agent, { method: "DELETE", target: escapeExactPath(`/v1/kv/${name}`) });
         assert.equal(await response.text(), `/v1/kv/ ${name}`);
       }),
       { ...runs, numRuns: 200 },
@@ -41,7 +41,7 @@ describe("the name in a path", () => {
     fc.assert(
       fc.asyncProperty(oddName, fc.constantFrom("PUT", "POST", "DELETE"), async (name, method) => {
         for (const route of routes.filter((each) => isUncleanPath(each + name))) {
-          const response = await askDirectly(agent, { method, target: escapePath(route + name) });
+          const response = await sendDirectly(agent, { method, target: escapePath(route + name) });
           assert.deepEqual([response.status, headerOf(response, "location")], [400, undefined]);
         }
       }),
@@ -49,12 +49,12 @@ describe("the name in a path", () => {
     ));
 
   it("the HTTP router preserves percent-encoding when it redirects a read", async () => {
-    const response = await askDirectly(agent, { target: "//v1/kv/a%2F%2Fb/%2E%2E/\\" });
+    const response = await sendDirectly(agent, { target: "//v1/kv/a%2F%2Fb/%2E%2E/\\" });
     assert.equal(headerOf(response, "location"), "/v1/kv/a%2F%2Fb/%2E%2E/%5C");
   });
 
   it("the HTTP router rejects a path that is not UTF-8, and encoded traversal on a page route", async () => {
     for (const target of ["/v1/agent/service/deregister/%FF", "/v1/kv/%EF%BF%BD%FF", "/page/a%2F..%2Fb"])
-      assert.equal((await askDirectly(agent, { method: "PUT", target })).status, 400, target);
+      assert.equal((await sendDirectly(agent, { method: "PUT", target })).status, 400, target);
   });
 });

@@ -96,12 +96,12 @@ async function outcomeOf(url: string, line: string, headers: Row[2]): Promise<st
   const socket = connect(Number(new URL(url).port), "127.0.0.1");
   const lines = Object.entries({ ...headers, "Content-Length": "0", Connection: "close" }).map((pair) => pair.join(": "));
   socket.write([`${line} HTTP/1.1`, ...lines, "", ""].join("\r\n"));
-  let answer = "";
+  let response = "";
   for await (const piece of socket) {
-    answer += piece;
-    if (answer.startsWith("HTTP/1.1 200")) return "served";
+    response += piece;
+    if (response.startsWith("HTTP/1.1 200")) return "served";
   }
-  return /^HTTP\/1.1 403.*http_config\.(\w+)/s.exec(answer)?.[1] ?? answer;
+  return /^HTTP\/1.1 403.*http_config\.(\w+)/s.exec(response)?.[1] ?? response;
 }
 
 describe("Host and Origin checks", () => {
@@ -118,7 +118,7 @@ describe("Host and Origin checks", () => {
 
   it("the Host and Origin checks allow requests from the runtime's fetch and from agent.fetch", async () => {
     await using agent = await createAgent({ config: {} });
-    const mirror = createServer(({ headers }, answer) => answer.end(JSON.stringify(headers)));
+    const mirror = createServer(({ headers }, response) => response.end(JSON.stringify(headers)));
     await once(mirror.listen(0, "127.0.0.1"), "listening");
     const reply = await fetch(`http://127.0.0.1:${(mirror.address() as AddressInfo).port}`);
     const { host: _host, connection: _connection, ...sent } = (await reply.json()) as Record<string, string>;

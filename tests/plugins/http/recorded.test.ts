@@ -67,10 +67,10 @@ async function replay(name: string, way: Way, skip: (exchange: Exchange) => bool
     // Reads are sent twice, because the second reply comes from remembered bytes.
     const repeated = exchange.method === "GET" ? 2 : 1;
     for (let time = 0; time < repeated; time++) {
-      const answer = way(agent, { ...exchange, target, body });
+      const response = way(agent, { ...exchange, target, body });
       // The clock is stopped, so the test must move it until the request has waited long enough.
       if (target.includes("wait=")) await agent.clock.advance(1000);
-      const given = shown.write(await answer);
+      const given = shown.write(await response);
       if (withoutChangesSince18(given) !== withoutChangesSince18(exchange.expected)) {
         differences.push(
           `${name}:${exchange.line} ${exchange.method} ${target} ${body.slice(0, 200)}\n${withoutChangesSince18(exchange.expected + given)}`,

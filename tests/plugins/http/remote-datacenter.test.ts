@@ -18,12 +18,12 @@ async function createAgent(role: "server" | "client") {
       return { kind: "done" };
     },
   });
-  const ask = async (method: string, path: string, body?: string) => {
+  const send = async (method: string, path: string, body?: string) => {
     const init = { method, ...(body === undefined ? {} : { body, headers: { "Content-Length": String(body.length) } }) };
     const response = await under.app.fetch(new Request(`http://127.0.0.1${path}`, init), { host: "127.0.0.1", port: 1 });
     return `${response.status} ${await response.text()}`;
   };
-  return { ask, written };
+  return { send, written };
 }
 
 describe("removal of an unknown Raft peer", () => {
@@ -36,8 +36,8 @@ describe("removal of an unknown Raft peer", () => {
     ["client", "dc2", passedOn + passedOn + unknown],
   ] as const)
     it(`removing an unknown Raft peer of ${datacenter} at a dc1 ${role} fails with one RPC error prefix per hop`, async () => {
-      const { ask } = await createAgent(role);
-      assert.equal(await ask("DELETE", `/v1/operator/raft/peer?id=x&dc=${datacenter}`), `500 ${told}`);
+      const { send } = await createAgent(role);
+      assert.equal(await send("DELETE", `/v1/operator/raft/peer?id=x&dc=${datacenter}`), `500 ${told}`);
     });
 });
 
@@ -45,8 +45,8 @@ describe("an invalid network coordinate", () => {
   const none = '{"Node":"n","Coord":{"Vec":[1]}}';
 
   it("PUT /v1/coordinate/update at a server rejects an incompatible coordinate without writing", async () => {
-    const { ask, written } = await createAgent("server");
-    assert.equal(await ask("PUT", "/v1/coordinate/update", none), "500 incompatible coordinate");
+    const { send, written } = await createAgent("server");
+    assert.equal(await send("PUT", "/v1/coordinate/update", none), "500 incompatible coordinate");
     assert.deepEqual(written, []);
   });
 
@@ -55,8 +55,8 @@ describe("an invalid network coordinate", () => {
       ["client", "/v1/coordinate/update"],
       ["server", "/v1/coordinate/update?dc=dc2"],
     ] as const) {
-      const { ask, written } = await createAgent(role);
-      assert.equal(await ask("PUT", path, none), "200 ");
+      const { send, written } = await createAgent(role);
+      assert.equal(await send("PUT", path, none), "200 ");
       assert.equal(written.length, 1);
     }
   });
@@ -68,7 +68,7 @@ describe("members of a segment", () => {
     ["client", 'segment "x" not found'],
   ] as const)
     it(`GET /v1/agent/members?segment returns Consul's error at a ${role}`, async () => {
-      const { ask } = await createAgent(role);
-      assert.equal(await ask("GET", "/v1/agent/members?segment=x"), `500 ${told}`);
+      const { send } = await createAgent(role);
+      assert.equal(await send("GET", "/v1/agent/members?segment=x"), `500 ${told}`);
     });
 });

@@ -12,7 +12,7 @@ import type { CliContext } from "../../../plugins/cli/context.ts";
 import { verifySnapshot } from "../../../plugins/cli/commands/snapshot.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { type AgentUnderTest, createAgentUnderTest, settle } from "./agent-under-test.ts";
-import { ask, askDirectly, headerOf } from "./support.ts";
+import { send, sendDirectly, headerOf } from "./support.ts";
 import { compression } from "../../../adapters/node-api/compression.ts";
 
 const target = "/v1/snapshot";
@@ -54,16 +54,16 @@ async function withNetworkArea(archive: Bytes): Promise<Bytes> {
 const consulsWithArea = await withNetworkArea(consulsWithQuery());
 
 async function putKey(agent: AgentUnderTest, key: string, value: string): Promise<void> {
-  assert.equal((await ask(agent, { method: "PUT", target: `/v1/kv/${key}`, body: value })).status, 200);
+  assert.equal((await send(agent, { method: "PUT", target: `/v1/kv/${key}`, body: value })).status, 200);
 }
 
 async function storedValue(agent: AgentUnderTest, key: string): Promise<string | undefined> {
-  const response = await ask(agent, { target: `/v1/kv/${key}?raw` });
+  const response = await send(agent, { target: `/v1/kv/${key}?raw` });
   return response.status === 200 ? response.text() : undefined;
 }
 
 async function save(agent: AgentUnderTest): Promise<Bytes> {
-  return new Uint8Array(await (await ask(agent, { target })).arrayBuffer());
+  return new Uint8Array(await (await send(agent, { target })).arrayBuffer());
 }
 
 async function* once(content: Bytes): AsyncGenerator<Bytes> {
@@ -74,7 +74,7 @@ describe("GET /v1/snapshot", () => {
   it("GET /v1/snapshot returns a gzip archive whose headers and metadata have the current index", async () => {
     const agent = await createAgentUnderTest();
     await putKey(agent, "a", "1");
-    const response = await ask(agent, { target });
+    const response = await send(agent, { target });
     assert.equal(response.status, 200);
     assert.equal(response.headers.get("content-type"), "application/x-gzip");
     assert.equal(response.headers.get("x-consul-index"), String(agent.catalog.lastIndex));
@@ -91,17 +91,17 @@ describe("GET /v1/snapshot", () => {
 
   it("GET /v1/snapshot works through the socket handler and returns 500 without a leader", async () => {
     const agent = await createAgentUnderTest();
-    const direct = await askDirectly(agent, { target });
+    const direct = await sendDirectly(agent, { target });
     assert.equal(headerOf(direct, "Content-Type"), "application/x-gzip");
     agent.setLeader(false);
-    const refused = await ask(agent, { target });
+    const refused = await send(agent, { target });
     assert.deepEqual([refused.status, await refused.text()], [500, "No cluster leader"]);
-    assert.equal((await ask(agent, { target: `${target}?dc=zz` })).status, 500);
+    assert.equal((await send(agent, { target: `${target}?dc=zz` })).status, 500);
   });
 
   it("GET /v1/snapshot succeeds 20 times in a row although no response body is read", async () => {
     const agent = await createAgentUnderTest();
-    for (let at = 0; at < 20; at++) assert.equal((await ask(agent, { target })).status, 200);
+    for (let at = 0; at < 20; at++) assert.equal((await send(agent, { target })).status, 200);
   });
 });
 
@@ -115,7 +115,7 @@ describe("verifySnapshot", () => {
     const archive = await save(agent);
     const reason = /record \d+ \(type 2, "mine"\): Flags is not a whole number/;
     await assert.rejects(verify(archive), reason);
-    assert.match(await (await ask(agent, { method: "PUT", target, body: archive })).text(), reason);
+    assert.match(await (await send(agent, { method: "PUT", target, body: archive })).text(), reason);
   });
 
   it("verifySnapshot accepts a Consul archive with records that Proconsul does not support", async () => {
@@ -130,12 +130,12 @@ describe("PUT /v1/snapshot", () => {
     await putKey(agent, "b", "2");
     const archive = await save(agent);
     await putKey(agent, "a", "changed");
-    await ask(agent, { method: "DELETE", target: "/v1/kv/b" });
+    await send(agent, { method: "DELETE", target: "/v1/kv/b" });
     await putKey(agent, "c", "3");
     const index = agent.catalog.lastIndex;
-    const waiting = ask(agent, { target: `/v1/kv/a?raw&index=${index}&wait=1m` });
+    const waiting = send(agent, { target: `/v1/kv/a?raw&index=${index}&wait=1m` });
     await settle();
-    const response = await ask(agent, { method: "PUT", target, body: archive });
+    const response = await send(agent, { method: "PUT", target, body: archive });
     assert.deepEqual([response.status, await response.text()], [200, ""]);
     assert.equal(await (await waiting).text(), "1");
     assert.deepEqual(
@@ -143,7 +143,7 @@ describe("PUT /v1/snapshot", () => {
       ["1", "2", undefined],
     );
     await putKey(agent, "d", "4");
-    assert.ok((agent.catalog.evaluate({ kind: "kvGet", key: "d" }).answer?.modifyIndex ?? 0) > index);
+    assert.ok((agent.catalog.evaluate({ kind: "kvGet", key: "d" }).result?.modifyIndex ?? 0) > index);
   });
 
   it("PUT /v1/snapshot restores a multi-chunk snapshot on another agent and raises its index to match", async () => {
@@ -160,10 +160,10 @@ describe("PUT /v1/snapshot", () => {
       first.clock.advance(1);
     }
     const second = await createAgentUnderTest();
-    assert.equal((await ask(second, { method: "PUT", target, body: archive })).status, 200);
+    assert.equal((await send(second, { method: "PUT", target, body: archive })).status, 200);
     assert.equal(await storedValue(second, "big/7"), "7".repeat(300_000));
     assert.ok(second.catalog.lastIndex >= first.catalog.lastIndex);
-    const direct = await askDirectly(second, { method: "PUT", target, body: archive });
+    const direct = await sendDirectly(second, { method: "PUT", target, body: archive });
     assert.equal(direct.status, 200);
   });
 
@@ -204,32 +204,32 @@ describe("PUT /v1/snapshot", () => {
       const archive = await save(agent);
       await putKey(agent, "a", "2");
       const index = agent.catalog.lastIndex;
-      const response = await ask(agent, { method: "PUT", target, body: make(archive) });
+      const response = await send(agent, { method: "PUT", target, body: make(archive) });
       assert.equal(response.status, 500);
       assert.match(await response.text(), message);
       assert.equal(agent.catalog.lastIndex, index);
       assert.equal(await storedValue(agent, "a"), "2");
-      assert.equal((await ask(agent, { method: "PUT", target, body: archive })).status, 200);
+      assert.equal((await send(agent, { method: "PUT", target, body: archive })).status, 200);
     });
   }
 
   it("PUT /v1/snapshot replaces the state with that of a Consul 1.8.7 archive", async () => {
     const agent = await createAgentUnderTest();
     await putKey(agent, "gone", "1");
-    assert.equal((await ask(agent, { method: "PUT", target, body: consuls() })).status, 200);
-    assert.equal((await ask(agent, { target: "/v1/kv/gone" })).status, 404);
-    assert.notEqual(await (await ask(agent, { target: "/v1/kv/?keys" })).text(), "");
+    assert.equal((await send(agent, { method: "PUT", target, body: consuls() })).status, 200);
+    assert.equal((await send(agent, { target: "/v1/kv/gone" })).status, 404);
+    assert.notEqual(await (await send(agent, { target: "/v1/kv/?keys" })).text(), "");
   });
 
   it("PUT /v1/snapshot?partial restores a Consul archive's catalog, sessions, keys, queries and indexes", async () => {
     const agent = await createAgentUnderTest();
-    assert.equal((await ask(agent, { method: "PUT", target: `${target}?partial`, body: consulsWithArea })).status, 200);
-    assert.match(await (await ask(agent, { target: "/v1/query" })).text(), /"Service": ?"web"/);
-    const json = async (path: string): Promise<unknown> => JSON.parse(await (await ask(agent, { target: path })).text());
+    assert.equal((await send(agent, { method: "PUT", target: `${target}?partial`, body: consulsWithArea })).status, 200);
+    assert.match(await (await send(agent, { target: "/v1/query" })).text(), /"Service": ?"web"/);
+    const json = async (path: string): Promise<unknown> => JSON.parse(await (await send(agent, { target: path })).text());
     assert.deepEqual(await json("/v1/kv/?keys"), ["a/b", "empty", "lock"]);
     assert.equal(await storedValue(agent, "a/b"), "hello");
     const [flagged] = (await json("/v1/kv/a/b")) as Record<string, unknown>[];
-    assert.match(await (await ask(agent, { target: "/v1/kv/a/b" })).text(), /"Flags":18446744073709551615,/);
+    assert.match(await (await send(agent, { target: "/v1/kv/a/b" })).text(), /"Flags":18446744073709551615,/);
     assert.deepEqual([flagged?.["CreateIndex"], flagged?.["ModifyIndex"]], [7, 7]);
     const [locked] = (await json("/v1/kv/lock")) as Record<string, unknown>[];
     const sessions = (await json("/v1/session/list")) as Record<string, unknown>[];
@@ -249,7 +249,7 @@ describe("PUT /v1/snapshot", () => {
     const [check] = (await json("/v1/health/node/ext")) as Record<string, unknown>[];
     assert.deepEqual(check?.["Definition"], { Interval: "5s", Timeout: "1s", HTTP: "http://x", Header: { A: ["b"] } });
     // An answer has at least the index of the restore, which is the last index of the archive here.
-    assert.equal((await ask(agent, { target: "/v1/catalog/service/web" })).headers.get("x-consul-index"), "19");
+    assert.equal((await send(agent, { target: "/v1/catalog/service/web" })).headers.get("x-consul-index"), "19");
     // The following write must get a higher index than everything in the archive.
     await putKey(agent, "later", "1");
     const [later] = (await json("/v1/kv/later")) as Record<string, number>[];
@@ -266,7 +266,7 @@ describe("PUT /v1/snapshot", () => {
     for (let at = 10; at < archive.length; at += 13) {
       const flipped = archive.slice();
       flipped[at] = (flipped[at] as number) ^ (1 << (at % 8));
-      const response = await ask(agent, { method: "PUT", target, body: flipped });
+      const response = await send(agent, { method: "PUT", target, body: flipped });
       if (response.status === 200) {
         // Deflate can say the same in several ways, for example within a run of zeros.
         assert.deepEqual(gunzipSync(flipped), gunzipSync(archive), `byte ${at}`);
@@ -285,7 +285,7 @@ describe("PUT /v1/snapshot", () => {
     let sum = 0;
     for (let byte = 0; byte < 512; byte++) sum += byte >= 148 && byte < 156 ? 32 : (header[at + byte] as number);
     header.set(utf8(`${sum.toString(8).padStart(6, "0")}\0 `), at + 148);
-    const response = await ask(agent, { method: "PUT", target, body: new Uint8Array(gzipSync(header)) });
+    const response = await send(agent, { method: "PUT", target, body: new Uint8Array(gzipSync(header)) });
     assert.match(await response.text(), /8589934591 bytes exceed the limit of 4294967296$/);
   });
 
@@ -293,20 +293,20 @@ describe("PUT /v1/snapshot", () => {
     const agent = await createAgentUnderTest();
     const archive = await save(agent);
     const [first, second] = await Promise.all([
-      ask(agent, { method: "PUT", target, body: archive }),
-      ask(agent, { method: "PUT", target, body: archive }),
+      send(agent, { method: "PUT", target, body: archive }),
+      send(agent, { method: "PUT", target, body: archive }),
     ]);
     assert.deepEqual([first.status, second.status], [200, 429]);
-    assert.equal((await ask(agent, { method: "PUT", target, body: archive })).status, 200);
+    assert.equal((await send(agent, { method: "PUT", target, body: archive })).status, 200);
   });
 
   it("/v1/snapshot rejects an unknown datacenter, DELETE and an empty PUT body", async () => {
     const agent = await createAgentUnderTest();
-    const refused = await ask(agent, { method: "PUT", target: `${target}?dc=zz`, body: await save(agent) });
+    const refused = await send(agent, { method: "PUT", target: `${target}?dc=zz`, body: await save(agent) });
     assert.deepEqual([refused.status, await refused.text()], [500, "No path to datacenter"]);
-    assert.equal((await ask(agent, { method: "DELETE", target })).status, 405);
+    assert.equal((await send(agent, { method: "DELETE", target })).status, 405);
     assert.equal(
-      text((await askDirectly(agent, { method: "PUT", target, body: "" })).body),
+      text((await sendDirectly(agent, { method: "PUT", target, body: "" })).body),
       "failed to decompress snapshot: EOF",
     );
   });

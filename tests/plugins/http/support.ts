@@ -5,7 +5,7 @@ import { type Bytes, utf8 } from "../../../core/types/bytes.ts";
 import type { HttpReply } from "../../../plugins/http/extension.ts";
 import type { AgentUnderTest } from "./agent-under-test.ts";
 
-export interface Asked {
+export interface TestRequest {
   readonly method?: string;
   readonly target: string;
   readonly headers?: Readonly<Record<string, string>>;
@@ -16,9 +16,9 @@ export interface Asked {
 
 const origin = "http://127.0.0.1:18700";
 
-export async function ask({ app }: AgentUnderTest, asked: Asked): Promise<Response> {
-  const { method = "GET", target, headers = {}, from = "127.0.0.1", signal } = asked;
-  const body = bytesOf(asked.body);
+export async function send({ app }: AgentUnderTest, options: TestRequest): Promise<Response> {
+  const { method = "GET", target, headers = {}, from = "127.0.0.1", signal } = options;
+  const body = bytesOf(options.body);
   const bodiless = method === "GET" || method === "HEAD";
   const request = new Request(`${origin}${target}`, {
     method,
@@ -30,11 +30,18 @@ export async function ask({ app }: AgentUnderTest, asked: Asked): Promise<Respon
 }
 
 /** Asks as a socket does, without a web-standard Request. */
-export async function askDirectly({ app }: AgentUnderTest, asked: Asked): Promise<HttpReply> {
-  return app.handle(directRequest(asked));
+export async function sendDirectly({ app }: AgentUnderTest, request: TestRequest): Promise<HttpReply> {
+  return app.handle(directRequest(request));
 }
 
-export function directRequest({ method = "GET", target, headers = {}, body, from = "127.0.0.1", signal }: Asked): DirectRequest {
+export function directRequest({
+  method = "GET",
+  target,
+  headers = {},
+  body,
+  from = "127.0.0.1",
+  signal,
+}: TestRequest): DirectRequest {
   const content = bytesOf(body);
   const lower = new Map(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
   if (method !== "GET" && !lower.has("content-length")) lower.set("content-length", String(content.length));

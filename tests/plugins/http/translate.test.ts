@@ -4,7 +4,7 @@
 import type { NodeRecord, ServiceInstance, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 import type { ReadParameters } from "../../../plugins/http/query.ts";
-import { translation } from "../../../plugins/http/routes/translate.ts";
+import { addressTranslationFor } from "../../../plugins/http/routes/translate.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 function record(given: Readonly<Record<string, unknown>>): ServiceInstance {
@@ -20,7 +20,7 @@ function seen(instance: ServiceInstance, translate: boolean, datacenter?: string
   const parameters = {
     options: { consistency: "default", ...(datacenter === undefined ? {} : { datacenter }) },
   } as ReadParameters;
-  const { node, service } = translation(agent, parameters).instance(instance);
+  const { node, service } = addressTranslationFor(agent, parameters).instance(instance);
   return `${node.address} ${service.address}:${service.port}`;
 }
 

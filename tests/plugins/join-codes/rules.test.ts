@@ -3,7 +3,7 @@ import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { redeem } from "../../../plugins/join-codes/redeem.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
-import { createCode, createKeyPair, openAnswer, openRequest, seal, sealRequest } from "../../../core/acl/join-code-exchange.ts";
+import { createCode, createKeyPair, openResponse, openRequest, seal, sealRequest } from "../../../core/acl/join-code-exchange.ts";
 import { formatCode, type Issuer, parseCode } from "../../../core/acl/join-code.ts";
 import { joinCodesMax } from "../../../core/catalog/model/join-code-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -46,11 +46,11 @@ describe("the join code exchange", () => {
 
   it("the join code exchange hides the grant from an eavesdropper who also has the code", async () => {
     const { enrollment, request } = await begin(server);
-    const answer = await request.answer(grant);
+    const response = await request.respond(grant);
     assert.equal(request.use.node, "new?");
-    assert.deepEqual(await openAnswer(web, enrollment, answer), grant);
+    assert.deepEqual(await openResponse(web, enrollment, response), grant);
     const pair = { ...(await createKeyPair(web)), publicKey: enrollment.pair.publicKey };
-    assert.equal(await openAnswer(web, { ...enrollment, pair }, answer), undefined);
+    assert.equal(await openResponse(web, { ...enrollment, pair }, response), undefined);
   });
 
   it("the join code exchange rejects a request forged from the issuer's records or another secret", async () => {
@@ -67,7 +67,10 @@ describe("the join code exchange", () => {
   it("the join code exchange keeps an issuer's control characters out of the joining agent's terminal", async () => {
     const { enrollment, request } = await begin(server);
     const evil = "a\n\x1b[2J".repeat(200);
-    assert.equal(await openAnswer(web, enrollment, await request.answer({ ...grant, datacenter: evil.slice(0, 6) })), undefined);
+    assert.equal(
+      await openResponse(web, enrollment, await request.respond({ ...grant, datacenter: evil.slice(0, 6) })),
+      undefined,
+    );
     const runtime = {
       crypto: createCrypto(),
       clock: { after: (_delay: number, then: () => void) => then() },
@@ -83,7 +86,7 @@ describe("the join code exchange", () => {
       [rendezvous, []],
     ] as const) {
       const { enrollment, request } = await begin(issuer);
-      assert.equal(await openAnswer(web, enrollment, await request.answer({ ...grant, servers })), undefined);
+      assert.equal(await openResponse(web, enrollment, await request.respond({ ...grant, servers })), undefined);
     }
   });
 });
@@ -91,7 +94,7 @@ describe("the join code exchange", () => {
 describe("the catalog's join codes", () => {
   const apply = (catalog: Catalog, command: Command) => catalog.apply(catalog.lastIndex + 1, command);
   const create = (catalog: Catalog, id: string, now = 0) =>
-    apply(catalog, { kind: "inviteCreate", keys: { id, requestKey: "", verifier: "" }, terms: { ttl: 100, usesMax: 2 }, now });
+    apply(catalog, { kind: "inviteCreate", keys: { id, requestKey: "", verifier: "" }, options: { ttl: 100, usesMax: 2 }, now });
   const use = (catalog: Catalog, claim: string, now = 99): boolean => {
     const result = apply(catalog, { kind: "inviteUse", id: "a", use: { claim, node: "" }, now });
     return result.kind === "took" && result.effect;

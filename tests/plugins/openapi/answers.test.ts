@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { type Answer, Contract, readTour, servedDocument, tourConfig, tourFlaws } from "../../support/openapi.ts";
+import { type Reply, Contract, readTour, servedDocument, tourConfig, tourFlaws } from "../../support/openapi.ts";
 import { readExchanges } from "../http/recorded.ts";
 
 const contract = new Contract(await servedDocument());
@@ -20,7 +20,7 @@ const headerWords: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Reads the notation of tests/plugins/http/recorded.ts. */
-function recordedAnswer(expected: string): Answer {
+function recordedResponse(expected: string): Reply {
   const [head = "", body = ""] = expected.split("\n");
   const [status, ...words] = head.slice(2).split(" ");
   const headers = words.flatMap((word) => headerWords[word] ?? [word]).map((header) => header.split("="));
@@ -39,11 +39,12 @@ describe("the OpenAPI document", () => {
     it(`the OpenAPI document matches the recorded responses in ${name}`, () => {
       const exchanges = readExchanges(readFileSync(join(folder, name), "utf8"));
       const flaws = exchanges.flatMap(({ line, method, target, expected }) => {
-        const [key, answer] = [contract.find(method, target), recordedAnswer(expected)];
+        const [key, response] = [contract.find(method, target), recordedResponse(expected)];
         // The router answers these before any operation.
-        if (answer.status === 301 || answer.status === 405 || method === "OPTIONS") return [];
-        if (key === undefined) return answer.headers.get("content-type") === "application/json" ? [`${line}: no operation`] : [];
-        return contract.answerFlaws(key, answer).map((flaw) => `${line} ${method} ${target}: ${flaw}`);
+        if (response.status === 301 || response.status === 405 || method === "OPTIONS") return [];
+        if (key === undefined)
+          return response.headers.get("content-type") === "application/json" ? [`${line}: no operation`] : [];
+        return contract.responseFlaws(key, response).map((flaw) => `${line} ${method} ${target}: ${flaw}`);
       });
       assert.ok(exchanges.length > 0);
       assert.deepEqual(flaws, []);
@@ -68,7 +69,7 @@ describe("the OpenAPI document", () => {
         ["content-type", "application/json"],
         [header, "1"],
       ]);
-      return contract.answerFlaws("GET /v1/kv/{key}", { status, headers, body: JSON.stringify([item]) }).length === 0;
+      return contract.responseFlaws("GET /v1/kv/{key}", { status, headers, body: JSON.stringify([item]) }).length === 0;
     };
     assert.ok(fits(good));
     for (const wrong of [{ Flags: "0" }, { Other: 1 }, { Key: undefined }]) assert.ok(!fits({ ...good, ...wrong }));

@@ -14,9 +14,9 @@ async function failOver(Failover: object, { captured = "", token = "" } = {}) {
     calls.push(`${datacenter} ${token}`.trim());
     assert.doesNotMatch(JSON.stringify(call), /secret/);
     if (datacenter === "down") throw new Error("unreachable");
-    return { answer: { datacenter, instances: datacenter === "full" ? [{}] : [] } };
+    return { result: { datacenter, instances: datacenter === "full" ? [{}] : [] } };
   }
-  const store = { read: async ({ kind }: { kind: string }) => ({ answer: kind === "preparedLookup" ? query : [] }) };
+  const store = { read: async ({ kind }: { kind: string }) => ({ result: kind === "preparedLookup" ? query : [] }) };
   const queries = new ServerExecutor({
     config: { datacenter: "own" },
     rpc: { store, acl: { resolveNow: (secret: string) => ({ grants: { token: { isLocal: secret.startsWith("local") } } }) } },
@@ -26,9 +26,9 @@ async function failOver(Failover: object, { captured = "", token = "" } = {}) {
     logger: { log: () => {} },
     metrics: noMetrics,
   } as unknown as ServerExecutorOptions);
-  const { answer } = await queries.execute({ idOrName: "q" }, { consistency: "default", token });
-  assert.equal(answer.failovers, calls.length);
-  return `${calls.join(", ")} => ${answer.datacenter}`;
+  const { result } = await queries.execute({ idOrName: "q" }, { consistency: "default", token });
+  assert.equal(result.failovers, calls.length);
+  return `${calls.join(", ")} => ${result.datacenter}`;
 }
 
 describe("prepared query failover", () => {

@@ -1,14 +1,14 @@
 /** The proof that a server gives to the owner of a service in place of the caller's token. */
-import { type Proof, Proofs } from "../../../plugins/repair/proofs.ts";
-import { withoutAcls } from "../../../core/api/acl.ts";
+import { type AuthorizationProof, Proofs } from "../../../plugins/repair/proofs.ts";
+import { disabledAclApi } from "../../../core/api/acl.ts";
 import type { Repair } from "../../../core/api/repair.ts";
 import { realPorts } from "../../interop/ports.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const { crypto } = realPorts("proofs");
 const repair: Repair = { kind: "service/maintenance", node: "shop-1", id: "web", enable: true, reason: "disk" };
-const proofs = new Proofs({ nodeId: "server", crypto, acl: withoutAcls });
-const redeem = (proof: Proof, change: Partial<Repair> = {}) =>
+const proofs = new Proofs({ nodeId: "server", crypto, acl: disabledAclApi });
+const redeem = (proof: AuthorizationProof, change: Partial<Repair> = {}) =>
   proofs.redeem({ proof, repair: { ...repair, ...change }, service: "web" });
 
 describe("authorization proofs for remote repairs", () => {

@@ -4,7 +4,7 @@ import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import type { RepairApi } from "../../../core/api/repair.ts";
 import { repairApi } from "../../../core/plugin/plugin.ts";
 
@@ -23,9 +23,9 @@ async function client(node_name: string, config: JsonObject = {}): Promise<Agent
   return agent;
 }
 
-async function ask(method: string, path: string, at = server): Promise<string> {
-  const answer = await fetch(`${at.url}/v1/agent/${path}`, { method });
-  return `${answer.status} ${await answer.text()}`;
+async function send(method: string, path: string, at = server): Promise<string> {
+  const response = await fetch(`${at.url}/v1/agent/${path}`, { method });
+  return `${response.status} ${await response.text()}`;
 }
 
 describe("remote repairs", () => {
@@ -42,7 +42,7 @@ describe("remote repairs", () => {
     const reason = "磁盘 ".repeat(1000);
     await server.on("owner").setMaintenance(true, { serviceId: "web", reason });
     assert.equal(owner.api.local.checks.get("_service_maintenance:web")?.check.notes, reason);
-    assert.match(await ask("PUT", "on/Owner/service/maintenance/web?enable=false"), /^200/);
+    assert.match(await send("PUT", "on/Owner/service/maintenance/web?enable=false"), /^200/);
     assert.equal(owner.api.local.checks.size, 0);
     await assert.rejects(server.on("Owner").setMaintenance(true, { reason: reason.repeat(10) }), { code: "too-large" });
   });
@@ -54,7 +54,7 @@ describe("remote repairs", () => {
     const { failuresInARow, output = "", definition } = await server.on("Owner").runCheck("a/b");
     assert.deepEqual([failuresInARow, definition.target], [1, target]);
     assert.ok(output.startsWith(`HTTP GET ${target}: 404 Not Found`), output);
-    for (const shown of [await ask("GET", "on/Owner/check/runs/a/b"), await ask("GET", "check/runs", owner)]) {
+    for (const shown of [await send("GET", "on/Owner/check/runs/a/b"), await send("GET", "check/runs", owner)]) {
       assert.match(shown, /missing: 404 Not Found/);
       assert.match(shown, /"FailuresInARow": ?1/);
       assert.doesNotMatch(shown, /secret/);
@@ -64,8 +64,8 @@ describe("remote repairs", () => {
   it("local.runCheck returns only after the catalog has the check's new status", async () => {
     await owner.local.registerCheck({ name: "leader", http: `${server.url}/v1/status/leader`, interval: 1e10 });
     await owner.api.local.runCheck("leader");
-    const { answer } = await server.api.store.read({ kind: "nodeChecks", node: "Owner" }, { consistency: "stale" });
-    assert.equal(answer.find(({ checkId }) => checkId === "leader")?.status, "passing");
+    const { result } = await server.api.store.read({ kind: "nodeChecks", node: "Owner" }, { consistency: "stale" });
+    assert.equal(result.find(({ checkId }) => checkId === "leader")?.status, "passing");
   });
 
   it("local.checkRuns redacts a URL password that extends beyond the output limit", async () => {
@@ -81,19 +81,19 @@ describe("remote repairs", () => {
     const body = JSON.stringify({ Node: "external", Address: "10.0.0.1", Service: { Service: "old" } });
     await server.fetch("/v1/catalog/register", { method: "PUT", body });
     const guarded = await client("guarded", { http_config: { block_endpoints: ["/v1/catalog/deregister"] } });
-    assert.match(await ask("PUT", "on/external/service/deregister/old", guarded), /^404 No agent/);
+    assert.match(await send("PUT", "on/external/service/deregister/old", guarded), /^404 No agent/);
     assert.equal(await owner.on("external").deregisterService("old"), "catalog");
     await assert.rejects(owner.on("external").deregisterService("old"), /has no service with the ID "old"/);
   });
 
   it("/v1/agent/on/:node rejects each invalid request with a specific error", async () => {
     await owner.local.registerCheck({ name: "ttl", ttl: 3_600_000 });
-    assert.match(await ask("PUT", "on/Owner/check/run/ttl"), /^400 .*nothing to run/);
-    assert.match(await ask("PUT", "on/Owner/check/run/none"), /^404 Unknown check ID "none"/);
-    assert.match(await ask("PUT", "on/Owner/maintenance"), /^400 Missing value for enable/);
-    assert.match(await ask("GET", "on/Owner/maintenance?enable=true"), /^405/);
-    assert.match(await ask("PUT", "on/Owner/service/register"), /^404 After \/v1\/agent\/on\/NODE\/ comes/);
-    assert.match(await ask("PUT", "on/server/service/deregister/consul"), /^400 .*stands for the server itself/);
+    assert.match(await send("PUT", "on/Owner/check/run/ttl"), /^400 .*nothing to run/);
+    assert.match(await send("PUT", "on/Owner/check/run/none"), /^404 Unknown check ID "none"/);
+    assert.match(await send("PUT", "on/Owner/maintenance"), /^400 Missing value for enable/);
+    assert.match(await send("GET", "on/Owner/maintenance?enable=true"), /^405/);
+    assert.match(await send("PUT", "on/Owner/service/register"), /^404 After \/v1\/agent\/on\/NODE\/ comes/);
+    assert.match(await send("PUT", "on/server/service/deregister/consul"), /^400 .*stands for the server itself/);
   });
 
   const restrictions = {
@@ -105,9 +105,9 @@ describe("remote repairs", () => {
     it(`/v1/agent/on/:node cannot bypass ${key}`, async () => {
       const name = key.replaceAll("_", "-");
       const strict = await client(name, config);
-      assert.match(await ask("PUT", `on/${name}/service/deregister/web`), new RegExp(`^403 .*${key}`));
+      assert.match(await send("PUT", `on/${name}/service/deregister/web`), new RegExp(`^403 .*${key}`));
       if ("http_config" in config)
-        for (const node of [name, "Owner"]) assert.match(await ask("PUT", `on/${node}/service/deregister/web`, strict), /^403/);
+        for (const node of [name, "Owner"]) assert.match(await send("PUT", `on/${node}/service/deregister/web`, strict), /^403/);
       assert.ok(strict.api.local.services.has("web") && owner.api.local.services.has("web"));
     });
   }
@@ -127,7 +127,7 @@ describe("remote repairs", () => {
       return (await owner.since({ node: "timed" }))[0]?.since ?? assert.fail("the check has no time");
     };
     const first = await write("critical", "a");
-    await insist(
+    await waitFor(
       async () => Date.now(),
       (now) => now > first,
     );

@@ -17,9 +17,9 @@ const keys = {
 const cancel = new CancelSource();
 const xml = (message: string) => `<Error><Code>AccessDenied</Code><Message>${message}</Message><Request>all</Request></Error>`;
 
-async function bucket(test: TestContext, answer: (headers: IncomingHttpHeaders) => readonly [number, string]) {
+async function bucket(test: TestContext, respond: (headers: IncomingHttpHeaders) => readonly [number, string]) {
   const server = createServer((request, response) => {
-    const [status, body] = answer(request.headers);
+    const [status, body] = respond(request.headers);
     request.resume().on("end", () => response.writeHead(status, { connection: "close" }).end(body));
   });
   await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));

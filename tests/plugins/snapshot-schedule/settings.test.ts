@@ -33,10 +33,10 @@ describe("the snapshot_schedule block", () => {
       [{ path, s3: { kms_key: "alias/a" } }, /\.kms_key needs enable_kms/],
       [{ path, s3: { enable_kms: true, server_side_encryption: true } }, /takes only one of/],
     ];
-    for (const [section, problem] of cases)
+    for (const [section, error] of cases)
       assert.throws(
         () => parseSettings(section),
-        ({ message }: Error) => problem.test(message) && !message.includes("SECRET"),
+        ({ message }: Error) => error.test(message) && !message.includes("SECRET"),
       );
   });
 });

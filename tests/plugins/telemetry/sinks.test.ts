@@ -73,8 +73,8 @@ describe("a statsd sink", () => {
     const clock = new VirtualClock();
     const sent: string[] = [];
     const bind: Datagrams["bind"] = async (at) => ({ local: at, send: ({ host }) => sent.push(host), close: async () => {} });
-    let answer: readonly string[] | undefined;
-    const resolve = async (): Promise<readonly string[]> => answer ?? Promise.reject(new Error("no such host"));
+    let addresses: readonly string[] | undefined;
+    const resolve = async (): Promise<readonly string[]> => addresses ?? Promise.reject(new Error("no such host"));
     const statsd = new StatsdSink({ clock, datagrams: { bind }, logger, to: { host: "collector", port: 8125 }, resolve });
     const minute = async (): Promise<void> => {
       await clock.advance(60_000);
@@ -85,9 +85,9 @@ describe("a statsd sink", () => {
     await statsd.start();
     await minute();
     assert.deepEqual(sent, []);
-    answer = ["::1", "127.0.0.1"];
+    addresses = ["::1", "127.0.0.1"];
     await minute();
-    answer = ["fd00::1"];
+    addresses = ["fd00::1"];
     await minute();
     assert.deepEqual(sent, ["127.0.0.1", "fd00::1"]);
     await statsd.stop();

@@ -3,9 +3,9 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import { parseList } from "../../../plugins/ui/page/base/json-list.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { buildCatalog, type Check, type NodeRecord } from "../../../plugins/ui/page/catalog/model.ts";
-import { matcher, nearest } from "../../../plugins/ui/page/catalog/search.ts";
-import { type Change, joined, spansOf } from "../../../plugins/ui/page/catalog/spans.ts";
-import { troublesOf } from "../../../plugins/ui/page/overview/troubles.ts";
+import { matcher, closestMatch } from "../../../plugins/ui/page/catalog/search.ts";
+import { type Change, mergeTimeRanges, spansOf } from "../../../plugins/ui/page/catalog/spans.ts";
+import { problemsOf } from "../../../plugins/ui/page/overview/problems.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 function check(CheckID: string, Status: string, ServiceID = ""): Check {
@@ -53,16 +53,16 @@ describe("the web UI's catalog", () => {
 
   it("the web UI lists a failed node as one problem, separate from a service's own problem", () => {
     assert.deepEqual(
-      troublesOf(catalog).map(({ key, health, instances }) => `${key} ${health} ${instances.length}`),
+      problemsOf(catalog).map(({ key, health, instances }) => `${key} ${health} ${instances.length}`),
       ["node api-1 crit 2", "service web warn 1"],
     );
   });
 
   it("the web UI lists a service that is down before the failed nodes that caused it", () => {
     const failed = ["a", "b"].map((name) => node(name, ["web", name], check("serfHealth", "critical")));
-    const troubles = troublesOf(finish(buildCatalog([...failed, node("c", ["a", "b"], check("x", "warning"))])));
+    const problems = problemsOf(finish(buildCatalog([...failed, node("c", ["a", "b"], check("x", "warning"))])));
     assert.deepEqual(
-      troubles.map(({ key, health }) => `${key} ${health}`),
+      problems.map(({ key, health }) => `${key} ${health}`),
       ["service web down", "node a crit", "node b crit", "node c warn"],
     );
   });
@@ -89,7 +89,7 @@ describe("the web UI's catalog", () => {
 
   it("the web UI's search suggests a name only for a close typo", () => {
     assert.deepEqual(
-      ["paymets", "orders"].map((typed) => nearest(typed, ["payment", "payments"])),
+      ["paymets", "orders"].map((typed) => closestMatch(typed, ["payment", "payments"])),
       ["payments", undefined],
     );
   });
@@ -116,7 +116,7 @@ describe("the web UI's catalog", () => {
       "warn 10-20,crit 20-30,crit 40-50,warn 10-Infinity",
     );
     assert.equal(
-      joined(spans.slice(0, 3))
+      mergeTimeRanges(spans.slice(0, 3))
         .map(({ from, to }) => `${from}-${to}`)
         .join(),
       "10-30,40-50",

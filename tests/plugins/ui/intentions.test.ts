@@ -1,11 +1,11 @@
 /** The web UI's reasoning about intentions, without a browser. */
 import {
-  applying,
+  applicableIntentions,
   conditionsOf,
   effectOf,
   type Intention,
   readSlug,
-  successorsOf,
+  fallbackIntentionsOf,
 } from "../../../plugins/ui/page/intentions/model.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -29,7 +29,7 @@ describe("the web UI's intentions", () => {
   ] as const;
   for (const [by, matched, expected] of matches)
     it(`the web UI ranks the intentions for web → db matched by ${by}: ${matched}`, () =>
-      assert.equal(textOf(applying(intention("web db"), listOf(matched), by)), expected));
+      assert.equal(textOf(applicableIntentions(intention("web db"), listOf(matched), by)), expected));
 
   const deletions = [
     ["web db allow", "web * allow, * db deny, * * deny", "* db deny"],
@@ -38,7 +38,7 @@ describe("the web UI's intentions", () => {
   ] as const;
   for (const [deleted, others, expected] of deletions)
     it(`the web UI finds the intentions that take effect once "${deleted}" is deleted`, () =>
-      assert.equal(textOf(successorsOf(intention(deleted), listOf(`${deleted}, ${others}`))), expected));
+      assert.equal(textOf(fallbackIntentionsOf(intention(deleted), listOf(`${deleted}, ${others}`))), expected));
 
   it("the web UI classifies an allow intention that requires a JWT as L7", () =>
     assert.equal(effectOf({ ...intention("web db allow"), JWT: { Providers: [{ Name: "login" }] } }), "l7"));

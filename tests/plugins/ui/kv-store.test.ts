@@ -1,5 +1,5 @@
 import { readExport, writeExport } from "../../../plugins/ui/page/kv/store/export-file.ts";
-import { batchesOf, writesFor, writing } from "../../../plugins/ui/page/kv/store/operations.ts";
+import { batchesOf, writesFor, casOperation } from "../../../plugins/ui/page/kv/store/operations.ts";
 import { addressablePart, encodeText, foldersOf, textOf } from "../../../plugins/ui/page/kv/store/pairs.ts";
 import { searchRows, treeRows } from "../../../plugins/ui/page/kv/worker/rows.ts";
 import { parseValues } from "../../../plugins/ui/page/kv/worker/values.ts";
@@ -29,14 +29,14 @@ describe("writes", () => {
     const present = ["same", "value", "flags"].map((key, at) => ({ ...pair(key), Value: null, ModifyIndex: at + 1 }));
     const writes = writesFor([pair("same"), pair("value", "x"), pair("flags", "", "1"), pair("new")], present);
     assert.deepEqual(
-      writes.map(writing).map(({ Key, Index }) => `${Key} ${Index}`),
+      writes.map(casOperation).map(({ Key, Index }) => `${Key} ${Index}`),
       ["value 2", "flags 3", "new 0"],
     );
   });
 
   it("the web UI's KV writes are split into batches by count and size", () => {
     const cut = (sizes: number[]) =>
-      [...batchesOf(sizes.map((size) => writing({ after: pair("k", "x".repeat(size)) })))].map(({ length }) => length);
+      [...batchesOf(sizes.map((size) => casOperation({ after: pair("k", "x".repeat(size)) })))].map(({ length }) => length);
     assert.deepEqual(cut(Array(130).fill(1)), [64, 64, 2]);
     assert.deepEqual(cut([500_000, 1, 200_000, 200_000]), [1, 2, 1]);
   });

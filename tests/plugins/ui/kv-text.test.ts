@@ -1,8 +1,8 @@
 import { marksOf } from "../../../plugins/ui/page/kv/text/diff.ts";
 import { merge, mergedText, sides } from "../../../plugins/ui/page/kv/text/merge.ts";
-import { firstMistake } from "../../../plugins/ui/page/kv/text/mistakes.ts";
+import { firstSyntaxIssue } from "../../../plugins/ui/page/kv/text/mistakes.ts";
 import { summarize } from "../../../plugins/ui/page/kv/text/summary.ts";
-import { colour, type Format, formatOf } from "../../../plugins/ui/page/kv/text/text.ts";
+import { highlightLine, type Format, formatOf } from "../../../plugins/ui/page/kv/text/text.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
@@ -99,25 +99,25 @@ describe("the KV editor's value formats", () => {
     );
   });
 
-  for (const [format, line, expected, broken, place] of [
+  for (const [format, line, expected, broken, position] of [
     ["JSON", '{"a": "b:\\""}', 'name "a", value "b:\\""', '{"a": 1\n  "b": 2}', "2:3"],
     ["YAML", "- a: http://b#c # d", "name a, value http://b#c, comment # d", "a: 1\n b: 2", "2:3"],
     ["HCL", 'a = "#b" // c', 'name a, value "#b", comment // c', "a = 1\nb = ?", "2:5"],
   ] as const)
     it(`the KV editor highlights ${format} and locates its syntax errors`, () => {
-      const coloured = colour(line, format).filter(({ role }) => role !== "plain");
+      const coloured = highlightLine(line, format).filter(({ role }) => role !== "plain");
       assert.equal(coloured.map(({ role, text }) => `${role} ${text}`).join(", "), expected);
-      assert.equal(firstMistake(line, format), undefined);
-      const mistake = firstMistake(broken, format);
-      assert.equal(`${mistake?.line}:${mistake?.column}`, place);
-      assert.ok(firstMistake("[".repeat(100_000), format));
+      assert.equal(firstSyntaxIssue(line, format), undefined);
+      const mistake = firstSyntaxIssue(broken, format);
+      assert.equal(`${mistake?.line}:${mistake?.column}`, position);
+      assert.ok(firstSyntaxIssue("[".repeat(100_000), format));
     });
 
   it("the KV editor's syntax highlighting preserves every character", () =>
     fc.assert(
       fc.property(fc.string(), fc.constantFrom<Format>("JSON", "YAML", "HCL"), (line, format) =>
         assert.equal(
-          colour(line, format)
+          highlightLine(line, format)
             .map(({ text }) => text)
             .join(""),
           line,

@@ -1,5 +1,12 @@
 /** The rules for the health of checks, services and the cluster, as tables. */
-import { clusterHealth, failedMembers, type Member, type Peer, peersOf, type Report } from "../../../plugins/ui/rules/cluster.ts";
+import {
+  clusterHealth,
+  failedMembers,
+  type Member,
+  type Peer,
+  peersOf,
+  type AutopilotServerHealth,
+} from "../../../plugins/ui/rules/cluster.ts";
 import { type CheckState, checkState, type CheckStatus, instanceState, serviceState } from "../../../plugins/ui/rules/health.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -72,7 +79,9 @@ describe("the health of the cluster", () => {
       .filter(({ letter }) => letter !== "h")
       .map(({ letter, name }) => member(name, { f: 4, r: 3 }[letter] ?? 1, expect));
     // Autopilot has not noticed the failures yet.
-    const Servers = listed.map(({ letter, name }) => ({ ID: name, Healthy: letter !== "u", SerfStatus: "alive" }) as Report);
+    const Servers = listed.map(
+      ({ letter, name }) => ({ ID: name, Healthy: letter !== "u", SerfStatus: "alive" }) as AutopilotServerHealth,
+    );
     return clusterHealth({
       peers,
       members,

@@ -1,6 +1,6 @@
 /** The web UI shows a sidecar proxy as a part of the instance that it serves. */
 import { finish } from "../../../core/types/steps.ts";
-import { answers, buildCatalog, type Check, type ServiceRecord } from "../../../plugins/ui/page/catalog/model.ts";
+import { isInDns, buildCatalog, type Check, type ServiceRecord } from "../../../plugins/ui/page/catalog/model.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const plain = (Service: string, ID = Service): ServiceRecord => ({ ID, Service, Tags: null, Address: "", Meta: null });
@@ -68,6 +68,6 @@ describe("the web UI's sidecars", () => {
   for (const [name, checks, health, inDns] of ratings)
     it(name, () => {
       const [instance] = catalogOf([plain("web"), proxy("web", "web")], checks).instances;
-      assert.deepEqual([instance!.health, answers(instance!)], [health, inDns]);
+      assert.deepEqual([instance!.health, isInDns(instance!)], [health, inDns]);
     });
 });

@@ -1,7 +1,7 @@
 /** The web UI's reading of the change history, as tables. */
 import type { Check } from "../../../plugins/ui/page/catalog/model.ts";
 import { type Change, periodsOf, registrationsOf, spansOf } from "../../../plugins/ui/page/catalog/spans.ts";
-import { storiesOf } from "../../../plugins/ui/page/events/stories.ts";
+import { eventGroupsOf } from "../../../plugins/ui/page/events/event-groups.ts";
 import { fittingRange, type Lane, outcomeOf } from "../../../plugins/ui/page/overview/timeline.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -47,11 +47,11 @@ describe("the timeline of a service", () => {
     it(`the web UI's timeline shows "${script}" as ${expected}`, () => {
       const changes = play(script);
       const spans = spansOf(changes, [], 0);
-      const lives = registrationsOf(changes).map((one) => ({
+      const registrations = registrationsOf(changes).map((one) => ({
         ...one,
         spans: spans.filter(({ check }) => check.ServiceID === one.id),
       }));
-      const periods = periodsOf(lives);
+      const periods = periodsOf(registrations);
       const { kind, from, to } = outcomeOf(periods, spans)!;
       assert.equal(`${periods.map(({ health }) => health).join(" ")}: ${kind} ${from / 1000}-${to / 1000}`, expected);
     });
@@ -74,7 +74,7 @@ describe("the events of a service", () => {
   for (const [script, verbs] of Object.entries(table))
     it(`the web UI's event list shows "${script}" as ${verbs}`, () =>
       assert.equal(
-        storiesOf(play(script))
+        eventGroupsOf(play(script))
           .map(({ verb }) => verb)
           .reverse()
           .join(" "),

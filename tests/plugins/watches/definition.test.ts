@@ -2,7 +2,7 @@ import { fc } from "../../support/property.ts";
 import { encodeQuery, escapePath } from "../../../core/go/url.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
-import { type WatchHandler, watchDefinition } from "../../../plugins/watches/definition.ts";
+import { type WatchHandler, parseWatchDefinition } from "../../../plugins/watches/definition.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { readCases } from "../../core/config/cases.ts";
 import { configHost } from "../../core/config/host.ts";
@@ -19,7 +19,9 @@ async function readAs(fragment: string): Promise<string> {
   const { watches } = await loadConfig(sources, configHost());
   const warnings: string[] = [];
   try {
-    const { type, watch, handler, datacenter, token } = watchDefinition(watches[0] ?? {}, (warning) => warnings.push(warning));
+    const { type, watch, handler, datacenter, token } = parseWatchDefinition(watches[0] ?? {}, (warning) =>
+      warnings.push(warning),
+    );
     return [
       `${type} ${escapePath(watch.path)}${encodeQuery(watch.query)}`,
       shown(handler),
@@ -34,16 +36,16 @@ async function readAs(fragment: string): Promise<string> {
 
 describe("an element of `watches`", () => {
   for (const { kind, title, input, outcome } of readCases("watches.txt")) {
-    it(`watchDefinition (${kind}): ${title}`, async () => assert.equal(await readAs(input), outcome));
+    it(`parseWatchDefinition (${kind}): ${title}`, async () => assert.equal(await readAs(input), outcome));
   }
 
-  it("watchDefinition either parses a random `watches` entry or throws config-invalid", () => {
+  it("parseWatchDefinition either parses a random `watches` entry or throws config-invalid", () => {
     const names = ["type", "key", "tag", "args", "handler", "handler_type", "http_handler_config", "stale", "token", "service"];
     const value = fc.oneof(fc.jsonValue(), fc.constantFrom("key", "service", "http", "script", "checks", "__proto__"));
     fc.assert(
       fc.property(fc.dictionary(fc.oneof(fc.constantFrom(...names), fc.string()), value), (given) => {
         try {
-          watchDefinition(given, () => {});
+          parseWatchDefinition(given, () => {});
         } catch (error) {
           assert.ok(error instanceof AgentError && error.code === "config-invalid", String(error));
         }

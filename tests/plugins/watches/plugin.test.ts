@@ -20,7 +20,7 @@ import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 class Scene {
   readonly clock = new VirtualClock();
   readonly log: string[] = [];
-  readonly asked: string[] = [];
+  readonly requests: string[] = [];
   readonly commands: { readonly command: ProcessCommand; readonly cancel: Cancel | undefined }[] = [];
   readonly sent: HttpClientRequest[] = [];
   readonly hooks: Hooks;
@@ -36,7 +36,7 @@ class Scene {
     this.hooks = createHooks((hook, error) => this.log.push(`${hook}: ${error}`));
     const api: AnyPlugin = {
       name: "http",
-      setup: (context) => context.extend(innerApi, { ask: (request) => this.#answer(request) }),
+      setup: (context) => context.extend(innerApi, { send: (request) => this.#respond(request) }),
     };
     this.host = new PluginHost({
       rpc: {} as never,
@@ -81,9 +81,9 @@ class Scene {
     } as unknown as Runtime;
   }
 
-  async #answer(request: DirectRequest): Promise<DirectResponse> {
+  async #respond(request: DirectRequest): Promise<DirectResponse> {
     const token = request.header("x-consul-token");
-    this.asked.push(`${request.target}${token === undefined ? "" : ` as ${token}`}`);
+    this.requests.push(`${request.target}${token === undefined ? "" : ` as ${token}`}`);
     const seen = Number(/(?:index|hash)=(\d+)/.exec(request.target)?.[1] ?? "0");
     if (seen === this.#index) {
       await new Promise<void>((resolve, reject) => {
@@ -125,7 +125,7 @@ describe("configured watches", () => {
   it("a configured watch runs its handler at start and on each change, with JSON on stdin and CONSUL_INDEX", async () => {
     const scene = await started({ ...watchA, token: "secret", datacenter: "dc2" });
     await scene.change();
-    assert.deepEqual(scene.asked, [
+    assert.deepEqual(scene.requests, [
       "/v1/kv/a?dc=dc2 as secret",
       "/v1/kv/a?dc=dc2&index=1 as secret",
       "/v1/kv/a?dc=dc2&index=2 as secret",
@@ -148,7 +148,7 @@ describe("configured watches", () => {
     const scene = await started({ type: "agent_service", service_id: "web", args: ["./go"] });
     await scene.change();
     assert.deepEqual(
-      scene.asked,
+      scene.requests,
       ["", "?hash=1", "?hash=2"].map((query) => `/v1/agent/service/web${query}`),
     );
     assert.deepEqual(

@@ -3,7 +3,7 @@
  * answer. Its changes must be those that the naive store has noted: all of them, once, in order.
  */
 import type { Catalog } from "../../../core/catalog/catalog.ts";
-import { type Change, type Cursor, parseStart } from "../../../core/catalog/model/changes.ts";
+import { type Change, type Cursor, parseStartPosition } from "../../../core/catalog/model/changes.ts";
 import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
 import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
@@ -30,11 +30,11 @@ export class ChangeReader {
   /** Reads at one server. The connection breaks after `changesMax` changes. */
   read(catalog: Catalog, changesMax = Number.POSITIVE_INFINITY): void {
     const cursor = this.#cursor;
-    const { index, answer } = catalog.evaluate<"changes">({
+    const { index, result } = catalog.evaluate<"changes">({
       kind: "changes",
       ...(cursor === "state" ? { resets: true } : { after: cursor }),
     });
-    const changes = answer.filter((item) => item.kind !== "horizon");
+    const changes = result.filter((item) => item.kind !== "horizon");
     for (const change of changes.slice(0, changesMax)) this.#take(change);
     const isBehind = cursor !== "state" && index < cursor.index;
     if (changes.length > changesMax || isBehind) return;
@@ -46,7 +46,7 @@ export class ChangeReader {
 
   #take(change: Change): void {
     const { id, index, kind, before, after } = change;
-    this.#cursor = parseStart(id) as Cursor | "state";
+    this.#cursor = parseStartPosition(id) as Cursor | "state";
     if (kind === "reset") {
       this.#mirror.clear();
       this.#collected.clear();
@@ -73,7 +73,7 @@ export class ChangeReader {
 
   /** Every server of a simulation keeps at least two versions, and the key has had that many. */
   #checkHistory(catalog: Catalog, key: string): void {
-    const kept = catalog.evaluate<"kvHistory">({ kind: "kvHistory", key }).answer;
+    const kept = catalog.evaluate<"kvHistory">({ kind: "kvHistory", key }).result;
     const indexes = this.#naive.indexesOf(key).filter((index) => index <= catalog.lastIndex);
     const isRight = (version: KvRecord, age: number): boolean =>
       version.modifyIndex === indexes.at(-1 - age) &&

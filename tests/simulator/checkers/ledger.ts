@@ -98,7 +98,7 @@ interface Promises {
   applied: LogIndex;
   commit: LogIndex;
   ledTerm: Term;
-  staleLife: number;
+  staleBootId: number;
   staleIndex: LogIndex;
 }
 
@@ -221,7 +221,7 @@ export class Ledger {
   /** A server's state machine took an entry. After a failed write, its disk need not have it. */
   took(id: NodeId, inTerm: Term, entry: LogEntry, result: CommandResult | undefined, catalog: Catalog, hasFailed = false): void {
     const { index, term, type, data } = entry;
-    const answer = result === undefined ? "" : resultText(result);
+    const actual = result === undefined ? "" : resultText(result);
     const known = this.applied[index - 1];
     if (known === undefined) {
       check(
@@ -229,9 +229,9 @@ export class Ledger {
         "state machine safety",
         () => `${id} applies ${index} before ${this.applied.length + 1}`,
       );
-      this.applied.push({ term, committedIn: inTerm, type, data, result: answer });
+      this.applied.push({ term, committedIn: inTerm, type, data, result: actual });
       if (type === entryConfiguration) this.#configured(index, data);
-      if (type === entryCommand) this.#naive.check(index, decode(data) as Command, answer, catalog);
+      if (type === entryCommand) this.#naive.check(index, decode(data) as Command, actual, catalog);
     } else {
       check(
         known.term === term && known.type === type && (known.data === data || equalBytes(known.data, data)),
@@ -239,9 +239,9 @@ export class Ledger {
         () => `${id} applies an entry of term ${term} at ${index}, another server one of term ${known.term}`,
       );
       check(
-        known.result === answer,
+        known.result === actual,
         "state machine safety",
-        () => `applying ${index} answers ${answer} on ${id}, and ${known.result} elsewhere`,
+        () => `applying ${index} answers ${actual} on ${id}, and ${known.result} elsewhere`,
       );
     }
     const promised = this.#of(id);
@@ -298,7 +298,7 @@ export class Ledger {
   }
 
   /** A client asks for its end. */
-  endAsked(session: string): void {
+  endRequested(session: string): void {
     this.#promisedUntil.delete(session);
   }
 
@@ -329,10 +329,10 @@ export class Ledger {
   }
 
   /** A server answers a stale read from its state at `index`, in this life of it. */
-  readStale(id: NodeId, life: number, key: string, index: LogIndex, record: KvRecord | undefined): void {
+  readStale(id: NodeId, bootId: number, key: string, index: LogIndex, record: KvRecord | undefined): void {
     const promised = this.#of(id);
-    const before = promised.staleLife === life ? promised.staleIndex : 0;
-    promised.staleLife = life;
+    const before = promised.staleBootId === bootId ? promised.staleIndex : 0;
+    promised.staleBootId = bootId;
     promised.staleIndex = index;
     check(
       index >= before,
@@ -349,7 +349,7 @@ export class Ledger {
   #of(id: NodeId): Promises {
     let found = this.#promises.get(id);
     if (found === undefined) {
-      found = { term: 0, voteTerm: 0, votedFor: undefined, applied: 0, commit: 0, ledTerm: 0, staleLife: 0, staleIndex: 0 };
+      found = { term: 0, voteTerm: 0, votedFor: undefined, applied: 0, commit: 0, ledTerm: 0, staleBootId: 0, staleIndex: 0 };
       this.#promises.set(id, found);
     }
     return found;

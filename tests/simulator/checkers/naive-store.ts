@@ -35,12 +35,12 @@ export class NaiveStore {
   readonly #versions = new Map<string, Version[]>();
 
   /** Applies the command here, and compares with what the catalog answered and now holds. */
-  check(index: LogIndex, command: Command, answer: string, catalog: Catalog): void {
+  check(index: LogIndex, command: Command, actual: string, catalog: Catalog): void {
     const before = new Map(this.#rows);
     const expected = this.#apply(index, command);
     if (expected === undefined) return;
-    const found = answer.startsWith("rejected") ? "rejected" : answer;
-    check(found === expected, "naive model", () => `${describe(command)} at ${index} answers "${answer}", not "${expected}"`);
+    const found = actual.startsWith("rejected") ? "rejected" : actual;
+    check(found === expected, "naive model", () => `${describe(command)} at ${index} answers "${actual}", not "${expected}"`);
     if (command.kind === "sessionDestroy") this.#checkEnded(index, command.id, catalog);
     for (const key of keysOf(command)) this.#checkKey(key, index, command, catalog);
     for (const key of new Set([...before.keys(), ...this.#rows.keys()])) {
@@ -70,7 +70,7 @@ export class NaiveStore {
   }
 
   #checkKey(key: string, index: LogIndex, command: Command, catalog: Catalog): void {
-    const record = catalog.evaluate({ kind: "kvGet", key }).answer;
+    const record = catalog.evaluate({ kind: "kvGet", key }).result;
     const row = this.#rows.get(key);
     check(
       equal(row, record),
@@ -81,9 +81,9 @@ export class NaiveStore {
   }
 
   #checkEnded(index: LogIndex, id: string, catalog: Catalog): void {
-    const held = catalog.evaluate({ kind: "kvList", prefix: "" }).answer.find(({ session }) => session === id);
+    const held = catalog.evaluate({ kind: "kvList", prefix: "" }).result.find(({ session }) => session === id);
     check(
-      held === undefined && catalog.evaluate({ kind: "session", id }).answer === undefined,
+      held === undefined && catalog.evaluate({ kind: "session", id }).result === undefined,
       "locks go with their session",
       () => `session ${id} ended at ${index}, and ${held === undefined ? "is there" : `still holds ${held.key}`}`,
     );

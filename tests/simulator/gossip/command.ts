@@ -2,7 +2,7 @@
  * The command `scripts/simulate --gossip`. Its exit codes: 0 for success, 1 for a crash, 2 for a
  * broken invariant, 64 for wrong usage.
  */
-import { below } from "../../../core/ports/random.ts";
+import { randomBelow } from "../../../core/ports/random.ts";
 import { type Layer, nameOf } from "./host.ts";
 import { poolOf, withStallSensor } from "./experiments.ts";
 import { runGossipSeed } from "./swarm.ts";
@@ -91,20 +91,20 @@ function large(members: number, layer: Layer, seed: string, around: Surroundings
   const joined = world.pass(newsTimeMax, () => known >= members && joiner.swim.memberCount > members);
   print(`a new member is known to ${known} of ${members} after ${((world.now - joinedAt) / 1000).toFixed(1)} s`);
 
-  let heard = 0;
+  let received = 0;
   if (layer === "serf") {
     world.observe = (_by, what) => {
-      if (what.kind === "event") heard++;
+      if (what.kind === "event") received++;
     };
     const firedAt = world.now;
     world.fire(joiner, "news");
-    world.pass(newsTimeMax, () => heard > members);
-    print(`an event reaches ${heard} of ${members + 1} after ${((world.now - firedAt) / 1000).toFixed(1)} s`);
+    world.pass(newsTimeMax, () => received > members);
+    print(`an event reaches ${received} of ${members + 1} after ${((world.now - firedAt) / 1000).toFixed(1)} s`);
   }
 
   const random = world.random.fork("victims");
   const victims = new Set<string>();
-  for (let crash = 0; crash < Math.ceil(members / 100); crash++) victims.add(nameOf(1 + below(random, members)));
+  for (let crash = 0; crash < Math.ceil(members / 100); crash++) victims.add(nameOf(1 + randomBelow(random, members)));
   const reports = new Map<string, number>();
   let wronged = 0;
   let first: number | undefined;
@@ -132,7 +132,7 @@ function large(members: number, layer: Layer, seed: string, around: Surroundings
     `${(world.now / 1000).toFixed(0)} virtual s, ${world.steps} steps, ${world.packets} packets of ${megabytes(world.bytes)} MB, ` +
       `hash ${world.marks.hash}: ${took()}, ${megabytes(memory())} MB`,
   );
-  const told = layer === "swim" || heard > members;
+  const told = layer === "swim" || received > members;
   return joined && told && complete() === victims.size && wronged === 0 && disagreement === undefined ? 0 : 2;
 }
 

@@ -5,7 +5,7 @@
  * Each experiment makes its own pools in virtual time. The same seed gives the same numbers on
  * every engine. The invariants are checked during each experiment.
  */
-import { below, type Random, shuffle } from "../../../core/ports/random.ts";
+import { randomBelow, type Random, shuffle } from "../../../core/ports/random.ts";
 import { distance } from "../../../core/serf/coordinates.ts";
 import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -72,7 +72,7 @@ export function joining(options: {
   readonly layer?: Layer;
 }): JoinTimes {
   const { world } = poolOf({ ...options, members: options.members - 1 });
-  const contact = world.hosts[below(world.random.fork("contact"), world.hosts.length)] as GossipHost;
+  const contact = world.hosts[randomBelow(world.random.fork("contact"), world.hosts.length)] as GossipHost;
   let known = 0;
   const joiner = world.add();
   const started = world.now;
@@ -127,19 +127,19 @@ export function broadcasting(options: {
   const { members, lossPerMille } = options;
   const { world } = poolOf({ ...options, layer: "serf", swim: { pushPullInterval: 3_600_000 } });
   world.network.faults = { ...calmLinks, lossPerMille };
-  let heard = 0;
+  let received = 0;
   const started = world.now;
   let half: Millis | undefined;
   let all: Millis | undefined;
   world.observe = (_by, what) => {
     if (what.kind !== "event") return;
-    heard++;
-    if (heard === Math.ceil(members / 2)) half = world.now - started;
-    if (heard === members) all = world.now - started;
+    received++;
+    if (received === Math.ceil(members / 2)) half = world.now - started;
+    if (received === members) all = world.now - started;
   };
-  world.fire(world.hosts[below(world.random.fork("teller"), members)] as GossipHost, "news");
+  world.fire(world.hosts[randomBelow(world.random.fork("teller"), members)] as GossipHost, "news");
   world.pass(20_000, () => all !== undefined);
-  return { members, lossPerMille, half, all, missed: members - heard };
+  return { members, lossPerMille, half, all, missed: members - received };
 }
 
 export interface FailureTimes {
@@ -175,7 +175,7 @@ export function failing(options: {
   const known: Millis[] = [];
   for (let crash = 0; crash < options.crashes; crash++) {
     const running = world.hosts.filter((host) => host.up);
-    const victim = running[below(random, running.length)] as GossipHost;
+    const victim = running[randomBelow(random, running.length)] as GossipHost;
     const started = world.now;
     let knowing = 0;
     let first: Millis | undefined;
@@ -189,7 +189,7 @@ export function failing(options: {
     const all = timeUntil(world, () => knowing >= survivors.length) ?? Number.POSITIVE_INFINITY;
     let earliest = Number.POSITIVE_INFINITY;
     for (const { swim } of survivors)
-      for (const { at } of swim.evidence.accusations(victim.name)) if (at >= started) earliest = Math.min(earliest, at - started);
+      for (const { at } of swim.evidence.suspicions(victim.name)) if (at >= started) earliest = Math.min(earliest, at - started);
     suspected.push(earliest);
     declared.push(first ?? Number.POSITIVE_INFINITY);
     known.push(all);
@@ -233,7 +233,7 @@ export interface FalsePositives {
   /** The reports among these that came from members that never stalled. */
   readonly reportsByHealthy: number;
   /** Accusations of other members that came from the probes of stalled members. */
-  readonly accusations: number;
+  readonly suspicions: number;
   /** Reports about members that had stalled. */
   readonly reportsOfStalled: number;
   /**
@@ -311,7 +311,7 @@ export function wronging(options: {
     wronged: wronged.size,
     reports,
     reportsByHealthy,
-    accusations: accusationsBy(slow, (node) => !slow.has(world.host(node)) && node !== victim.name),
+    suspicions: suspicionsBy(slow, (node) => !slow.has(world.host(node)) && node !== victim.name),
     reportsOfStalled,
     declared,
     known,
@@ -320,9 +320,9 @@ export function wronging(options: {
 }
 
 /** Returns how often the probes of these members accused one of `others`. */
-function accusationsBy(accusers: ReadonlySet<GossipHost>, others: (node: string) => boolean): number {
-  const own = [...accusers].flatMap(({ name, swim }) => swim.evidence.accusations().filter(({ by }) => by === name));
-  return own.filter(({ grounds, node }) => grounds.kind === "probe" && others(node)).length;
+function suspicionsBy(probers: ReadonlySet<GossipHost>, others: (node: string) => boolean): number {
+  const own = [...probers].flatMap(({ name, swim }) => swim.evidence.suspicions().filter(({ by }) => by === name));
+  return own.filter(({ cause, node }) => cause.kind === "probe" && others(node)).length;
 }
 
 function stallAgain(
@@ -336,7 +336,7 @@ function stallAgain(
     else world.block(host, stall);
     world.at(stall + run, cycle);
   };
-  world.at(below(random, Math.ceil(stall + run)), cycle);
+  world.at(randomBelow(random, Math.ceil(stall + run)), cycle);
 }
 
 export interface PartitionTimes {
@@ -398,17 +398,17 @@ export function placing(options: {
 }): readonly CoordinateError[] {
   const { world } = poolOf({ ...options, layer: "serf" });
   const random = world.random.fork("places");
-  const centers = [0, 1, 2, 3].map(() => ({ x: below(random, 60), y: below(random, 60) }));
-  const places = world.hosts.map((host) => {
+  const centers = [0, 1, 2, 3].map(() => ({ x: randomBelow(random, 60), y: randomBelow(random, 60) }));
+  const positions = world.hosts.map((host) => {
     const center = centers[host.number % centers.length] as { x: number; y: number };
     return {
-      x: center.x + below(random, 1000) / 500,
-      y: center.y + below(random, 1000) / 500,
-      access: 0.1 + below(random, 1000) / 500,
+      x: center.x + randomBelow(random, 1000) / 500,
+      y: center.y + randomBelow(random, 1000) / 500,
+      access: 0.1 + randomBelow(random, 1000) / 500,
     };
   });
   const oneWay = (from: number, to: number): Millis => {
-    const [left, right] = [places[from - 1], places[to - 1]];
+    const [left, right] = [positions[from - 1], positions[to - 1]];
     if (left === undefined || right === undefined) return 0;
     return Math.sqrt((left.x - right.x) ** 2 + (left.y - right.y) ** 2) / 2 + (left.access + right.access) / 2;
   };

@@ -1,10 +1,10 @@
 import type { Random } from "../../../core/ports/random.ts";
-import { consulVersion, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";
+import { consulProtocolVersions, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";
 import { SerfMachine, type SerfRosters } from "../../../core/serf/serf.ts";
 import type { SerfInput } from "../../../core/serf/inputs.ts";
 import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { SwimDelegate } from "../../../core/swim/delegate.ts";
-import type { MemberClaim } from "../../../core/swim/messages.ts";
+import type { PushNodeState } from "../../../core/swim/messages.ts";
 import { type GossipMachine, type SwimInput, SwimMachine } from "../../../core/swim/swim.ts";
 import { type Bytes, emptyBytes, text } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -66,9 +66,9 @@ export class GossipHost {
   /** The time at which the member's timer fires. */
   wakeAt: Millis = Number.POSITIVE_INFINITY;
   /** Counts how often the member has started. */
-  life = 0;
+  bootId = 0;
   /** The user events that the member has reported. */
-  readonly heard = new Set<string>();
+  readonly received = new Set<string>();
   #observations: Observation[] = [];
   #starting = false;
 
@@ -85,7 +85,7 @@ export class GossipHost {
 
   /** Starts the member again with the same name and address, but without its memory. */
   restart(build: Build): void {
-    this.life++;
+    this.bootId++;
     this.up = true;
     this.leaving = false;
     this.leftAt = Number.POSITIVE_INFINITY;
@@ -95,7 +95,7 @@ export class GossipHost {
     this.inbox.length = 0;
     this.outbox.length = 0;
     this.wakeAt = Number.POSITIVE_INFINITY;
-    this.heard.clear();
+    this.received.clear();
     Object.assign(this, this.#machines(build));
   }
 
@@ -124,14 +124,14 @@ export class GossipHost {
   }
 
   #machines(build: Build): { machine: GossipMachine; swim: SwimMachine; serf: SerfMachine | undefined } {
-    const random = build.random.fork(`${this.name} life ${this.life}`);
+    const random = build.random.fork(`${this.name} life ${this.bootId}`);
     const swim = {
       ...lanDefaults,
       ...build.swim,
       name: this.name,
       address: this.address,
       port: gossipPort,
-      version: consulVersion,
+      version: consulProtocolVersions,
     };
     const known = build.known === undefined ? {} : { known: build.known };
     if (build.layer === "serf") {
@@ -179,7 +179,7 @@ export interface Build {
   readonly random: Random;
   readonly swim: Partial<SwimConfig>;
   readonly serf: Partial<SerfConfig>;
-  readonly known: readonly MemberClaim[] | undefined;
+  readonly known: readonly PushNodeState[] | undefined;
   /** All members of a pool share this object, so that equal data is held only once. */
   readonly rosters: SerfRosters;
 }

@@ -31,14 +31,14 @@ export class Invariants implements GossipChecks {
    * For each observer: the incarnations under which it knew the others, since the observer's last
    * start.
    */
-  readonly #incarnations = new Map<GossipHost, { life: number; readonly known: Map<string, number> }>();
+  readonly #incarnations = new Map<GossipHost, { bootId: number; readonly known: Map<string, number> }>();
   /** The highest incarnation that each member ever had, across all its starts. */
   readonly #highest = new Map<GossipHost, number>();
   /** Refutations that the accused member has not sent to anybody yet. */
-  readonly #untold = new Map<GossipHost, { readonly life: number; readonly incarnation: number; readonly since: Millis }>();
+  readonly #untold = new Map<GossipHost, { readonly bootId: number; readonly incarnation: number; readonly since: Millis }>();
   #sweepAt = 0;
   #incarnation = 0;
-  #accusations = 0;
+  #suspicions = 0;
 
   constructor(world: GossipWorld, config: SwimConfig) {
     this.#world = world;
@@ -60,7 +60,7 @@ export class Invariants implements GossipChecks {
 
   before(host: GossipHost): void {
     this.#incarnation = host.swim.member(host.name)?.incarnation ?? 0;
-    this.#accusations = this.#resumes(host) ? this.#ownAccusations(host) : 0;
+    this.#suspicions = this.#resumes(host) ? this.#ownSuspicions(host) : 0;
   }
 
   sent(host: GossipHost, packet: Bytes): void {
@@ -75,8 +75,8 @@ export class Invariants implements GossipChecks {
 
   observed(now: Millis, host: GossipHost, what: Observation): void {
     if (what.kind === "event") {
-      check(!host.heard.has(what.name), "an event is delivered once", () => `${host.name} told of ${what.name} twice`);
-      host.heard.add(what.name);
+      check(!host.received.has(what.name), "an event is delivered once", () => `${host.name} told of ${what.name} twice`);
+      host.received.add(what.name);
     }
     if (what.kind === "failed" && host.serf !== undefined) {
       const subject = this.#world.host(what.about);
@@ -104,9 +104,9 @@ export class Invariants implements GossipChecks {
     );
     if (input.kind === "datagram") {
       const { message } = input;
-      const accused = (message.kind === "suspect" || message.kind === "dead") && message.node === host.name;
-      if (accused && !host.leaving) {
-        if (own > this.#incarnation) this.#untold.set(host, { life: host.life, incarnation: own, since: now });
+      const isSuspected = (message.kind === "suspect" || message.kind === "dead") && message.node === host.name;
+      if (isSuspected && !host.leaving) {
+        if (own > this.#incarnation) this.#untold.set(host, { bootId: host.bootId, incarnation: own, since: now });
         check(
           own > message.incarnation,
           "the accused refutes at once",
@@ -115,11 +115,11 @@ export class Invariants implements GossipChecks {
       }
     }
     if (input.kind === "wake" && this.#resumes(host) && this.#config.stallTolerance !== Number.POSITIVE_INFINITY) {
-      const accusations = this.#ownAccusations(host);
+      const suspicions = this.#ownSuspicions(host);
       check(
-        accusations <= this.#accusations,
+        suspicions <= this.#suspicions,
         "a paused member accuses nobody for its own pause",
-        () => `${host.name} was paused until ${now.toFixed(0)} ms and accuses ${host.swim.evidence.accusations().at(-1)?.node}`,
+        () => `${host.name} was paused until ${now.toFixed(0)} ms and accuses ${host.swim.evidence.suspicions().at(-1)?.node}`,
       );
     }
   }
@@ -185,8 +185,8 @@ export class Invariants implements GossipChecks {
     const { now } = this.#world;
     const bound = this.bound;
     let before = this.#incarnations.get(observer);
-    if (before?.life !== observer.life) {
-      before = { life: observer.life, known: new Map() };
+    if (before?.bootId !== observer.bootId) {
+      before = { bootId: observer.bootId, known: new Map() };
       this.#incarnations.set(observer, before);
     }
     const settled = observer.pausedUntil <= now && !observer.leaving && now - observer.troubledAt > bound;
@@ -220,8 +220,8 @@ export class Invariants implements GossipChecks {
 
   #sweepRefutations(): void {
     const { now } = this.#world;
-    for (const [host, { life, incarnation, since }] of this.#untold) {
-      const over = !host.up || host.life !== life || host.leaving;
+    for (const [host, { bootId, incarnation, since }] of this.#untold) {
+      const over = !host.up || host.bootId !== bootId || host.leaving;
       const alone = !host.swim.members.some(({ name, condition }) => name !== host.name && condition === "alive");
       if (over || alone) this.#untold.delete(host);
       else if (host.pausedUntil < now) {
@@ -241,16 +241,16 @@ export class Invariants implements GossipChecks {
    */
   #sweepSuspicion(observer: GossipHost, name: string): void {
     const { now, hosts } = this.#world;
-    const accusation = observer.swim.evidence.accusations(name).at(-1);
-    if (accusation?.outcome !== "open" || accusation.confirmations.length < this.#config.suspicionMult - 2) return;
+    const suspicion = observer.swim.evidence.suspicions(name).at(-1);
+    if (suspicion?.outcome !== "open" || suspicion.confirmations.length < this.#config.suspicionMult - 2) return;
     // If the observer stalls, the accused has more time.
-    if (observer.deafUntil >= accusation.at) return;
-    const confirmedAt = accusation.confirmations.at(-1)?.at ?? accusation.at;
-    const due = Math.max(confirmedAt, accusation.at + suspicionMin(this.#config, hosts.length));
+    if (observer.deafUntil >= suspicion.at) return;
+    const confirmedAt = suspicion.confirmations.at(-1)?.at ?? suspicion.at;
+    const due = Math.max(confirmedAt, suspicion.at + suspicionMin(this.#config, hosts.length));
     check(
       now <= due,
       "a confirmed suspicion ends soon",
-      () => `${observer.name} suspects ${name} since ${accusation.at.toFixed(0)} ms`,
+      () => `${observer.name} suspects ${name} since ${suspicion.at.toFixed(0)} ms`,
     );
   }
 
@@ -258,9 +258,9 @@ export class Invariants implements GossipChecks {
     return host.pausedUntil === this.#world.now && host.pausedUntil - host.pausedAt >= noticedPauseMin;
   }
 
-  #ownAccusations(host: GossipHost): number {
+  #ownSuspicions(host: GossipHost): number {
     let count = 0;
-    for (const { by, grounds } of host.swim.evidence.accusations()) if (by === host.name && grounds.kind === "probe") count++;
+    for (const { by, cause } of host.swim.evidence.suspicions()) if (by === host.name && cause.kind === "probe") count++;
     return count;
   }
 }

@@ -1,4 +1,4 @@
-import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../../../core/ports/random.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 
 /** The faults of a link. Rates are in packets per thousand. */
@@ -45,10 +45,10 @@ export class GossipNetwork {
   deliveries(from: number, to: number): readonly Millis[] {
     const { lossPerMille, duplicatePerMille } = this.faults;
     if (lossPerMille === 0 && duplicatePerMille === 0) return [this.delay(from, to)];
-    const copies = below(this.#random, 1000) < duplicatePerMille ? 2 : 1;
+    const copies = randomBelow(this.#random, 1000) < duplicatePerMille ? 2 : 1;
     const deliveries: Millis[] = [];
     for (let copy = 0; copy < copies; copy++) {
-      if (below(this.#random, 1000) >= lossPerMille) deliveries.push(this.delay(from, to));
+      if (randomBelow(this.#random, 1000) >= lossPerMille) deliveries.push(this.delay(from, to));
     }
     return deliveries;
   }
@@ -56,6 +56,6 @@ export class GossipNetwork {
   delay(from: number, to: number): Millis {
     const { delayMin, delayMax, reorderPerMille } = this.faults;
     const delay = this.latency(from, to) + randomBetween(this.#random, delayMin, delayMax);
-    return reorderPerMille > 0 && below(this.#random, 1000) < reorderPerMille ? delay * reorderedDelay : delay;
+    return reorderPerMille > 0 && randomBelow(this.#random, 1000) < reorderPerMille ? delay * reorderedDelay : delay;
   }
 }

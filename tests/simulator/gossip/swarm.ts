@@ -5,7 +5,7 @@
  *   1. safety    crashes, restarts, pauses, one-way cuts, leaves, user events, loss, duplicates, reordering; checks always
  *   2. liveness  the network heals; all tables agree within a bound, and an event reaches everyone once
  */
-import { below, randomBetween, type Random, shuffle } from "../../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random, shuffle } from "../../../core/ports/random.ts";
 import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
@@ -31,12 +31,12 @@ const eventTimeMax: Millis = 20_000;
 
 export function runGossipSeed(options: { readonly seed: number | string }): GossipRun {
   const random = createRandom(seedOf(options.seed)).fork("swarm");
-  const members = 6 + below(random, 18);
+  const members = 6 + randomBelow(random, 18);
   const swim: Partial<SwimConfig> = {
-    suspicionMult: 3 + below(random, 3),
-    gossipNodes: 2 + below(random, 3),
-    indirectChecks: 1 + below(random, 3),
-    pushPullInterval: 10_000 + below(random, 20_000),
+    suspicionMult: 3 + randomBelow(random, 3),
+    gossipNodes: 2 + randomBelow(random, 3),
+    indirectChecks: 1 + randomBelow(random, 3),
+    pushPullInterval: 10_000 + randomBelow(random, 20_000),
   };
   const world = new GossipWorld({ seed: options.seed, layer: "serf", swim });
   const invariants = new Invariants(world, { ...lanDefaults, ...swim, ...ownPart });
@@ -70,7 +70,7 @@ class Swarm {
 
   run(): void {
     this.#gather();
-    this.#trouble(60_000 + below(this.#random, 120_000));
+    this.#injectFaults(60_000 + randomBelow(this.#random, 120_000));
     this.#heal();
     this.#agree();
     this.#broadcastEvent();
@@ -85,13 +85,13 @@ class Swarm {
     world.pass(5000);
   }
 
-  #trouble(duration: Millis): void {
+  #injectFaults(duration: Millis): void {
     const world = this.#world;
     const random = this.#random;
     world.network.faults = {
-      lossPerMille: this.#chance(500) ? 0 : below(random, 250),
-      duplicatePerMille: this.#chance(500) ? 0 : below(random, 200),
-      reorderPerMille: this.#chance(500) ? 0 : below(random, 100),
+      lossPerMille: this.#chance(500) ? 0 : randomBelow(random, 250),
+      duplicatePerMille: this.#chance(500) ? 0 : randomBelow(random, 200),
+      reorderPerMille: this.#chance(500) ? 0 : randomBelow(random, 100),
       delayMin: 0.1,
       delayMax: this.#chance(500) ? 2 : randomBetween(random, 2, 120),
     };
@@ -100,13 +100,13 @@ class Swarm {
     // Each seed prefers some kinds of faults, and leaves many others out.
     const kinds = shuffle(random, [this.#pause, this.#crash, this.#cut, this.#leave, this.#fire, this.#fire, this.#retag]).slice(
       0,
-      2 + below(random, 5),
+      2 + randomBelow(random, 5),
     );
     for (const end = world.now + duration; world.now < end; ) {
       world.pass(randomBetween(random, 50, 6000));
-      const act = kinds[below(random, kinds.length)];
+      const act = kinds[randomBelow(random, kinds.length)];
       const running = world.hosts.filter((host) => host.up && !host.leaving);
-      const host = running[below(random, running.length)];
+      const host = running[randomBelow(random, running.length)];
       // A majority remains, so that crashed members have a pool to return to.
       if (act !== undefined && host !== undefined && running.length > this.#members / 2) act.call(this, host, lossy);
     }
@@ -176,9 +176,9 @@ class Swarm {
   #broadcastEvent(): void {
     const world = this.#world;
     const running = world.hosts.filter((host) => host.up && !host.leaving);
-    const teller = running[below(this.#random, running.length)] as GossipHost;
+    const teller = running[randomBelow(this.#random, running.length)] as GossipHost;
     world.fire(teller, "the last event");
-    const deaf = (): GossipHost | undefined => running.find((host) => !host.heard.has("the last event"));
+    const deaf = (): GossipHost | undefined => running.find((host) => !host.received.has("the last event"));
     const told = world.pass(eventTimeMax, () => deaf() === undefined);
     check(told, "an event reaches everyone", () => `${deaf()?.name} did not hear of what ${teller.name} told`);
     // Late copies of the event must not be reported again.
@@ -188,17 +188,17 @@ class Swarm {
   /** Repeats the question until somebody answers, like an agent with retry_join. */
   #join(host: GossipHost): void {
     const world = this.#world;
-    const life = host.life;
-    if (!host.up || host.life !== life || host.swim.members.length > 1) return;
+    const bootId = host.bootId;
+    if (!host.up || host.bootId !== bootId || host.swim.members.length > 1) return;
     const others = world.hosts.filter((other) => other !== host && other.up && !other.leaving);
-    const contact = others[below(this.#random, others.length)];
+    const contact = others[randomBelow(this.#random, others.length)];
     if (contact !== undefined && host.pausedUntil <= world.now) world.join(host, contact);
     world.at(rejoinInterval, () => {
-      if (host.life === life) this.#join(host);
+      if (host.bootId === bootId) this.#join(host);
     });
   }
 
   #chance(perMille: number): boolean {
-    return below(this.#random, 1000) < perMille;
+    return randomBelow(this.#random, 1000) < perMille;
   }
 }

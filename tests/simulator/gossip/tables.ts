@@ -158,7 +158,7 @@ function falsePositivesOfTheStalled(size: TableSize, seed: number | string): Tab
         kind === "messages" ? "messages wait" : "process stopped",
         `${stall / 1000} s / ${run} ms`,
         variant.name,
-        String(found.accusations),
+        String(found.suspicions),
         String(found.wronged),
         String(found.reports),
         String(found.reportsByHealthy),

@@ -11,12 +11,12 @@
  * round trip, and fails if either direction is cut.
  */
 import type { Random } from "../../../core/ports/random.ts";
-import { consulVersion, type SerfConfig } from "../../../core/serf/config.ts";
+import { consulProtocolVersions, type SerfConfig } from "../../../core/serf/config.ts";
 import type { SerfInput } from "../../../core/serf/inputs.ts";
 import type { SwimConfig } from "../../../core/swim/config.ts";
 import type { Sealer } from "../../../core/swim/encryption.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
-import type { MemberClaim } from "../../../core/swim/messages.ts";
+import type { PushNodeState } from "../../../core/swim/messages.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import type { StreamOutcome } from "../../../core/swim/probe.ts";
 import type { SerfRosters } from "../../../core/serf/serf.ts";
@@ -95,7 +95,7 @@ export class GossipWorld {
 
   /** Adds `count` members that have known one another for long. */
   seed(count: number): void {
-    const known: MemberClaim[] = [];
+    const known: PushNodeState[] = [];
     const meta = this.#options.layer === "serf" ? encodeTags({ role: "node" }) : emptyBytes;
     for (let number = 1; number <= count; number++) {
       known.push({
@@ -105,7 +105,7 @@ export class GossipWorld {
         incarnation: 1,
         meta,
         condition: "alive",
-        version: consulVersion,
+        version: consulProtocolVersions,
       });
     }
     for (let number = 1; number <= count; number++) this.#enter(new GossipHost(number, this.#build(known)));
@@ -140,7 +140,7 @@ export class GossipWorld {
   restart(host: GossipHost): void {
     host.restart(this.#build(undefined));
     host.troubledAt = this.now;
-    this.marks.add(this.now, "restart", host.number, host.life);
+    this.marks.add(this.now, "restart", host.number, host.bootId);
     this.feed(host, { kind: "start" });
   }
 
@@ -163,12 +163,12 @@ export class GossipWorld {
    */
   block(host: GossipHost, duration: Millis): void {
     if (!host.up || host.blockedUntil > this.now) return;
-    const life = host.life;
+    const bootId = host.bootId;
     host.blockedUntil = this.now + duration;
     host.troubledAt = Math.max(host.troubledAt, host.blockedUntil);
     this.marks.add(this.now, "pause", host.number, Math.floor(duration));
     this.at(duration, () => {
-      if (!host.up || host.life !== life) return;
+      if (!host.up || host.bootId !== bootId) return;
       for (const { to, packet } of host.outbox.splice(0)) this.#transmit(host, to, packet);
       for (const { from, packet } of host.inbox.splice(0)) this.#deliver(host, from, packet);
     });
@@ -181,15 +181,15 @@ export class GossipWorld {
       return;
     }
     if (!host.up) return;
-    const life = host.life;
+    const bootId = host.bootId;
     host.leaving = true;
     host.leftAt = this.now;
     this.feed(host, { kind: "leaveIntent" });
     this.at(leaveIntentTime, () => {
-      if (host.life === life) this.feed(host, { kind: "leave" });
+      if (host.bootId === bootId) this.feed(host, { kind: "leave" });
     });
     this.at(leaveTime, () => {
-      if (host.life === life && host.up) this.crash(host);
+      if (host.bootId === bootId && host.up) this.crash(host);
     });
   }
 
@@ -257,7 +257,7 @@ export class GossipWorld {
     this.now = until;
   }
 
-  #build(known: readonly MemberClaim[] | undefined): Build {
+  #build(known: readonly PushNodeState[] | undefined): Build {
     const { layer, swim, serf, apart } = this.#options;
     const rosters = apart === true ? newRosters() : this.#rosters;
     return { layer, random: this.random, swim: swim ?? {}, serf: serf ?? {}, known, rosters };
@@ -273,12 +273,12 @@ export class GossipWorld {
     const at = Math.max(this.now, host.machine.wakeAt);
     if (at >= host.wakeAt) return;
     host.wakeAt = at;
-    const life = host.life;
-    this.#queue.add(at, () => this.#wake(host, at, life));
+    const bootId = host.bootId;
+    this.#queue.add(at, () => this.#wake(host, at, bootId));
   }
 
-  #wake(host: GossipHost, at: Millis, life: number): void {
-    if (host.wakeAt !== at || host.life !== life || !host.up) return;
+  #wake(host: GossipHost, at: Millis, bootId: number): void {
+    if (host.wakeAt !== at || host.bootId !== bootId || !host.up) return;
     host.wakeAt = Number.POSITIVE_INFINITY;
     // A paused member is woken when it resumes.
     if (host.pausedUntil > this.now) return;
@@ -287,9 +287,9 @@ export class GossipWorld {
   }
 
   #resumeAt(host: GossipHost, at: Millis): void {
-    const life = host.life;
+    const bootId = host.bootId;
     this.#queue.add(at, () => {
-      if (!host.up || host.life !== life) return;
+      if (!host.up || host.bootId !== bootId) return;
       if (host.pausedUntil > this.now) {
         this.#resumeAt(host, host.pausedUntil);
         return;
@@ -316,8 +316,8 @@ export class GossipWorld {
   }
 
   #deliver(to: GossipHost, from: GossipHost, packet: Bytes): void {
-    const { messages, problems } = openPacket(packet, { sealer: noSealer, verifyIncoming: true });
-    if (problems.length > 0) throw new Error(`a packet that a member sent cannot be read: ${problems.join("; ")}`);
+    const { messages, errors } = openPacket(packet, { sealer: noSealer, verifyIncoming: true });
+    if (errors.length > 0) throw new Error(`a packet that a member sent cannot be read: ${errors.join("; ")}`);
     this.marks.add(this.now, "packet", to.number, from.number);
     const source = { host: from.ip, port: gossipPort };
     let stepped = false;
@@ -331,13 +331,13 @@ export class GossipWorld {
       return;
     }
     const { ping, timeout } = request;
-    const answer = (outcome: StreamOutcome): void => this.feed(host, { kind: "streamProbe", sequence: ping.sequence, outcome });
+    const respond = (outcome: StreamOutcome): void => this.feed(host, { kind: "streamProbe", sequence: ping.sequence, outcome });
     this.#converse<boolean>(
       host,
       request.to.host,
       timeout,
       (target) => target.machine.isMeant(ping),
-      (isMeant) => answer(isMeant ? "reached" : "failed"),
+      (isMeant) => respond(isMeant ? "reached" : "failed"),
     );
   }
 
@@ -349,11 +349,11 @@ export class GossipWorld {
       (target) => {
         const ours = host.machine.localState(join);
         const theirs = target.machine.localState(join);
-        if (target.machine.mergeRefusal(ours) === undefined) this.feed(target, { kind: "remoteState", state: ours });
+        if (target.machine.mergeRejectReason(ours) === undefined) this.feed(target, { kind: "remoteState", state: ours });
         return theirs;
       },
       (theirs) => {
-        if (theirs === false || host.machine.mergeRefusal(theirs) !== undefined) return;
+        if (theirs === false || host.machine.mergeRejectReason(theirs) !== undefined) return;
         this.feed(host, { kind: "remoteState", state: theirs, joining });
         if (joining && host.serf !== undefined) this.feed(host, { kind: "joinIntent" });
       },
@@ -361,15 +361,15 @@ export class GossipWorld {
   }
 
   /**
-   * One question and its answer over a stream. `ask` runs at the other member, and `done` at this
-   * one. `done` receives false if the exchange failed. A paused member reads when it resumes.
+   * One question and its answer over a stream. `handle` runs at the other member, and `done` at
+   * this one. `done` receives false if the exchange failed. A paused member reads when it resumes.
    */
-  #converse<Answer>(
+  #converse<Result>(
     host: GossipHost,
     ip: string,
     timeout: Millis,
-    ask: (target: GossipHost) => Answer,
-    done: (answer: Answer | false) => void,
+    handle: (target: GossipHost) => Result,
+    done: (response: Result | false) => void,
   ): void {
     const target = this.#byIp.get(ip);
     const deadline = this.now + timeout;
@@ -378,14 +378,14 @@ export class GossipWorld {
       fail();
       return;
     }
-    const life = host.life;
-    const targetLife = target.life;
+    const bootId = host.bootId;
+    const targetBootId = target.bootId;
     const open = (): boolean =>
       this.network.streams &&
       target.up &&
       host.up &&
-      host.life === life &&
-      target.life === targetLife &&
+      host.bootId === bootId &&
+      target.bootId === targetBootId &&
       !this.network.cut(host.number, target.number) &&
       !this.network.cut(target.number, host.number);
     if (!open()) {
@@ -398,10 +398,10 @@ export class GossipWorld {
       if (!open()) return fail();
       this.#whenRunning(target, () => {
         if (!open() || this.now > deadline) return fail();
-        const answer = ask(target);
+        const response = handle(target);
         this.at(this.network.delay(target.number, host.number), () => {
           if (!open() || this.now > deadline) return fail();
-          this.#whenRunning(host, () => done(answer));
+          this.#whenRunning(host, () => done(response));
         });
       });
     });

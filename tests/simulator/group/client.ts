@@ -5,7 +5,7 @@
  */
 import type { Command, CommandResult, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
 import type { KvRecord } from "../../../core/catalog/model/records.ts";
-import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../../../core/ports/random.ts";
 import { emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../../core/types/ids.ts";
@@ -15,7 +15,7 @@ import type { History, KeyInput, KeyOutput, TogetherInput, TogetherOutput } from
 import { happened } from "./trace.ts";
 
 /** A request without an answer is given up after this long: it may have happened. */
-const answerTimeout: Millis = 400;
+const responseTimeout: Millis = 400;
 /** An operation that no server has accepted for this long fails. It has not happened. */
 const operationTimeout: Millis = 2_000;
 /** Between two attempts. */
@@ -49,9 +49,9 @@ export interface Expected {
   readonly ambiguous: boolean;
 }
 
-type Answered = Extract<Response, { kind: "done" | "value" }>;
+type SuccessResponse = Extract<Response, { kind: "done" | "value" }>;
 /** An operation that is `lost` may have happened, one that is `refused` has not. */
-export type Outcome = Answered | { readonly kind: "lost" } | { readonly kind: "refused" };
+export type Outcome = SuccessResponse | { readonly kind: "lost" } | { readonly kind: "refused" };
 
 export class Client {
   readonly number: number;
@@ -63,7 +63,7 @@ export class Client {
   /** Of its sessions with a TTL. */
   readonly #promises = new Map<string, { readonly session: SessionOptions; readonly until: Millis }>();
   #server: NodeId;
-  #asked = 0;
+  #attempts = 0;
   /** Set once the faults are over. From then on, an operation is tried until it succeeds. */
   retriesForever = false;
 
@@ -150,7 +150,7 @@ export class Client {
 
   #together(input: TogetherInput, ops: readonly TxnOp[], done: (outcome: Outcome) => void): void {
     const group = this.#group;
-    const answered = this.#history.calledTogether(this.number, input, group.now);
+    const complete = this.#history.calledTogether(this.number, input, group.now);
     group.trace.mark(group.now, happened.called, this.number, this.#history.count, ops.length);
     if (group.trace.isEnabled) group.trace.trace(group.now, `c${this.number}`, undefined, `transaction ${JSON.stringify(input)}`);
     this.#attempt({ kind: "write", command: { kind: "txn", ops, now: 0 } }, group.now, (outcome) => {
@@ -158,7 +158,7 @@ export class Client {
       const output = togetherOutput(input, outcome);
       if (group.trace.isEnabled)
         group.trace.trace(group.now, `c${this.number}`, undefined, `is told ${output && JSON.stringify(output)}`);
-      if (output !== undefined) answered(output, group.now);
+      if (output !== undefined) complete(output, group.now);
       done(outcome);
     });
   }
@@ -179,7 +179,7 @@ export class Client {
 
   #recorded(keys: readonly string[], input: KeyInput, request: Request, done: (outcome: Outcome) => void): void {
     const group = this.#group;
-    const answered = this.#history.called(this.number, keys, input, group.now);
+    const complete = this.#history.called(this.number, keys, input, group.now);
     group.trace.mark(group.now, happened.called, this.number, this.#history.count, input.kind.length);
     if (group.trace.isEnabled)
       group.trace.trace(group.now, `c${this.number}`, undefined, `${JSON.stringify(input)} on ${keys.join(" ")}`);
@@ -193,7 +193,7 @@ export class Client {
           undefined,
           `is told ${output === undefined ? outcome.kind : JSON.stringify(output)}`,
         );
-      if (output !== undefined) answered(output, group.now);
+      if (output !== undefined) complete(output, group.now);
       done(outcome);
     });
   }
@@ -227,7 +227,7 @@ export class Client {
         }
       }),
     );
-    group.at(answerTimeout, () =>
+    group.at(responseTimeout, () =>
       settle(() => {
         this.#server = this.#someServer();
         // A read changes nothing and is asked again.
@@ -241,7 +241,7 @@ export class Client {
     const { servers } = this.#group;
     // A random choice may miss the only server that is left for long. So a client that keeps
     // retrying asks one after the other.
-    const at = this.retriesForever ? this.#asked++ % servers.length : below(this.random, servers.length);
+    const at = this.retriesForever ? this.#attempts++ % servers.length : randomBelow(this.random, servers.length);
     return (servers[at] as { id: NodeId }).id;
   }
 }

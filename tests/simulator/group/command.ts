@@ -90,8 +90,8 @@ async function replay(words: readonly string[], print: (line: string) => void): 
     ...(flags.has("operations") ? { operations: whole(flags, "operations", 30) } : undefined),
     without: without as FaultFamily[],
   };
-  const simulation = await simulate({ ...options, story: true });
-  if (trace) for (const line of simulation.story) print(line);
+  const simulation = await simulate({ ...options, trace: true });
+  if (trace) for (const line of simulation.trace) print(line);
   if (simulation.failure !== undefined) return reportFailure(simulation, options, flags.has("reduce"), print);
   const { events, committed, operations, virtualMillis, hash } = simulation;
   print(
@@ -119,7 +119,7 @@ async function reportFailure(
   print(`  ${reduced.simulation.failure?.message}`);
   print(`  scripts/replay ${asArguments(reduced.options)} --trace`);
   print("its end:");
-  for (const line of reduced.simulation.story.slice(-25)) print(`  ${line}`);
+  for (const line of reduced.simulation.trace.slice(-25)) print(`  ${line}`);
   return exitCodes[failure.kind];
 }
 

@@ -21,26 +21,26 @@ export const damages = ["rotten log", "rotten snapshot", "lost write", "misdirec
 export type Damage = (typeof damages)[number];
 
 export class DamageMap {
-  readonly #hurt = new Set<NodeId>();
+  readonly #corrupted = new Set<NodeId>();
 
   get size(): number {
-    return this.#hurt.size;
+    return this.#corrupted.size;
   }
 
-  isHurt(id: NodeId): boolean {
-    return this.#hurt.has(id);
+  isCorrupt(id: NodeId): boolean {
+    return this.#corrupted.has(id);
   }
 
-  hurt(id: NodeId): void {
-    this.#hurt.add(id);
+  markCorrupt(id: NodeId): void {
+    this.#corrupted.add(id);
   }
 
   /**
    * True if the group has a majority without this server, and its disk is not damaged yet. Two
    * damages of one log could hide each other.
    */
-  mayHurt(id: NodeId, configurations: readonly Configuration[]): boolean {
-    return !this.#hurt.has(id) && configurations.every((configuration) => this.decides(configuration, id));
+  mayCorrupt(id: NodeId, configurations: readonly Configuration[]): boolean {
+    return !this.#corrupted.has(id) && configurations.every((configuration) => this.decides(configuration, id));
   }
 
   /**
@@ -49,6 +49,6 @@ export class DamageMap {
    */
   decides({ servers }: Configuration, besides?: NodeId): boolean {
     const voters = servers.filter(({ voter }) => voter);
-    return voters.filter(({ id }) => id !== besides && !this.#hurt.has(id)).length >= majority(voters.length);
+    return voters.filter(({ id }) => id !== besides && !this.#corrupted.has(id)).length >= majority(voters.length);
   }
 }

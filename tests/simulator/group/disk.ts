@@ -81,8 +81,8 @@ export class GroupDisk {
         },
         write: async (write, onProgress) => {
           await raft.write(write, onProgress);
-          const fault = this.#durable.apply(write);
-          check(fault === undefined, "a stored log has no gaps", () => fault ?? "");
+          const error = this.#durable.apply(write);
+          check(error === undefined, "a stored log has no gaps", () => error ?? "");
         },
         compact: async (index, onProgress) => {
           await raft.compact(index, onProgress);
@@ -139,10 +139,10 @@ export class GroupDisk {
       case "rotten snapshot":
         return snapshots.rot("files");
       case "lost write":
-        log.leadAstray("lost");
+        log.misdirectNextWrite("lost");
         return true;
       case "misdirected write":
-        log.leadAstray("misdirected");
+        log.misdirectNextWrite("misdirected");
         return true;
       default:
         return unreachable(damage);

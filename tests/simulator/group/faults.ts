@@ -5,7 +5,7 @@
  * in each run, because faults that are always on hide each other. The limits of the protocol are
  * drawn as well: an append of at most one entry reaches states that no loss of packets reaches.
  */
-import { below, type Random } from "../../../core/ports/random.ts";
+import { randomBelow, type Random } from "../../../core/ports/random.ts";
 import type { RaftLimits, RaftMessage, RaftTiming } from "../../../core/raft/messages.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 
@@ -163,65 +163,69 @@ export type Profile = (typeof profiles)[number];
 
 /** Draws the faults of one seed. */
 export function drawFaults(random: Random, wanted?: Profile): Faults {
-  const maybe = (value: number): number => (below(random, 3) === 0 ? 0 : value);
-  const either = (): boolean => below(random, 2) === 0;
+  const maybe = (value: number): number => (randomBelow(random, 3) === 0 ? 0 : value);
+  const either = (): boolean => randomBelow(random, 2) === 0;
   const small = either();
   const longLease = either();
-  const drawn = profiles[below(random, profiles.length)];
+  const drawn = profiles[randomBelow(random, profiles.length)];
   const profile = wanted ?? drawn;
   // Entries of several terms wait to be committed at once.
   const turbulent = profile === "turbulent";
   // Files are small, so that they come and go, snapshots frequent, and crashes, too.
   const brittle = profile === "brittle";
-  const delayMax = 1 + below(random, either() ? 8 : 50);
+  const delayMax = 1 + randomBelow(random, either() ? 8 : 50);
   return {
-    loss: maybe(below(random, 150)),
-    duplication: maybe(below(random, 100)),
+    loss: maybe(randomBelow(random, 150)),
+    duplication: maybe(randomBelow(random, 100)),
     delayMax,
-    dropKind: below(random, 4) === 0 ? messageKinds[below(random, messageKinds.length)] : undefined,
-    dropRate: 200 + below(random, 600),
-    partitionEvery: maybe(turbulent ? 60 + below(random, 300) : 200 + below(random, 1500)),
+    dropKind: randomBelow(random, 4) === 0 ? messageKinds[randomBelow(random, messageKinds.length)] : undefined,
+    dropRate: 200 + randomBelow(random, 600),
+    partitionEvery: maybe(turbulent ? 60 + randomBelow(random, 300) : 200 + randomBelow(random, 1500)),
     // Within the tenth that a lease keeps back, where it lasts as long as followers wait; more
     // where it lasts half as long.
     clockSpread: maybe(longLease ? 40 : 100) / 1000,
-    wallJumpEvery: maybe(500 + below(random, 2000)),
-    pauseEvery: maybe(400 + below(random, 2500)),
-    pauseMax: 50 + below(random, 1000),
+    wallJumpEvery: maybe(500 + randomBelow(random, 2000)),
+    pauseEvery: maybe(400 + randomBelow(random, 2500)),
+    pauseMax: 50 + randomBelow(random, 1000),
     sleep: maybe(500),
-    crashEvery: maybe(turbulent || brittle ? 50 + below(random, 200) : 200 + below(random, 2000)),
-    downMax: turbulent || brittle ? 50 + below(random, 250) : 1200,
+    crashEvery: maybe(turbulent || brittle ? 50 + randomBelow(random, 200) : 200 + randomBelow(random, 2000)),
+    downMax: turbulent || brittle ? 50 + randomBelow(random, 250) : 1200,
     strike: maybe(turbulent ? 700 : 300),
-    strikeWithin: 1 + below(random, either() ? 4 : 6 * delayMax),
+    strikeWithin: 1 + randomBelow(random, either() ? 4 : 6 * delayMax),
     noticeCrashes: either(),
-    diskMax: 1 + below(random, either() ? 4 : 50),
-    stall: maybe(below(random, 20)),
-    writeError: maybe(below(random, 6)),
-    fullEvery: !turbulent && below(random, 3) === 0 ? 500 + below(random, 3000) : 0,
-    fullMax: 20 + below(random, 1500),
-    damageEvery: turbulent ? 0 : brittle ? 100 + below(random, 1500) : maybe(200 + below(random, 3000)),
-    segmentBytes: brittle ? 256 + below(random, either() ? 512 : 8192) : either() ? 512 + below(random, 4096) : 65_536,
+    diskMax: 1 + randomBelow(random, either() ? 4 : 50),
+    stall: maybe(randomBelow(random, 20)),
+    writeError: maybe(randomBelow(random, 6)),
+    fullEvery: !turbulent && randomBelow(random, 3) === 0 ? 500 + randomBelow(random, 3000) : 0,
+    fullMax: 20 + randomBelow(random, 1500),
+    damageEvery: turbulent ? 0 : brittle ? 100 + randomBelow(random, 1500) : maybe(200 + randomBelow(random, 3000)),
+    segmentBytes: brittle
+      ? 256 + randomBelow(random, either() ? 512 : 8192)
+      : either()
+        ? 512 + randomBelow(random, 4096)
+        : 65_536,
     extendBytes: either() ? 256 : 4096,
-    changeEvery: maybe(200 + below(random, 1500)),
-    changesMax: 1 + below(random, 3),
-    transferEvery: maybe(turbulent ? 100 + below(random, 500) : 300 + below(random, 2000)),
-    votersMin: 1 + below(random, 3),
-    latenessMax: maybe(below(random, 8)),
+    changeEvery: maybe(200 + randomBelow(random, 1500)),
+    changesMax: 1 + randomBelow(random, 3),
+    transferEvery: maybe(turbulent ? 100 + randomBelow(random, 500) : 300 + randomBelow(random, 2000)),
+    votersMin: 1 + randomBelow(random, 3),
+    latenessMax: maybe(randomBelow(random, 8)),
     timing: { ...calmTiming, lease: longLease ? 100 : 50 },
     limits: {
-      appendEntriesMax: small || turbulent ? 1 + below(random, 2) : 64,
+      appendEntriesMax: small || turbulent ? 1 + randomBelow(random, 2) : 64,
       appendBytesMax: either() ? 100 : 100_000,
-      inflightMessagesMax: 1 + below(random, 6),
+      inflightMessagesMax: 1 + randomBelow(random, 6),
       writeBytesMax: either() ? 100 : 100_000,
       readsMax: either() ? 2 : 1000,
       applyBytesMax: either() ? 1 : 100_000,
       uncommittedBytesMax: either() ? 500 : 100_000,
-      snapshotThreshold: brittle || either() ? 8 + below(random, brittle ? 12 : 40) : 16_384,
+      snapshotThreshold: brittle || either() ? 8 + randomBelow(random, brittle ? 12 : 40) : 16_384,
       // So little that a server that cannot write soon drops entries from its memory.
       ...(brittle && small && { snapshotBytesThreshold: 400 }),
-      trailingEntries: either() ? 0 : below(random, 20),
+      trailingEntries: either() ? 0 : randomBelow(random, 20),
       // So little that even followers without any trouble need snapshots.
       trailingBytesMax: small ? 200 : 100_000,
-      snapshotQuiet: either() ? 10 + below(random, 300) : Number.POSITIVE_INFINITY,
+      snapshotQuiet: either() ? 10 + randomBelow(random, 300) : Number.POSITIVE_INFINITY,
     },
   };
 }

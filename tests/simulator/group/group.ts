@@ -6,7 +6,7 @@
  * Each part has its own generator of random numbers. So an additional draw in one part does not
  * change the history of the others.
  */
-import { below, randomBetween, type Random, shuffle } from "../../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random, shuffle } from "../../../core/ports/random.ts";
 import { type Configuration, entryConfiguration, type MembershipChange, type RaftMessage } from "../../../core/raft/messages.ts";
 import { decodeConfiguration } from "../../../core/raft/membership.ts";
 import { majority } from "../../../core/raft/quorum.ts";
@@ -76,18 +76,19 @@ export class Group implements Surroundings {
     this.#every(faults.pauseEvery, "pauses", (random) => this.#pauseSome(random));
     this.#every(faults.wallJumpEvery, "wall jumps", (random) => this.#jump(random));
     this.#every(faults.changeEvery, "changes", (random) => {
-      for (let left = 1 + below(random, faults.changesMax); left > 0; left--) this.#changeMembers(random);
+      for (let left = 1 + randomBelow(random, faults.changesMax); left > 0; left--) this.#changeMembers(random);
     });
     this.#every(faults.transferEvery, "transfers", () => this.#transfer());
     this.#every(faults.fullEvery, "full disks", (random) => this.#fill(random));
     this.#every(faults.damageEvery, "damage", (random) => this.#damage(random));
     this.#every(probeEvery, "probes", (random) => {
-      const server = this.servers[below(random, this.servers.length)];
+      const server = this.servers[randomBelow(random, this.servers.length)];
       server?.deliver(() => server.replica?.probe());
     });
     this.#every(changesEvery, "reads of changes", (random) => {
-      const catalog = this.servers[below(random, this.servers.length)]?.catalog;
-      if (catalog !== undefined) this.ledger.changes.read(catalog, below(random, 3) === 0 ? below(random, 4) : undefined);
+      const catalog = this.servers[randomBelow(random, this.servers.length)]?.catalog;
+      if (catalog !== undefined)
+        this.ledger.changes.read(catalog, randomBelow(random, 3) === 0 ? randomBelow(random, 4) : undefined);
     });
   }
 
@@ -176,7 +177,7 @@ export class Group implements Surroundings {
       return;
     }
     const random = this.#strikes;
-    if (this.#survivors !== undefined || below(random, 1000) >= this.faults.strike) return;
+    if (this.#survivors !== undefined || randomBelow(random, 1000) >= this.faults.strike) return;
     if (moment === "campaigns") {
       // The present leader must not learn of the election too early.
       const leader = this.leader;
@@ -184,7 +185,7 @@ export class Group implements Surroundings {
       return;
     }
     const server = this.#byId.get(id);
-    const isolate = below(random, 2) === 0;
+    const isolate = randomBelow(random, 2) === 0;
     server?.plan(randomBetween(random, 0, this.faults.strikeWithin), () => {
       if (this.#survivors !== undefined) return;
       if (isolate) this.#isolate(server, random);
@@ -198,8 +199,8 @@ export class Group implements Surroundings {
     if (server === undefined || this.#survivors !== undefined) return;
     const { strike, damageEvery, crashEvery } = this.faults;
     if (moment === "compacted") {
-      if (damageEvery > 0 && below(random, 10) === 0) this.#hurt(server, "rotten snapshot", random);
-    } else if (crashEvery > 0 && below(random, 1000) < strike / 4) this.#crash(server, random);
+      if (damageEvery > 0 && randomBelow(random, 10) === 0) this.#corrupt(server, "rotten snapshot", random);
+    } else if (crashEvery > 0 && randomBelow(random, 1000) < strike / 4) this.#crash(server, random);
   }
 
   #isolate(server: GroupServer, random: Random): void {
@@ -212,8 +213,8 @@ export class Group implements Surroundings {
     this.at(randomBetween(random, 20, 600), () => this.#links.join(server.id));
   }
 
-  isHurt(id: NodeId): boolean {
-    return this.#damaged.isHurt(id);
+  isCorrupt(id: NodeId): boolean {
+    return this.#damaged.isCorrupt(id);
   }
 
   failed(id: NodeId): void {
@@ -231,7 +232,7 @@ export class Group implements Surroundings {
     const configurations = this.#configurations();
     const chosen = new Set<NodeId>();
     for (const { id } of order) {
-      if (this.#damaged.isHurt(id)) continue;
+      if (this.#damaged.isCorrupt(id)) continue;
       if (configurations.every((configuration) => decides(chosen, configuration))) break;
       if (configurations.some(({ servers }) => servers.some((server) => server.voter && server.id === id))) chosen.add(id);
     }
@@ -249,7 +250,7 @@ export class Group implements Surroundings {
    * now, and must be brought up to date. Returns them.
    */
   healOthers(pace: Pace): readonly GroupServer[] {
-    const others = this.servers.filter(({ id }) => !this.healed(id) && !this.isHurt(id));
+    const others = this.servers.filter(({ id }) => !this.healed(id) && !this.isCorrupt(id));
     for (const { id } of others) this.#survivors?.add(id);
     for (const server of others) server.heal(pace);
     return others;
@@ -305,15 +306,15 @@ export class Group implements Surroundings {
 
   #crashSome(random: Random): void {
     const running = this.servers.filter(({ up }) => up);
-    const victim = running[below(random, running.length)];
+    const victim = running[randomBelow(random, running.length)];
     if (victim !== undefined) this.#crash(victim, random);
   }
 
   #crash(victim: GroupServer, random: Random): void {
     if (!victim.up) return;
-    victim.crash(below(random, 2) === 0 ? "power" : "process");
-    const { life } = victim;
-    if (this.faults.noticeCrashes && below(random, 2) === 0) {
+    victim.crash(randomBelow(random, 2) === 0 ? "power" : "process");
+    const { bootId } = victim;
+    if (this.faults.noticeCrashes && randomBelow(random, 2) === 0) {
       // Its connections are refused now. The others may notice that before a timeout.
       for (const peer of this.servers) {
         if (!peer.up) continue;
@@ -323,36 +324,37 @@ export class Group implements Surroundings {
       }
     }
     this.at(randomBetween(random, 1, this.faults.downMax), () => {
-      if (!victim.up && victim.life === life) victim.start();
+      if (!victim.up && victim.bootId === bootId) victim.start();
     });
   }
 
   #pauseSome(random: Random): void {
     const running = this.servers.filter(({ up, paused }) => up && !paused);
-    const victim = running[below(random, running.length)];
+    const victim = running[randomBelow(random, running.length)];
     if (victim === undefined) return;
-    const { life } = victim;
+    const { bootId } = victim;
     // If the wall clock was set back just now, no clock could show that the machine slept.
     const clocksTell = this.#now - victim.jumpedAt > this.faults.timing.lease;
-    victim.pause(below(random, 1000) < this.faults.sleep && clocksTell);
+    victim.pause(randomBelow(random, 1000) < this.faults.sleep && clocksTell);
     this.at(randomBetween(random, 1, this.faults.pauseMax), () => {
-      if (victim.life === life) victim.resume();
+      if (victim.bootId === bootId) victim.resume();
     });
   }
 
   #jump(random: Random): void {
-    const server = this.servers[below(random, this.servers.length)];
+    const server = this.servers[randomBelow(random, this.servers.length)];
     if (server === undefined || server.asleep) return;
-    server.wallOffset += below(random, 120_000) - 60_000;
+    server.wallOffset += randomBelow(random, 120_000) - 60_000;
     server.jumpedAt = this.#now;
     this.trace.mark(this.#now, happened.wallJump, server.number, server.wallOffset, 0);
     this.trace.trace(this.#now, server.id, server.machine, `its wall clock jumps to ${server.wallOffset} ms off`);
   }
 
   #fill(random: Random): void {
-    const server = this.servers[below(random, this.servers.length)];
+    const server = this.servers[randomBelow(random, this.servers.length)];
     // Servers hold the same data, so their disks often fill together.
-    for (const full of below(random, 3) === 0 ? this.servers : [server]) if (full !== undefined) this.#fillDisk(full, random);
+    for (const full of randomBelow(random, 3) === 0 ? this.servers : [server])
+      if (full !== undefined) this.#fillDisk(full, random);
   }
 
   #fillDisk(server: GroupServer, random: Random): void {
@@ -367,31 +369,31 @@ export class Group implements Surroundings {
   }
 
   #damage(random: Random): void {
-    const server = this.servers[below(random, this.servers.length)];
-    const damage = damages[below(random, damages.length)];
-    if (server !== undefined && damage !== undefined) this.#hurt(server, damage, random);
+    const server = this.servers[randomBelow(random, this.servers.length)];
+    const damage = damages[randomBelow(random, damages.length)];
+    if (server !== undefined && damage !== undefined) this.#corrupt(server, damage, random);
   }
 
-  #hurt(server: GroupServer, damage: Damage, random: Random): void {
-    if (!this.#damaged.mayHurt(server.id, this.#configurations()) || !server.disk.damage(damage)) return;
-    this.#damaged.hurt(server.id);
+  #corrupt(server: GroupServer, damage: Damage, random: Random): void {
+    if (!this.#damaged.mayCorrupt(server.id, this.#configurations()) || !server.disk.damage(damage)) return;
+    this.#damaged.markCorrupt(server.id);
     this.trace.mark(this.#now, happened.damaged, server.number, damage.length, 0);
     this.trace.trace(this.#now, server.id, server.machine, `its disk is hurt: ${damage}`);
     // A server learns of the damage only when it restarts.
-    if (below(random, 2) === 0)
-      server.plan(randomBetween(random, 0, below(random, 2) === 0 ? 5 : 400), () => this.#crash(server, random));
+    if (randomBelow(random, 2) === 0)
+      server.plan(randomBetween(random, 0, randomBelow(random, 2) === 0 ? 5 : 400), () => this.#crash(server, random));
   }
 
   #changeMembers(random: Random): void {
     const { leader } = this;
     const machine = leader?.machine;
-    const chosen = this.servers[below(random, this.servers.length)];
-    const server = below(random, 4) === 0 ? leader : chosen;
+    const chosen = this.servers[randomBelow(random, this.servers.length)];
+    const server = randomBelow(random, 4) === 0 ? leader : chosen;
     if (server === undefined || leader === undefined || machine === undefined) return;
     const { id } = server;
     const known = machine.configuration.servers.find((other) => other.id === id);
     const voters = machine.configuration.servers.filter(({ voter }) => voter).length;
-    const direct = below(random, 3) === 0;
+    const direct = randomBelow(random, 3) === 0;
     let change: MembershipChange;
     if (known === undefined) change = { kind: "add", server: { id, address: id, voter: direct } };
     else if (!known.voter) change = { kind: "add", server: { ...known, voter: true } };

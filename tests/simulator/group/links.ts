@@ -1,5 +1,5 @@
 /** The links between the servers of a simulated group. They lose, delay and duplicate messages. */
-import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../../../core/ports/random.ts";
 import type { RaftMessage } from "../../../core/raft/messages.ts";
 import type { Millis, NodeId } from "../../../core/types/ids.ts";
 import type { Faults, Pace } from "./faults.ts";
@@ -28,34 +28,34 @@ export class Links {
     if (this.#healed !== undefined) return this.#healed.has(from) && this.#healed.has(to) ? [this.#delay()] : [];
     const faults = this.#faults;
     if (this.#cut.has(`${from}>${to}`)) return [];
-    if (below(random, 1000) < faults.loss) return [];
-    if (kind === faults.dropKind && below(random, 1000) < faults.dropRate) return [];
+    if (randomBelow(random, 1000) < faults.loss) return [];
+    if (kind === faults.dropKind && randomBelow(random, 1000) < faults.dropRate) return [];
     const first = this.#delay();
-    return below(random, 1000) < faults.duplication ? [first, this.#delay()] : [first];
+    return randomBelow(random, 1000) < faults.duplication ? [first, this.#delay()] : [first];
   }
 
   /** Between a client and a server; undefined when it is lost. */
   clientDelay(server: NodeId): Millis | undefined {
     const random = this.#random;
     if (this.#healed !== undefined) return this.#healed.has(server) ? this.#delay() : undefined;
-    return below(random, 1000) < this.#faults.loss ? undefined : this.#delay();
+    return randomBelow(random, 1000) < this.#faults.loss ? undefined : this.#delay();
   }
 
   /** Draws a new partition, or none. Returns a text for the trace. */
   partition(ids: readonly NodeId[]): string {
     const random = this.#random;
     this.#cut.clear();
-    if (below(random, 3) === 0) return "all links are whole";
-    const oneWay = below(random, 3) === 0;
-    if (below(random, 3) === 0) {
-      const from = ids[below(random, ids.length)] as NodeId;
-      const to = ids[below(random, ids.length)] as NodeId;
+    if (randomBelow(random, 3) === 0) return "all links are whole";
+    const oneWay = randomBelow(random, 3) === 0;
+    if (randomBelow(random, 3) === 0) {
+      const from = ids[randomBelow(random, ids.length)] as NodeId;
+      const to = ids[randomBelow(random, ids.length)] as NodeId;
       this.#cut.add(`${from}>${to}`);
       if (!oneWay) this.#cut.add(`${to}>${from}`);
       return `${from} is not heard by ${to}${oneWay ? "" : ", nor the other way"}`;
     }
-    const lonely = below(random, 3) === 0 ? ids[below(random, ids.length)] : undefined;
-    const inside = ids.filter((id) => (lonely === undefined ? below(random, 2) === 0 : id === lonely));
+    const lonely = randomBelow(random, 3) === 0 ? ids[randomBelow(random, ids.length)] : undefined;
+    const inside = ids.filter((id) => (lonely === undefined ? randomBelow(random, 2) === 0 : id === lonely));
     for (const from of ids)
       for (const to of ids) {
         if (inside.includes(from) === inside.includes(to)) continue;
@@ -66,7 +66,7 @@ export class Links {
 
   /** Cuts a server off in both directions, or in one. */
   isolate(id: NodeId, others: readonly NodeId[]): void {
-    const draw = below(this.#random, 4);
+    const draw = randomBelow(this.#random, 4);
     for (const other of others) {
       if (other === id) continue;
       if (draw !== 0) this.#cut.add(`${other}>${id}`);

@@ -52,7 +52,7 @@ export async function reduce(options: SimulateOptions, run: typeof simulate = si
     if (clients < (kept.clients ?? 0) && (await attempt({ ...kept, clients }, seedsPerShape))) break;
   for (const operations of [1, 3, 8, 15])
     if (operations < (kept.operations ?? 30) && (await attempt({ ...kept, operations }, seedsPerShape))) break;
-  return { options: kept, simulation: await run({ ...kept, story: true }), runs };
+  return { options: kept, simulation: await run({ ...kept, trace: true }), runs };
 }
 
 /** The options as words for scripts/replay. */

@@ -25,7 +25,7 @@ import { type LeaderEvent, loadRaft, RaftDriver } from "../../../core/raft/drive
 import { type Configuration, entryCommand, type RaftMessage } from "../../../core/raft/messages.ts";
 import type { RaftMachine } from "../../../core/raft/raft.ts";
 import type { SnapshotContent } from "../../../core/raft/snapshot-transfer.ts";
-import type { Proposed } from "../../../core/raft/waiters.ts";
+import type { AppliedProposal } from "../../../core/raft/waiters.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../core/types/ids.ts";
@@ -56,7 +56,7 @@ const idle = { start() {}, look() {}, stop() {}, onLeaving() {} };
 /** The leader routines without gossip: the simulator itself changes the members of the group. */
 const withoutGossip = {
   members: { members: () => [], announceLeader() {}, announceRestore() {} },
-  identities: { objection: () => undefined, isServer: () => true },
+  identities: { memberRejectReason: () => undefined, isServer: () => true },
   autopilot: idle,
   health: idle,
 };
@@ -76,7 +76,7 @@ export interface ReplicaOptions {
   /** Names the server in the trace. */
   readonly number: number;
   /** The number of this life of the server. */
-  readonly life: number;
+  readonly bootId: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly disk: GroupDisk;
@@ -247,9 +247,9 @@ export class Replica {
     const { machine } = this;
     if (request.kind === "write") {
       const { command } = request;
-      if (command.kind === "sessionDestroy") group.ledger.endAsked(command.id);
+      if (command.kind === "sessionDestroy") group.ledger.endRequested(command.id);
       const stamped = "now" in command ? { ...command, now: this.#options.clock.wall() } : command;
-      this.#answer(this.#propose(stamped), reply, ({ index, result }) => ({
+      this.#respond(this.#propose(stamped), reply, ({ index, result }) => ({
         kind: "done",
         index,
         result: result as CommandResult,
@@ -273,7 +273,7 @@ export class Replica {
         return { kind: "done", index: 0, result: { kind: "took", effect } };
       };
       if (this.driver.leaseValid()) reply(renew());
-      else this.#answer(this.driver.readIndex(), reply, renew);
+      else this.#respond(this.driver.readIndex(), reply, renew);
       return;
     }
     if (request.consistency === "default" && this.driver.leaseValid()) {
@@ -399,7 +399,7 @@ export class Replica {
     });
   }
 
-  async #propose(command: Command): Promise<Proposed> {
+  async #propose(command: Command): Promise<AppliedProposal> {
     const proposed = await this.driver.propose(encode(command));
     if (this.#options.alive()) this.#options.group.strictly(() => this.#acknowledge(proposed.index));
     return proposed;
@@ -408,30 +408,30 @@ export class Replica {
   #read(key: string, reply: Reply): void {
     const { group, id } = this.#options;
     const floor = group.ledger.acknowledged;
-    this.#answer(this.driver.readIndex(), reply, () => {
+    this.#respond(this.driver.readIndex(), reply, () => {
       group.ledger.read(id, floor, this.machine.appliedIndex);
       return { kind: "value", record: this.#value(key) };
     });
   }
 
   #readStale(key: string, reply: Reply): void {
-    const { group, id, life } = this.#options;
+    const { group, id, bootId } = this.#options;
     const index = this.machine.appliedIndex;
     const record = this.#value(key);
-    group.ledger.readStale(id, life, key, index, record);
+    group.ledger.readStale(id, bootId, key, index, record);
     this.#happened(happened.readStale, index, 0, () => `answers a stale read of ${key}`);
     reply({ kind: "value", record });
   }
 
   /** Tells a client how its request ended, if the process still lives. */
-  #answer<Value>(outcome: Promise<Value>, reply: Reply, respond: (value: Value) => Response): void {
+  #respond<Value>(outcome: Promise<Value>, reply: Reply, respond: (value: Value) => Response): void {
     const { group, alive } = this.#options;
     const tell = (response: () => Response): void => {
       if (alive()) group.strictly(() => reply(response()));
     };
     outcome.then(
       (value) => tell(() => respond(value)),
-      (error: unknown) => tell(() => refusal(error, this.machine.leader)),
+      (error: unknown) => tell(() => errorResponse(error, this.machine.leader)),
     );
   }
 
@@ -470,12 +470,12 @@ export class Replica {
   }
 
   #value(key: string): KvRecord | undefined {
-    return this.catalog.evaluate({ kind: "kvGet", key }).answer;
+    return this.catalog.evaluate({ kind: "kvGet", key }).result;
   }
 }
 
 /** "refused" for a write that certainly did not happen, and "unknown" for any other. */
-function refusal(error: unknown, leader: NodeId | undefined): Response {
+function errorResponse(error: unknown, leader: NodeId | undefined): Response {
   if (!(error instanceof AgentError)) throw error;
   const open = error.code !== "no-leader" && error.code !== "rate-limited";
   return open ? { kind: "unknown" } : { kind: "refused", leader };

@@ -9,7 +9,7 @@
  */
 import type { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
-import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../../../core/ports/random.ts";
 import type { Configuration, RaftMessage } from "../../../core/raft/messages.ts";
 import type { RaftMachine } from "../../../core/raft/raft.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
@@ -46,7 +46,7 @@ export class GroupServer implements Machine {
    * Rises with each start and each crash. Events that were planned in an earlier life do not
    * happen.
    */
-  life = 0;
+  bootId = 0;
   /** Undefined while it is down, and while it reads its disk. */
   replica: Replica | undefined;
   readonly #group: Surroundings;
@@ -109,9 +109,9 @@ export class GroupServer implements Machine {
   start(): void {
     if (this.#refused || this.up) return;
     this.up = true;
-    const life = ++this.life;
-    this.#happened(happened.started, life, 0, () => `starts, in its life ${life}`);
-    const alive = (): boolean => this.life === life;
+    const bootId = ++this.bootId;
+    this.#happened(happened.started, bootId, 0, () => `starts, in its life ${bootId}`);
+    const alive = (): boolean => this.bootId === bootId;
     const onFatal = (error: unknown): void => {
       if (alive()) this.#onFatal(error);
     };
@@ -119,9 +119,9 @@ export class GroupServer implements Machine {
       group: this.#group,
       id: this.id,
       number: this.number,
-      life,
+      bootId,
       clock: this.#clock(),
-      random: this.#random.fork(`life ${life}`),
+      random: this.#random.fork(`life ${bootId}`),
       disk: this.disk,
       bootstrap: this.#bootstrap,
       alive,
@@ -135,9 +135,9 @@ export class GroupServer implements Machine {
    * Ends this life. The disk may have stored a part of the unfinished writes.
    */
   crash(how: "process" | "power"): void {
-    this.#happened(happened.crashed, this.life, how.length, () => (how === "power" ? "loses its power" : "is killed"));
+    this.#happened(happened.crashed, this.bootId, how.length, () => (how === "power" ? "loses its power" : "is killed"));
     this.up = false;
-    this.life++;
+    this.bootId++;
     this.replica = undefined;
     this.disk.crash(how);
     this.#backlog = undefined;
@@ -159,7 +159,7 @@ export class GroupServer implements Machine {
     this.#wakeUp();
     this.#happened(happened.resumed, backlog.length, 0, () => `goes on, ${backlog.length} inputs waited`);
     // The event loop handles all inputs in one round, or a part of them in each of several.
-    const pause = below(this.#lateness, 2) === 0 ? 0 : roundPause;
+    const pause = randomBelow(this.#lateness, 2) === 0 ? 0 : roundPause;
     for (const [at, act] of backlog.entries()) this.plan(at * pause, () => this.deliver(act));
   }
 
@@ -172,9 +172,9 @@ export class GroupServer implements Machine {
 
   /** Plans an event that happens even if the process is paused. */
   plan(delay: Millis, act: () => void): Timer {
-    const { life } = this;
+    const { bootId } = this;
     const event = this.#group.at(delay, () => {
-      if (this.life === life) act();
+      if (this.bootId === bootId) act();
     });
     return {
       cancel: () => {
@@ -259,7 +259,7 @@ export class GroupServer implements Machine {
       );
       return;
     }
-    if (code === "storage-failed" || (isCorrupt && !starting && this.#group.isHurt(this.id))) {
+    if (code === "storage-failed" || (isCorrupt && !starting && this.#group.isCorrupt(this.id))) {
       this.#happened(happened.writeFailed, 0, 0, () => `stops: ${messageOf(error)}`);
       this.#group.failed(this.id);
       return;
@@ -270,10 +270,10 @@ export class GroupServer implements Machine {
     }
     // The server never starts again, because its last vote cannot be guessed.
     this.#refused = true;
-    this.#happened(happened.refusedToStart, this.life, 0, () => `refuses to start: ${messageOf(error)}`);
+    this.#happened(happened.refusedToStart, this.bootId, 0, () => `refuses to start: ${messageOf(error)}`);
     this.crash("process");
     this.#group.strictly(() =>
-      check(this.#group.isHurt(this.id), "a whole disk is readable", () => `${this.id} refuses to start: ${messageOf(error)}`),
+      check(this.#group.isCorrupt(this.id), "a whole disk is readable", () => `${this.id} refuses to start: ${messageOf(error)}`),
     );
   }
 

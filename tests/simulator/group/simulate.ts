@@ -32,7 +32,7 @@ import {
 import { Group } from "./group.ts";
 import type { GroupServer } from "./server.ts";
 import { History } from "../checkers/history.ts";
-import { isUnanswered, type SimulatedClient, simulatedClient } from "./simulated-client.ts";
+import { isUnavailable, type SimulatedClient, simulatedClient } from "./simulated-client.ts";
 import { takeTurns } from "../turns.ts";
 import { Trace } from "./trace.ts";
 import { Violation } from "../checkers/violation.ts";
@@ -69,7 +69,7 @@ export interface SimulateOptions {
    */
   readonly recovery?: Recovery;
   /** Keep the trace: one line for each event. */
-  readonly story?: boolean;
+  readonly trace?: boolean;
   /**
    * Runs once for each client, all at the same virtual time. An error that it throws is a failure
    * of the run, except for the error of an operation without an answer, which faults cause. That
@@ -103,8 +103,8 @@ export interface Simulation {
   readonly clients: number;
   /** Keys whose history was too long to be checked. */
   readonly undecided: number;
-  /** Empty unless `story` was asked for. */
-  readonly story: readonly string[];
+  /** Empty unless `trace` was asked for. */
+  readonly trace: readonly string[];
   /**
    * The values of all keys at the end, as the servers that survived agree. Empty after a failure.
    */
@@ -149,7 +149,7 @@ class Run {
   readonly clients: readonly Client[];
   readonly #size: number;
   /** The first phase is over: begin nothing new. */
-  ending = false;
+  isStopping = false;
   workloadError: unknown;
   #failure: Failure | undefined;
   #undecided = 0;
@@ -175,7 +175,7 @@ class Run {
     const wanted = options.faults ?? "swarm";
     let faults = wanted === "swarm" ? drawn : wanted === "none" ? noFaults : { ...noFaults, ...wanted };
     for (const family of options.without ?? []) faults = withoutFamily(faults, family);
-    this.trace = new Trace(options.story === true);
+    this.trace = new Trace(options.trace === true);
     this.group = new Group(options.seed, this.#size, faults, this.trace);
     const locks = new Set(options.workload === undefined ? lockKeys : []);
     this.clients = Array.from({ length: clients }, (_, at) => new Client(this.group, at + 1, this.history, locks));
@@ -203,7 +203,7 @@ class Run {
       servers: this.#size,
       clients: this.clients.length,
       undecided: this.#undecided,
-      story: this.trace.lines,
+      trace: this.trace.lines,
       state: this.#state,
     };
   }
@@ -214,17 +214,17 @@ class Run {
       done = true;
     });
     yield* this.#until(safetyLimit, () => done);
-    this.ending = true;
+    this.isStopping = true;
     const { recovery = "quick" } = this.options;
     const pace = paceOf(recovery, this.group.faults.timing);
     let survivors = this.group.heal(pace);
     for (const client of this.clients) client.retriesForever = true;
     if (!(yield* this.#until(livenessLimit, () => done)))
       throw new LivenessFailure(`${livenessLimit} ms after the faults ended requests are still waiting`);
-    yield* this.#answers("the faults ended");
+    yield* this.#checkLiveness("the faults ended");
     if (recovery === "slow") {
       this.group.restartLeader();
-      yield* this.#answers("the leader was restarted");
+      yield* this.#checkLiveness("the leader was restarted");
       survivors = [...survivors, ...this.group.healOthers(pace)];
     }
     const disagreement = (): string | undefined => this.#disagreement(survivors);
@@ -235,12 +235,12 @@ class Run {
   }
 
   /** Each client must be told that a write took effect. `since` names the last trouble. */
-  *#answers(since: string): Generator<void> {
+  *#checkLiveness(since: string): Generator<void> {
     const { clients } = this;
-    let answered = 0;
-    for (const client of clients) probe(client, this, () => answered++);
-    if (!(yield* this.#until(livenessLimit, () => answered === clients.length)))
-      throw new LivenessFailure(`${livenessLimit} ms after ${since} ${answered} of ${clients.length} clients were answered`);
+    let completed = 0;
+    for (const client of clients) probe(client, this, () => completed++);
+    if (!(yield* this.#until(livenessLimit, () => completed === clients.length)))
+      throw new LivenessFailure(`${livenessLimit} ms after ${since} ${completed} of ${clients.length} clients were answered`);
   }
 
   /** False when the time was not enough. */
@@ -266,7 +266,7 @@ class Run {
       return "nobody leads";
     if (machine.appliedIndex < this.group.ledger.applied.length) return `${leader.id} has not applied everything`;
     // Nobody renews sessions any more.
-    const session = catalog.evaluate({ kind: "sessions" }).answer.find(({ ttl }) => ttl !== "");
+    const session = catalog.evaluate({ kind: "sessions" }).result.find(({ ttl }) => ttl !== "");
     if (session !== undefined && this.options.workload === undefined) return `session ${session.id} outlives its TTL`;
     for (const server of survivors) {
       if (!machine.configuration.servers.some(({ id }) => id === server.id)) continue;
@@ -285,7 +285,7 @@ class Run {
       if (server.catalog !== undefined && server.machine?.appliedIndex === index)
         ledger.compare(server.id, index, server.catalog);
     ledger.changes.read(catalog);
-    const all = catalog.evaluate({ kind: "kvList", prefix: "" }).answer;
+    const all = catalog.evaluate({ kind: "kvList", prefix: "" }).result;
     this.#state = new Map(all.map(({ key, value }) => [key, text(value)]));
   }
 }
@@ -307,7 +307,7 @@ function runDrawn(run: Run, clients: readonly Client[], operations: number, done
       const workload = new DrawnWorkload(client);
       let left = operations;
       const next = (): void => {
-        if (left-- > 0 && !run.ending) run.group.at(workload.pause, () => workload.next(next));
+        if (left-- > 0 && !run.isStopping) run.group.at(workload.pause, () => workload.next(next));
         else if (--working === 0) done();
       };
       next();
@@ -326,10 +326,10 @@ function registerFirst(clients: readonly Client[], then: () => void): void {
   again();
 }
 
-function probe(client: Client, run: Run, answered: () => void): void {
+function probe(client: Client, run: Run, complete: () => void): void {
   const attempt = (): void => {
     client.write({ kind: "barrier" }, (outcome) => {
-      if (outcome.kind === "done") answered();
+      if (outcome.kind === "done") complete();
       else run.group.at(1, attempt);
     });
   };
@@ -349,7 +349,7 @@ function runWorkload(
     };
     for (const client of clients)
       workload(simulatedClient(run.group, client)).then(ended, (error: unknown) => {
-        if (isUnanswered(error)) ended();
+        if (isUnavailable(error)) ended();
         else run.workloadError ??= error ?? new Error("the workload failed");
       });
   };

@@ -54,7 +54,7 @@ interface SessionChoices {
 export function simulatedClient(group: Group, client: Client): SimulatedClient {
   const sessions = new Map<string, SessionOptions>();
   const sessionOf = (id: string): SessionOptions => sessions.get(id) ?? { id, lockDelay: 0, behavior: "release", ttl: 0 };
-  const ask = <Result>(act: (done: (outcome: Outcome) => void) => void, read: (outcome: Outcome) => Result): Promise<Result> =>
+  const send = <Result>(act: (done: (outcome: Outcome) => void) => void, read: (outcome: Outcome) => Result): Promise<Result> =>
     new Promise((resolve, reject) => {
       act((outcome) => {
         try {
@@ -66,7 +66,7 @@ export function simulatedClient(group: Group, client: Client): SimulatedClient {
     });
   const effect = (outcome: Outcome): boolean => {
     if (outcome.kind === "done") return effectOf(outcome.result);
-    throw unanswered(outcome);
+    throw unavailableError(outcome);
   };
   return {
     number: client.number,
@@ -81,35 +81,35 @@ export function simulatedClient(group: Group, client: Client): SimulatedClient {
         }),
       ),
     get: (key, consistency = "consistent") =>
-      ask(
+      send(
         (done) => client.get(key, consistency, done),
         (outcome) => {
           if (outcome.kind === "value") return entryOf(outcome.record);
-          throw unanswered(outcome);
+          throw unavailableError(outcome);
         },
       ),
-    put: (key, value) => ask((done) => client.kv(kvOp.put(key, value), undefined, done), effect).then(() => undefined),
+    put: (key, value) => send((done) => client.kv(kvOp.put(key, value), undefined, done), effect).then(() => undefined),
     cas: (key, value, entry) =>
-      ask((done) => client.kv(kvOp.cas(key, value, entry?.index ?? 0), { value: entry?.value, ambiguous: true }, done), effect),
-    delete: (key) => ask((done) => client.kv(kvOp.delete(key), undefined, done), effect).then(() => undefined),
+      send((done) => client.kv(kvOp.cas(key, value, entry?.index ?? 0), { value: entry?.value, ambiguous: true }, done), effect),
+    delete: (key) => send((done) => client.kv(kvOp.delete(key), undefined, done), effect).then(() => undefined),
     createSession: ({ lockDelay = 0, behavior = "release", ttl = 0 } = {}) => {
       const session: SessionOptions = { id: sessionId(client.number, sessions.size + 1), lockDelay, behavior, ttl };
       sessions.set(session.id, session);
-      return ask((done) => client.createSession(session, done), effect).then(() => session.id);
+      return send((done) => client.createSession(session, done), effect).then(() => session.id);
     },
-    renewSession: (id) => ask((done) => client.renewSession(sessionOf(id), done), effect),
-    destroySession: (id) => ask((done) => client.destroySession(sessionOf(id), done), effect).then(() => undefined),
-    acquire: (key, value, session) => ask((done) => client.kv(kvOp.acquire(key, value, session), undefined, done), effect),
-    release: (key, value, session) => ask((done) => client.kv(kvOp.release(key, value, session), undefined, done), effect),
+    renewSession: (id) => send((done) => client.renewSession(sessionOf(id), done), effect),
+    destroySession: (id) => send((done) => client.destroySession(sessionOf(id), done), effect).then(() => undefined),
+    acquire: (key, value, session) => send((done) => client.kv(kvOp.acquire(key, value, session), undefined, done), effect),
+    release: (key, value, session) => send((done) => client.kv(kvOp.release(key, value, session), undefined, done), effect),
   };
 }
 
 /** True for the error of an operation that was not answered. It may have happened or not. */
-export function isUnanswered(error: unknown): boolean {
+export function isUnavailable(error: unknown): boolean {
   return error instanceof AgentError && ["no-leader", "leadership-lost", "timeout"].includes(error.code);
 }
 
-function unanswered(outcome: Outcome): AgentError {
+function unavailableError(outcome: Outcome): AgentError {
   return outcome.kind === "refused"
     ? new AgentError("no-leader", { message: "No cluster leader" })
     : new AgentError("timeout", { message: "Nobody answered: it may have happened, or not" });

@@ -40,5 +40,5 @@ export interface Surroundings {
   /** Calls `act`, and passes its error to {@link broke}. */
   strictly(act: () => void): void;
   /** True if its disk was damaged, whether or not the server has noticed. */
-  isHurt(id: NodeId): boolean;
+  isCorrupt(id: NodeId): boolean;
 }

@@ -5,7 +5,7 @@
  * and keys are few, so that operations meet.
  */
 import type { RegisterCommand } from "../../../core/catalog/model/commands.ts";
-import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random } from "../../../core/ports/random.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import {
   type Client,
@@ -57,26 +57,26 @@ export class DrawnWorkload {
     this.#client = client;
     this.#random = client.random.fork("workload");
     this.#kind = {
-      lockDelay: below(this.#random, 2) === 0 ? 0 : 50,
-      behavior: below(this.#random, 3) === 0 ? "delete" : "release",
-      ttl: [0, 60, 250][below(this.#random, 3)] ?? 0,
+      lockDelay: randomBelow(this.#random, 2) === 0 ? 0 : 50,
+      behavior: randomBelow(this.#random, 3) === 0 ? "delete" : "release",
+      ttl: [0, 60, 250][randomBelow(this.#random, 3)] ?? 0,
     };
   }
 
   /** Before the next operation. */
   get pause(): Millis {
-    return randomBetween(this.#random, 0, below(this.#random, 4) === 0 ? 80 : 8);
+    return randomBetween(this.#random, 0, randomBelow(this.#random, 4) === 0 ? 80 : 8);
   }
 
   next(done: () => void): void {
-    const draw = below(this.#random, 100);
+    const draw = randomBelow(this.#random, 100);
     if (draw < 66) this.#register(draw, done);
     else if (draw < 78) this.#together(draw, done);
     else this.#lock(draw, done);
   }
 
   /** Does an operation to find out whether the group answers. */
-  probe(done: (answered: boolean) => void): void {
+  probe(done: (completed: boolean) => void): void {
     this.#client.kv(kvOp.put(this.#pick(registers), this.#value()), undefined, (outcome) => done(outcome.kind === "done"));
   }
 
@@ -103,7 +103,7 @@ export class DrawnWorkload {
         if (outcome.kind === "done" && outcome.result.kind === "session") this.#session = created;
         done();
       });
-    } else if (session.ttl > 0 && below(this.#random, 3) === 0) this.#client.renewSession(session, this.#unlessGone(done));
+    } else if (session.ttl > 0 && randomBelow(this.#random, 3) === 0) this.#client.renewSession(session, this.#unlessGone(done));
     else if (draw < 81) this.#get(key, done);
     else if (draw < 91) this.#client.kv(kvOp.acquire(key, this.#value(), session.id), undefined, this.#unlessGone(done));
     else if (draw < 97) this.#client.kv(kvOp.release(key, this.#value(), session.id), undefined, done);
@@ -137,7 +137,7 @@ export class DrawnWorkload {
   }
 
   #get(key: string, done: () => void): void {
-    const draw = below(this.#random, 10);
+    const draw = randomBelow(this.#random, 10);
     const consistency: Consistency = draw < 4 ? "default" : draw < 8 ? "consistent" : "stale";
     this.#client.get(key, consistency, (outcome: Outcome) => {
       if (outcome.kind === "value") this.#seen.set(key, entryOf(outcome.record));
@@ -146,7 +146,7 @@ export class DrawnWorkload {
   }
 
   #pick(keys: readonly string[]): string {
-    return keys[below(this.#random, keys.length)] as string;
+    return keys[randomBelow(this.#random, keys.length)] as string;
   }
 
   #value(): string {

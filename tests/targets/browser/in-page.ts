@@ -5,7 +5,7 @@ import { assert, it } from "../../support/harness.ts";
 import { runWebContracts } from "../web/contracts.ts";
 
 it("the IndexedDB store writes a batch in one transaction with strict durability", async () => {
-  const cells = await openIndexedDb("strict");
+  const store = await openIndexedDb("strict");
   const { transaction } = IDBDatabase.prototype;
   const seen: string[] = [];
   IDBDatabase.prototype.transaction = function (this: IDBDatabase, ...args: Parameters<typeof transaction>) {
@@ -14,18 +14,18 @@ it("the IndexedDB store writes a batch in one transaction with strict durability
     begun.addEventListener("complete", () => seen.push("complete"));
     return begun;
   };
-  await cells.change(new Map(Object.entries({ a: utf8("1"), b: undefined, c: utf8("3") })));
+  await store.change(new Map(Object.entries({ a: utf8("1"), b: undefined, c: utf8("3") })));
   IDBDatabase.prototype.transaction = transaction;
   assert.deepEqual(seen, ["strict", "complete"]);
-  await cells.close();
+  await store.close();
 });
 
 it("the IndexedDB store rolls back a batch that fails halfway", async () => {
-  const cells = await openIndexedDb("halfway");
+  const store = await openIndexedDb("halfway");
   const unstorable = Symbol() as unknown as Bytes;
-  await assert.rejects(cells.change(new Map(Object.entries({ a: utf8("1"), b: unstorable }))), /cloned/);
-  assert.deepEqual(await cells.names(""), []);
-  await cells.close();
+  await assert.rejects(store.change(new Map(Object.entries({ a: utf8("1"), b: unstorable }))), /cloned/);
+  assert.deepEqual(await store.names(""), []);
+  await store.close();
 });
 
 export const outcomes = await runWebContracts("Chromium", openIndexedDb);

@@ -1,7 +1,7 @@
 /** Runs the contracts inside a Durable Object, and answers with their outcomes. */
 import type { ObjectState } from "../../../adapters/edge/platform.ts";
 import { SqlAlarms } from "../../../adapters/edge/sql-alarms.ts";
-import { sqlCells } from "../../../adapters/edge/sql-cells.ts";
+import { createSqlStore } from "../../../adapters/edge/sql-store.ts";
 import { alarmsContract } from "../../contract/alarms.ts";
 import { assert, it } from "../../support/harness.ts";
 import { runWebContracts } from "../web/contracts.ts";
@@ -22,7 +22,7 @@ export class Contracts {
       await alarms.droppingUnclaimed(async () => alarms.get("owned"));
       assert.deepEqual([alarms.get("owned"), alarms.get("orphan")], [{}, undefined]);
     });
-    return Response.json(await runWebContracts("workerd", async () => sqlCells(storage)));
+    return Response.json(await runWebContracts("workerd", async () => createSqlStore(storage)));
   }
 
   /** Only a class with this method may set alarms. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { parse } from "jsonc-parser";
 import { assert } from "../../support/harness.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import { consulPath, root, run, temporaryFolder } from "../../support/program.ts";
 import { startWorkerd, workerFolder } from "../../support/workerd.ts";
 import { bundleForWeb } from "../web/bundle.ts";
@@ -33,7 +33,7 @@ export async function deploy(test: TestContext, worker: string, variables: objec
   });
   let workerd = await startWorkerd(folder);
   test.after(() => workerd.kill());
-  const ask = (path: string, init?: RequestInit) => fetch(workerd.url + path, { headers: { "X-Consul-Token": token }, ...init });
+  const send = (path: string, init?: RequestInit) => fetch(workerd.url + path, { headers: { "X-Consul-Token": token }, ...init });
   const json = async (response: Response) => {
     const body = await response.text();
     assert.equal(response.status, 200, body + workerd.output());
@@ -43,11 +43,11 @@ export async function deploy(test: TestContext, worker: string, variables: objec
     get workerd() {
       return workerd;
     },
-    ask,
-    get: (path: string) => ask(path).then(json),
-    put: (path: string, body: unknown = {}) => ask(path, { method: "PUT", body: JSON.stringify(body) }).then(json),
+    send,
+    get: (path: string) => send(path).then(json),
+    put: (path: string, body: unknown = {}) => send(path, { method: "PUT", body: JSON.stringify(body) }).then(json),
     said: (pattern: RegExp) =>
-      insist(
+      waitFor(
         async () => workerd.output(),
         (output) => pattern.test(output),
       ),

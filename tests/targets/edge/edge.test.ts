@@ -3,7 +3,7 @@ import { gzipSync } from "node:zlib";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { Page } from "../../support/listings.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import { request, root, run } from "../../support/program.ts";
 import { bundleWorker, deploy, token } from "./deployment.ts";
 
@@ -47,8 +47,8 @@ describe("the example project in workerd", () => {
   });
 
   it("a Durable Object agent requires its token as ?token, a bearer token or X-Consul-Token", async (test) => {
-    const { ask } = await deploy(test, example);
-    const status = async (path: string, headers = {}) => (await ask(path, { headers })).status;
+    const { send } = await deploy(test, example);
+    const status = async (path: string, headers = {}) => (await send(path, { headers })).status;
     for (const path of ["/", "/v1/agent/self", `/v1/kv/a?token=${token}x`, "/rendezvous/%2e%2e/v1/agent/self"])
       assert.equal(await status(path), 403, path);
     assert.equal(await status("/rendezvous/v1/agent/self"), 404);
@@ -78,7 +78,7 @@ describe("the example project in workerd", () => {
         }
       });
       const ended = Promise.allSettled(writers);
-      await insist(
+      await waitFor(
         async () => acknowledged.length,
         (count) => count > round * 100,
       );
@@ -101,7 +101,7 @@ describe("the example project in workerd", () => {
     const atlas = { atlas_join: true, atlas_infrastructure: "me/a", atlas_endpoint: endpoint, atlas_token: made };
     await using server = await createAgent({ config: { ...atlas, node_name: "a", bootstrap: true } });
     await using _client = await createAgent({ config: { ...atlas, node_name: "b", server: false } });
-    await insist(
+    await waitFor(
       async () => server.cluster.members("lan"),
       ({ length }) => length === 2,
     );

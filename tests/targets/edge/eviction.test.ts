@@ -32,7 +32,7 @@ async function start(test: TestContext, config: object = {}) {
 
 describe("a Durable Object that is killed, evicted or asleep", () => {
   it("a Durable Object agent holds a lock for twice the session TTL after a renewal, across restarts", async (test) => {
-    const { put, get, ask, killUntil } = await start(test);
+    const { put, get, send, killUntil } = await start(test);
     const { ID } = await put("/v1/session/create", { TTL: "5h" });
     await put(`/v1/kv/lock?acquire=${ID}`);
     await killUntil(9);
@@ -41,7 +41,7 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
     assert.equal((await get("/v1/kv/lock"))[0].Session, ID);
     await killUntil(20);
     assert.equal((await get("/v1/kv/lock"))[0].Session, undefined);
-    assert.equal((await ask(`/v1/session/renew/${ID}`, { method: "PUT" })).status, 404);
+    assert.equal((await send(`/v1/session/renew/${ID}`, { method: "PUT" })).status, 404);
   });
 
   it("a Durable Object agent keeps a lock-delay across a restart and lets it expire while stopped", async (test) => {
@@ -86,12 +86,12 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
   });
 
   it("a Durable Object agent garbage-collects KV tombstones across short runs", async (test) => {
-    const { put, ask, killUntil } = await start(test);
-    const index = async () => (await ask("/v1/kv/a/?recurse")).headers.get("X-Consul-Index");
+    const { put, send, killUntil } = await start(test);
+    const index = async () => (await send("/v1/kv/a/?recurse")).headers.get("X-Consul-Index");
     await put("/v1/kv/a/stays");
     const before = await index();
     await put("/v1/kv/a/goes");
-    await ask("/v1/kv/a/goes", { method: "DELETE" });
+    await send("/v1/kv/a/goes", { method: "DELETE" });
     await killUntil(1);
     assert.notEqual(await index(), before);
     await killUntil(2);
@@ -99,10 +99,10 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
   });
 
   it("an evicted Durable Object agent expires a check and a session by alarms, without a request", async (test) => {
-    const { put, ask, said } = await start(test);
+    const { put, send, said } = await start(test);
     await put("/v1/session/create", { TTL: "500ms" });
     await put("/v1/agent/check/register", { Name: "beat", TTL: "500ms", Status: "passing" });
-    await ask("/evict");
+    await send("/evict");
     await said(/Check missed TTL/);
     await said(/Session TTL expired.*shutdown complete/s);
   });
@@ -118,20 +118,20 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
   });
 
   it("a Durable Object agent ends an idle log stream after max_query_time and shuts down", async (test) => {
-    const { ask, said } = await start(test, { max_query_time: "100ms" });
-    await (await ask("/v1/agent/monitor")).text();
+    const { send, said } = await start(test, { max_query_time: "100ms" });
+    await (await send("/v1/agent/monitor")).text();
     await said(/shutdown complete/);
   });
 
   it("a Durable Object agent stays awake while it streams its log", async (test) => {
-    const { put, ask } = await start(test);
-    const { body } = await ask("/v1/agent/monitor");
+    const { put, send } = await start(test);
+    const { body } = await send("/v1/agent/monitor");
     await put("/v1/agent/check/register", { Name: "beat", TTL: "100ms" });
-    let heard = "";
+    let received = "";
     for await (const piece of body!) {
-      heard += Buffer.from(piece);
-      if (heard.includes("Check missed TTL")) return;
+      received += Buffer.from(piece);
+      if (received.includes("Check missed TTL")) return;
     }
-    assert.fail(`the stream ended after: ${heard}`);
+    assert.fail(`the stream ended after: ${received}`);
   });
 });

@@ -3,7 +3,7 @@ import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import { bundleWorker, deploy, token } from "./deployment.ts";
 
 const worker = await bundleWorker(`
@@ -34,7 +34,7 @@ describe("a Durable Object that follows a cluster", () => {
     const follow = { address: origin.url, kv_prefixes: ["app/"], services: ["web"] };
     const edge = await deploy(test, worker, { CONSUL_LOCAL_CONFIG: { follow } });
     const write = (path: string, body: unknown, method = "PUT") =>
-      insist(
+      waitFor(
         async () => (await origin.fetch(path, { method, body: JSON.stringify(body) })).status,
         (status) => status === 200,
       );
@@ -45,18 +45,18 @@ describe("a Durable Object that follows a cluster", () => {
       await write("/v1/catalog/deregister", { Node: `n${round - 2}` });
     }
     const paths = ["/v1/kv/app/?recurse", "/v1/health/service/web"];
-    const contentOf = async (ask: (path: string) => Promise<Response>) =>
-      withoutIndexes((await Promise.all(paths.map(async (path) => (await ask(path)).text()))).join());
+    const contentOf = async (send: (path: string) => Promise<Response>) =>
+      withoutIndexes((await Promise.all(paths.map(async (path) => (await send(path)).text()))).join());
 
     let expected = "";
     for (let round = 0; round < 4; round++) {
       const leader = round % 2 === 1 ? await cluster.leader() : undefined;
       await leader?.kill();
-      await Promise.all([change(round), edge.ask("/v1/kv/app/0").then(() => edge.killAndRestart())]);
+      await Promise.all([change(round), edge.send("/v1/kv/app/0").then(() => edge.killAndRestart())]);
       await leader?.restart();
       expected = await contentOf((path) => origin.fetch(path));
-      await insist(
-        () => contentOf(edge.ask),
+      await waitFor(
+        () => contentOf(edge.send),
         (content) => content === expected,
       );
     }
@@ -65,10 +65,10 @@ describe("a Durable Object that follows a cluster", () => {
     const stopped = Date.now();
     await edge.killAndRestart();
     const away = Date.now() - stopped;
-    assert.equal(await contentOf(edge.ask), expected);
-    const age = Number((await edge.ask("/v1/kv/app/?keys")).headers.get("X-Consul-LastContact"));
+    assert.equal(await contentOf(edge.send), expected);
+    const age = Number((await edge.send("/v1/kv/app/?keys")).headers.get("X-Consul-LastContact"));
     assert.ok(age >= away && age < 600_000, `${age} ms old after ${away} ms`);
-    assert.equal((await edge.ask("/v1/kv/app/0", { method: "PUT" })).status, 403);
+    assert.equal((await edge.send("/v1/kv/app/0", { method: "PUT" })).status, 403);
   });
 
   it("a Durable Object replica does not follow a redirect with its token", async (test) => {
@@ -78,7 +78,7 @@ describe("a Durable Object that follows a cluster", () => {
       response.writeHead(307, { Location: "/elsewhere" }).end();
     });
     const edge = await deploy(test, worker, { CONSUL_LOCAL_CONFIG: { follow: { address, token: "secret", services: ["*"] } } });
-    assert.match(await (await edge.ask("/v1/catalog/services")).text(), /has no data.*307/);
+    assert.match(await (await edge.send("/v1/catalog/services")).text(), /has no data.*307/);
     assert.deepEqual([...paths], ["/v1/changes"]);
   });
 });
@@ -91,7 +91,7 @@ describe("a standalone Durable Object", () => {
     const Check = { HTTP: url, Interval: "1s", Timeout: "1s", FailuresBeforeCritical: 2, FailuresBeforeWarning: 2 };
     await edge.put("/v1/agent/service/register", { Name: "web", Check });
     const has = (wanted: string) =>
-      insist(
+      waitFor(
         () => edge.get("/v1/health/checks/web"),
         ([check]) => check?.Status === wanted,
       );
@@ -99,7 +99,7 @@ describe("a standalone Durable Object", () => {
     await edge.killAndRestart();
     [status, runs] = [500, 0];
     // No request wakes the object meanwhile.
-    await insist(
+    await waitFor(
       async () => runs,
       (count) => count >= 3,
     );
@@ -117,7 +117,7 @@ describe("a standalone Durable Object", () => {
     await edge.put("/v1/agent/check/register", { Name: "c", HTTP: url, Interval: "1s", Header });
     assert.deepEqual(
       (
-        await insist(
+        await waitFor(
           async () => names,
           ({ length }) => length > 0,
         )
@@ -128,7 +128,7 @@ describe("a standalone Durable Object", () => {
 
   it("a Durable Object agent serves the web UI's files without a token but requires one for the API", async (test) => {
     const edge = await deploy(test, worker);
-    const open = (path: string) => edge.ask(path, { headers: {}, redirect: "manual" });
+    const open = (path: string) => edge.send(path, { headers: {}, redirect: "manual" });
     const page = await (await open("/ui/")).text();
     const script = /<script type="module" src="(.*?)"/.exec(page)?.[1] ?? assert.fail(page);
     assert.match(await (await open(`/ui/${script}`)).text(), /import/);
@@ -141,6 +141,6 @@ describe("a standalone Durable Object", () => {
       "/uix",
     ])
       assert.equal((await open(path)).status, 403, path);
-    assert.equal((await edge.ask("/v1/acl/token/self", { headers: { "X-Consul-Token": token } })).status, 200);
+    assert.equal((await edge.send("/v1/acl/token/self", { headers: { "X-Consul-Token": token } })).status, 200);
   });
 });

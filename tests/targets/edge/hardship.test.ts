@@ -1,9 +1,9 @@
 /** The object's storage fails, its clients give up, and its state is large. */
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/wait-limit.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import { bundleWorker, deploy } from "./deployment.ts";
 
-/** After `/full/TABLE`, that table takes no rows. `/impatient/PATH` gives its request up. */
+/** After `/full/TABLE`, that table takes no rows. `/aborting/PATH` gives its request up. */
 const worker = await bundleWorker(`import { Consul as Original } from "proconsul/edge";
   export { default } from "./worker.js";
   let full;
@@ -19,9 +19,9 @@ const worker = await bundleWorker(`import { Consul as Original } from "proconsul
     }
     fetch(request) {
       const [, verb, table] = new URL(request.url).pathname.split("/");
-      if (verb === "impatient") {
+      if (verb === "aborting") {
         const init = { headers: request.headers, signal: AbortSignal.timeout(10) };
-        return super.fetch(new Request(request.url.replace("/impatient", ""), init));
+        return super.fetch(new Request(request.url.replace("/aborting", ""), init));
       }
       if (verb !== "full") return super.fetch(request);
       full = table;
@@ -31,32 +31,32 @@ const worker = await bundleWorker(`import { Consul as Original } from "proconsul
 
 describe("a Durable Object with full storage, aborted requests or a large state", () => {
   it("a Durable Object agent rejects writes while its storage is full and recovers afterwards", async (test) => {
-    const { put, get, ask } = await deploy(test, worker);
-    const write = async () => (await ask("/v1/kv/b", { method: "PUT" })).status;
+    const { put, get, send } = await deploy(test, worker);
+    const write = async () => (await send("/v1/kv/b", { method: "PUT" })).status;
     await put("/v1/kv/a", 1);
     await get("/full/cells");
     for (let attempt = 0; attempt < 3; attempt++) assert.notEqual(await write(), 200);
     await get("/full/none");
-    await insist(write, (status) => status === 200);
+    await waitFor(write, (status) => status === 200);
     assert.equal(await get("/v1/kv/a?raw"), 1);
   });
 
   it("a Durable Object agent leaves no session behind if it could not store the session's deadline", async (test) => {
-    const { get, ask } = await deploy(test, worker, { CONSUL_LOCAL_CONFIG: { session_ttl_min: "1ms" } });
+    const { get, send } = await deploy(test, worker, { CONSUL_LOCAL_CONFIG: { session_ttl_min: "1ms" } });
     await get("/v1/session/list");
     await get("/full/alarms");
-    await ask("/v1/session/create", { method: "PUT", body: '{"TTL": "50ms"}' });
+    await send("/v1/session/create", { method: "PUT", body: '{"TTL": "50ms"}' });
     await get("/full/none");
-    await insist(
-      async () => (await ask("/v1/session/list")).text(),
+    await waitFor(
+      async () => (await send("/v1/session/list")).text(),
       (sessions) => sessions === "[]",
     );
   });
 
   it("a Durable Object agent does not restart when a client aborts a request", async (test) => {
-    const { put, get, ask } = await deploy(test, worker);
+    const { put, get, send } = await deploy(test, worker);
     await put("/v1/event/fire/only-in-memory");
-    await ask("/impatient/v1/kv/a?index=1000&wait=1s");
+    await send("/aborting/v1/kv/a?index=1000&wait=1s");
     assert.equal((await get("/v1/event/list")).length, 1);
   });
 

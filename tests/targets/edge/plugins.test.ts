@@ -20,18 +20,18 @@ const acl = { enabled: true, default_policy: "deny", tokens: { master: token, ag
 
 describe("a Durable Object without optional plugins", () => {
   it("a Durable Object agent returns 501 on the routes of a missing plugin and names the plugin", async (test) => {
-    const { ask } = await deploy(test, plain);
+    const { send } = await deploy(test, plain);
     const paths = { acl: "/v1/acl/tokens", "prepared-queries": "/v1/query", connect: "/v1/connect/intentions" };
     for (const [plugin, path] of Object.entries(paths)) {
-      const response = await ask(path);
+      const response = await send(path);
       assert.equal(response.status, 501, path);
       assert.match(await response.text(), new RegExp(`needs the plugin "${plugin}"`));
     }
   });
 
   it("a Durable Object agent without the acl plugin returns 500 if ACLs are enabled", async (test) => {
-    const { ask } = await deploy(test, plain, { CONSUL_LOCAL_CONFIG: { acl } });
-    const response = await ask("/v1/kv/a", { method: "PUT" });
+    const { send } = await deploy(test, plain, { CONSUL_LOCAL_CONFIG: { acl } });
+    const response = await send("/v1/kv/a", { method: "PUT" });
     assert.equal(response.status, 500);
     assert.match(await response.text(), /sets acl.enabled, which needs the plugin "acl"/);
   });
@@ -39,8 +39,8 @@ describe("a Durable Object without optional plugins", () => {
 
 describe("a Durable Object with aclPlugin and preparedQueriesPlugin", () => {
   it("a Durable Object agent with plugins serves ACL tokens and prepared queries after a restart", async (test) => {
-    const { ask, get, put, killAndRestart } = await deploy(test, withPlugins, { CONSUL_LOCAL_CONFIG: { acl } });
-    const create = async (query: object) => (await ask("/v1/query", { method: "POST", body: JSON.stringify(query) })).status;
+    const { send, get, put, killAndRestart } = await deploy(test, withPlugins, { CONSUL_LOCAL_CONFIG: { acl } });
+    const create = async (query: object) => (await send("/v1/query", { method: "POST", body: JSON.stringify(query) })).status;
     await put("/v1/catalog/register", { Node: "n", Address: "10.0.0.1", Service: { Service: "web", Port: 80 } });
     await put("/v1/acl/policy", { Name: "keys", Rules: 'key_prefix "" { policy = "read" }' });
     const { AccessorID, SecretID } = await put("/v1/acl/token", { Policies: [{ Name: "keys" }] });
@@ -52,9 +52,9 @@ describe("a Durable Object with aclPlugin and preparedQueriesPlugin", () => {
     assert.equal((await get("/v1/query/all/execute")).Nodes[0].Service.Port, 80);
     // This query runs with its own token, which may read no service.
     assert.deepEqual((await get("/v1/query/restricted/execute")).Nodes, []);
-    assert.equal((await ask("/v1/connect/intentions")).status, 501);
+    assert.equal((await send("/v1/connect/intentions")).status, 501);
     // The object admits only its own token, whatever the ACLs allow.
-    assert.equal((await ask("/v1/kv/a", { headers: { "X-Consul-Token": SecretID } })).status, 403);
+    assert.equal((await send("/v1/kv/a", { headers: { "X-Consul-Token": SecretID } })).status, 403);
   });
 
   it("aclPlugin and preparedQueriesPlugin add less than 130 kB to the Durable Object bundle", async () => {

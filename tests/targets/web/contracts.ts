@@ -1,6 +1,6 @@
 /** The contracts of the web runtime. bundle.ts makes them fit for a browser and for workerd. */
-import { openCellStorage } from "../../../adapters/web/cell-storage.ts";
-import { type OpenCells, removalOf } from "../../../adapters/web/cells.ts";
+import { openKeyValueStorage } from "../../../adapters/web/key-value-storage.ts";
+import { type OpenKeyValueStore, removalOf } from "../../../adapters/web/key-value-store.ts";
 import { createRuntime } from "../../../adapters/web/runtime.ts";
 import type { Capability } from "../../../core/ports/mod.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
@@ -26,14 +26,14 @@ const gaps: Partial<Record<Capability, string>> = {
   fileWatch: "there are no files",
 };
 
-/** `openCells` may give the same cells for every name, because each test empties them. */
-export function runWebContracts(name: string, openCells: OpenCells): Promise<readonly Outcome[]> {
+/** `openStore` may give the same cells for every name, because each test empties them. */
+export function runWebContracts(name: string, openStore: OpenKeyValueStore): Promise<readonly Outcome[]> {
   const runtime = createRuntime({ logSink() {}, logLevel: "error" });
   const subject = { name, runtime, address: "", port: async () => 0, run: (body: () => Promise<void>) => body() };
   for (const contract of [clockContract, randomContract, cryptoContract, logFollowContract]) contract(subject);
   telemetryContract();
   compressionContract(name, runtime.compression!);
-  cellsContract(name, () => openCells("contracts"));
+  keyValueStoreContract(name, () => openStore("contracts"));
   for (const [port, reason] of Object.entries(gaps))
     it(`the web runtime has no ${port} port, because ${reason}`, () => assert.ok(!(port in runtime)));
   it("host.readFile in the web runtime rejects with not-supported", () =>
@@ -41,22 +41,22 @@ export function runWebContracts(name: string, openCells: OpenCells): Promise<rea
   return runCollected();
 }
 
-function cellsContract(name: string, openCells: () => ReturnType<OpenCells>): void {
-  const open = async () => openCellStorage(await openCells(), name);
+function keyValueStoreContract(name: string, openStore: () => ReturnType<OpenKeyValueStore>): void {
+  const open = async () => openKeyValueStorage(await openStore(), name);
   const remove = async (prefix: string): Promise<void> => {
-    const cells = await openCells();
-    await cells.change(removalOf(await cells.names(prefix)));
-    await cells.close();
+    const store = await openStore();
+    await store.change(removalOf(await store.names(prefix)));
+    await store.close();
   };
   storageContract(name, async () => ({ open, survives: true, dispose: () => remove("") }));
 
   it("web storage stores a value larger than a database row and overwrites it with a small one", async () => {
-    const cells = await openCells();
+    const store = await openStore();
     for (const length of [5_000_000, 3]) {
-      await cells.change(new Map([["large", pattern(length)]]));
-      assert.deepEqual(await cells.contents("lar"), [pattern(length)]);
+      await store.change(new Map([["large", pattern(length)]]));
+      assert.deepEqual(await store.contents("lar"), [pattern(length)]);
     }
-    await cells.close();
+    await store.close();
   });
 
   it("web storage reports a missing log entry or snapshot chunk as corruption", async () => {
@@ -75,9 +75,9 @@ function cellsContract(name: string, openCells: () => ReturnType<OpenCells>): vo
   });
 
   it("web storage rejects data in a newer format", async () => {
-    const cells = await openCells();
-    await cells.change(new Map([["format/proconsul.version", utf8("data format 999 by Proconsul 9.0.0\n").slice()]]));
-    await assert.rejects(openCellStorage(cells, name), /Install 9.0.0 or later/);
+    const store = await openStore();
+    await store.change(new Map([["format/proconsul.version", utf8("data format 999 by Proconsul 9.0.0\n").slice()]]));
+    await assert.rejects(openKeyValueStorage(store, name), /Install 9.0.0 or later/);
     await remove("");
   });
 }

@@ -86,10 +86,10 @@ export class ElectionLog {
   }
 
   #as(role: Role): string {
-    return `Node at ${this.#self.address} [${capitalised(role)}]`;
+    return `Node at ${this.#self.address} [${capitalize(role)}]`;
   }
 }
 
-export function capitalised(word: string): string {
+export function capitalize(word: string): string {
   return word === "" ? "" : (word[0] as string).toUpperCase() + word.slice(1);
 }

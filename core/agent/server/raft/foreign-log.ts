@@ -6,7 +6,7 @@ import { consulPeersInfo, proconsulMarker } from "../../../config/migration.ts";
 import type { FileStore } from "../../../ports/mod.ts";
 import { text, utf8 } from "../../../types/bytes.ts";
 import { AgentError } from "../../../types/errors.ts";
-import { peersInfoName } from "./recovery.ts";
+import { peersInfoFileName } from "./recovery.ts";
 
 const consulLog = "raft/raft.db";
 const movedLog = /^raft\.(?:pro)?consul[^/]*(?=\/)/;
@@ -17,13 +17,13 @@ const movedLog = /^raft\.(?:pro)?consul[^/]*(?=\/)/;
  */
 export async function isFirstStart(files: Pick<FileStore, "get" | "list">, isRestoring: boolean): Promise<boolean> {
   // Both programs write this file at their first start, whichever store Consul has for its log.
-  const info = await files.get(peersInfoName);
+  const info = await files.get(peersInfoFileName);
   if (info !== undefined && !text(info).includes(consulPeersInfo)) return false;
   if (info !== undefined || (await files.list(consulLog)).includes(consulLog))
-    throw refusal("holds a log of Consul in its folder raft, which cannot be read here. Prepare it with consul migrate in");
+    throw dataDirError("holds a log of Consul in its folder raft, which cannot be read here. Prepare it with consul migrate in");
   const [moved] = isRestoring ? [] : (await files.list("raft.")).flatMap((name) => movedLog.exec(name) ?? []);
   if (moved !== undefined)
-    throw refusal(
+    throw dataDirError(
       `has an earlier log in ${moved}, but this server would begin without data. Finish the command consul migrate, or start with -restore FILE. If it is meant to begin empty, or joins a running cluster, move ${moved} out of the data directory`,
     );
   return true;
@@ -34,6 +34,6 @@ export function markAsProconsul(files: Pick<FileStore, "put">): Promise<void> {
   return files.put(proconsulMarker.name, utf8(proconsulMarker.text));
 }
 
-function refusal(reason: string): AgentError {
+function dataDirError(reason: string): AgentError {
   return new AgentError("config-invalid", { message: `The data directory ${reason}. See docs/guides/moving.md` });
 }

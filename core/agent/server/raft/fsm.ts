@@ -10,7 +10,7 @@
  */
 import type { Catalog } from "../../../catalog/catalog.ts";
 import { type Command, commandDepthMax, type CommandResult, type KvOp, type TxnOp } from "../../../catalog/model/commands.ts";
-import { decodeInPlace, encodeToCopy } from "../../../codec/cbor.ts";
+import { decodeZeroCopy, encodeToScratch } from "../../../codec/cbor.ts";
 import { goQuote } from "../../../go/text.ts";
 import { type Clock, runSoon } from "../../../ports/clock.ts";
 import type { LogEntry } from "../../../ports/storage.ts";
@@ -31,7 +31,7 @@ export function encodeCommand(command: Command): Bytes {
   if (command.kind === "kv") checkFlags(command.op);
   else if (command.kind === "txn") for (const op of command.ops) if (op.on === "kv") checkFlags(op);
   // The log keeps these bytes. As a view, they would keep a whole buffer of other messages alive.
-  return encodeToCopy(command, commandDepthMax).slice();
+  return encodeToScratch(command, commandDepthMax).slice();
 }
 
 /** Plugins and embedding programs write commands themselves, and the type allows -1 and 0.5. */
@@ -44,7 +44,7 @@ function checkFlags(op: KvOp | Extract<TxnOp, { on: "kv" }>): void {
  * Decodes a command. Its byte strings are views of `bytes`, and the catalog copies what it keeps.
  */
 export function decodeCommand(bytes: Bytes): Command {
-  return decodeInPlace(bytes) as Command;
+  return decodeZeroCopy(bytes) as Command;
 }
 
 export interface StateMachineOptions {

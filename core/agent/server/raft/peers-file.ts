@@ -13,7 +13,7 @@
 import { JsonError, readJson } from "../../../go/json.ts";
 import { bool, type DecodedFields, decodeAs, slice, struct } from "../../../go/json-decode.ts";
 import type { Configuration, RaftServer } from "../../../raft/messages.ts";
-import { configurationFault } from "../../../raft/recovery.ts";
+import { validateRaftConfiguration } from "../../../raft/recovery.ts";
 import type { Bytes } from "../../../types/bytes.ts";
 import { AgentError } from "../../../types/errors.ts";
 
@@ -33,8 +33,8 @@ const configEntries = slice(
 export function parsePeers(file: Bytes, known: Configuration): Configuration {
   if (file.length > fileBytesMax) throw refuse(`the file exceeds ${fileBytesMax} bytes`);
   const configuration = { servers: readServers(file, known) };
-  const fault = configurationFault(configuration);
-  if (fault !== undefined) throw refuse(fault);
+  const error = validateRaftConfiguration(configuration);
+  if (error !== undefined) throw refuse(error);
   return configuration;
 }
 

@@ -26,7 +26,7 @@ import {
   type RaftServer,
   raftTiming,
 } from "../../../raft/messages.ts";
-import { commandBytesMax, cut, wholeBytesMax } from "../../../raft/pieces.ts";
+import { commandBytesMax, splitIntoPieces, unsplitBytesMax } from "../../../raft/pieces.ts";
 import { hasMoved } from "../../../raft/quorum.ts";
 import type { RaftMachine } from "../../../raft/raft.ts";
 import type { StoredState } from "../../../raft/recovery.ts";
@@ -36,8 +36,8 @@ import { Turns } from "../../../time/turns.ts";
 import type { Bytes } from "../../../types/bytes.ts";
 import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
-import type { Identities } from "../../leader/identities.ts";
-import { refusalForOlder } from "./version-check.ts";
+import type { NodeIdentityGuard } from "../../leader/identities.ts";
+import { versionRejectReason } from "./version-check.ts";
 import { recordConflict, recover } from "./recovery.ts";
 import { ElectionLog } from "./election-log.ts";
 import { encodeCommand, type StateMachine } from "./fsm.ts";
@@ -87,7 +87,7 @@ export class RaftNode {
   readonly #logger: Logger;
   #driver: RaftDriver | undefined;
   #machine: RaftMachine | undefined;
-  #identities: Pick<Identities, "refusalOf" | "reserve"> | undefined;
+  #identities: Pick<NodeIdentityGuard, "rejectReasonOf" | "reserve"> | undefined;
   /** Unlike Raft's progress, this outlasts the other server's process and this one's leadership. */
   readonly #acknowledged = new Map<NodeId, LogIndex>();
   /** The warnings about moved voters since the last leader. */
@@ -102,7 +102,7 @@ export class RaftNode {
   }
 
   /** From now on, {@link write} refuses commands that would take the identity of a live node. */
-  protect(identities: Pick<Identities, "refusalOf" | "reserve">): void {
+  protect(identities: Pick<NodeIdentityGuard, "rejectReasonOf" | "reserve">): void {
     this.#identities = identities;
   }
 
@@ -226,13 +226,13 @@ export class RaftNode {
    */
   propose(command: Bytes): Promise<{ readonly index: LogIndex; readonly result: unknown }> {
     const driver = this.#running();
-    if (command.length <= wholeBytesMax) return driver.propose(command, entryCommand);
+    if (command.length <= unsplitBytesMax) return driver.propose(command, entryCommand);
     if (command.length > commandBytesMax)
       return Promise.reject(
         new AgentError("too-large", { message: `A command of ${command.length} bytes exceeds the limit of ${commandBytesMax}` }),
       );
     this.#options.logger.child("rpc").log("warn", "Attempting to apply large raft entry", { size_in_bytes: command.length });
-    return driver.proposeAll(cut(command).map((piece) => ({ type: entryPiece, data: piece })));
+    return driver.proposeAll(splitIntoPieces(command).map((piece) => ({ type: entryPiece, data: piece })));
   }
 
   /**
@@ -241,9 +241,9 @@ export class RaftNode {
    */
   async write(command: Command, data: Bytes = encodeCommand(command)): Promise<CommandResult> {
     const { catalog } = this.#options.state;
-    const refusal = catalog.refusalOf(command) ?? refusalForOlder(command, this.servers(), this.#options.peers);
-    if (refusal !== undefined) return refusal;
-    const conflict = this.#identities?.refusalOf(command);
+    const rejectReason = catalog.checkCommandLimits(command) ?? versionRejectReason(command, this.servers(), this.#options.peers);
+    if (rejectReason !== undefined) return rejectReason;
+    const conflict = this.#identities?.rejectReasonOf(command);
     if (conflict !== undefined) return { kind: "rejected", message: conflict };
     const release = this.#identities?.reserve(command);
     try {

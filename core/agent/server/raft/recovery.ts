@@ -11,22 +11,22 @@
  */
 import type { FileStore, Logger } from "../../../ports/mod.ts";
 import {
-  decodeRecovered,
-  encodeRecovered,
+  decodeRecoveryRecord,
+  encodeRecoveryRecord,
   type StoredState,
   isOutdated,
-  isUntouched,
+  isEmptyState,
   lastConfiguration,
-  type Recovered,
+  type RecoveryRecord,
   recoveryTerm,
 } from "../../../raft/recovery.ts";
 import { text, utf8 } from "../../../types/bytes.ts";
 import { AgentError, hasErrorCode, messageOf } from "../../../types/errors.ts";
 import { parsePeers } from "./peers-file.ts";
 
-export const peersName = "raft/peers.json";
-export const peersInfoName = "raft/peers.info";
-export const recoveredName = "raft/recovered";
+export const peersFileName = "raft/peers.json";
+export const peersInfoFileName = "raft/peers.info";
+export const recoveredFileName = "raft/recovered";
 const conflictName = "raft/conflict";
 
 const peersInfo = `
@@ -72,7 +72,7 @@ export interface RecoveryOptions {
  * undefined if there is none. Rejects with `config-invalid` if the file cannot be followed, and
  * with `log-conflict` after {@link recordConflict}.
  */
-export async function recover(options: RecoveryOptions, held: StoredState): Promise<Recovered | undefined> {
+export async function recover(options: RecoveryOptions, held: StoredState): Promise<RecoveryRecord | undefined> {
   const { files, logger } = options;
   const conflict = await files.get(conflictName);
   if (conflict !== undefined)
@@ -80,25 +80,25 @@ export async function recover(options: RecoveryOptions, held: StoredState): Prom
       message: `${text(conflict).trim()}. Choose the history to keep, as docs/guides/recovery.md describes. Then remove the file ${conflictName} from the data directory`,
     });
   const before = await keptRecovery(files, held);
-  if ((await files.get(peersInfoName)) === undefined) {
-    const leftOver = (await files.get(peersName)) !== undefined;
-    await files.delete(peersName);
+  if ((await files.get(peersInfoFileName)) === undefined) {
+    const leftOver = (await files.get(peersFileName)) !== undefined;
+    await files.delete(peersFileName);
     if (leftOver) logger.log("info", "deleted peers.json file (see peers.info for details)");
-    await files.put(peersInfoName, utf8(peersInfo));
+    await files.put(peersInfoFileName, utf8(peersInfo));
     return before;
   }
-  const file = await files.get(peersName);
+  const file = await files.get(peersFileName);
   if (file === undefined) return before;
   logger.log("info", "found peers.json file, recovering Raft configuration...");
   const configuration = parsePeers(file, lastConfiguration(held, before));
-  if (isUntouched(held)) {
+  if (isEmptyState(held)) {
     throw new AgentError("config-invalid", {
       message: "recovery failed: refused to recover cluster with no initial state, this is probably an operator error",
     });
   }
   const recovered = { configuration, term: recoveryTerm(held, before) };
-  await files.put(recoveredName, encodeRecovered(recovered));
-  await files.delete(peersName);
+  await files.put(recoveredFileName, encodeRecoveryRecord(recovered));
+  await files.delete(peersFileName);
   logger.log("info", "deleted peers.json file after successful recovery");
   return recovered;
 }
@@ -116,16 +116,16 @@ export async function recordConflict({ files, logger }: RecoveryOptions, error: 
   });
 }
 
-async function keptRecovery(files: FileStore, held: StoredState): Promise<Recovered | undefined> {
-  const bytes = await files.get(recoveredName);
+async function keptRecovery(files: FileStore, held: StoredState): Promise<RecoveryRecord | undefined> {
+  const bytes = await files.get(recoveredFileName);
   if (bytes === undefined) return undefined;
-  const recovered = decodeRecovered(bytes);
+  const recovered = decodeRecoveryRecord(bytes);
   if (recovered === undefined) {
     throw new AgentError("storage-failed", {
-      message: `Cannot resume: the file ${recoveredName} in the data directory holds the Raft configuration, but cannot be read. Remove it, and write a new peers.json`,
+      message: `Cannot resume: the file ${recoveredFileName} in the data directory holds the Raft configuration, but cannot be read. Remove it, and write a new peers.json`,
     });
   }
   if (!isOutdated(recovered, held)) return recovered;
-  await files.delete(recoveredName).catch(() => undefined); // the next start tries again
+  await files.delete(recoveredFileName).catch(() => undefined); // the next start tries again
   return undefined;
 }

@@ -44,7 +44,7 @@ const requiredFormats: Readonly<Record<Command["kind"], number>> = {
 };
 
 /** A server that has not answered since this one started is ignored: it may be gone for good. */
-export function refusalForOlder(
+export function versionRejectReason(
   command: Command,
   servers: readonly RaftServer[],
   peers: Pick<Peers, "formatOf">,

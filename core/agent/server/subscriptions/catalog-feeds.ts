@@ -5,19 +5,19 @@
  *   command ──effects──► the instances that may differ ──in turns──► read and encode ──► one update
  */
 import type { Catalog } from "../../../catalog/catalog.ts";
-import type { Effect } from "../../../catalog/model/changes.ts";
+import type { RecordChange } from "../../../catalog/model/changes.ts";
 import type { ServiceRecord } from "../../../catalog/model/records.ts";
 import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
 import { connectName } from "../../../catalog/tables/tables.ts";
 import type { Subscription, Unwatch } from "../../../catalog/tables/watch.ts";
-import { queryOf, type Subject } from "../../../endpoints/subscribe.ts";
+import { queryOf, type SubscriptionKey } from "../../../endpoints/subscribe.ts";
 import type { SharedTurns } from "../../../time/turns.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { deepEqual } from "../../../types/same.ts";
-import { type Feed, keyOf, replaced } from "./feed.ts";
+import { type Feed, keyOf, stateReplacedReason } from "./feed.ts";
 
 /** Names of an instance, and the index of the command that has touched it, if one has. */
-type Place = Pick<ServiceRecord, "node" | "id"> & { readonly touchedAt?: LogIndex };
+type InstanceRef = Pick<ServiceRecord, "node" | "id"> & { readonly touchedAt?: LogIndex };
 
 export class CatalogFeeds {
   readonly #catalog: Catalog;
@@ -31,7 +31,7 @@ export class CatalogFeeds {
   }
 
   /** Keeps `feed` current until it ends. */
-  fill(feed: Feed, subject: Subject): void {
+  fill(feed: Feed, subject: SubscriptionKey): void {
     const source = new Source(feed, this.#catalog, this.#turns);
     let unwatch: Unwatch | undefined;
     // Watchers are told of a restore, or of other gateways, only some turns later.
@@ -41,13 +41,13 @@ export class CatalogFeeds {
       return !feed.isBehind && !feed.ended.aborted && untold?.changed === false;
     };
     const follow = (isReplaced: boolean): void => {
-      if (isReplaced) feed.ended.abort(replaced);
+      if (isReplaced) feed.ended.abort(stateReplacedReason);
       if (feed.ended.aborted) return;
       const gateways = subject.isMesh ? this.#catalog.instances.terminatingGateways(subject.service) : undefined;
       unwatch?.();
-      unwatch = this.#catalog.watches.watch(gateways?.wakes ?? [], follow);
+      unwatch = this.#catalog.watches.watch(gateways?.watchTopics ?? [], follow);
       untold?.close();
-      untold = this.#catalog.watches.follow(["whole-state", ...(gateways?.wakes ?? [])]);
+      untold = this.#catalog.watches.follow(["whole-state", ...(gateways?.watchTopics ?? [])]);
       const linked = gateways?.entries.map(({ entry }) => routeOf("name", entry.Name)) ?? [];
       const routes = [routeOf(subject.isMesh ? "mesh" : "name", subject.service), ...linked];
       if (deepEqual(routes, source.routes)) return;
@@ -73,7 +73,7 @@ export class CatalogFeeds {
     else this.#catalog.observers.add(this.#observe);
   }
 
-  readonly #observe = (effects: readonly Effect[]): void => {
+  readonly #observe = (effects: readonly RecordChange[]): void => {
     const { instances, rows } = this.#catalog;
     // A command may change a thousand checks of one node.
     const nodes = new Set<string>();
@@ -105,9 +105,9 @@ class Source {
   readonly #turns: SharedTurns;
   /** Only a restore touches this topic. */
   readonly #state: ReturnType<Catalog["watches"]["follow"]>;
-  readonly #touched = new Map<string, Place>();
+  readonly #touched = new Map<string, InstanceRef>();
   /** Further instances to read, of which there may be too many to look at in one turn. */
-  #listed: Place[] = [];
+  #listed: InstanceRef[] = [];
   #index: LogIndex = 0;
 
   constructor(feed: Feed, catalog: Catalog, turns: SharedTurns) {
@@ -118,14 +118,14 @@ class Source {
     feed.ended.addEventListener("abort", () => this.#state.close());
   }
 
-  touch({ node, id }: Place): void {
-    const place = { node, id, touchedAt: this.#catalog.lastIndex };
-    this.#touched.set(keyOf(place), place);
-    this.#readSoon(place.touchedAt);
+  touch({ node, id }: InstanceRef): void {
+    const ref = { node, id, touchedAt: this.#catalog.lastIndex };
+    this.#touched.set(keyOf(ref), ref);
+    this.#readSoon(ref.touchedAt);
   }
 
   /** Called at the start, and when the gateways of the service are others. */
-  readAll(subject: Subject): void {
+  readAll(subject: SubscriptionKey): void {
     const { rows, index } = this.#catalog.instances.of(queryOf(subject));
     this.#listed = [...this.#feed.known(), ...rows];
     this.#readSoon(this.#index === 0 ? index : this.#catalog.lastIndex);
@@ -145,17 +145,17 @@ class Source {
     await this.#turns.next();
     const touched = this.#touched.values();
     while (!feed.ended.aborted && this.#listed.length + this.#touched.size > 0) {
-      const place = this.#listed.pop() ?? (touched.next().value as Place);
-      const key = keyOf(place);
+      const ref = this.#listed.pop() ?? (touched.next().value as InstanceRef);
+      const key = keyOf(ref);
       this.#touched.delete(key);
-      const instance = this.#catalog.instances.one(place.node, place.id);
+      const instance = this.#catalog.instances.one(ref.node, ref.id);
       const belongs = instance !== undefined && routesOf(instance.service).some((route) => this.routes.includes(route));
-      feed.stage(key, belongs ? instance : undefined, place.touchedAt ?? this.#index);
+      feed.stage(key, belongs ? instance : undefined, ref.touchedAt ?? this.#index);
       if (this.#turns.over) await this.#turns.next();
     }
     feed.isBehind = false;
     // A restore may have replaced the state meanwhile, and its watchers are told only later.
-    if (this.#state.changed) feed.ended.abort(replaced);
+    if (this.#state.changed) feed.ended.abort(stateReplacedReason);
     if (!feed.ended.aborted) feed.publish(this.#index);
   }
 }

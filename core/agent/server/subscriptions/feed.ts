@@ -5,19 +5,19 @@
  *   source ──publish──► instances                 for the snapshots of new subscribers
  *                   └─► update ─► update ─► …     kept only while a subscriber is behind
  */
-import type { CheckedInstance } from "../../../catalog/model/records.ts";
+import type { CheckServiceNode } from "../../../catalog/model/records.ts";
 import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
-import type { Ending, InstanceName } from "../../../endpoints/subscribe.ts";
+import type { CloseReason, InstanceName } from "../../../endpoints/subscribe.ts";
 import { CancelSource } from "../../../time/cancel-source.ts";
 import { type Bytes, equalBytes } from "../../../types/bytes.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 
 /** Ends the subscriptions of a feed whose index may have gone back. Clients then forget theirs. */
-export const replaced: Ending = "replaced";
+export const stateReplacedReason: CloseReason = "replaced";
 
 /** Encodes changes for one protocol. */
 export interface ChangeEncoding {
-  registration(instance: CheckedInstance): Bytes;
+  registration(instance: CheckServiceNode): Bytes;
   removal(name: InstanceName): Bytes;
 }
 
@@ -41,7 +41,10 @@ export class Feed {
   readonly instances: Map<string, Change> = new Map();
   /** Each is called after each update, and when the feed ends. */
   readonly subscribers: Set<() => void> = new Set();
-  /** Aborted when the last subscriber has left, or with the `Ending` or the error that ends all. */
+  /**
+   * Aborted when the last subscriber has left, or with the `CloseReason` or the error that ends
+   * all.
+   */
   readonly ended: CancelSource = new CancelSource();
   /** Its index is 0 until the instances are known. */
   latest: Update = { index: 0, changes: [], offset: 0 };
@@ -61,7 +64,7 @@ export class Feed {
   }
 
   /** Prepares a change of one instance, unless the feed has it like that. Undefined removes it. */
-  stage(key: string, instance: CheckedInstance | undefined, index: LogIndex = 0): void {
+  stage(key: string, instance: CheckServiceNode | undefined, index: LogIndex = 0): void {
     const [old, fresh] = [this.instances.get(key), instance && this.#registration(instance, index)];
     const isSame = old === undefined || fresh === undefined ? old === fresh : equalBytes(old.payload, fresh.payload);
     if (isSame) this.#staged.delete(key);
@@ -95,7 +98,7 @@ export class Feed {
     this.#notify();
   }
 
-  #registration(instance: CheckedInstance, index: LogIndex): Change {
+  #registration(instance: CheckServiceNode, index: LogIndex): Change {
     const { node, service } = instance;
     return { node: node.node, id: service.id, service: service.service, index, payload: this.#encoding.registration(instance) };
   }
@@ -110,7 +113,7 @@ export function keyOf({ node, id }: { readonly node: string; readonly id: string
 }
 
 /** The highest index of some changes, but at least `min`. */
-export function latestOf(changes: readonly Change[], min: LogIndex = 0): LogIndex {
+export function highestIndexOf(changes: readonly Change[], min: LogIndex = 0): LogIndex {
   return changes.reduce((latest, { index }) => Math.max(latest, index), min);
 }
 

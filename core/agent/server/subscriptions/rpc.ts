@@ -1,21 +1,21 @@
 /** The handlers of Health.Subscribe and Health.ServiceIndex (core/endpoints/subscribe.ts). */
-import { anonymous, type Caller } from "../../../acl/acl.ts";
+import { anonymousToken, type Caller } from "../../../acl/acl.ts";
 import { readKey } from "../../../api/read-key.ts";
-import { type Consistency, filteredIf, type ReadMeta, type ReadOptions, type StoreApi } from "../../../api/store.ts";
+import { type Consistency, withFilteredFlag, type ReadMeta, type ReadOptions, type StoreApi } from "../../../api/store.ts";
 import type { Fields } from "../../../codec/fields.ts";
 import type { Encodable } from "../../../codec/msgpack.ts";
 import type { NamedHandler } from "../../../endpoints/dispatch/method.ts";
 import {
-  decodeSubject,
-  type Ending,
-  encodeEnding,
+  decodeSubscriptionKey,
+  type CloseReason,
+  encodeCloseReason,
   encodeEvents,
   encodeRegistration,
   encodeRemoval,
   encodeServiceIndex,
   queryOf,
-  readsEverything,
-  type Subject,
+  readAllPermissionsKey,
+  type SubscriptionKey,
   serviceIndexMethod,
   subscribeMethod,
 } from "../../../endpoints/subscribe.ts";
@@ -27,8 +27,8 @@ import { AgentError, rejected } from "../../../types/errors.ts";
 import { FairSemaphore } from "../../../types/fair-semaphore.ts";
 import type { LogIndex, Millis } from "../../../types/ids.ts";
 import { type Steps, visitAll } from "../../../types/steps.ts";
-import { requiredPermissions, seesAll } from "../../acl/queries.ts";
-import { type Change, latestOf } from "./feed.ts";
+import { requiredPermissions, mayReadAllRows } from "../../acl/queries.ts";
+import { type Change, highestIndexOf } from "./feed.ts";
 import { batchesOf, type Progress } from "./subscriber.ts";
 import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
 
@@ -57,7 +57,7 @@ const leaderCheckInterval: Millis = 5000;
 export function subscribeHandlers(options: SubscribeOptions): readonly NamedHandler[] {
   const handlers = new SubscribeHandlers(options);
   return [
-    [subscribeMethod, async (args, call) => encodeEnding(await handlers.subscribe(args, call))],
+    [subscribeMethod, async (args, call) => encodeCloseReason(await handlers.subscribe(args, call))],
     [serviceIndexMethod, (args, call) => handlers.serviceIndex(args, call)],
   ];
 }
@@ -65,7 +65,7 @@ export function subscribeHandlers(options: SubscribeOptions): readonly NamedHand
 class SubscribeHandlers {
   readonly #options: SubscribeOptions;
   readonly #subscriptions: Subscriptions;
-  readonly #places = new FairSemaphore(subscriptionsMax, subscriptionsPerClientMax);
+  readonly #semaphore = new FairSemaphore(subscriptionsMax, subscriptionsPerClientMax);
   /**
    * The subscriptions of tokens that may not read everything, by subject and permissions. Each can
    * tell the index of its instances without looking at those that have not changed.
@@ -82,17 +82,17 @@ class SubscribeHandlers {
     });
   }
 
-  async subscribe(args: Fields, { from, cancel, push }: RpcCall): Promise<Ending> {
+  async subscribe(args: Fields, { from, cancel, push }: RpcCall): Promise<CloseReason> {
     if (push === undefined) throw rejected("Cannot subscribe on a connection without yamux");
     const subject = this.#subjectOf(args);
     if (!this.#options.store.hasLeader()) return "no-leader";
-    if (!this.#places.take(from.host))
+    if (!this.#semaphore.take(from.host))
       throw new AgentError("rate-limited", { message: "RPC rate limit exceeded: this server has too many subscriptions" });
     if (this.#count++ === 0) this.#checkLeaderLater(true);
     try {
       return await this.#serve(subject, { token: args.text("Token"), cancel, push });
     } finally {
-      this.#places.leave(from.host);
+      this.#semaphore.leave(from.host);
       if (--this.#count === 0) this.#leaderCheck?.cancel();
     }
   }
@@ -112,9 +112,9 @@ class SubscribeHandlers {
   }
 
   async #serve(
-    subject: Subject,
+    subject: SubscriptionKey,
     { token, cancel, push }: { readonly token: string; readonly cancel: Cancel; readonly push: NonNullable<RpcCall["push"]> },
-  ): Promise<Ending> {
+  ): Promise<CloseReason> {
     const { acl, store } = this.#options;
     // A server that has just started must not say that a service is empty.
     await store.fresh("stale", cancel);
@@ -126,7 +126,7 @@ class SubscribeHandlers {
     /** Undefined until the snapshot is complete. */
     let progress: Progress | undefined;
     let sent = { index: 0, isFiltered: false, permissions };
-    const isFiltered = (): boolean => caller.accessor !== anonymous.accessor && progress?.isFiltered() === true;
+    const isFiltered = (): boolean => caller.accessor !== anonymousToken.accessor && progress?.isFiltered() === true;
     const send = (changes: readonly Change[], index: LogIndex): Promise<void> => {
       sent = { index: progress === undefined ? 0 : index, isFiltered: isFiltered(), permissions };
       return push(encodeEvents(changes, sent));
@@ -145,15 +145,15 @@ class SubscribeHandlers {
         const first = sinceSnapshot.isCurrent() ? known : Math.min(index, known);
         ownMeta = async () => {
           const last = await sinceSnapshot.lastChange();
-          return last === undefined ? undefined : filteredIf(isFiltered(), store.meta(Math.max(first, last)));
+          return last === undefined ? undefined : withFilteredFlag(isFiltered(), store.meta(Math.max(first, last)));
         };
-        if (permissions !== readsEverything && !hasEnded)
+        if (permissions !== readAllPermissionsKey && !hasEnded)
           this.#restricted.set(key, (this.#restricted.get(key) ?? new Set()).add(ownMeta));
         return send(instances, first);
       },
       *update(changes, update) {
         // The last change of an update may be hidden, and its index would reveal it.
-        const index = permissions === readsEverything ? update.index : latestOf(changes);
+        const index = permissions === readAllPermissionsKey ? update.index : highestIndexOf(changes);
         for (const { batch, isLast } of batchesOf(changes, replyBytes)) yield send(batch, isLast ? index : 0);
         // The index stays, so that a hidden change wakes no watcher.
         if (isFiltered() !== sent.isFiltered) yield send([], sent.index);
@@ -174,20 +174,20 @@ class SubscribeHandlers {
 
   /** The metadata that the caller would get with the instances from this server. */
   async #metaOf(
-    subject: Subject,
+    subject: SubscriptionKey,
     permissions: string,
     { token, cancel }: { readonly token: string; readonly cancel: Cancel },
   ): Promise<ReadMeta> {
     const { store, catalog, aclStore } = this.#options;
     const query = queryOf(subject);
-    if (permissions === readsEverything) return store.meta(catalog.instances.indexOf(query));
+    if (permissions === readAllPermissionsKey) return store.meta(catalog.instances.indexOf(query));
     const options: ReadOptions = { consistency: "stale", token };
     const request = { key: readKey(query, options, ["index"]), query, options, render: () => ({}), renderLong: skipAll };
     return (await aclStore.readShared(request, { minIndex: 0, wait: 0, cancel })).meta;
   }
 
-  #subjectOf(args: Fields): Subject {
-    const subject = decodeSubject(args);
+  #subjectOf(args: Fields): SubscriptionKey {
+    const subject = decodeSubscriptionKey(args);
     if (!["", this.#options.datacenter].includes(requestDatacenter(args)))
       throw rejected("Cannot subscribe to a service in another datacenter: use a blocking query");
     if (subject.service === "") throw rejected("Must provide service name");
@@ -203,12 +203,12 @@ class SubscribeHandlers {
   }
 }
 
-function permissionsOf({ authorizer }: Caller, subject: Subject): string {
-  return seesAll(authorizer, requiredPermissions(queryOf(subject), false)) ? readsEverything : authorizer.id;
+function permissionsOf({ authorizer }: Caller, subject: SubscriptionKey): string {
+  return mayReadAllRows(authorizer, requiredPermissions(queryOf(subject), false)) ? readAllPermissionsKey : authorizer.id;
 }
 
-function keyOf(subject: Subject, caller: Caller, permissions: string): string {
-  return JSON.stringify([subject.service, subject.isMesh, permissions, caller.accessor === anonymous.accessor]);
+function keyOf(subject: SubscriptionKey, caller: Caller, permissions: string): string {
+  return JSON.stringify([subject.service, subject.isMesh, permissions, caller.accessor === anonymousToken.accessor]);
 }
 
 function* skipAll(items: Iterable<unknown>): Steps<object> {

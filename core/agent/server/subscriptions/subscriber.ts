@@ -1,10 +1,10 @@
 /** Sends one client the events of a feed, as fast as it reads them. */
-import type { Ending } from "../../../endpoints/subscribe.ts";
+import type { CloseReason } from "../../../endpoints/subscribe.ts";
 import { CancelSource } from "../../../time/cancel-source.ts";
 import type { SharedTurns } from "../../../time/turns.ts";
 import { type Cancel, unlessCancelled } from "../../../types/cancel.ts";
 import type { LogIndex } from "../../../types/ids.ts";
-import { type Change, type Feed, keyOf, latestOf, type Update } from "./feed.ts";
+import { type Change, type Feed, keyOf, highestIndexOf, type Update } from "./feed.ts";
 
 /** A client may be behind by so many bytes, besides the next update. All subscribers share them. */
 export const backlogBytesMax: number = 8 * 1024 * 1024;
@@ -56,7 +56,7 @@ export class Subscriber {
   readonly #writer: EventWriter;
   readonly #feed: Feed;
   readonly #options: SubscriberOptions;
-  /** Aborted with an `Ending`, or with an error. */
+  /** Aborted with an `CloseReason`, or with an error. */
   readonly #ended = new CancelSource();
   /** The last update that the client has, or is being sent. */
   #position: Update;
@@ -74,7 +74,7 @@ export class Subscriber {
   }
 
   /** Resolves with the reason for its end, or rejects with the error of the feed. */
-  async run(): Promise<Ending> {
+  async run(): Promise<CloseReason> {
     const feed = this.#feed;
     feed.subscribers.add(this.#notify);
     const { cancel } = this.#writer;
@@ -88,7 +88,7 @@ export class Subscriber {
       for (;;) await this.#sendNext();
     } catch (reason) {
       if (reason instanceof Error) throw reason;
-      return reason as Ending;
+      return reason as CloseReason;
     } finally {
       // The stream may stay open, and this subscriber's position would keep all later updates.
       cancel.removeEventListener("abort", onCancel);
@@ -97,14 +97,14 @@ export class Subscriber {
     }
   }
 
-  end(reason: Ending | Error): void {
+  end(reason: CloseReason | Error): void {
     this.#ended.abort(reason);
     this.#wake?.();
   }
 
   readonly #notify = (): void => {
     const { ended, latest } = this.#feed;
-    if (ended.aborted) this.end(ended.reason as Ending | Error);
+    if (ended.aborted) this.end(ended.reason as CloseReason | Error);
     else if (latest.offset - (this.#position.next ?? latest).offset > backlogBytesMax) this.end("too-slow");
     else this.#wake?.();
   };
@@ -144,7 +144,7 @@ export class Subscriber {
         if ((await feed.catchUp?.()) !== true || this.#ended.aborted) return undefined;
         let index = this.#lastSent;
         for (let update = this.#position.next; update !== undefined; update = update.next)
-          index = latestOf(update.changes.filter(this.#sees), index);
+          index = highestIndexOf(update.changes.filter(this.#sees), index);
         await this.#findHidden();
         return this.#ended.aborted ? undefined : index;
       },
@@ -178,7 +178,7 @@ export class Subscriber {
     const { changes, index } = update;
     const seen = changes.filter(this.#sees);
     this.#position = update;
-    this.#lastSent = latestOf(seen, this.#lastSent);
+    this.#lastSent = highestIndexOf(seen, this.#lastSent);
     if (this.#hidden !== undefined) await this.#sent(this.#findHidden());
     for (const write of this.#writer.update(seen.length === changes.length ? changes : seen, { before, index }))
       await this.#sent(write);

@@ -10,7 +10,7 @@ import type { Caller } from "../../../acl/acl.ts";
 import type { AclApi } from "../../../api/acl.ts";
 import type { Catalog } from "../../../catalog/catalog.ts";
 import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
-import type { Ending, Subject } from "../../../endpoints/subscribe.ts";
+import type { CloseReason, SubscriptionKey } from "../../../endpoints/subscribe.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { SharedTurns } from "../../../time/turns.ts";
 import { CatalogFeeds } from "./catalog-feeds.ts";
@@ -38,7 +38,7 @@ export class Subscriptions {
   }
 
   /** Writes the instances of this server's catalog that `caller` may see, and their changes. */
-  serve(subject: Subject, caller: Caller, writer: EventWriter): Promise<Ending> {
+  serve(subject: SubscriptionKey, caller: Caller, writer: EventWriter): Promise<CloseReason> {
     const { authorizer } = caller;
     // The index of a hidden service, its proxies and the time to encode it would all reveal it.
     const feed = authorizer.allows("service", "read", subject.service)
@@ -56,22 +56,22 @@ export class Subscriptions {
    * `origin` share the feed. `fill` runs until the feed ends, and its error ends them all.
    */
   serveFrom(
-    subject: Subject,
+    subject: SubscriptionKey,
     { origin, fill }: { readonly origin: readonly string[]; readonly fill: (feed: Feed, turns: SharedTurns) => Promise<void> },
     writer: EventWriter,
-  ): Promise<Ending> {
+  ): Promise<CloseReason> {
     const turns = this.#turns;
     const feed = this.#feed(subject, origin, (fresh) => fill(fresh, turns).catch((error: unknown) => fresh.ended.abort(error)));
     return new Subscriber(writer, feed, { turns, sees: () => true }).run();
   }
 
   /** Ends all subscriptions. */
-  endAll(ending: Ending): void {
-    for (const feed of [...this.#feeds.values()]) feed.ended.abort(ending);
+  endAll(closeReason: CloseReason): void {
+    for (const feed of [...this.#feeds.values()]) feed.ended.abort(closeReason);
   }
 
   /** Finds a feed, or starts one. It ends with its last subscriber. */
-  #feed({ service, isMesh }: Subject, origin: readonly string[], fill: (feed: Feed) => void): Feed {
+  #feed({ service, isMesh }: SubscriptionKey, origin: readonly string[], fill: (feed: Feed) => void): Feed {
     const key = JSON.stringify([caseInsensitiveKey(service), isMesh, ...origin]);
     const known = this.#feeds.get(key);
     if (known !== undefined) return known;

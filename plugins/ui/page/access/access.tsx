@@ -9,17 +9,17 @@
  *   why.tsx       the reason for a decision, and the rules that a token has lacked
  *   fields.tsx    the controls that these share
  */
-import { scope } from "../base/agent.ts";
+import { cacheScope } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { href, route } from "../base/router.ts";
 import { minute } from "../base/time.ts";
 import { Copy, Empty, Tabs } from "../parts/parts.ts";
 import { Editor } from "./editor.tsx";
 import { List } from "./list.tsx";
-import { Facts, RecordView } from "./record.tsx";
+import { RecordProperties, RecordDetails } from "./record.tsx";
 import { type AclRecord, kinds } from "./records.ts";
-import { Why } from "./why.tsx";
-import { t } from "./words.ts";
+import { AccessExplainer } from "./why.tsx";
+import { t } from "./messages.ts";
 
 const tabs = [...kinds, "mine"] as const;
 
@@ -32,11 +32,11 @@ export function Page() {
     if (tab === "mine")
       return (
         <div class="cols two">
-          <Why />
-          {own.data && <Facts record={own.data} />}
+          <AccessExplainer />
+          {own.data && <RecordProperties record={own.data} />}
         </div>
       );
-    if (id) return <RecordView kind={tab} id={id} isOwn={id === ownId} />;
+    if (id) return <RecordDetails kind={tab} id={id} isOwn={id === ownId} />;
     const isNew = route.value.query.has("new") && tab !== "auth-methods";
     return isNew ? (
       <div class="cols two">
@@ -60,7 +60,7 @@ export function Page() {
       ) : (
         <>
           <Tabs tabs={tabs.map((name) => ({ href: href(["access", name]), label: t.tabs[name], selected: name === tab }))} />
-          <div class="stack access" key={`${scope.value} ${tab} ${id}`}>
+          <div class="stack access" key={`${cacheScope.value} ${tab} ${id}`}>
             {content()}
           </div>
         </>

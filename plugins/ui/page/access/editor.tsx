@@ -1,13 +1,13 @@
 import { useState } from "preact/hooks";
-import { call } from "../base/api.ts";
+import { requestJson } from "../base/api.ts";
 import { navigate } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { Button, notify } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { Card, Field, Select } from "./fields.tsx";
 import { type AclRecord, isBuiltIn, type Kind, keyOf, pageOf, pathOf, titleOf } from "./records.ts";
-import { type Editing, Sources } from "./sources.tsx";
-import { t } from "./words.ts";
+import { type RecordEditorProps, GrantsEditor } from "./sources.tsx";
+import { t } from "./messages.ts";
 
 /** Holds only the user's changes, so that the other fields follow the agent. */
 export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; saved: AclRecord }) {
@@ -18,12 +18,12 @@ export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; s
   const change = (more: AclRecord) => setDraft({ base: draft?.base ?? saved, changes: { ...draft?.changes, ...more } });
   const save = async () => {
     // The API replaces a whole record, so an old copy would give revoked permissions back.
-    const current = id ? await call<AclRecord>("GET", pathOf(kind, id)) : {};
+    const current = id ? await requestJson<AclRecord>("GET", pathOf(kind, id)) : {};
     const fields = Object.keys(draft?.changes ?? {}) as (keyof AclRecord)[];
     if (fields.some((field) => JSON.stringify(current[field]) !== JSON.stringify(draft?.base[field])))
       throw new Error(t.overtaken);
     const body = { ...current, ...draft?.changes };
-    const stored = await call<AclRecord>("PUT", pathOf(kind, id), {
+    const stored = await requestJson<AclRecord>("PUT", pathOf(kind, id), {
       body: { ...body, Datacenters: body.Datacenters?.filter(Boolean) },
     });
     setDraft(undefined);
@@ -38,7 +38,7 @@ export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; s
         {kind === "policies" ? (
           <Rules record={record} change={change} />
         ) : (
-          <Sources record={record} change={change} hasRoles={kind === "tokens"} />
+          <GrantsEditor record={record} change={change} hasRoles={kind === "tokens"} />
         )}
         {kind === "tokens" && !id && <Validity record={record} change={change} />}
       </fieldset>
@@ -58,7 +58,7 @@ export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; s
   );
 }
 
-function Rules({ record, change }: Editing) {
+function Rules({ record, change }: RecordEditorProps) {
   return (
     <>
       <label>
@@ -84,7 +84,7 @@ function Rules({ record, change }: Editing) {
 }
 
 /** These are fixed once a token exists. */
-function Validity({ record, change }: Editing) {
+function Validity({ record, change }: RecordEditorProps) {
   return (
     <div class="row wrap">
       <Select

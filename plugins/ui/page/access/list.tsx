@@ -1,21 +1,21 @@
 import { useMemo } from "preact/hooks";
 import { useLive } from "../base/live.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Button, Copy, Empty, Icon, Pending, SearchField, Table, Time } from "../parts/parts.ts";
-import { type AclRecord, type Kind, keyOf, pageOf, readRule, sourcesOf, titleOf } from "./records.ts";
-import { t } from "./words.ts";
+import { type AclRecord, type Kind, keyOf, pageOf, aclReadRule, grantsOf, titleOf } from "./records.ts";
+import { t } from "./messages.ts";
 
 function rowOf(record: AclRecord) {
   const title = titleOf(record);
-  const summary = record.Type ?? (record.Datacenters ?? sourcesOf(record).map(({ name }) => name)).join(", ");
+  const summary = record.Type ?? (record.Datacenters ?? grantsOf(record).map(({ name }) => name)).join(", ");
   return { record, title, summary, text: `${title} ${keyOf(record)} ${record.Description ?? ""} ${summary}`.toLowerCase() };
 }
 
 export function List({ kind, ownId }: { kind: Kind; ownId: string | undefined }) {
   const live = useLive<AclRecord[]>(`acl/${kind}`, { query: { builtin: "true" } });
   const all = useMemo(() => live.data?.map(rowOf).sort((a, b) => (a.text < b.text ? -1 : 1)), [live.data]);
-  if (all === undefined) return <Pending live={live} things={t.tabs[kind].toLowerCase()} rule={readRule} />;
+  if (all === undefined) return <Pending live={live} things={t.tabs[kind].toLowerCase()} rule={aclReadRule} />;
   const search = route.value.query.get("q") ?? "";
   const wanted = search.toLowerCase().split(" ");
   const rows = all.filter(({ text }) => wanted.every((word) => text.includes(word)));
@@ -73,7 +73,7 @@ function Cells({ kind, record, title, summary, isOwn }: ReturnType<typeof rowOf>
         </span>
       </td>
       <td class="max under dim">
-        <div class="cut">{visible(summary) || (kind === "policies" ? t.everywhere : "–")}</div>
+        <div class="cut">{displayName(summary) || (kind === "policies" ? t.everywhere : "–")}</div>
       </td>
       {kind === "tokens" ? (
         <>
@@ -82,7 +82,7 @@ function Cells({ kind, record, title, summary, isOwn }: ReturnType<typeof rowOf>
         </>
       ) : (
         <td class="max dim no-phone">
-          <div class="cut">{visible(record.Description ?? "")}</div>
+          <div class="cut">{displayName(record.Description ?? "")}</div>
         </td>
       )}
     </>

@@ -1,35 +1,35 @@
-import { call } from "../base/api.ts";
+import { requestJson } from "../base/api.ts";
 import { useLive } from "../base/live.ts";
 import { href, navigate } from "../base/router.ts";
 import { minute, timeText } from "../base/time.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Button, Copy, confirm, copyText, Empty, notify, Pending } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { Editor } from "./editor.tsx";
 import { Card } from "./fields.tsx";
-import { type AclRecord, isBuiltIn, type Kind, keyOf, pageOf, pathOf, readRule, sourcesOf, titleOf } from "./records.ts";
-import { Why } from "./why.tsx";
-import { t } from "./words.ts";
+import { type AclRecord, isBuiltIn, type Kind, keyOf, pageOf, pathOf, aclReadRule, grantsOf, titleOf } from "./records.ts";
+import { AccessExplainer } from "./why.tsx";
+import { t } from "./messages.ts";
 
-export function RecordView({ kind, id, isOwn }: { kind: Kind; id: string; isOwn: boolean }) {
+export function RecordDetails({ kind, id, isOwn }: { kind: Kind; id: string; isOwn: boolean }) {
   const live = useLive<AclRecord>(pathOf(kind, id));
   const mayWrite = useDenied("acl", "write") === false;
   const record = live.data;
   // A missing token is a 403, and so is any missing record at Consul before 1.15.
   if (record === null || live.error?.message.endsWith("ACL not found")) return <Empty icon="access" title={t.gone} />;
-  if (record === undefined) return <Pending live={live} things={t.tabs[kind].toLowerCase()} rule={readRule} />;
+  if (record === undefined) return <Pending live={live} things={t.tabs[kind].toLowerCase()} rule={aclReadRule} />;
   const clone = async () => {
     const body = { Description: t.copyOf(titleOf(record)) };
-    navigate(pageOf(kind, await call("PUT", `${pathOf(kind, id)}/clone`, { body })));
+    navigate(pageOf(kind, await requestJson("PUT", `${pathOf(kind, id)}/clone`, { body })));
   };
   return (
     <div class="cols two">
       <div class="stack">
         {kind === "auth-methods" ? <AuthMethod record={record} /> : <Editor kind={kind} saved={record} />}
-        {kind === "tokens" && <Why accessor={id} />}
+        {kind === "tokens" && <AccessExplainer accessor={id} />}
       </div>
       <div class="stack">
-        <Facts record={record} />
+        <RecordProperties record={record} />
         {kind !== "tokens" && <Users kind={kind} id={id} />}
         <div class="row">
           {mayWrite && kind === "tokens" && !record.AuthMethod && (
@@ -50,21 +50,21 @@ export function RecordView({ kind, id, isOwn }: { kind: Kind; id: string; isOwn:
 
 function confirmDeletion(kind: Kind, record: AclRecord): void {
   const run = async () => {
-    await call("DELETE", pathOf(kind, keyOf(record)));
+    await requestJson("DELETE", pathOf(kind, keyOf(record)));
     navigate(href(["access", kind]), { replace: true });
     notify({ text: t.deleted(titleOf(record)) });
   };
   const body = kind === "tokens" ? t.tokenLoss : kind === "auth-methods" ? t.methodLoss : t.linkLoss;
-  confirm({ title: t.question(titleOf(record)), body, action: t.delete, typed: record.Name, run });
+  confirm({ title: t.confirmDelete(titleOf(record)), body, action: t.delete, typed: record.Name, run });
 }
 
-export function Facts({ record }: { record: AclRecord }) {
+export function RecordProperties({ record }: { record: AclRecord }) {
   const { AccessorID, SecretID } = record;
   const time = (text?: string) => text && timeText(Date.parse(text), "exact");
   const facts = [
     [
       t.permissionSources,
-      sourcesOf(record)
+      grantsOf(record)
         .map(({ name }) => name)
         .join(", "),
     ],
@@ -79,7 +79,7 @@ export function Facts({ record }: { record: AclRecord }) {
     <Card title={AccessorID ? t.accessor : "ID"}>
       <Copy long text={keyOf(record)} />
       <dl class="kv">
-        {facts.map(([name, value]) => (value ? [<dt key={name}>{name}</dt>, <dd key={value}>{visible(value)}</dd>] : null))}
+        {facts.map(([name, value]) => (value ? [<dt key={name}>{name}</dt>, <dd key={value}>{displayName(value)}</dd>] : null))}
       </dl>
       {SecretID && SecretID !== "<hidden>" && (
         <Button icon="copy" onClick={() => copyText(SecretID)}>

@@ -1,6 +1,6 @@
 /** ACL records as the HTTP API shows them. */
 import { href } from "../base/router.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 
 /** The API's word for one record, by its word for the list. The address uses the latter. */
 const singulars = { tokens: "token", policies: "policy", roles: "role", "auth-methods": "auth-method" };
@@ -31,20 +31,20 @@ export interface AclRecord {
   readonly Config?: object;
 }
 
-export const readRule = 'acl = "read"';
+export const aclReadRule = 'acl = "read"';
 
 export const keyOf = (record: AclRecord): string => record.AccessorID ?? record.ID ?? record.Name ?? "";
-export const titleOf = (record: AclRecord): string => visible(record.Name || record.Description || keyOf(record).slice(0, 8));
+export const titleOf = (record: AclRecord): string => displayName(record.Name || record.Description || keyOf(record).slice(0, 8));
 export const isBuiltIn = (record: AclRecord): boolean => keyOf(record).startsWith("00000000-0000-0000-0000-0000000000");
 export const pageOf = (kind: Kind, record: AclRecord): string => href(["access", kind, keyOf(record)]);
 
 /** The API's path of a record. With the key "", a PUT there creates one. */
 export const pathOf = (kind: Kind, key: string): string => `acl/${singulars[kind]}${key && `/${encodeURIComponent(key)}`}`;
 
-export type SourceList = "Roles" | "Policies" | "ServiceIdentities" | "NodeIdentities" | "TemplatedPolicies";
+export type GrantField = "Roles" | "Policies" | "ServiceIdentities" | "NodeIdentities" | "TemplatedPolicies";
 
 /** Everything that gives a token or a role its permissions. `at` is the position in its list. */
-export function sourcesOf(record: AclRecord): readonly { list: SourceList; at: number; name: string; page?: string }[] {
+export function grantsOf(record: AclRecord): readonly { list: GrantField; at: number; name: string; page?: string }[] {
   const within = (name: string, datacenters?: readonly string[]) => ({
     name: datacenters?.length ? `${name} (${datacenters})` : name,
   });
@@ -57,5 +57,5 @@ export function sourcesOf(record: AclRecord): readonly { list: SourceList; at: n
     TemplatedPolicies: record.TemplatedPolicies?.map((one) =>
       within([one.TemplateName, ...Object.values(one.TemplateVariables ?? {})].join(" "), one.Datacenters),
     ),
-  }).flatMap(([list, entries = []]) => entries.map((entry, at) => ({ ...entry, list: list as SourceList, at })));
+  }).flatMap(([list, entries = []]) => entries.map((entry, at) => ({ ...entry, list: list as GrantField, at })));
 }

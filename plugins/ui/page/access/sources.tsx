@@ -1,23 +1,23 @@
 import { useState } from "preact/hooks";
 import { useLive } from "../base/live.ts";
 import { datacenter } from "../base/router.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Button } from "../parts/parts.ts";
 import { Field, Select } from "./fields.tsx";
-import { type AclRecord, keyOf, type SourceList, sourcesOf, titleOf } from "./records.ts";
-import { t } from "./words.ts";
+import { type AclRecord, keyOf, type GrantField, grantsOf, titleOf } from "./records.ts";
+import { t } from "./messages.ts";
 
-export interface Editing {
+export interface RecordEditorProps {
   readonly record: AclRecord;
   readonly change: (fields: AclRecord) => void;
 }
 
 const addable = ["Policies", "Roles", "ServiceIdentities", "NodeIdentities"] as const;
 
-export function Sources({ record, change, hasRoles }: Editing & { hasRoles: boolean }) {
-  const [list, setList] = useState<SourceList>("Policies");
+export function GrantsEditor({ record, change, hasRoles }: RecordEditorProps & { hasRoles: boolean }) {
+  const [list, setList] = useState<GrantField>("Policies");
   const add = (entry: object) => change({ [list]: [...(record[list] ?? []), entry] });
-  const sources = sourcesOf(record);
+  const sources = grantsOf(record);
   return (
     <>
       <div>
@@ -32,7 +32,7 @@ export function Sources({ record, change, hasRoles }: Editing & { hasRoles: bool
                   {name}
                 </a>
               ) : (
-                visible(name)
+                displayName(name)
               )}
             </span>
             <Button
@@ -66,7 +66,7 @@ export function Sources({ record, change, hasRoles }: Editing & { hasRoles: bool
   );
 }
 
-function LinkChoice({ list, linked, add }: { list: SourceList; linked: readonly string[]; add: (link: object) => void }) {
+function LinkChoice({ list, linked, add }: { list: GrantField; linked: readonly string[]; add: (link: object) => void }) {
   const all = useLive<AclRecord[]>(`acl/${list.toLowerCase()}`, { query: { builtin: "true" } }).data ?? [];
   const others = all.filter((one) => !linked.includes(keyOf(one))).map((one) => [keyOf(one), titleOf(one)] as const);
   others.sort((a, b) => a[1].localeCompare(b[1]));

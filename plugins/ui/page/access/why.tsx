@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
 import { useLive } from "../base/live.ts";
-import { Button, copyText, Empty, Failure, Mark } from "../parts/parts.ts";
+import { Button, copyText, Empty, Failure, HealthIcon } from "../parts/parts.ts";
 import { Card, Field, Select } from "./fields.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 interface Explanation {
   readonly Allow: boolean;
@@ -18,13 +18,13 @@ const every = 10_000;
 const optionsOf = (words: readonly string[]) => words.map((word) => [word, word] as const);
 
 /** Without `accessor` it is about the user's token, and needs no permissions. */
-export function Why({ accessor }: { accessor?: string }) {
+export function AccessExplainer({ accessor }: { accessor?: string }) {
   const { data, error } = useLive<{ Rules: string; Notes: readonly string[] }>("acl/suggest", { query: { accessor }, every });
   if (data === null) return accessor ? null : <Empty icon="access" title={t.cannotExplain} />;
   if (data === undefined) return error ? <Failure error={error} /> : null;
   return (
     <div class="stack">
-      <Question accessor={accessor} />
+      <ExplainForm accessor={accessor} />
       <Card title={t.denied}>
         {data.Rules ? <Remedy rules={data.Rules} /> : <p class="faint">{t.none}</p>}
         <Notes notes={data.Notes} />
@@ -33,15 +33,15 @@ export function Why({ accessor }: { accessor?: string }) {
   );
 }
 
-function Question({ accessor }: { accessor: string | undefined }) {
-  const [question, setQuestion] = useState({ access: "read", resource: "key", segment: "" });
-  const [asked, setAsked] = useState<typeof question>();
-  const hasName = named.includes(question.resource);
-  const query = { ...question, segment: hasName && question.segment, accessor };
-  const { data, error } = useLive<Explanation>(asked === question ? "acl/explain" : undefined, { query, every });
-  const bound = (field: keyof typeof question) => ({
-    value: question[field],
-    onInput: (value: string) => setQuestion({ ...question, [field]: value }),
+function ExplainForm({ accessor }: { accessor: string | undefined }) {
+  const [draft, setDraft] = useState({ access: "read", resource: "key", segment: "" });
+  const [submitted, setSubmitted] = useState<typeof draft>();
+  const hasName = named.includes(draft.resource);
+  const query = { ...draft, segment: hasName && draft.segment, accessor };
+  const { data, error } = useLive<Explanation>(submitted === draft ? "acl/explain" : undefined, { query, every });
+  const bound = (field: keyof typeof draft) => ({
+    value: draft[field],
+    onInput: (value: string) => setDraft({ ...draft, [field]: value }),
   });
   return (
     <Card title={t.mayIt}>
@@ -49,23 +49,23 @@ function Question({ accessor }: { accessor: string | undefined }) {
         <Select label={t.action} options={optionsOf(["read", "write"])} {...bound("access")} />
         <Select label={t.resource} options={optionsOf(resources)} {...bound("resource")} />
         {hasName && <Field label={t.name} {...bound("segment")} />}
-        <Button submits onClick={() => setAsked(question)}>
+        <Button submits onClick={() => setSubmitted(draft)}>
           {t.explain}
         </Button>
       </form>
       <div class="stack" role="status">
-        {error ? <Failure error={error} /> : data && <Answer {...data} />}
+        {error ? <Failure error={error} /> : data && <ExplainResult {...data} />}
       </div>
     </Card>
   );
 }
 
-function Answer({ Allow, Rule, Sources, WouldAllow, Notes: notes }: Explanation) {
+function ExplainResult({ Allow, Rule, Sources, WouldAllow, Notes: notes }: Explanation) {
   const origins = Sources.map(({ Name, Role }) => (Role ? `${Role} › ${Name}` : Name)).join(", ");
   return (
     <>
       <p>
-        <Mark health={Allow ? "ok" : "crit"} /> <b>{Allow ? t.yes : t.no}</b> {Rule ? t.byRule(origins) : t.byDefault}
+        <HealthIcon health={Allow ? "ok" : "crit"} /> <b>{Allow ? t.yes : t.no}</b> {Rule ? t.byRule(origins) : t.byDefault}
       </p>
       {Rule && <pre class="term">{Rule}</pre>}
       {WouldAllow && <Remedy rules={WouldAllow} />}

@@ -6,18 +6,18 @@
  */
 import { ownVersion, self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
-import { homeDatacenter, href } from "../base/router.ts";
+import { localDatacenter, href } from "../base/router.ts";
 import { durationText, minute, now, timeText } from "../base/time.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
 import { useMembers } from "../catalog/members.ts";
-import { compareNames, grouped } from "../catalog/model.ts";
-import { Mark, Pending, Time } from "../parts/parts.ts";
+import { compareNames, groupBy } from "../catalog/model.ts";
+import { HealthIcon, Pending, Time } from "../parts/parts.ts";
 import { memberStatus, releaseOf } from "../../rules/cluster.ts";
 import { activeRootOf, type CaRoots, certificatesOf, type Metrics } from "../../rules/metrics.ts";
 import { Charts } from "./charts.tsx";
 import { Log } from "./log.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 /** Several times in each interval of the metrics, so that none is missed. */
 const metricsPollInterval = 3000;
@@ -30,8 +30,8 @@ export function Page() {
   return (
     <div class="agent">
       <div class="head">
-        <h1>{config ? t.titleOf(visible(config.NodeName)) : t.title}</h1>
-        {config && <span class="dim">{t.about(config.Server, visible(config.Datacenter), visible(ownVersion()))}</span>}
+        <h1>{config ? t.titleOf(displayName(config.NodeName)) : t.title}</h1>
+        {config && <span class="dim">{t.about(config.Server, displayName(config.Datacenter), displayName(ownVersion()))}</span>}
       </div>
       {metrics.data ? (
         <div class="stack">
@@ -65,7 +65,7 @@ function Certificates({ metrics }: { metrics: Metrics }) {
       <ul class="rows">
         {all.map(({ name, left, state }) => (
           <li key={name}>
-            <Mark health={healthOfCertificate[state]} />
+            <HealthIcon health={healthOfCertificate[state]} />
             <span class="grow">{t.certificateNames[name]}</span>
             <span class={state === "valid" ? "dim" : "medium"}>
               {t.expiry(state === "expired", durationText(Math.abs(left)))}
@@ -83,9 +83,9 @@ function Certificates({ metrics }: { metrics: Metrics }) {
 
 function Releases() {
   const members = useMembers()?.filter(({ Status }) => Status !== memberStatus.left);
-  const byRelease = [...grouped(members ?? [], (member) => releaseOf(member) ?? "")].sort(([a], [b]) => compareNames(b, a));
+  const byRelease = [...groupBy(members ?? [], (member) => releaseOf(member) ?? "")].sort(([a], [b]) => compareNames(b, a));
   const all = (
-    <a class="link small" href={href(["nodes"], {}, homeDatacenter.value)}>
+    <a class="link small" href={href(["nodes"], {}, localDatacenter.value)}>
       {t.allNodes}
     </a>
   );
@@ -98,10 +98,10 @@ function Releases() {
           return (
             <li key={release}>
               <span class="medium release">
-                {/^\d/.test(release) ? `Consul ${visible(release)}` : visible(release || t.unknown)}
+                {/^\d/.test(release) ? `Consul ${displayName(release)}` : displayName(release || t.unknown)}
               </span>
               <span class="grow cut dim">
-                {names.slice(0, namesMax).map(visible).join(", ") + (length > namesMax ? ", …" : "")}
+                {names.slice(0, namesMax).map(displayName).join(", ") + (length > namesMax ? ", …" : "")}
               </span>
               <span class="faint">{t.agents(length)}</span>
             </li>

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { metricsInterval } from "../../rules/metrics.ts";
 import { minute, timeText } from "../base/time.ts";
 import { Card } from "../catalog/detail.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 interface Series {
   readonly name: string;

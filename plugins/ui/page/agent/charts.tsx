@@ -3,10 +3,10 @@ import { memoryShares } from "../../../../core/types/thresholds.ts";
 import { commitTime, gaugeOf, memoryUse, type Metrics, requestRates, startOf } from "../../rules/metrics.ts";
 import { self } from "../base/agent.ts";
 import { hour } from "../base/time.ts";
-import { figure } from "../base/words.ts";
-import { Mark } from "../parts/parts.ts";
+import { formatCount } from "../base/messages.ts";
+import { HealthIcon } from "../parts/parts.ts";
 import { Chart } from "./chart.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const historyMax = hour;
 const mebibyte = 1024 * 1024;
@@ -32,7 +32,7 @@ function record(metrics: Metrics, agent: string | undefined) {
   return history.samples;
 }
 
-const rounded = (value: number): string => figure(value < 100 ? Number(value.toPrecision(2)) : Math.round(value));
+const rounded = (value: number): string => formatCount(value < 100 ? Number(value.toPrecision(2)) : Math.round(value));
 
 export function Charts({ metrics }: { metrics: Metrics }) {
   const config = self.value?.Config;
@@ -48,7 +48,7 @@ export function Charts({ metrics }: { metrics: Metrics }) {
   const health = memory?.state === "full" ? "crit" : "warn";
   const state = memory && memory.state !== "ok" && (
     <span class={`state ${health}`}>
-      <Mark health={health} />
+      <HealthIcon health={health} />
       {t.memoryStates[memory.state]}
     </span>
   );

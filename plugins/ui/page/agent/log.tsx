@@ -2,12 +2,12 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { tabInFront } from "../base/connections.ts";
 import { route, setQuery } from "../base/router.ts";
-import { markInvisible } from "../base/words.ts";
+import { markInvisible } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
-import { explain } from "../parts/notices.tsx";
+import { explainError } from "../parts/notices.tsx";
 import { Button, Choice, copyText, SearchField } from "../parts/parts.ts";
 import { linesMax, useLog } from "./log-stream.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const levels = ["error", "warn", "info", "debug"] as const;
 /** Within so many pixels of its end, the list scrolls along. */
@@ -19,8 +19,8 @@ export function Log() {
   const search = query.get("q") ?? "";
   const [isPaused, setPaused] = useState(false);
   const { lines, isConnected, error } = useLog(level, isPaused).value;
-  const terms = search.toLowerCase().match(/\S+/g) ?? [];
-  const shown = lines.filter(({ text }) => text === undefined || terms.every((term) => text.toLowerCase().includes(term)));
+  const searchWords = search.toLowerCase().match(/\S+/g) ?? [];
+  const shown = lines.filter(({ text }) => text === undefined || searchWords.every((term) => text.toLowerCase().includes(term)));
   const texts = shown.flatMap(({ text }) => (text === undefined ? [] : markInvisible(text)));
   const list = useRef<HTMLDivElement>(null);
   const isAtEnd = useRef(true);
@@ -31,7 +31,7 @@ export function Log() {
     const { scrollHeight, scrollTop, clientHeight } = list.current!;
     isAtEnd.current = scrollHeight - scrollTop - clientHeight < endDistanceMax;
   };
-  const failure = error === undefined ? t.connecting : `${t.interrupted} ${explain(error).details}`;
+  const failure = error === undefined ? t.connecting : `${t.interrupted} ${explainError(error).details}`;
   const status = isPaused ? t.paused : !tabInFront.value ? t.otherTab : isConnected ? t.following(linesMax) : failure;
   return (
     <Card title={t.log}>
@@ -58,7 +58,7 @@ export function Log() {
               {text === undefined ? t.gap : markInvisible(text)}
             </p>
           ))}
-          {texts.length === 0 && <p class="dim">{terms.length > 0 && lines.length > 0 ? t.noMatch : t.noLines}</p>}
+          {texts.length === 0 && <p class="dim">{searchWords.length > 0 && lines.length > 0 ? t.noMatch : t.noLines}</p>}
         </div>
         <p class="small dim" role="status">
           {status}

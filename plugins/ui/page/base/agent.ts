@@ -1,9 +1,9 @@
 /** The agent behind the page: its name, its features, and whether it still answers. */
 import { computed, effect, signal } from "@preact/signals";
 import { versionText } from "../../rules/cluster.ts";
-import { call, request, statusOf } from "./api.ts";
+import { requestJson, request, statusOf } from "./api.ts";
 import { tabVisible } from "./connections.ts";
-import { datacenter, homeDatacenter, type Query } from "./router.ts";
+import { datacenter, localDatacenter, type Query } from "./router.ts";
 import { settings } from "./settings.ts";
 import { pause } from "./time.ts";
 
@@ -44,20 +44,20 @@ export const self = signal<Self | undefined>(undefined);
 export const features = signal<{ readonly changes?: boolean; readonly since?: boolean; readonly repair?: boolean }>({});
 
 /** True if the agent has refused the token, or the lack of one. */
-export const refused = signal(false);
+export const isTokenRejected = signal(false);
 
 type Contact =
   | { readonly kind: "live" | "leaderless" }
   | { readonly kind: "stale"; readonly age: number }
   | { readonly kind: "unreachable"; readonly reason: string }
-  | { readonly kind: "lost"; readonly answeredAt: number; readonly retryAt: number };
+  | { readonly kind: "lost"; readonly respondedAt: number; readonly retryAt: number };
 
 const live: Contact = { kind: "live" };
-export const contact = signal<Contact>(live);
-export const agentLost = computed(() => contact.value.kind === "lost");
+export const connectionState = signal<Contact>(live);
+export const agentLost = computed(() => connectionState.value.kind === "lost");
 
 /** Answers are valid within one scope: a datacenter, seen with a token. */
-export const scope = computed(() => `${datacenter.value} ${settings.token.value}`);
+export const cacheScope = computed(() => `${datacenter.value} ${settings.token.value}`);
 
 const beatInterval = 2000;
 /** Longer than the 7 s for which an agent holds a request while it looks for a server. */
@@ -69,16 +69,16 @@ const retryDelayMax = 30_000;
 export const retryDelay = (failures: number): number => Math.min(1000 * 2 ** failures, retryDelayMax);
 
 const attempts = signal(0);
-let answeredAt = Date.now();
+let respondedAt = Date.now();
 
-export function tryNow(): void {
+export function reconnectNow(): void {
   attempts.value++;
 }
 
 /** A blocking query cannot tell a quiet cluster from a frozen agent, so a small read repeats. */
 export function watchAgent(): void {
   effect(() => {
-    void [scope.value, attempts.value];
+    void [cacheScope.value, attempts.value];
     const stop = new AbortController();
     if (tabVisible.value) void beat(stop.signal);
     return () => stop.abort();
@@ -93,8 +93,8 @@ async function beat(stop: AbortSignal): Promise<void> {
     // An agent that comes back may be of another version.
     acquainted = known && found !== undefined;
     const delay = found === undefined ? retryDelay(failures++) : beatInterval;
-    if (found !== undefined) [failures, answeredAt] = [0, Date.now()];
-    contact.value = found ?? { kind: "lost", answeredAt, retryAt: Date.now() + delay };
+    if (found !== undefined) [failures, respondedAt] = [0, Date.now()];
+    connectionState.value = found ?? { kind: "lost", respondedAt, retryAt: Date.now() + delay };
     await pause(delay, stop);
   }
 }
@@ -109,7 +109,7 @@ async function sound(): Promise<Contact | undefined> {
     const age = Number(response.headers.get("X-Consul-LastContact"));
     return age > freshAgeMax ? { kind: "stale", age } : live;
   } catch (error) {
-    if (options.signal.aborted) return (await answersAlone()) ? { kind: "unreachable", reason: "" } : undefined;
+    if (options.signal.aborted) return (await respondsLocally()) ? { kind: "unreachable", reason: "" } : undefined;
     if (statusOf(error) !== 500) return undefined;
     const reason = (error as Error).message;
     return /leader/i.test(reason) ? { kind: "leaderless" } : { kind: "unreachable", reason };
@@ -117,8 +117,8 @@ async function sound(): Promise<Contact | undefined> {
 }
 
 /** In a partition, a client's calls to its servers hang, while the client itself still answers. */
-const answersAlone = (): Promise<boolean> =>
-  call("GET", "agent/self", { signal: AbortSignal.timeout(beatInterval) }).then(
+const respondsLocally = (): Promise<boolean> =>
+  requestJson("GET", "agent/self", { signal: AbortSignal.timeout(beatInterval) }).then(
     () => true,
     (error) => statusOf(error) === 403,
   );
@@ -129,11 +129,11 @@ async function getAcquainted(stop: AbortSignal): Promise<boolean> {
   const has = async (path: string, query: Query) =>
     (await request("GET", path, { query: { ...query, stale: true }, accept: [403, 404, 405, 501], signal })).ok;
   try {
-    self.value = await call<Self>("GET", "agent/self", { signal }).catch((error) =>
+    self.value = await requestJson<Self>("GET", "agent/self", { signal }).catch((error) =>
       statusOf(error) === 403 ? undefined : Promise.reject(error),
     );
-    refused.value = self.value === undefined;
-    homeDatacenter.value ||= self.value?.Config.Datacenter ?? "";
+    isTokenRejected.value = self.value === undefined;
+    localDatacenter.value ||= self.value?.Config.Datacenter ?? "";
     const [changes, since, repair] = await Promise.all([
       has("changes", { last: 0 }),
       has("health/since", { node: "-" }),

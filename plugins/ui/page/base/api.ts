@@ -1,8 +1,8 @@
 /** Single requests to the HTTP API. Paths are relative to /v1/; the caller encodes names. */
-import { facts, root } from "./base.ts";
+import { pageConfig, rootUrl } from "./base.ts";
 import { datacenter, type Query, queryText } from "./router.ts";
 import { settings } from "./settings.ts";
-import { visible, words } from "./words.ts";
+import { displayName, defineMessages } from "./messages.ts";
 
 /** The message is the agent's own text. The status is 0 if the agent did not answer. */
 export interface ApiError extends Error {
@@ -26,28 +26,28 @@ interface RequestOptions {
 
 const requestTimeMax = 60_000;
 
-const t = words(
+const t = defineMessages(
   {
-    astray: (path: string) =>
+    unsafePath: (path: string) =>
       `Nothing was sent: the dots or slashes in ${path} could lead the request to something else. Use the command line.`,
   },
-  { astray: (path) => `未发送请求：${path} 中的点或斜杠可能使请求指向其他对象。请使用命令行。` },
+  { unsafePath: (path) => `未发送请求：${path} 中的点或斜杠可能使请求指向其他对象。请使用命令行。` },
 );
 
 /**
  * Consul 1.8 and many reverse proxies decode a path, and resolve its segments "", "." and "..". A
  * request about the node "../leave" would so stop the agent, with the user's token.
  */
-export const leadsAstray = (path: string): boolean => /\/\/|\/\.\.?(?:\/|$)/.test(decodeURIComponent(path));
+export const isUnsafePath = (path: string): boolean => /\/\/|\/\.\.?(?:\/|$)/.test(decodeURIComponent(path));
 
 /** The full address of a request, with the chosen datacenter. */
 function apiUrl(path: string, query: Query = {}): string {
-  return new URL(facts.api, root).href + path + queryText({ dc: datacenter.peek() || undefined, ...query });
+  return new URL(pageConfig.api, rootUrl).href + path + queryText({ dc: datacenter.peek() || undefined, ...query });
 }
 
 /** Rejects with an {@link ApiError}. */
 export async function request(method: string, path: string, options: RequestOptions = {}): Promise<Response> {
-  if (leadsAstray(path)) throw apiError(400, t.astray(visible(decodeURIComponent(path))));
+  if (isUnsafePath(path)) throw apiError(400, t.unsafePath(displayName(decodeURIComponent(path))));
   const { body = null, token = settings.token.peek(), signal = AbortSignal.timeout(requestTimeMax) } = options;
   const raw = body === null || typeof body === "string" || body instanceof Blob || body instanceof Uint8Array;
   const response = await fetch(apiUrl(path, options.query), {
@@ -65,6 +65,6 @@ export async function request(method: string, path: string, options: RequestOpti
 export const apiError = (status: number, text: string): ApiError => Object.assign(new Error(text), { status });
 
 /** As {@link request}, and parses the answer as JSON. An empty answer is null. */
-export async function call<Answer>(method: string, path: string, options?: RequestOptions): Promise<Answer> {
+export async function requestJson<Result>(method: string, path: string, options?: RequestOptions): Promise<Result> {
   return JSON.parse((await (await request(method, path, options)).text()) || "null");
 }

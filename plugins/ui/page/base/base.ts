@@ -2,7 +2,7 @@
  * The base layer of all pages. State lives in signals: a component that reads one is drawn again
  * when it changes.
  *
- *   settings.ts  words.ts  time.ts   the user's choices, and text in their language
+ *   settings.ts  messages.ts  time.ts  the user's choices, and text in their language
  *   router.ts                        the address bar
  *   api.ts  agent.ts                 single requests, and the agent that answers them
  *   denial.ts                        the rule that a refused request lacks
@@ -12,7 +12,7 @@
  *
  * This file knows where the page has come from.
  */
-import type { PageFacts } from "../../facts.ts";
+import type { PageConfig } from "../../facts.ts";
 
 interface BaseUrls {
   readonly api: string;
@@ -21,12 +21,12 @@ interface BaseUrls {
   readonly files?: Readonly<Record<string, string>>;
 }
 
-export const facts: PageFacts & BaseUrls = JSON.parse(document.getElementById("facts")!.textContent);
+export const pageConfig: PageConfig & BaseUrls = JSON.parse(document.getElementById("facts")!.textContent);
 
 /** The address of the web UI, with a slash at its end. */
-export const root = new URL(document.baseURI);
+export const rootUrl = new URL(document.baseURI);
 // A relative base would change its meaning with every step in the history.
-document.querySelector("base")!.href = root.href;
+document.querySelector("base")!.href = rootUrl.href;
 
 /** The address of a built file, such as "kv/worker/worker.js". */
-export const assetUrl = (file: string): string => facts.files?.[file] ?? `${root.href}${facts.assets}${file}`;
+export const assetUrl = (file: string): string => pageConfig.files?.[file] ?? `${rootUrl.href}${pageConfig.assets}${file}`;

@@ -1,6 +1,6 @@
 /** A command is described once, and serves a menu, the palette and the keyboard. */
 import { agentLost } from "./agent.ts";
-import { type Offers, useOffer } from "./offers.ts";
+import { type MountRegistry, useMountRegistry } from "./mount-registry.ts";
 import { settings } from "./settings.ts";
 
 export interface Command {
@@ -15,19 +15,19 @@ export interface Command {
   readonly run: () => unknown;
 }
 
-const offers: Offers<readonly Command[]> = [];
+const offers: MountRegistry<readonly Command[]> = [];
 
 export const isAllowed = ({ writes }: Command): boolean => !writes || !(settings.readOnly.value || agentLost.value);
 
 /** Puts commands into the palette, and binds their keys, while the component is mounted. */
-export const useCommands = (commands: readonly Command[]): void => useOffer(offers, commands);
+export const useCommands = (commands: readonly Command[]): void => useMountRegistry(offers, commands);
 
-const rowOffers: Offers<readonly Command[]> = [];
+const rowOffers: MountRegistry<readonly Command[]> = [];
 
 /** As {@link useCommands}, for the row that the keyboard is on. Its keys replace the page's. */
-export const useRowCommands = (commands: readonly Command[]): void => useOffer(rowOffers, commands);
+export const useRowCommands = (commands: readonly Command[]): void => useMountRegistry(rowOffers, commands);
 
-export function offeredCommands(): Command[] {
+export function registeredCommands(): Command[] {
   const ofRow = rowOffers.flatMap(({ current }) => current);
   // If a row cannot be removed, its "d" must not remove the subject of the whole page.
   const ofPage = offers

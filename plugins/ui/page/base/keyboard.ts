@@ -1,15 +1,15 @@
 /** Keys are named as `KeyboardEvent.key` names them, or "Mod+s" (Ctrl or Cmd), or "g s". */
-import { type Offers, useOffer } from "./offers.ts";
+import { type MountRegistry, useMountRegistry } from "./mount-registry.ts";
 import { settings } from "./settings.ts";
 
 /** A handler that returns false passes the key on. */
 export type Keys = Readonly<Record<string, (() => unknown) | undefined>>;
 
-const offers: Offers<Keys> = [];
+const offers: MountRegistry<Keys> = [];
 const sequenceTimeMax = 2000;
 
 /** Binds keys while the component is mounted. Text fields let only "Mod+" and Escape through. */
-export const useKeys = (keys: Keys): void => useOffer(offers, keys);
+export const useKeys = (keys: Keys): void => useMountRegistry(offers, keys);
 
 export function listenToKeys(): void {
   let sequenceEnd = 0;

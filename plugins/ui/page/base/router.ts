@@ -1,6 +1,6 @@
 /** The address bar is the state: ROOT/DATACENTER/PAGE/REST…?QUERY. Plain links navigate. */
 import { computed, signal } from "@preact/signals";
-import { facts, root } from "./base.ts";
+import { pageConfig, rootUrl } from "./base.ts";
 
 /** Parameters that are undefined or false are left out. True stands for a name without a value. */
 export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
@@ -9,15 +9,15 @@ export type Query = Readonly<Record<string, string | number | boolean | undefine
 export const route = signal(readAddress());
 
 /** The agent's own datacenter, or "" while it is unknown. */
-export const homeDatacenter = signal(facts.datacenter ?? "");
-export const datacenter = computed(() => route.value.datacenter || homeDatacenter.value);
-export const atHome = computed(() => datacenter.value === homeDatacenter.value);
+export const localDatacenter = signal(pageConfig.datacenter ?? "");
+export const datacenter = computed(() => route.value.datacenter || localDatacenter.value);
+export const isLocalDatacenter = computed(() => datacenter.value === localDatacenter.value);
 
 /** Stands in an address for the agent's own datacenter, while its name is unknown. */
 const unnamed = "-";
 
 function readAddress() {
-  const [first = "", page, ...segments] = location.pathname.slice(root.pathname.length).split("/").map(decoded);
+  const [first = "", page, ...segments] = location.pathname.slice(rootUrl.pathname.length).split("/").map(decoded);
   const query = new URLSearchParams(location.search);
   const rest = query.get("at")?.split("/").map(decoded) ?? segments;
   // Consul's own page has its settings outside of any datacenter.
@@ -51,13 +51,13 @@ export function href(segments: readonly string[], query: Query = {}, within = da
   const [page = "", ...rest] = segments;
   if (rest.some((segment) => unfitForPath.test(segment)))
     return href([page], { at: rest.map(encodeURIComponent).join("/"), ...query }, within);
-  return root.pathname + [within || unnamed, ...segments].map(encodeURIComponent).join("/") + queryText(query);
+  return rootUrl.pathname + [within || unnamed, ...segments].map(encodeURIComponent).join("/") + queryText(query);
 }
 
 export function navigate(address: string, { replace = false } = {}): void {
   if (replace) history.replaceState(history.state, "", address);
   else {
-    remember({ scroll: scrollY });
+    saveHistoryState({ scroll: scrollY });
     history.pushState({ from: location.href }, "", address);
     scrollTo(0, 0);
   }
@@ -71,11 +71,11 @@ export function setQuery(changes: Readonly<Record<string, string | undefined>>):
 }
 
 /** Adds fields to `history.state`, which Back restores. */
-export function remember(fields: object): void {
+export function saveHistoryState(fields: object): void {
   history.replaceState({ ...history.state, ...fields }, "");
 }
 
-export function followLinks(): void {
+export function interceptLinks(): void {
   addEventListener("popstate", () => {
     route.value = readAddress();
     requestAnimationFrame(() => scrollTo(0, history.state?.scroll ?? 0));
@@ -83,8 +83,8 @@ export function followLinks(): void {
   addEventListener("click", (event) => {
     const link = (event.target as Element).closest("a[href]:not([target], [download])");
     if (link === null || event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
-    const address = new URL(link.getAttribute("href") as string, root).href;
-    if (!address.startsWith(root.href)) return;
+    const address = new URL(link.getAttribute("href") as string, rootUrl).href;
+    if (!address.startsWith(rootUrl.href)) return;
     event.preventDefault();
     navigate(address, { replace: address === location.href });
   });

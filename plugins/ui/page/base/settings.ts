@@ -1,6 +1,6 @@
 /** The user's choices. Assigning to a signal stores it. */
 import { batch, computed, type Signal, signal } from "@preact/signals";
-import { facts } from "./base.ts";
+import { pageConfig } from "./base.ts";
 
 /** A signal that the browser keeps. A stored value that does not fit is ignored. */
 function stored<Value>(
@@ -36,8 +36,8 @@ const tabToken = stored<string>("token", "", undefined, "sessionStorage");
  * `consul console` shows any cluster at one address, and names no datacenter. A token that stayed
  * there would be sent to the next cluster.
  */
-export const canStaySignedIn = facts.datacenter !== undefined;
-const savedName = `token.${facts.datacenter}`;
+export const canStaySignedIn = pageConfig.datacenter !== undefined;
+const savedName = `token.${pageConfig.datacenter}`;
 /** Lasts until the user signs out, in any tab. */
 const savedToken = canStaySignedIn ? stored<string>(savedName, "") : signal("");
 addEventListener("storage", ({ key, newValue }) => {

@@ -1,7 +1,7 @@
 /** Times for people. All arguments are milliseconds. */
 import { computed, signal } from "@preact/signals";
 import { settings } from "./settings.ts";
-import { plural, words } from "./words.ts";
+import { plural, defineMessages } from "./messages.ts";
 
 export const minute = 60_000;
 export const hour = 60 * minute;
@@ -33,7 +33,7 @@ export function timeText(time: number, form?: keyof typeof formats.value): strin
   return formats.value[form ?? (age < day ? "clock" : age < 6 * day ? "weekday" : "date")].value.format(time);
 }
 
-const units = words(
+const units = defineMessages(
   { second: "s", minute: "min", hour: "h", days: (count: number) => plural(count, "day") },
   { second: "秒", minute: "分钟", hour: "小时", days: (count) => `${count} 天` },
 );

@@ -3,7 +3,7 @@
  * palette and the page always agree, and share one connection.
  *
  *   model.ts                     the answer as linked records
- *   spans.ts  past.ts            since when, and the last 24 hours
+ *   spans.ts  history.ts            since when, and the last 24 hours
  *   members.ts                   the servers, roles, versions and round trips
  *   servers.ts                   the health of the servers in words
  *   owner.ts  repairs.tsx        maintenance, removal, running a check
@@ -13,11 +13,11 @@
  */
 import { awaitsResult, startingTimeMax } from "../../rules/health.ts";
 import { parseList } from "../base/json-list.ts";
-import { type Live, reread, useLive } from "../base/live.ts";
+import { type LiveResult, reread, useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
 import { day } from "../base/time.ts";
 import { betweenFrames } from "../base/turns.ts";
-import { buildCatalog, type Catalog, keyOn, type NodeRecord, type Subject } from "./model.ts";
+import { buildCatalog, type Catalog, nodeScopedKey, type NodeRecord, type CatalogItem } from "./model.ts";
 
 const path = "internal/ui/nodes";
 
@@ -32,7 +32,7 @@ function timeStartingChecks(records: readonly NodeRecord[]): void {
   firstSeen = new Map();
   for (const { Checks } of records)
     for (const check of Checks?.filter(awaitsResult) ?? []) {
-      const key = keyOn(check.Node, `${check.CreateIndex} ${check.CheckID}`);
+      const key = nodeScopedKey(check.Node, `${check.CreateIndex} ${check.CheckID}`);
       firstSeen.set(key, known.get(key) ?? time);
       check.waited = time - firstSeen.get(key)!;
       const left = startingTimeMax(check) - check.waited;
@@ -48,9 +48,9 @@ async function read(response: Response, before: Catalog | undefined): Promise<Ca
   return betweenFrames(buildCatalog(records, before));
 }
 
-export const useCatalog = (): Live<Catalog> => useLive(path, { read });
+export const useCatalog = (): LiveResult<Catalog> => useLive(path, { read });
 
-export function hrefOf(subject: Subject): string {
+export function hrefOf(subject: CatalogItem): string {
   if (subject.kind === "instance") return href(["services", subject.name, subject.node.name, subject.record.ID]);
   return href([`${subject.kind}s`, subject.name]);
 }

@@ -1,16 +1,16 @@
 /** The parts that the pages of one service and of one node share. */
 import { type ComponentChildren, Fragment } from "preact";
-import { refused, self } from "../base/agent.ts";
+import { isTokenRejected, self } from "../base/agent.ts";
 import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { href, navigate } from "../base/router.ts";
-import { visible } from "../base/words.ts";
-import { CommandButton, Empty, Icon, Mark, Menu, NoPermission, Pending, Undos } from "../parts/parts.ts";
+import { displayName } from "../base/messages.ts";
+import { CommandButton, Empty, Icon, HealthIcon, Menu, NoPermission, Pending, UndoNotices } from "../parts/parts.ts";
 import { hrefOf, useCatalog } from "./catalog.ts";
 import type { Catalog, Meta, Node, Service } from "./model.ts";
-import { commandsOf, maintenance } from "./repairs.tsx";
-import { nearest } from "./search.ts";
-import { t } from "./words.ts";
+import { commandsOf, maintenanceCommand } from "./repairs.tsx";
+import { closestMatch } from "./search.ts";
+import { t } from "./messages.ts";
 
 type Listed = Node | Service;
 
@@ -23,7 +23,7 @@ export function WithCatalog({ children }: { children: (catalog: Catalog) => Comp
   const live = useCatalog();
   if (live.data?.nodes.length) return children(live.data);
   // Every leader registers itself. So an empty catalog has never had one, or ACLs hide all of it.
-  const hidden = live.data && (live.filtered || refused.value || self.value?.DebugConfig?.ACLsEnabled);
+  const hidden = live.data && (live.filtered || isTokenRejected.value || self.value?.DebugConfig?.ACLsEnabled);
   return (
     <>
       <h1 class="sr">{t.things}</h1>
@@ -33,7 +33,7 @@ export function WithCatalog({ children }: { children: (catalog: Catalog) => Comp
 }
 
 /** Each list as it was last searched and sorted. "[" and "]" step through it. */
-export const lastListed: Record<Listed["kind"], readonly Listed[]> = { node: [], service: [] };
+export const lastListRows: Record<Listed["kind"], readonly Listed[]> = { node: [], service: [] };
 
 export function DetailHead(props: {
   subject: Listed;
@@ -45,12 +45,12 @@ export function DetailHead(props: {
   const list = href([`${subject.kind}s`]);
   const isIt = ({ name }: Listed) => name === subject.name;
   const step = (by: number) => () => {
-    const rows = lastListed[subject.kind].some(isIt) ? lastListed[subject.kind] : among;
+    const rows = lastListRows[subject.kind].some(isIt) ? lastListRows[subject.kind] : among;
     const next = rows[rows.findIndex(isIt) + by];
     if (next) navigate(hrefOf(next));
   };
   const commands = commandsOf(subject);
-  const maintain = maintenance([subject]);
+  const maintain = maintenanceCommand([subject]);
   useCommands(commands);
   useKeys({ "[": step(-1), "]": step(1), Escape: () => navigate(list) });
   return (
@@ -58,11 +58,11 @@ export function DetailHead(props: {
       <div class="crumb">
         <a href={list}>{t.title[subject.kind]}</a>
         <Icon name="right" />
-        <span class="cut">{visible(subject.name)}</span>
+        <span class="cut">{displayName(subject.name)}</span>
       </div>
       <div class="head detail">
-        <Mark health={subject.health} spoken />
-        <h1>{visible(subject.name)}</h1>
+        <HealthIcon health={subject.health} spoken />
+        <h1>{displayName(subject.name)}</h1>
         {props.children}
         <CommandButton class="slim" command={maintain}>
           {maintain?.short}
@@ -75,7 +75,7 @@ export function DetailHead(props: {
 }
 
 export function Suggestion({ typed, among }: { typed: string; among: readonly Listed[] }) {
-  const name = nearest(
+  const name = closestMatch(
     typed,
     among.map(({ name }) => name),
   );
@@ -84,21 +84,21 @@ export function Suggestion({ typed, among }: { typed: string; among: readonly Li
     <p class="dim">
       {t.meant[0]}
       <a class="link" href={hrefOf(meant)}>
-        {visible(meant.name)}
+        {displayName(meant.name)}
       </a>
       {t.meant[1]}
     </p>
   ) : null;
 }
 
-export function Absent({ kind, name, among }: { kind: Listed["kind"]; name: string; among: readonly Listed[] }) {
+export function NotInCatalog({ kind, name, among }: { kind: Listed["kind"]; name: string; among: readonly Listed[] }) {
   return (
     <>
       <h1 class="head">
         <a href={href([`${kind}s`])}>{t.title[kind]}</a>
       </h1>
-      <Undos />
-      <Empty icon="search" title={t.absent(kind, visible(name))}>
+      <UndoNotices />
+      <Empty icon="search" title={t.absent(kind, displayName(name))}>
         <p class="dim">{t.appears}</p>
         <Suggestion typed={name} among={among} />
       </Empty>
@@ -119,10 +119,10 @@ export function Card({ title, beside, children }: { title: string; beside?: Comp
   );
 }
 
-export type Fact = readonly [name: string, value: ComponentChildren];
+export type Property = readonly [name: string, value: ComponentChildren];
 
 /** Leaves out facts without a value. */
-export function Facts({ facts }: { facts: readonly Fact[] }) {
+export function PropertyList({ facts }: { facts: readonly Property[] }) {
   return (
     <dl class="kv pad">
       {facts.map(([name, value]) =>
@@ -141,15 +141,15 @@ export function Facts({ facts }: { facts: readonly Fact[] }) {
 
 export const isWebAddress = (text: string): boolean => /^https?:\/\/\S+$/i.test(text);
 
-export function metaFacts(meta: Meta): Fact[] {
+export function metaProperties(meta: Meta): Property[] {
   return Object.entries(meta ?? {}).map(([name, value]) => [
-    visible(name),
+    displayName(name),
     isWebAddress(value) ? (
       <a key={name} class="link" href={value} target="_blank" rel="noreferrer">
-        {visible(value.replace(/^https:\/\//, ""))}
+        {displayName(value.replace(/^https:\/\//, ""))}
       </a>
     ) : (
-      visible(value)
+      displayName(value)
     ),
   ]);
 }

@@ -1,23 +1,23 @@
 /** Small pictures and phrases for the health of one subject. */
 import { useMemo } from "preact/hooks";
 import { day, timeText } from "../base/time.ts";
-import { visible } from "../base/words.ts";
-import { type Health, healthWords, Icon, Mark, Time } from "../parts/parts.ts";
+import { displayName } from "../base/messages.ts";
+import { type Health, healthLabels, Icon, HealthIcon, Time } from "../parts/parts.ts";
 import { hrefOf } from "./catalog.ts";
-import { healthyOf, type Instance, isTroubled, type Service, type Subject, worst } from "./model.ts";
-import { type Past, useSince } from "./past.ts";
-import { joined, type Period } from "./spans.ts";
-import { t } from "./words.ts";
+import { healthyCountOf, type Instance, isUnhealthy, type Service, type CatalogItem, worstHealth } from "./model.ts";
+import { type RecentHistory, useStateSince } from "./history.ts";
+import { mergeTimeRanges, type HealthPeriod } from "./spans.ts";
+import { t } from "./messages.ts";
 
 const pipsMax = 12;
 
-export function NameCell({ subject, text = subject.name, leads }: { subject: Subject; text?: string; leads?: boolean }) {
+export function NameCell({ subject, text = subject.name, leads }: { subject: CatalogItem; text?: string; leads?: boolean }) {
   return (
     <td class="max">
       <a class="name" href={hrefOf(subject)}>
-        <Mark health={subject.health} />
-        <span class="cut" title={visible(text)}>
-          {visible(text)}
+        <HealthIcon health={subject.health} />
+        <span class="cut" title={displayName(text)}>
+          {displayName(text)}
         </span>
         {leads && (
           <span class="token only-phone">
@@ -33,12 +33,12 @@ export const Since = ({ at }: { at: number | undefined }) =>
   at === undefined ? null : <Time at={at}>{t.since(timeText(at))}</Time>;
 
 /** "Critical since 02:14". */
-export function State({ subject }: { subject: Subject }) {
-  const since = useSince()(subject);
+export function State({ subject }: { subject: CatalogItem }) {
+  const since = useStateSince()(subject);
   const lost = subject.kind === "node" && subject.agent === "lost";
   return (
     <>
-      <b class="medium">{lost ? t.lost : healthWords[subject.health]}</b>{" "}
+      <b class="medium">{lost ? t.lost : healthLabels[subject.health]}</b>{" "}
       <span class="faint">
         <Since at={since} />
       </span>
@@ -46,8 +46,8 @@ export function State({ subject }: { subject: Subject }) {
   );
 }
 
-export function StateCell({ subject }: { subject: Subject }) {
-  if (subject.health === "ok") return <td class="fit no-phone faint">{healthWords.ok}</td>;
+export function StateCell({ subject }: { subject: CatalogItem }) {
+  if (subject.health === "ok") return <td class="fit no-phone faint">{healthLabels.ok}</td>;
   return (
     <td class="fit under">
       <State subject={subject} />
@@ -61,7 +61,7 @@ export function Tags({ tags, tagsMax = 6 }: { tags: readonly string[]; tagsMax?:
     <div class="cut no-phone">
       {shown.map((tag, at) => [
         <span key={at} class="tag">
-          {visible(tag)}
+          {displayName(tag)}
         </span>,
         " ",
       ])}
@@ -69,9 +69,9 @@ export function Tags({ tags, tagsMax = 6 }: { tags: readonly string[]; tagsMax?:
   );
 }
 
-export function Pips({ service }: { service: Service }) {
+export function InstanceDots({ service }: { service: Service }) {
   const { instances } = service;
-  const share = t.healthy(healthyOf(service), instances.length);
+  const share = t.healthy(healthyCountOf(service), instances.length);
   if (instances.length > pipsMax) return <span class="small dim cut">{share}</span>;
   return (
     <span class="pips" role="img" aria-label={share}>
@@ -102,32 +102,32 @@ const strokes = {
 } as const;
 
 /** The worst state of each half hour. A time that is unknown, or without an instance, is grey. */
-export function Pulse({ subject, past }: { subject: Service | Instance; past: Past }) {
+export function HealthTimeline({ subject, past }: { subject: Service | Instance; past: RecentHistory }) {
   const periods = past.of(subject);
   // Most days are quiet, and stay the same picture through any change of the catalog.
   return useMemo(() => <Strokes periods={periods} past={past} />, [JSON.stringify(periods), past.start]);
 }
 
-function Strokes({ periods, past }: { periods: readonly Period[]; past: Pick<Past, "start"> }) {
+function Strokes({ periods, past }: { periods: readonly HealthPeriod[]; past: Pick<RecentHistory, "start"> }) {
   const timeAt = (step: number) => past.start + step * stepTime;
   const runs: Run[] = [];
   for (let step = 0; step < steps; step++) {
     // The last step is open, because the servers' clocks may be ahead of the browser's.
     const end = step === steps - 1 ? Infinity : timeAt(step + 1);
     const states = periods.filter(({ from, to }) => from < end && to > timeAt(step)).map(({ health }) => health);
-    const health = states.length === 0 ? "lost" : worst(states);
+    const health = states.length === 0 ? "lost" : worstHealth(states);
     const last = runs.at(-1);
     if (last?.health === health) last.to++;
     else runs.push({ health, from: step, to: step + 1 });
   }
   const nameOf = ({ health, from, to }: Run) =>
-    `${healthWords[health]} ${timeText(timeAt(from), "clock")}–${timeText(timeAt(to), "clock")}`;
+    `${healthLabels[health]} ${timeText(timeAt(from), "clock")}–${timeText(timeAt(to), "clock")}`;
   const times = runs
     .filter(({ health }) => health !== "ok" && health !== "lost")
     .slice(-namedRunsMax)
     .map(nameOf)
     .join(", ");
-  const outages = t.outages(joined(periods.filter(isTroubled)).length);
+  const outages = t.outages(mergeTimeRanges(periods.filter(isUnhealthy)).length);
   // A quiet day has no time to name, so the Tab key passes it.
   return (
     <div class="timed" data-times={times}>

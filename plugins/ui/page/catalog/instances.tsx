@@ -1,16 +1,16 @@
-import { visible } from "../base/words.ts";
-import { CommandButton, Mark, Table } from "../parts/parts.ts";
-import { NameCell, Pulse, StateCell, Tags } from "./health.tsx";
+import { displayName } from "../base/messages.ts";
+import { CommandButton, HealthIcon, Table } from "../parts/parts.ts";
+import { NameCell, HealthTimeline, StateCell, Tags } from "./health.tsx";
 import { endpointOf, type Instance } from "./model.ts";
-import type { Past } from "./past.ts";
-import { commandsOf, maintenance, removal } from "./repairs.tsx";
-import { t } from "./words.ts";
+import type { RecentHistory } from "./history.ts";
+import { commandsOf, maintenanceCommand, removeCommand } from "./repairs.tsx";
+import { t } from "./messages.ts";
 
 export function InstanceButtons({ instance }: { instance: Instance }) {
   return (
     <div class="row to-end">
-      <CommandButton class="icon tiny bare" command={maintenance([instance])} />
-      <CommandButton class="icon tiny bare" command={removal([instance])} />
+      <CommandButton class="icon tiny bare" command={maintenanceCommand([instance])} />
+      <CommandButton class="icon tiny bare" command={removeCommand([instance])} />
     </div>
   );
 }
@@ -22,11 +22,11 @@ export function InstanceLabels({ instance: { sidecars, record }, ...limit }: { i
     <div class="row labels small dim">
       {sidecars.map(({ key, health }) => (
         <span key={key} class={`state ${health}`}>
-          <Mark health={health} spoken />
+          <HealthIcon health={health} spoken />
           {t.sidecar}
         </span>
       ))}
-      {version && <span class="cut brief">{t.version(visible(version))}</span>}
+      {version && <span class="cut brief">{t.version(displayName(version))}</span>}
       <Tags tags={record.Tags ?? []} {...limit} />
     </div>
   );
@@ -40,7 +40,7 @@ export function InstanceTable({
 }: {
   instances: readonly Instance[];
   by: "service" | "node";
-  past: Past | undefined;
+  past: RecentHistory | undefined;
 }) {
   const labels = [t[by], t.address, t.tags, t.health, ...(past ? [t.lastDay] : []), t.actions];
   const cells = (instance: Instance) => (
@@ -48,7 +48,7 @@ export function InstanceTable({
       <NameCell subject={instance} text={by === "node" ? instance.node.name : instance.name} />
       <td class="fit mono faint">
         <div class="cut brief">
-          {by === "node" ? visible(endpointOf(instance)) : instance.record.Port ? `:${instance.record.Port}` : ""}
+          {by === "node" ? displayName(endpointOf(instance)) : instance.record.Port ? `:${instance.record.Port}` : ""}
         </div>
       </td>
       <td class="fit roomy">
@@ -57,7 +57,7 @@ export function InstanceTable({
       <StateCell subject={instance} />
       {past && (
         <td class="fit no-phone roomy">
-          <Pulse subject={instance} past={past} />
+          <HealthTimeline subject={instance} past={past} />
         </td>
       )}
       <td class="fit no-phone">

@@ -6,13 +6,24 @@ import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { useLive } from "../base/live.ts";
 import { route, setQuery } from "../base/router.ts";
-import { figure, visible } from "../base/words.ts";
-import { Button, Choice, type Column, CommandButton, Empty, Loading, Mark, SearchField, Table, Undos } from "../parts/parts.ts";
-import { CatalogForbidden, lastListed, Suggestion } from "./detail.tsx";
+import { formatCount, displayName } from "../base/messages.ts";
+import {
+  Button,
+  Choice,
+  type Column,
+  CommandButton,
+  Empty,
+  Loading,
+  HealthIcon,
+  SearchField,
+  Table,
+  UndoNotices,
+} from "../parts/parts.ts";
+import { CatalogForbidden, lastListRows, Suggestion } from "./detail.tsx";
 import { compareNames, countOf, type Node, type Service, severity } from "./model.ts";
-import { commandsOf, maintenance, namesOf, removal } from "./repairs.tsx";
+import { commandsOf, maintenanceCommand, namesOf, removeCommand } from "./repairs.tsx";
 import { isExpression, leadingTokens, matcher, stateNames, statesOf } from "./search.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 type Listed = Node | Service;
 
@@ -47,10 +58,10 @@ async function readNames(response: Response): Promise<Set<unknown>> {
 export function Listing<Row extends Listed>({ kind, all, search, columns, cells, children }: ListingProps<Row>) {
   const [text = "", state = "", sort = ""] = ["q", "state", "sort"].map((name) => route.value.query.get(name) ?? "");
   const selection = useSignal<ReadonlySet<string>>(new Set(history.state?.selected));
-  const asks = isExpression(text);
-  const filter = useLive(asks ? `internal/ui/${kind}s` : undefined, { query: { filter: text }, read: readNames });
+  const usesFilter = isExpression(text);
+  const filter = useLive(usesFilter ? `internal/ui/${kind}s` : undefined, { query: { filter: text }, read: readNames });
   const found = useMemo(
-    () => (text === "" ? all : all.filter(asks ? ({ name }) => filter.data?.has(name) : matcher(text))),
+    () => (text === "" ? all : all.filter(usesFilter ? ({ name }) => filter.data?.has(name) : matcher(text))),
     [all, text, filter.data],
   );
   const rows = useMemo(() => {
@@ -58,14 +69,15 @@ export function Listing<Row extends Listed>({ kind, all, search, columns, cells,
     const order = orders.get(sort.replace(/^-/, ""));
     return order ? kept.sort(sort.startsWith("-") ? (a, b) => order(b, a) : order) : kept;
   }, [found, state, sort]);
-  lastListed[kind] = rows;
+  lastListRows[kind] = rows;
   const states = filters[kind].map(
-    (health) => [stateNames[health], [<Mark key={health} health={health} spoken />, figure(countOf(found, health))]] as const,
+    (health) =>
+      [stateNames[health], [<HealthIcon key={health} health={health} spoken />, formatCount(countOf(found, health))]] as const,
   );
   const nothing = () => {
     if (all.length === 0) return <CatalogForbidden />;
     if (filter.error) return <Mistake text={text} message={filter.error.message} />;
-    return asks && !filter.data ? (
+    return usesFilter && !filter.data ? (
       <Loading />
     ) : (
       <NoMatch kind={kind} all={all} text={`${text} ${state && `state:${state}`}`.trim()} />
@@ -75,7 +87,7 @@ export function Listing<Row extends Listed>({ kind, all, search, columns, cells,
     <>
       <div class="head">
         <h1>{t.title[kind]}</h1>
-        <span class="faint">{figure(all.length)}</span>
+        <span class="faint">{formatCount(all.length)}</span>
         <span class="grow" />
         {children}
       </div>
@@ -84,11 +96,11 @@ export function Listing<Row extends Listed>({ kind, all, search, columns, cells,
         <Choice
           label={t.health}
           value={state}
-          options={[["", `${t.all} ${figure(found.length)}`], ...states]}
+          options={[["", `${t.all} ${formatCount(found.length)}`], ...states]}
           onChange={(state) => setQuery({ state })}
         />
       </div>
-      <Undos />
+      <UndoNotices />
       {rows.length === 0 ? (
         nothing()
       ) : (
@@ -126,7 +138,7 @@ function Hints() {
 
 function NoMatch({ kind, all, text }: { kind: string; all: readonly Listed[]; text: string }) {
   return (
-    <Empty icon="search" title={t.noMatch(kind, visible(text))}>
+    <Empty icon="search" title={t.noMatch(kind, displayName(text))}>
       <Suggestion typed={text} among={all} />
       <p>
         <Button class="tiny" onClick={() => setQuery({ q: "", state: "" })}>
@@ -140,8 +152,8 @@ function NoMatch({ kind, all, text }: { kind: string; all: readonly Listed[]; te
 /** The agent names the place of a mistake as "line:column (offset)", or quotes a wrong selector. */
 function Mistake({ text, message }: { text: string; message: string }) {
   const column = /1:(\d+) \(\d+\)/.exec(message)?.[1];
-  const place = column ? Number(column) - 1 : text.indexOf(/"([^"]+)"/.exec(message)?.[1] ?? "");
-  const from = Math.max(0, Math.min(place, text.trimEnd().length - 1));
+  const position = column ? Number(column) - 1 : text.indexOf(/"([^"]+)"/.exec(message)?.[1] ?? "");
+  const from = Math.max(0, Math.min(position, text.trimEnd().length - 1));
   const to = `${text} `.indexOf(" ", from + 1);
   return (
     <Empty icon="search" title={t.badFilter}>
@@ -169,7 +181,7 @@ function Selected({
   const select = (some: readonly Listed[]) => () => {
     selection.value = new Set(some.map(({ name }) => name));
   };
-  const [maintain, remove] = [maintenance(chosen), removal(chosen)];
+  const [maintain, remove] = [maintenanceCommand(chosen), removeCommand(chosen)];
   useCommands([maintain, remove].filter((command) => command !== undefined));
   useKeys({ Escape: select([]) });
   if (chosen.length === 0) select([])();

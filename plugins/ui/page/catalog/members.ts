@@ -12,9 +12,9 @@ import {
   releaseOf,
 } from "../../rules/cluster.ts";
 import { millisOf } from "../../rules/health.ts";
-import { contact, self } from "../base/agent.ts";
-import { type Live, useLive } from "../base/live.ts";
-import { atHome } from "../base/router.ts";
+import { connectionState, self } from "../base/agent.ts";
+import { type LiveResult, useLive } from "../base/live.ts";
+import { isLocalDatacenter } from "../base/router.ts";
 import { hour } from "../base/time.ts";
 import { type Catalog, endpointOf, type Node } from "./model.ts";
 
@@ -38,8 +38,10 @@ export function roleOf(node: Node, leader?: Node): "leader" | "server" | "client
 export function useMembers(pool: "lan" | "wan" = "lan"): readonly Member[] | undefined {
   const isWan = pool === "wan";
   return (
-    useLive<Member[]>(isWan || atHome.value ? "agent/members" : undefined, { every: membersInterval, query: { wan: isWan && 1 } })
-      .data ?? undefined
+    useLive<Member[]>(isWan || isLocalDatacenter.value ? "agent/members" : undefined, {
+      every: membersInterval,
+      query: { wan: isWan && 1 },
+    }).data ?? undefined
   );
 }
 
@@ -85,14 +87,14 @@ export function useRoundTrips(from: string | undefined): (to: Node) => number {
 }
 
 /** The place of a round trip on a logarithmic scale: 0 for 0.1 ms, 1 for a second. */
-export const onScale = (millis: number): number => Math.min(1, Math.max(0, (Math.log10(millis) + 1) / 4));
+export const logScalePosition = (millis: number): number => Math.min(1, Math.max(0, (Math.log10(millis) + 1) / 4));
 
 /** Autopilot answers with this status, and the usual body, if a server is not healthy. */
 const unhealthy = 429;
 
 /** `raft` tells why the servers' details are missing, if they are. */
-export function useCluster(): ClusterHealth & { readonly raft: Live<unknown> } {
-  const { kind } = contact.value;
+export function useCluster(): ClusterHealth & { readonly raft: LiveResult<unknown> } {
+  const { kind } = connectionState.value;
   const raft = useLive<{ Servers: Peer[] | null }>("operator/raft/configuration");
   const isDenied = raft.error?.status === 403;
   const addresses = useLive<string[]>(isDenied ? "status/peers" : undefined).data;
@@ -117,7 +119,7 @@ export function useCluster(): ClusterHealth & { readonly raft: Live<unknown> } {
 /** The catalog cannot change without a leader, so the failed nodes are then taken from gossip. */
 export function useNodes(catalog: Catalog | null | undefined): readonly Node[] {
   const members = useMembers();
-  const gossip = contact.value.kind === "leaderless" && members;
+  const gossip = connectionState.value.kind === "leaderless" && members;
   return useMemo(() => {
     const nodes = catalog?.nodes ?? [];
     if (!gossip) return nodes;

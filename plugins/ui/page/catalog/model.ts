@@ -1,5 +1,5 @@
 /** The answer of /v1/internal/ui/nodes, as records with their health. Lists are worst first. */
-import { rowsBetweenPauses, type Steps, sorted } from "../../../../core/types/steps.ts";
+import { rowsBetweenPauses, type Steps, sortInSteps } from "../../../../core/types/steps.ts";
 import { type CheckState, checkState, type CheckStatus, instanceState, serviceState } from "../../rules/health.ts";
 import type { Health } from "../parts/parts.ts";
 
@@ -83,13 +83,13 @@ export interface Service extends Rated {
   readonly instances: readonly Instance[];
 }
 
-export type Subject = Instance | Node | Service;
+export type CatalogItem = Instance | Node | Service;
 
 export interface Catalog {
   readonly nodes: readonly Node[];
   readonly services: readonly Service[];
   /** The alphabetical place of each name of a service. It may hold names that are gone. */
-  readonly places: ReadonlyMap<string, number>;
+  readonly ranks: ReadonlyMap<string, number>;
   readonly instances: readonly Instance[];
 }
 
@@ -107,10 +107,10 @@ export const severity: Readonly<Record<Health, number>> = {
 
 export const healthOf = (check: Check): CheckState => checkState(check, check.waited);
 
-export const worst = (all: readonly Health[]): Health => all.reduce((a, b) => (severity[b] > severity[a] ? b : a), "ok");
-export const isTroubled = ({ health }: { health: Health }): boolean => severity[health] >= severity.warn;
+export const worstHealth = (all: readonly Health[]): Health => all.reduce((a, b) => (severity[b] > severity[a] ? b : a), "ok");
+export const isUnhealthy = ({ health }: { health: Health }): boolean => severity[health] >= severity.warn;
 /** DNS hands out instances that warn, too. */
-export const answers = ({ ownHealth }: Instance): boolean => ownHealth === "ok" || ownHealth === "warn";
+export const isInDns = ({ ownHealth }: Instance): boolean => ownHealth === "ok" || ownHealth === "warn";
 
 const tallies = new WeakMap<readonly Rated[], Record<Health, number>>();
 
@@ -125,14 +125,15 @@ export function countOf(all: readonly Rated[], health: Health): number {
   return tally[health];
 }
 
-export const healthyOf = ({ instances }: Service): number => countOf(instances, "ok") + countOf(instances, "warn");
+export const healthyCountOf = ({ instances }: Service): number => countOf(instances, "ok") + countOf(instances, "warn");
 
 /** The state of the checks and instances that give a subject this health. */
-export const causeOf = (health: Health): Health => (health === "down" || health === "degraded" ? "crit" : health);
+export const underlyingStateOf = (health: Health): Health => (health === "down" || health === "degraded" ? "crit" : health);
 
 /** The checks that give a subject its health. */
-export const causesOf = ({ checks, health }: Rated): Check[] => checks.filter((check) => healthOf(check) === causeOf(health));
-export const keyOn = (node: string, id: string): string => `${node}\0${id}`;
+export const decidingChecksOf = ({ checks, health }: Rated): Check[] =>
+  checks.filter((check) => healthOf(check) === underlyingStateOf(health));
+export const nodeScopedKey = (node: string, id: string): string => `${node}\0${id}`;
 
 export function endpointOf({ address, record: { Port } }: Pick<Instance, "address" | "record">): string {
   return Port ? `${address.includes(":") ? `[${address}]` : address}:${Port}` : address;
@@ -150,7 +151,7 @@ type Order = (a: Rated, b: Rated) => number;
 const worstFirst: Order = (a, b) => severity[b.health] - severity[a.health];
 
 /** Adds to `groups`, if it is given. */
-export function grouped<Item>(
+export function groupBy<Item>(
   items: readonly Item[],
   keyOf: (item: Item) => string,
   groups = new Map<string, Item[]>(),
@@ -163,23 +164,23 @@ export function grouped<Item>(
   return groups;
 }
 
-export const rate = (checks: readonly Check[]): Health => instanceState(checks.map(healthOf));
+export const aggregateHealth = (checks: readonly Check[]): Health => instanceState(checks.map(healthOf));
 
 /** Comparing names costs more than all else, so the known places serve until a new name appears. */
-function* placesOf(records: readonly NodeRecord[], known: Catalog["places"] = new Map()): Steps<Catalog["places"]> {
+function* ranksOf(records: readonly NodeRecord[], known: Catalog["ranks"] = new Map()): Steps<Catalog["ranks"]> {
   if (records.every(({ Services }) => (Services ?? []).every(({ Service }) => known.has(Service)))) return known;
   const names = new Set(records.flatMap(({ Services }) => (Services ?? []).map(({ Service }) => Service)));
   yield;
-  return new Map((yield* sorted([...names], compareNames)).map((name, place) => [name, place]));
+  return new Map((yield* sortInSteps([...names], compareNames)).map((name, rank) => [name, rank]));
 }
 
 /** Pauses, because thousands of instances take longer than a frame. `before` only saves work. */
 export function* buildCatalog(records: readonly NodeRecord[], before?: Catalog): Steps<Catalog> {
-  const places = yield* placesOf(records, before?.places);
-  const order: Order = (a, b) => worstFirst(a, b) || places.get(a.name)! - places.get(b.name)!;
+  const ranks = yield* ranksOf(records, before?.ranks);
+  const order: Order = (a, b) => worstFirst(a, b) || ranks.get(a.name)! - ranks.get(b.name)!;
   // Its keys are in alphabetical order, which the sorting by health keeps.
   const byName = new Map<string, Instance[]>();
-  for (const name of places.keys()) byName.set(name, []);
+  for (const name of ranks.keys()) byName.set(name, []);
   const nodes: Node[] = [];
   const instances: Instance[] = [];
   for (const record of records) {
@@ -187,16 +188,16 @@ export function* buildCatalog(records: readonly NodeRecord[], before?: Catalog):
     const node = buildNode(record, order);
     nodes.push(node);
     for (const instance of node.instances) instances.push(instance);
-    grouped(node.instances, ({ name }) => name, byName);
+    groupBy(node.instances, ({ name }) => name, byName);
   }
   const services: Service[] = [];
   for (const [name, own] of byName) if (own.length > 0 && services.push(buildService(name, own)) % rowsBetweenPauses === 0) yield;
   // Lost nodes lead the list, and servers lead the nodes of equal health.
   const rank = (node: Node) => 2 * (node.agent === "lost" ? severity.crit + 1 : severity[node.health]) + Number(node.isServer);
   return {
-    nodes: yield* sorted(nodes, (a, b) => rank(b) - rank(a) || worstFirst(a, b) || compareNames(a.name, b.name)),
-    services: yield* sorted(services, worstFirst),
-    places,
+    nodes: yield* sortInSteps(nodes, (a, b) => rank(b) - rank(a) || worstFirst(a, b) || compareNames(a.name, b.name)),
+    services: yield* sortInSteps(services, worstFirst),
+    ranks,
     instances,
   };
 }
@@ -206,7 +207,7 @@ function buildService(name: string, instances: Instance[]): Service {
   const checks: Check[] = [];
   const tags = new Set<string>();
   for (const instance of instances) {
-    for (const check of causesOf(instance)) checks.push(check);
+    for (const check of decidingChecksOf(instance)) checks.push(check);
     for (const tag of instance.record.Tags ?? []) tags.add(tag);
   }
   instances.sort(worstFirst);
@@ -216,14 +217,14 @@ function buildService(name: string, instances: Instance[]): Service {
 
 function buildNode(record: NodeRecord, order: Order): Node {
   const checks = record.Checks ?? [];
-  const byService = grouped(checks, (check) => check.ServiceID);
+  const byService = groupBy(checks, (check) => check.ServiceID);
   const machineChecks = byService.get("") ?? [];
   const gossip = machineChecks.find((check) => check.CheckID === gossipCheck);
   const instances: Instance[] = [];
   const node: Node = {
     kind: "node",
     name: record.Node,
-    health: rate(machineChecks) === "maint" ? "maint" : worst([...byService.values()].map(rate)),
+    health: aggregateHealth(machineChecks) === "maint" ? "maint" : worstHealth([...byService.values()].map(aggregateHealth)),
     isServer: record.Services?.some(({ ID }) => ID === "consul") === true,
     agent: gossip === undefined ? "none" : gossip.Status === "passing" ? "alive" : "lost",
     record,
@@ -233,10 +234,10 @@ function buildNode(record: NodeRecord, order: Order): Node {
   };
   for (const service of record.Services ?? []) {
     const bearing = [...machineChecks, ...(byService.get(service.ID) ?? [])];
-    const health = rate(bearing);
+    const health = aggregateHealth(bearing);
     instances.push({
       kind: "instance",
-      key: keyOn(node.name, service.ID),
+      key: nodeScopedKey(node.name, service.ID),
       name: service.Service,
       health,
       ownHealth: health,
@@ -260,7 +261,7 @@ function foldSidecars(instances: Instance[]): void {
   if (!instances.some(isProxy)) return;
   const proxies = instances.filter(isProxy);
   const byId = new Map(instances.filter((one) => !isProxy(one)).map((one) => [one.record.ID, one]));
-  const byName = grouped([...byId.values()], ({ name }) => name);
+  const byName = groupBy([...byId.values()], ({ name }) => name);
   for (const proxy of proxies) {
     const { DestinationServiceName: name = "", DestinationServiceID } = proxy.record.Proxy ?? {};
     const namesakes = byName.get(name);
@@ -280,7 +281,7 @@ function withSidecar(instance: Instance, sidecar: Instance): Instance {
     health:
       instance.ownHealth === "maint" || instance.ownHealth === "starting"
         ? instance.ownHealth
-        : worst([instance.health, sidecar.health]),
+        : worstHealth([instance.health, sidecar.health]),
     checks: [...instance.checks, ...sidecar.checks.filter(({ ServiceID }) => ServiceID !== "")],
     sidecars: [...instance.sidecars, sidecar],
   };

@@ -2,9 +2,9 @@
  * Requests that repair. They go to the agent that owns a node, since it would undo a change of the
  * catalog. A node without an agent is changed in the catalog.
  */
-import { contact, features, self } from "../base/agent.ts";
-import { call, leadsAstray, request } from "../base/api.ts";
-import { atHome, datacenter } from "../base/router.ts";
+import { connectionState, features, self } from "../base/agent.ts";
+import { requestJson, isUnsafePath, request } from "../base/api.ts";
+import { isLocalDatacenter, datacenter } from "../base/router.ts";
 import type { Check, Instance, Node } from "./model.ts";
 
 export type Target = Instance | Node;
@@ -17,7 +17,7 @@ function ownerPath({ name, agent }: Node): string | undefined {
   // The name has to stay one segment of the path, or the request would reach another agent.
   if (agent !== "alive" || /^\.\.?$|\//.test(name)) return undefined;
   if (features.value.repair) return `agent/on/${encode(name)}`;
-  return atHome.value && name === self.value?.Config.NodeName ? "agent" : undefined;
+  return isLocalDatacenter.value && name === self.value?.Config.NodeName ? "agent" : undefined;
 }
 
 /** The leader keeps the service "consul", and no agent owns it. */
@@ -30,8 +30,8 @@ export function canMaintain(target: Target): boolean {
 /** A live agent registers its node again, and only its own datacenter can forget a lost one. */
 export function canRemove(target: Target): boolean {
   // Without a leader, gossip would forget a server that the quorum still needs.
-  if (target.kind === "node" && contact.value.kind === "leaderless") return false;
-  if (target.kind === "node") return target.agent === "none" || (target.agent === "lost" && atHome.value);
+  if (target.kind === "node" && connectionState.value.kind === "leaderless") return false;
+  if (target.kind === "node") return target.agent === "none" || (target.agent === "lost" && isLocalDatacenter.value);
   return canMaintain(target) || (isOwned(target) && target.node.agent === "lost");
 }
 
@@ -48,16 +48,16 @@ const maintenanceId = (target: Target) =>
 export const inMaintenance = (target: Target): boolean => target.checks.some(({ CheckID }) => CheckID === maintenanceId(target));
 
 const register = ({ record: { Node, Address } }: Node, fields: object, dc = datacenter.value) =>
-  call("PUT", "catalog/register", { query: { dc }, body: { Node, Address, SkipNodeUpdate: true, ...fields } });
+  requestJson("PUT", "catalog/register", { query: { dc }, body: { Node, Address, SkipNodeUpdate: true, ...fields } });
 const deregister = (node: Node, fields = {}, dc = datacenter.value) =>
-  call("PUT", "catalog/deregister", { query: { dc }, body: { Node: node.name, ...fields } });
+  requestJson("PUT", "catalog/deregister", { query: { dc }, body: { Node: node.name, ...fields } });
 
 export function setMaintenance(target: Target, enable: boolean, reason = ""): Promise<unknown> {
   const node = nodeOf(target);
   const ServiceID = target.kind === "node" ? "" : target.record.ID;
   if (node.agent !== "none") {
     const path = ServiceID === "" ? "maintenance" : `service/maintenance/${encode(ServiceID)}`;
-    return call("PUT", `${ownerPath(node)}/${path}`, { query: { enable: String(enable), reason } });
+    return requestJson("PUT", `${ownerPath(node)}/${path}`, { query: { enable: String(enable), reason } });
   }
   const CheckID = maintenanceId(target);
   if (!enable) return deregister(node, { CheckID });
@@ -69,12 +69,12 @@ export async function remove(target: Target): Promise<unknown> {
     const dc = datacenter.value;
     const forceLeave = `agent/force-leave/${encode(target.name)}`;
     // The leader would register a failed member again.
-    if (target.agent === "lost" && !leadsAstray(forceLeave)) await request("PUT", forceLeave, { query: { prune: true } });
+    if (target.agent === "lost" && !isUnsafePath(forceLeave)) await request("PUT", forceLeave, { query: { prune: true } });
     return deregister(target, {}, dc);
   }
   const owner = ownerPath(target.node);
   const { ID } = target.record;
-  return owner ? call("PUT", `${owner}/service/deregister/${encode(ID)}`) : deregister(target.node, { ServiceID: ID });
+  return owner ? requestJson("PUT", `${owner}/service/deregister/${encode(ID)}`) : deregister(target.node, { ServiceID: ID });
 }
 
 /** An agent holds definitions that the catalog lacks, so its entries cannot be brought back. */
@@ -86,10 +86,14 @@ export const ownChecks = (target: Target) =>
 /** Asks the leader with the operation "get" of a transaction, which can carry any name. */
 async function exists(kind: "Node" | "Service" | "Check", fields: object, dc: string): Promise<boolean> {
   const body = [{ [kind]: { Verb: "get", ...fields } }];
-  const { Errors } = await call<{ Errors: { What: string }[] | null }>("PUT", "txn", { query: { dc }, body, accept: [409] });
-  const refusal = Errors?.[0]?.What;
-  if (refusal !== undefined && !refusal.endsWith("doesn't exist")) throw new Error(refusal);
-  return refusal === undefined;
+  const { Errors } = await requestJson<{ Errors: { What: string }[] | null }>("PUT", "txn", {
+    query: { dc },
+    body,
+    accept: [409],
+  });
+  const error = Errors?.[0]?.What;
+  if (error !== undefined && !error.endsWith("doesn't exist")) throw new Error(error);
+  return error === undefined;
 }
 
 async function missing(checks: readonly Check[], dc: string): Promise<Check[]> {

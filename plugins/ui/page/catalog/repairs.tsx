@@ -1,45 +1,49 @@
 /** The commands on services, instances and nodes. One that cannot work is undefined. */
 import { useRef } from "preact/hooks";
-import { scope, self } from "../base/agent.ts";
-import { call } from "../base/api.ts";
+import { cacheScope, self } from "../base/agent.ts";
+import { requestJson } from "../base/api.ts";
 import type { Command } from "../base/commands.ts";
-import { atHome, datacenter } from "../base/router.ts";
-import { visible } from "../base/words.ts";
+import { isLocalDatacenter, datacenter } from "../base/router.ts";
+import { displayName } from "../base/messages.ts";
 import { Button, closeDialog, confirm, copyText, Dialog, notify, openDialog } from "../parts/parts.ts";
-import { type Check, healthOf, isTroubled, type Node, type Subject } from "./model.ts";
+import { type Check, healthOf, isUnhealthy, type Node, type CatalogItem } from "./model.ts";
 import * as owner from "./owner.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 /** "payments", or "payments on api-03". */
-function titleOf(subject: Subject): string {
-  return subject.kind === "instance" ? t.on(visible(subject.name), visible(subject.node.name)) : visible(subject.name);
+function titleOf(subject: CatalogItem): string {
+  return subject.kind === "instance"
+    ? t.on(displayName(subject.name), displayName(subject.node.name))
+    : displayName(subject.name);
 }
 
-function titleOfAll(subjects: readonly Subject[]): string {
-  const first = subjects[0] as Subject;
+function titleOfAll(subjects: readonly CatalogItem[]): string {
+  const first = subjects[0] as CatalogItem;
   return subjects.length === 1 ? titleOf(first) : t.count[first.kind](subjects.length);
 }
 
-const targetsOf = (subjects: readonly Subject[]) =>
+const targetsOf = (subjects: readonly CatalogItem[]) =>
   subjects.flatMap<owner.Target>((one) => (one.kind === "service" ? one.instances : one));
 
-export function dnsName({ kind, name }: Pick<Subject, "kind" | "name">): string {
+export function dnsName({ kind, name }: Pick<CatalogItem, "kind" | "name">): string {
   const domain = self.value?.DebugConfig?.DNSDomain?.replace(/\.$/, "") ?? "consul";
-  return [name, kind === "node" ? "node" : "service", ...(atHome.value ? [] : [datacenter.value]), domain].join(".");
+  return [name, kind === "node" ? "node" : "service", ...(isLocalDatacenter.value ? [] : [datacenter.value]), domain].join(".");
 }
 
-export function commandsOf(subject: Subject): Command[] {
-  const copy = { label: t.copy(visible(subject.name)), icon: "copy", key: "c", run: () => copyText(subject.name) };
-  return [rerun(subject), maintenance([subject]), copy, removal([subject])].filter((command) => command !== undefined);
+export function commandsOf(subject: CatalogItem): Command[] {
+  const copy = { label: t.copy(displayName(subject.name)), icon: "copy", key: "c", run: () => copyText(subject.name) };
+  return [rerunCheckCommand(subject), maintenanceCommand([subject]), copy, removeCommand([subject])].filter(
+    (command) => command !== undefined,
+  );
 }
 
 /** Works on one target after the other. Stops at the first failure, and says how far it got. */
 async function inTurn(targets: readonly owner.Target[], action: (target: owner.Target) => Promise<unknown>): Promise<void> {
-  const begunIn = scope.value;
+  const begunIn = cacheScope.value;
   for (const [done, target] of targets.entries()) {
     const progress = t.stoppedAt(titleOf(target), done, targets.length);
     // The rest must not hit namesakes in another datacenter.
-    if (scope.value !== begunIn) throw new Error(progress);
+    if (cacheScope.value !== begunIn) throw new Error(progress);
     await action(target).catch((error: Error) => {
       if (targets.length > 1) error.message += `\n${progress}`;
       throw error;
@@ -48,20 +52,20 @@ async function inTurn(targets: readonly owner.Target[], action: (target: owner.T
 }
 
 /** Runs the first failing check that can be run. */
-export function rerun(subject: Subject): Command | undefined {
-  for (const target of targetsOf([subject]).filter(isTroubled))
+export function rerunCheckCommand(subject: CatalogItem): Command | undefined {
+  for (const target of targetsOf([subject]).filter(isUnhealthy))
     for (const check of target.checks) {
-      const command = check.Status !== "passing" && runCheck(target.kind === "node" ? target : target.node, check);
+      const command = check.Status !== "passing" && runCheckCommand(target.kind === "node" ? target : target.node, check);
       if (command) return { ...command, key: "r", label: t.runFailing(titleOf(subject)) };
     }
   return undefined;
 }
 
-export function runCheck(node: Node, check: Check): Command | undefined {
+export function runCheckCommand(node: Node, check: Check): Command | undefined {
   const path = owner.checkPath("run", node, check);
   if (path === undefined) return undefined;
   const run = async () => {
-    const result = await call<Check>("PUT", path);
+    const result = await requestJson<Check>("PUT", path);
     const health = healthOf(result);
     notify({ health, text: health === "ok" ? t.passesAgain : t.stillFails, details: result.Output });
   };
@@ -69,7 +73,7 @@ export function runCheck(node: Node, check: Check): Command | undefined {
 }
 
 /** Ends the maintenance if any of the subjects is in it, and begins it otherwise. */
-export function maintenance(subjects: readonly Subject[]): (Command & { readonly short: string }) | undefined {
+export function maintenanceCommand(subjects: readonly CatalogItem[]): (Command & { readonly short: string }) | undefined {
   const all = targetsOf(subjects);
   const targets = all.filter(owner.canMaintain);
   if (targets.length === 0) return undefined;
@@ -82,12 +86,14 @@ export function maintenance(subjects: readonly Subject[]): (Command & { readonly
   }
   const label = t.resume(title);
   const end = () => inTurn(resting, (target) => owner.setMaintenance(target, false));
-  const ask = () => confirm({ title: label, icon: "play", body: namesOf(resting), action: t.endMaintenance, run: end });
-  return { ...common, label, short: t.endMaintenance, icon: "play", run: resting.length === 1 ? end : ask };
+  const openConfirmation = () =>
+    confirm({ title: label, icon: "play", body: namesOf(resting), action: t.endMaintenance, run: end });
+  return { ...common, label, short: t.endMaintenance, icon: "play", run: resting.length === 1 ? end : openConfirmation };
 }
 
 const namedMax = 3;
-export const namesOf = (all: readonly Subject[]): string => t.list(all.slice(0, namedMax).map(titleOf), all.length - namedMax);
+export const namesOf = (all: readonly CatalogItem[]): string =>
+  t.list(all.slice(0, namedMax).map(titleOf), all.length - namedMax);
 
 function MaintenanceDialog({ title, targets, beyond }: { title: string; targets: readonly owner.Target[]; beyond: number }) {
   const reason = useRef<HTMLInputElement>(null);
@@ -124,7 +130,7 @@ async function bringBack(targets: readonly owner.Target[]): Promise<void> {
   if (newer.length > 0) notify({ health: "warn", text: t.keptNewer(namesOf(newer)) }, within);
 }
 
-export function removal(subjects: readonly Subject[]): Command | undefined {
+export function removeCommand(subjects: readonly CatalogItem[]): Command | undefined {
   const all = targetsOf(subjects);
   const targets = all.filter(owner.canRemove);
   if (targets.length === 0) return undefined;
@@ -135,7 +141,7 @@ export function removal(subjects: readonly Subject[]): Command | undefined {
     await inTurn(targets, owner.remove);
     notify({ text: t.removed(title), undo: targets.every(owner.canRestore) ? () => bringBack(targets) : undefined }, within);
   };
-  const ask = () => {
+  const openConfirmation = () => {
     const nodes = targets.filter((target) => target.kind === "node");
     const carried =
       nodes.length > 0 ? t.count.service(nodes.flatMap((node) => node.instances).length) : t.count.instance(targets.length);
@@ -144,7 +150,7 @@ export function removal(subjects: readonly Subject[]): Command | undefined {
       nodes.some(({ agent }) => agent === "lost") && t.comesBack,
       beyond > 0 && t.beyond(beyond),
     ];
-    confirm({ title: t.askRemove(title), body: sentences.filter(Boolean).join(" "), action: t.removeIt(title), run });
+    confirm({ title: t.confirmRemove(title), body: sentences.filter(Boolean).join(" "), action: t.removeIt(title), run });
   };
-  return { label: t.removeIt(title), icon: "trash", key: "d", writes: true, risk: true, run: ask };
+  return { label: t.removeIt(title), icon: "trash", key: "d", writes: true, risk: true, run: openConfirmation };
 }

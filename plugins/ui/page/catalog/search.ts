@@ -1,6 +1,6 @@
 /** The language of the search field: words, tokens such as `tag:pci`, or a filter for the agent. */
 import type { Health } from "../parts/parts.ts";
-import { causeOf, type Instance, type Subject } from "./model.ts";
+import { underlyingStateOf, type Instance, type CatalogItem } from "./model.ts";
 
 export const stateNames = {
   down: "down",
@@ -13,22 +13,22 @@ export const stateNames = {
   ok: "passing",
 };
 /** "critical" also finds the services that are down or degraded. */
-export const statesOf = ({ health }: { health: Health }): string[] => [stateNames[health], stateNames[causeOf(health)]];
+export const statesOf = ({ health }: { health: Health }): string[] => [stateNames[health], stateNames[underlyingStateOf(health)]];
 export const leadingTokens = /^(?:(?:state|tag|node|service):\S+ )+/;
 export const isExpression = (text: string): boolean => /[=!]=|\s(?:in|contains|matches|is)\s/.test(text);
 
-const instancesOf = (subject: Subject): readonly Instance[] => (subject.kind === "instance" ? [subject] : subject.instances);
+const instancesOf = (subject: CatalogItem): readonly Instance[] => (subject.kind === "instance" ? [subject] : subject.instances);
 
-const fields = new Map<string, (subject: Subject) => readonly string[]>([
+const fields = new Map<string, (subject: CatalogItem) => readonly string[]>([
   ["state", statesOf],
   ["tag", (subject) => instancesOf(subject).flatMap(({ record }) => record.Tags ?? [])],
   ["node", (subject) => (subject.kind === "node" ? [subject.name] : instancesOf(subject).map(({ node }) => node.name))],
   ["service", (subject) => instancesOf(subject).map(({ name }) => name)],
 ]);
 
-const texts = new WeakMap<Subject, string>();
+const texts = new WeakMap<CatalogItem, string>();
 
-function textOf(subject: Subject): string {
+function textOf(subject: CatalogItem): string {
   let text = texts.get(subject);
   if (text === undefined) {
     text = `${subject.name},${subject.kind === "node" ? subject.record.Address : ""}`;
@@ -41,13 +41,13 @@ function textOf(subject: Subject): string {
 }
 
 /** All terms must match. In a token, "*" stands for any text. */
-export function matcher(search: string): (subject: Subject) => boolean {
+export function matcher(search: string): (subject: CatalogItem) => boolean {
   const tests = (search.toLowerCase().match(/\S+/g) ?? []).map((term) => {
     const [name = "", ...rest] = term.split(":");
     const field = rest.length > 0 && fields.get(name);
-    if (!field) return (subject: Subject) => textOf(subject).includes(term);
+    if (!field) return (subject: CatalogItem) => textOf(subject).includes(term);
     const pieces = (rest.join(":") || "*").split("*");
-    return (subject: Subject) => field(subject).some((value) => fits(value.toLowerCase(), pieces));
+    return (subject: CatalogItem) => field(subject).some((value) => fits(value.toLowerCase(), pieces));
   });
   return (subject) => tests.every((test) => test(subject));
 }
@@ -69,7 +69,7 @@ const distanceMax = 2;
 const typedLengthMax = 40;
 
 /** The name that the fewest typos turn into `typed`, if any is near. */
-export function nearest(typed: string, names: readonly string[]): string | undefined {
+export function closestMatch(typed: string, names: readonly string[]): string | undefined {
   if (typed.length > typedLengthMax || typed.length <= distanceMax) return undefined;
   let best: string | undefined;
   let least = distanceMax + 1;

@@ -1,21 +1,21 @@
 /** The words for the health of the servers, which the overview, Cluster and the banner share. */
 import type { ClusterHealth, Server } from "../../rules/cluster.ts";
-import { visible, words } from "../base/words.ts";
+import { displayName, defineMessages } from "../base/messages.ts";
 import type { Health } from "../parts/parts.ts";
 import { gossipCheck } from "./model.ts";
 import type { Change } from "./spans.ts";
-import { t as common, spelled } from "./words.ts";
+import { t as common, spellNumber } from "./messages.ts";
 
 const namedMax = 3;
-const servers = (count: number): string => `${spelled(count)} server${count === 1 ? "" : "s"}`;
+const servers = (count: number): string => `${spellNumber(count)} server${count === 1 ? "" : "s"}`;
 
-const t = words(
+const t = defineMessages(
   {
     leaderless: () => "The cluster has no leader",
     noQuorum: () => "This agent reaches too few servers",
     atRisk: () => "The cluster cannot lose another server",
     degraded: (spare?: number) =>
-      `The cluster is degraded${spare ? ` and can lose ${spelled(spare)} more server${spare === 1 ? "" : "s"}` : ""}`,
+      `The cluster is degraded${spare ? ` and can lose ${spellNumber(spare)} more server${spare === 1 ? "" : "s"}` : ""}`,
     single: () => "The cluster has a single server",
     healthy: (spare = 0) => `The cluster is healthy and can lose ${servers(spare)}`,
     unknown: () => "The health of the cluster is unknown",
@@ -78,7 +78,7 @@ export function clusterDetails(cluster: ClusterHealth, changes: readonly Change[
       .map(({ Node }) => Node)
       .sort();
   const say = (sentence: (names: string, n: number) => string, names: readonly string[]) =>
-    names.length > 0 && sentence(common.list(names.slice(0, namedMax).map(visible), names.length - namedMax), names.length);
+    names.length > 0 && sentence(common.list(names.slice(0, namedMax).map(displayName), names.length - namedMax), names.length);
   const gone = state === "atRisk" ? removed : [];
   return [
     say(t.failed, named("failed")),

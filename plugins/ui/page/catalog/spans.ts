@@ -1,7 +1,7 @@
 /** Turns changes into the health that checks, instances, nodes and services had over time. */
 import { awaitsResult, type CheckState, checkState, instanceState, serviceState, startingTimeMax } from "../../rules/health.ts";
 import type { Health } from "../parts/parts.ts";
-import { type Check, healthOf, keyOn, type ServiceRecord } from "./model.ts";
+import { type Check, healthOf, nodeScopedKey, type ServiceRecord } from "./model.ts";
 
 type Of<Kind, Shape> = { readonly Kind: Kind; readonly Before: Shape | null; readonly After: Shape | null };
 
@@ -18,17 +18,17 @@ export type Change = { readonly ID: string; readonly Index: number; readonly Tim
 );
 
 /** Times are milliseconds. `to` is infinite while it lasts. */
-export interface Stretch {
+export interface TimeRange {
   readonly from: number;
   readonly to: number;
 }
 
-export interface Period extends Stretch {
+export interface HealthPeriod extends TimeRange {
   readonly health: Health;
 }
 
 /** A time in which one check did not pass. */
-export interface Span extends Stretch {
+export interface FailureSpan extends TimeRange {
   readonly check: Check;
   readonly health: CheckState;
   /** True if it ended because the check was removed, which says nothing about a recovery. */
@@ -45,8 +45,8 @@ export function stateBefore(Before: Check, After: Check | null, lasted: number, 
 }
 
 /** `present` are today's checks. A state that no change has begun is dated `knownFrom`. */
-export function spansOf(changes: readonly Change[], present: readonly Check[], knownFrom: number): Span[] {
-  const spans: Span[] = [];
+export function spansOf(changes: readonly Change[], present: readonly Check[], knownFrom: number): FailureSpan[] {
+  const spans: FailureSpan[] = [];
   const begun = new Map<string, { from: number; check: Check | null }>();
   const add = (check: Check, health: CheckState, from: number, to = Infinity, isRemoved = false) => {
     if (health !== "ok") spans.push({ check, health, from, to, isRemoved });
@@ -54,7 +54,7 @@ export function spansOf(changes: readonly Change[], present: readonly Check[], k
   for (const { Kind, Before, After, Time } of changes) {
     if (Kind !== "check" || Before?.Status === After?.Status) continue;
     const { Node, CheckID } = (After ?? Before) as Check;
-    const key = keyOn(Node, CheckID);
+    const key = nodeScopedKey(Node, CheckID);
     const to = Date.parse(Time);
     const { from = knownFrom, check } = begun.get(key) ?? {};
     if (Before) add(Before, stateBefore(Before, After, to - from, Boolean(check && awaitsResult(check))), from, to, !After);
@@ -63,7 +63,7 @@ export function spansOf(changes: readonly Change[], present: readonly Check[], k
   // A first result that is critical changes only the output, so only the catalog has it.
   for (const check of present) {
     if (check.Status === "passing") continue;
-    const key = keyOn(check.Node, check.CheckID);
+    const key = nodeScopedKey(check.Node, check.CheckID);
     const last = begun.get(key);
     if (last === undefined) add(check, healthOf(check), knownFrom);
     else if (last.check?.Status === check.Status) begun.set(key, { ...last, check });
@@ -73,21 +73,21 @@ export function spansOf(changes: readonly Change[], present: readonly Check[], k
 }
 
 /** A time for which an instance was registered. For a node, `id` and `service` are empty. */
-export interface Registration extends Stretch {
+export interface RegistrationSpan extends TimeRange {
   readonly node: string;
   readonly id: string;
   readonly service: string;
 }
 
 /** The registrations that began or ended in these changes. */
-export function registrationsOf(changes: readonly Change[]): Registration[] {
-  const all: Registration[] = [];
+export function registrationsOf(changes: readonly Change[]): RegistrationSpan[] {
+  const all: RegistrationSpan[] = [];
   const open = new Map<string, { to: number }>();
   for (const { Kind, Before, After, Time } of changes) {
     if ((Kind !== "service" && Kind !== "node") || (Before && After)) continue;
     const { Node: node } = (After ?? Before)!;
     const { ID: id, Service: service } = Kind === "service" ? (After ?? Before)! : { ID: "", Service: "" };
-    const [key, time] = [keyOn(node, id), Date.parse(Time)];
+    const [key, time] = [nodeScopedKey(node, id), Date.parse(Time)];
     const registration = { node, id, service, from: After ? time : -Infinity, to: After ? Infinity : time };
     const begun = open.get(key);
     if (begun) begun.to = time;
@@ -99,33 +99,33 @@ export function registrationsOf(changes: readonly Change[]): Registration[] {
 }
 
 /** A registration, with the spans of all checks that bear on it. */
-export interface Life extends Stretch {
-  readonly spans: readonly Span[];
+export interface Lifetime extends TimeRange {
+  readonly spans: readonly FailureSpan[];
 }
 
 /**
  * The health of a service over time, from its instances. With `isSingle`, that of one instance or
  * node. The result is oldest first, and has gaps where nothing was registered.
  */
-export function periodsOf(lives: readonly Life[], isSingle = false): Period[] {
-  const steps: { time: number; life: Life; state: CheckState; begins: boolean }[] = [];
-  for (const life of lives)
-    for (const { from, to, health: state } of [{ ...life, health: "ok" as const }, ...life.spans]) {
-      const [start, end] = [Math.max(from, life.from), Math.min(to, life.to)];
-      if (start < end) steps.push({ time: start, life, state, begins: true }, { time: end, life, state, begins: false });
+export function periodsOf(lifetimes: readonly Lifetime[], isSingle = false): HealthPeriod[] {
+  const steps: { time: number; lifetime: Lifetime; state: CheckState; begins: boolean }[] = [];
+  for (const lifetime of lifetimes)
+    for (const { from, to, health: state } of [{ ...lifetime, health: "ok" as const }, ...lifetime.spans]) {
+      const [start, end] = [Math.max(from, lifetime.from), Math.min(to, lifetime.to)];
+      if (start < end) steps.push({ time: start, lifetime, state, begins: true }, { time: end, lifetime, state, begins: false });
     }
   steps.sort((a, b) => (a.time < b.time ? -1 : Number(a.time > b.time)));
-  const active = new Map<Life, CheckState[]>();
+  const active = new Map<Lifetime, CheckState[]>();
   const counts = { crit: 0, warn: 0, starting: 0, maint: 0, ok: 0 };
   const periods: { from: number; to: number; health: Health }[] = [];
-  for (const [at, { time, life, state, begins }] of steps.entries()) {
-    const states = active.get(life) ?? [];
+  for (const [at, { time, lifetime, state, begins }] of steps.entries()) {
+    const states = active.get(lifetime) ?? [];
     if (states.length > 0) counts[instanceState(states)]--;
     if (begins) states.push(state);
     else states.splice(states.indexOf(state), 1);
     if (states.length > 0) counts[instanceState(states)]++;
-    if (states.length > 0) active.set(life, states);
-    else active.delete(life);
+    if (states.length > 0) active.set(lifetime, states);
+    else active.delete(lifetime);
     const to = steps[at + 1]?.time ?? time;
     if (to === time || active.size === 0) continue;
     const found = serviceState((state) => counts[state]);
@@ -138,7 +138,7 @@ export function periodsOf(lives: readonly Life[], isSingle = false): Period[] {
 }
 
 /** Joins stretches that overlap or touch. The result is oldest first. */
-export function joined(stretches: readonly Stretch[]): Stretch[] {
+export function mergeTimeRanges(stretches: readonly TimeRange[]): TimeRange[] {
   const all: { from: number; to: number }[] = [];
   for (const { from, to } of stretches.toSorted((a, b) => a.from - b.from)) {
     const last = all.at(-1);

@@ -9,20 +9,20 @@ import type { ClusterHealth } from "../../rules/cluster.ts";
 import { request } from "../base/api.ts";
 import { useCommands } from "../base/commands.ts";
 import { download } from "../base/download.ts";
-import { atHome, datacenter } from "../base/router.ts";
+import { isLocalDatacenter, datacenter } from "../base/router.ts";
 import { durationText, hour, now } from "../base/time.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { useCatalog } from "../catalog/catalog.ts";
 import { useCluster, useNodes } from "../catalog/members.ts";
 import type { Node } from "../catalog/model.ts";
-import { useChanges } from "../catalog/past.ts";
+import { useChanges } from "../catalog/history.ts";
 import { namesOf } from "../catalog/repairs.tsx";
 import { clusterDetails, clusterHeadline, clusterMarks } from "../catalog/servers.ts";
-import { CommandButton, Mark, Pending } from "../parts/parts.ts";
+import { CommandButton, HealthIcon, Pending } from "../parts/parts.ts";
 import { Datacenters, GossipKey, Members } from "./gossip.tsx";
 import { MapCard } from "./map.tsx";
 import { Recovery, Servers } from "./servers.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const snapshotTimeMax = hour;
 
@@ -34,7 +34,7 @@ export function Page() {
   return (
     <>
       {cluster.servers.length > 0 || cluster.state === "leaderless" ? (
-        <Lede cluster={cluster} lost={lost} />
+        <Summary cluster={cluster} lost={lost} />
       ) : (
         <div class="head">
           <h1>{t.cluster}</h1>
@@ -50,9 +50,9 @@ export function Page() {
         <div class="cols two">
           <div>{catalog && <MapCard nodes={nodes} leader={cluster.leader?.Node} />}</div>
           <div class="stack">
-            {atHome.value && <Members lost={lost} />}
+            {isLocalDatacenter.value && <Members lost={lost} />}
             <Datacenters />
-            {atHome.value && <GossipKey />}
+            {isLocalDatacenter.value && <GossipKey />}
           </div>
         </div>
       </div>
@@ -60,22 +60,22 @@ export function Page() {
   );
 }
 
-function Lede({ cluster, lost }: { cluster: ClusterHealth; lost: readonly Node[] }) {
+function Summary({ cluster, lost }: { cluster: ClusterHealth; lost: readonly Node[] }) {
   const leader = cluster.leader?.Node;
   const clients = lost.filter(({ isServer }) => !isServer);
   const changes = useChanges(cluster.state === "atRisk" ? "check,leader" : "leader")?.changes;
   const election = changes?.findLast(({ Kind }) => Kind === "leader");
-  const reign =
+  const termDuration =
     election?.Kind === "leader" && election.After?.Node === leader ? durationText(now.value - Date.parse(election.Time)) : "";
   const snapshot = { label: t.saveSnapshot, icon: "export", run: () => saveSnapshot({ stale: !leader }) };
   useCommands([snapshot]);
   return (
-    <div class="lede verdict">
-      <Mark health={clusterMarks[cluster.state]} />
+    <div class="page-summary verdict">
+      <HealthIcon health={clusterMarks[cluster.state]} />
       <div class="grow">
         <h1>{clusterHeadline(cluster)}</h1>
         <p>
-          {clusterDetails(cluster, changes)} {leader && t.leads(visible(leader), reign.replace(" ", "\u00a0"))}
+          {clusterDetails(cluster, changes)} {leader && t.leads(displayName(leader), termDuration.replace(" ", "\u00a0"))}
           {clients.length > 0 && t.areLost(clients.length, namesOf(clients))}
         </p>
       </div>

@@ -1,19 +1,19 @@
 import { useState } from "preact/hooks";
-import { call } from "../base/api.ts";
+import { requestJson } from "../base/api.ts";
 import { distance } from "../../../../core/catalog/apply/coordinates.ts";
 import { memberStatus } from "../../rules/cluster.ts";
-import { contact, self } from "../base/agent.ts";
+import { connectionState, self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { datacenter, href } from "../base/router.ts";
 import { hoursText, minute, now, timeText } from "../base/time.ts";
-import { figure, visible } from "../base/words.ts";
+import { formatCount, displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
 import { type CoordinateRow, coordinateOf, reapTime, useMembers } from "../catalog/members.ts";
 import { gossipCheck, type Node } from "../catalog/model.ts";
-import { useSince } from "../catalog/past.ts";
-import { removal } from "../catalog/repairs.tsx";
-import { CommandButton, Copy, type Health, Mark, Button } from "../parts/parts.ts";
-import { t } from "./words.ts";
+import { useStateSince } from "../catalog/history.ts";
+import { removeCommand } from "../catalog/repairs.tsx";
+import { CommandButton, Copy, type Health, HealthIcon, Button } from "../parts/parts.ts";
+import { t } from "./messages.ts";
 
 const lostShownMax = 5;
 
@@ -23,14 +23,14 @@ export function Members({ lost }: { lost: readonly Node[] }) {
   const count = (status: number) => members.filter(({ Status }) => Status === status).length;
   const [alive, failed] = [count(memberStatus.alive), count(memberStatus.failed)];
   return (
-    <Card title={t.members} beside={<span class="faint small">{figure(members.length)}</span>}>
+    <Card title={t.members} beside={<span class="faint small">{formatCount(members.length)}</span>}>
       <dl class="kv pad census">
         <dt>{t.alive}</dt>
-        <dd>{figure(alive)}</dd>
+        <dd>{formatCount(alive)}</dd>
         <dt>{t.lost}</dt>
-        <dd>{failed > 0 ? <b>{figure(failed)}</b> : 0}</dd>
+        <dd>{failed > 0 ? <b>{formatCount(failed)}</b> : 0}</dd>
         <dt>{t.left}</dt>
-        <dd>{figure(members.length - alive - failed)}</dd>
+        <dd>{formatCount(members.length - alive - failed)}</dd>
       </dl>
       {lost.slice(0, lostShownMax).map((node) => (
         <LostMember key={node.name} node={node} />
@@ -45,15 +45,15 @@ export function Members({ lost }: { lost: readonly Node[] }) {
 }
 
 function LostMember({ node }: { node: Node }) {
-  const since = useSince()(node.machineChecks.filter(({ CheckID }) => CheckID === gossipCheck));
+  const since = useStateSince()(node.machineChecks.filter(({ CheckID }) => CheckID === gossipCheck));
   return (
     <div class="pad absent">
       <div class="row">
-        <Mark health="crit" spoken />
+        <HealthIcon health="crit" spoken />
         <a class="grow cut" href={href(["nodes", node.name])}>
-          <b>{visible(node.name)}</b>
+          <b>{displayName(node.name)}</b>
         </a>
-        <CommandButton class="tiny" command={removal([node])}>
+        <CommandButton class="tiny" command={removeCommand([node])}>
           {t.remove}
         </CommandButton>
       </div>
@@ -77,10 +77,10 @@ export function Datacenters() {
   const roundTrip = (name: string): string => {
     const all = serversIn(name).flatMap((far) => serversIn(datacenter.value).map((near) => 1000 * distance(near, far)));
     const median = all.sort((a, b) => a - b)[all.length >> 1];
-    return median === undefined ? "—" : `${figure(Math.ceil(median))} ms`;
+    return median === undefined ? "—" : `${formatCount(Math.ceil(median))} ms`;
   };
   const health = (name: string): Health => {
-    if (name === datacenter.value && contact.value.kind === "leaderless") return "down";
+    if (name === datacenter.value && connectionState.value.kind === "leaderless") return "down";
     const has = (status: number) => pool?.some(({ Tags, Status }) => Tags.dc === name && Status === status);
     if (has(memberStatus.failed)) return has(memberStatus.alive) ? "degraded" : "down";
     // A client agent is not in the WAN pool, and knows only that this datacenter answers.
@@ -94,8 +94,8 @@ export function Datacenters() {
             <tr key={name}>
               <td class="max">
                 <a class="name" href={href(["cluster"], {}, name)}>
-                  <Mark health={health(name)} spoken />
-                  <span class="mono cut">{visible(name)}</span>
+                  <HealthIcon health={health(name)} spoken />
+                  <span class="mono cut">{displayName(name)}</span>
                 </a>
               </td>
               <td class="num fit dim">{name === datacenter.value ? t.here : roundTrip(name)}</td>
@@ -134,7 +134,7 @@ interface KeyCounts {
 
 async function countKeys(): Promise<KeyCounts | undefined> {
   type Ring = { WAN: boolean; NumNodes: number; Keys: Record<string, number> };
-  const rings = await call<Ring[]>("GET", "operator/keyring", { query: { "local-only": "true" } });
+  const rings = await requestJson<Ring[]>("GET", "operator/keyring", { query: { "local-only": "true" } });
   const ring = rings.find(({ WAN }) => !WAN);
   return ring && { members: ring.NumNodes, holders: Object.values(ring.Keys) };
 }
@@ -160,7 +160,7 @@ function Comparison({ members, holders }: KeyCounts) {
   if (fewest < members)
     return (
       <p class="row">
-        <Mark health="warn" spoken />
+        <HealthIcon health="warn" spoken />
         {t.missingKey(fewest, members)}
       </p>
     );

@@ -8,7 +8,7 @@ export interface Point {
   readonly y: number;
 }
 
-export interface Place {
+export interface NodePosition {
   /** From the node in the middle, in milliseconds. */
   readonly roundTrip: number;
   /** The node's coordinates, less those of the node in the middle. */
@@ -17,8 +17,8 @@ export interface Place {
   readonly standsOut: boolean;
 }
 
-export const half = { width: 378, height: 248 };
-export const flatness = 0.6923;
+export const halfSize = { width: 378, height: 248 };
+export const ringAspectRatio = 0.6923;
 /** Milliseconds and radius. The scale is logarithmic between rings, and widest for LANs. */
 export const rings = [
   [0.5, 124.8],
@@ -41,24 +41,24 @@ function radiusOf(roundTrip: number): number {
 }
 
 /** A dot that would cover an earlier one moves along its ring, so that its distance stays true. */
-export function arrange<Item extends Place>(places: readonly Item[]): (Item & Point)[] {
-  const directions = places.map(({ offset }) => unit(offset));
+export function arrange<Item extends NodePosition>(positions: readonly Item[]): (Item & Point)[] {
+  const directions = positions.map(({ offset }) => unit(offset));
   const across = mainAxis(directions);
   const down = mainAxis(directions.map((direction) => plus(direction, across, -dot(direction, across))));
   const arranged: (Item & Point)[] = [];
-  for (const place of places) {
-    const radius = radiusOf(place.roundTrip);
-    const angle = Math.atan2(dot(place.offset, down), dot(place.offset, across));
+  for (const position of positions) {
+    const radius = radiusOf(position.roundTrip);
+    const angle = Math.atan2(dot(position.offset, down), dot(position.offset, across));
     const spots = Array.from({ length: sidestepsMax }, (_, step) => {
       const turned = angle + ((-1) ** step * Math.ceil(step / 2) * dotGap) / radius;
-      return { x: radius * Math.cos(turned), y: radius * Math.sin(turned) * flatness };
+      return { x: radius * Math.cos(turned), y: radius * Math.sin(turned) * ringAspectRatio };
     });
     const free = spots
       .filter((spot) => !isOnScale(spot))
       .find(({ x, y }) =>
         arranged.every((other) => (other.x - x) ** 2 + (other.y - y) ** 2 >= (other.standsOut ? nameGap : dotGap) ** 2),
       );
-    arranged.push({ ...place, ...(free ?? spots[0]!) });
+    arranged.push({ ...position, ...(free ?? spots[0]!) });
   }
   return arranged;
 }
@@ -85,7 +85,7 @@ const lineHeight = 14;
 const labelGap = 12;
 const dotWidth = 12;
 
-export type Anchored = Point & { readonly anchor: "start" | "middle" | "end" };
+export type LabelPosition = Point & { readonly anchor: "start" | "middle" | "end" };
 
 /** Finds room for texts. Earlier ones take precedence. */
 export class Labels {
@@ -101,9 +101,9 @@ export class Labels {
   }
 
   /** Returns a place beside the point, or undefined if all are taken. */
-  beside(text: string, { x, y }: Point): Anchored | undefined {
+  beside(text: string, { x, y }: Point): LabelPosition | undefined {
     const width = widthOf(text);
-    const spots: readonly Anchored[] = [
+    const spots: readonly LabelPosition[] = [
       { x: x + labelGap, y, anchor: "start" },
       { x: x - labelGap, y, anchor: "end" },
       { x, y: y - lineHeight - 3, anchor: "middle" },
@@ -111,7 +111,7 @@ export class Labels {
     ];
     for (const spot of spots) {
       const middle = spot.x + { start: width / 2, middle: 0, end: -width / 2 }[spot.anchor];
-      if (Math.abs(middle) + width / 2 > half.width || Math.abs(spot.y) + lineHeight / 2 > half.height) continue;
+      if (Math.abs(middle) + width / 2 > halfSize.width || Math.abs(spot.y) + lineHeight / 2 > halfSize.height) continue;
       if (
         this.#taken.some((box) => Math.abs(box.x - middle) < (box.width + width) / 2 + 4 && Math.abs(box.y - spot.y) < lineHeight)
       )

@@ -2,17 +2,17 @@ import { useMemo } from "preact/hooks";
 import { distance } from "../../../../core/catalog/apply/coordinates.ts";
 import { self } from "../base/agent.ts";
 import { route, setQuery } from "../base/router.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
 import { roleOf, useCoordinates } from "../catalog/members.ts";
-import { compareNames, grouped, type Node } from "../catalog/model.ts";
+import { compareNames, groupBy, type Node } from "../catalog/model.ts";
 import { Icon } from "../parts/parts.ts";
-import { arrange, flatness, half, Labels, type Place, type Point, rings } from "./layout.ts";
-import { t } from "./words.ts";
+import { arrange, ringAspectRatio, halfSize, Labels, type NodePosition, type Point, rings } from "./layout.ts";
+import { t } from "./messages.ts";
 
 /** In the order in which they get a place and a label. */
 const shapes = ["server", "lost", "client"] as const;
-type Dot = Place & Point & { readonly node: Node };
+type Dot = NodePosition & Point & { readonly node: Node };
 
 const dotsMax = 300;
 const namesMax = 13;
@@ -25,7 +25,7 @@ const shapeOf = (node: Node) => (node.agent === "lost" ? "lost" : roleOf(node) =
 const rankOf = (node: Node): number => shapes.indexOf(shapeOf(node));
 
 function short(name: string): string {
-  const letters = [...visible(name)];
+  const letters = [...displayName(name)];
   return letters.length > lettersMax ? `${letters.slice(0, lettersMax - 5).join("")}…` : letters.join("");
 }
 
@@ -37,7 +37,7 @@ export function MapCard({ nodes, leader }: { nodes: readonly Node[]; leader: str
     coordinates?.keys().next().value;
   const dots = useMemo(() => {
     const from = coordinates?.get(origin ?? "");
-    const places = sampleOf(known.filter(({ name }) => name !== origin)).map((node) => {
+    const positions = sampleOf(known.filter(({ name }) => name !== origin)).map((node) => {
       const to = coordinates!.get(node.name)!;
       return {
         node,
@@ -46,7 +46,7 @@ export function MapCard({ nodes, leader }: { nodes: readonly Node[]; leader: str
         offset: to.vec.map((part, at) => part - (from?.vec[at] ?? 0)),
       };
     });
-    return arrange(places.filter(({ roundTrip }) => Number.isFinite(roundTrip)));
+    return arrange(positions.filter(({ roundTrip }) => Number.isFinite(roundTrip)));
   }, [nodes, coordinates, origin]);
   if (!coordinates) return null;
   if (origin === undefined)
@@ -83,7 +83,7 @@ function Origin({ origin, others }: { origin: string; others: readonly string[] 
         <select aria-label={t.seenFrom} value={origin} onChange={(event) => setQuery({ from: event.currentTarget.value })}>
           {[origin, ...others].sort(compareNames).map((name) => (
             <option key={name} value={name}>
-              {visible(name)}
+              {displayName(name)}
             </option>
           ))}
         </select>
@@ -115,21 +115,21 @@ function Drawing({ origin, dots, leader }: { origin: string; dots: readonly Dot[
     return null;
   };
   const named = dots.toSorted((a, b) => rankOf(a.node) - rankOf(b.node) || b.roundTrip - a.roundTrip).slice(0, namesMax);
-  const zones = [...grouped(dots, ({ node }) => node.record.Meta?.["zone"] ?? "")]
+  const zones = [...groupBy(dots, ({ node }) => node.record.Meta?.["zone"] ?? "")]
     .filter(([zone]) => zone !== "")
     .slice(0, zonesMax);
   return (
     <svg
       class="map"
-      viewBox={`${-half.width} ${-half.height} 760 496`}
+      viewBox={`${-halfSize.width} ${-halfSize.height} 760 496`}
       width="100%"
       role="img"
-      aria-label={t.mapOf(visible(origin))}
+      aria-label={t.mapOf(displayName(origin))}
     >
       {rings.toReversed().map(([time, radius]) => (
-        <ellipse key={time} rx={radius} ry={radius * flatness} />
+        <ellipse key={time} rx={radius} ry={radius * ringAspectRatio} />
       ))}
-      {rings.map(([time, radius]) => fixed(`${time} ms`, radius * flatness, "ring"))}
+      {rings.map(([time, radius]) => fixed(`${time} ms`, radius * ringAspectRatio, "ring"))}
       {dots.toReversed().map((dot) => (
         <Shape key={dot.node.name} {...dot} leads={dot.node.name === leader} />
       ))}
@@ -145,14 +145,14 @@ function outsideOf(members: readonly Dot[]): Point[] {
   const spread = ({ x, y }: Point) => members.reduce((sum, other) => sum + Math.hypot(other.x - x, other.y - y), 0);
   const spreads = members.map(spread);
   const { x, y } = members[spreads.indexOf(Math.min(...spreads))] as Dot;
-  return zoneGaps.map((gap) => 1 + gap / Math.hypot(x, y / flatness)).map((factor) => ({ x: x * factor, y: y * factor }));
+  return zoneGaps.map((gap) => 1 + gap / Math.hypot(x, y / ringAspectRatio)).map((factor) => ({ x: x * factor, y: y * factor }));
 }
 
 function Shape({ node, x, y, roundTrip, leads }: Dot & { leads: boolean }) {
   const shape = shapeOf(node);
   return (
     <g transform={`translate(${x} ${y})`}>
-      <title>{`${visible(node.name)}, ${shape === "lost" ? t.lost : `${roundTrip.toFixed(1)} ms`}`}</title>
+      <title>{`${displayName(node.name)}, ${shape === "lost" ? t.lost : `${roundTrip.toFixed(1)} ms`}`}</title>
       {shape === "lost" && <path d="M-5-5h10v10h-10z" fill="var(--crit)" />}
       {shape === "client" && <circle r="4" fill="var(--ink2)" />}
       {shape === "server" && (

@@ -3,12 +3,12 @@ import { millisOf } from "../../rules/health.ts";
 import { request } from "../base/api.ts";
 import { type Command, useCommands } from "../base/commands.ts";
 import { href } from "../base/router.ts";
-import { figure, visible } from "../base/words.ts";
+import { formatCount, displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
 import { useMemberVersions } from "../catalog/members.ts";
 import { compareNames } from "../catalog/model.ts";
-import { CommandButton, Copy, copyText, Icon, Mark, Menu, notify, Table, Time } from "../parts/parts.ts";
-import { t } from "./words.ts";
+import { CommandButton, Copy, copyText, Icon, HealthIcon, Menu, notify, Table, Time } from "../parts/parts.ts";
+import { t } from "./messages.ts";
 
 const marks = { alive: "ok", unhealthy: "warn", failed: "crit", unknown: "lost" } as const;
 
@@ -32,8 +32,8 @@ export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHeal
     <>
       <td class="max">
         <a class="name" href={href(["nodes", server.Node])} title={server.Address}>
-          <Mark health={marks[server.state]} spoken />
-          <span class="cut">{visible(server.Node)}</span>
+          <HealthIcon health={marks[server.state]} spoken />
+          <span class="cut">{displayName(server.Node)}</span>
         </a>
       </td>
       <td class="fit">
@@ -48,14 +48,14 @@ export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHeal
       </td>
       <td class="fit dim">{server.Voter ? t.voter : t.nonVoter}</td>
       <Progress server={server} leaderIndex={leader?.report?.LastIndex ?? 0} />
-      <td class="fit no-phone faint">{visible(versionOf(server.Node) ?? server.report?.Version ?? "—")}</td>
+      <td class="fit no-phone faint">{displayName(versionOf(server.Node) ?? server.report?.Version ?? "—")}</td>
       <td class="fit num no-phone">
         {server.Leader ? (
           <CommandButton class="tiny" command={toAny} icon={undefined}>
             {t.handOver}
           </CommandButton>
         ) : (
-          <Menu class="btn icon tiny bare" label={`${t.actions}: ${visible(server.Node)}`} commands={commands(server)} />
+          <Menu class="btn icon tiny bare" label={`${t.actions}: ${displayName(server.Node)}`} commands={commands(server)} />
         )}
       </td>
     </>
@@ -86,10 +86,10 @@ function Progress({ server: { report, Leader }, leaderIndex }: { server: Server;
   return (
     <>
       <td class="fit no-phone">
-        <span class="mono dim">{figure(report.LastIndex)}</span>
+        <span class="mono dim">{formatCount(report.LastIndex)}</span>
       </td>
       <td class="fit num no-phone">{behind > 0 ? t.entries(behind) : 0}</td>
-      <td class="fit num no-phone">{Leader || silence < 0 ? "—" : `${figure(Math.round(silence))} ms`}</td>
+      <td class="fit num no-phone">{Leader || silence < 0 ? "—" : `${formatCount(Math.round(silence))} ms`}</td>
       <td class="fit num no-phone">{report.LastTerm}</td>
       <td class="fit no-phone dim">{report.Healthy && stableSince > 0 ? <Time at={stableSince} /> : "—"}</td>
     </>
@@ -102,7 +102,7 @@ function handOver(heir?: Server): Command {
     const { ok } = await request("POST", "operator/raft/transfer-leader", { query: { id: heir?.ID }, accept: [404, 501] });
     notify(ok ? { text: t.handedOver } : { health: "warn", text: t.cannotHandOver });
   };
-  return { label: heir ? t.handTo(visible(heir.Node)) : t.handOverAny, icon: "crown", writes: true, run };
+  return { label: heir ? t.handTo(displayName(heir.Node)) : t.handOverAny, icon: "crown", writes: true, run };
 }
 
 /** Appears when a majority is lost, and not during an ordinary election. */

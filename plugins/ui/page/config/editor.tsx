@@ -7,13 +7,13 @@ import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { datacenter } from "../base/router.ts";
 import { onSignOut, settings } from "../base/settings.ts";
-import { visible } from "../base/words.ts";
-import { Comparison, Source, SourceInput } from "../kv/source.tsx";
-import { useMistake, Validity } from "../kv/value/validity.tsx";
-import { Details, explain } from "../parts/notices.tsx";
-import { attempt, Button, CommandButton, confirm, copyText, Mark } from "../parts/parts.ts";
+import { displayName } from "../base/messages.ts";
+import { Comparison, CodeBlock, CodeEditor } from "../kv/source.tsx";
+import { useSyntaxIssue, Validity } from "../kv/value/validity.tsx";
+import { Details, explainError } from "../parts/notices.tsx";
+import { runAction, Button, CommandButton, confirm, copyText, HealthIcon } from "../parts/parts.ts";
 import { type Fields, inexactIntegers } from "./documents.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 interface Draft {
   /** The text from which the edit began. */
@@ -54,7 +54,7 @@ interface DocumentProps {
   readonly children?: ComponentChildren;
 }
 
-export function Document(props: DocumentProps) {
+export function DocumentEditor(props: DocumentProps) {
   const { text, cancel } = props;
   const key = keyOf(props.id);
   const fresh = text === undefined ? undefined : { base: text, text };
@@ -75,7 +75,7 @@ export function Document(props: DocumentProps) {
           {t.edit}
         </CommandButton>
       </div>
-      <Source label={t.definition} text={text} format="JSON" />
+      <CodeBlock label={t.definition} text={text} format="JSON" />
     </section>
   );
 }
@@ -89,31 +89,31 @@ function parse(text: string): Fields {
   }
   if (typeof fields !== "object" || fields === null || Array.isArray(fields)) throw new Error(t.notObject);
   const [inexact] = inexactIntegers(fields);
-  if (inexact !== undefined) throw new Error(t.inexact(visible(inexact)));
+  if (inexact !== undefined) throw new Error(t.inexact(displayName(inexact)));
   return fields as Fields;
 }
 
 function Editor({ draftKey, draft, cancel, save }: DocumentProps & { draftKey: string; draft: Draft }) {
-  const mistake = useMistake(draft.text, "JSON");
-  const [refusal, setRefusal] = useState<unknown>();
+  const mistake = useSyntaxIssue(draft.text, "JSON");
+  const [saveError, setSaveError] = useState<unknown>();
   const [theirs, setTheirs] = useState<string>();
   const end = async () => {
     setDraft(draftKey, undefined);
     cancel?.();
   };
   const close = () =>
-    isUnsaved(draft) ? confirm({ title: t.askDiscard, body: t.discardBody, action: t.discard, run: end }) : end();
+    isUnsaved(draft) ? confirm({ title: t.confirmDiscard, body: t.discardBody, action: t.discard, run: end }) : end();
   const submit = async (base = draft.base) => {
-    setRefusal(undefined);
+    setSaveError(undefined);
     try {
       const stored = await save(parse(draft.text), base);
       setTheirs(stored);
       if (stored === undefined) setDraft(draftKey, undefined);
     } catch (error) {
-      setRefusal(error);
+      setSaveError(error);
     }
   };
-  useKeys({ "Mod+s": () => attempt({ writes: true, run: submit }), Escape: close });
+  useKeys({ "Mod+s": () => runAction({ writes: true, run: submit }), Escape: close });
   return (
     <section class="card edit document">
       <div class="bar">
@@ -125,9 +125,9 @@ function Editor({ draftKey, draft, cancel, save }: DocumentProps & { draftKey: s
           {t.save}
         </Button>
       </div>
-      {refusal !== undefined && <Refusal error={refusal} />}
+      {saveError !== undefined && <SaveError error={saveError} />}
       {theirs !== undefined && <Conflict theirs={theirs} mine={draft.text} overwrite={() => submit(theirs)} />}
-      <SourceInput
+      <CodeEditor
         label={t.definition}
         text={draft.text}
         format="JSON"
@@ -142,12 +142,12 @@ function Editor({ draftKey, draft, cancel, save }: DocumentProps & { draftKey: s
 }
 
 /** Consul answers a wrong definition with 400 or 500, and its text is the explanation. */
-function Refusal({ error }: { error: unknown }) {
-  const explained = explain(error);
+function SaveError({ error }: { error: unknown }) {
+  const explained = explainError(error);
   const isVerdict = [400, 500].includes(statusOf(error) ?? 0) && !/No cluster leader/.test(explained.details);
   return (
     <div class="banner crit" role="alert">
-      <Mark health="crit" />
+      <HealthIcon health="crit" />
       <div class="grow">
         {isVerdict ? t.refused : explained.text}
         {isVerdict ? <pre>{explained.details}</pre> : <Details {...explained} />}
@@ -160,7 +160,7 @@ function Conflict({ theirs, mine, overwrite }: { theirs: string; mine: string; o
   return (
     <>
       <div class="banner row wrap" role="alert">
-        <Mark health="warn" />
+        <HealthIcon health="warn" />
         <span class="grow">{t.overtaken}</span>
         <Button class="tiny" writes onClick={overwrite}>
           {t.overwrite}

@@ -1,18 +1,18 @@
 import { useRef } from "preact/hooks";
 import { Select } from "../access/fields.tsx";
-import { call, request } from "../base/api.ts";
-import { type Live, useLive } from "../base/live.ts";
+import { requestJson, request } from "../base/api.ts";
+import { type LiveResult, useLive } from "../base/live.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
-import { shellWord, visible } from "../base/words.ts";
-import { Card, Facts } from "../catalog/detail.tsx";
+import { shellQuote, displayName } from "../base/messages.ts";
+import { Card, PropertyList } from "../catalog/detail.tsx";
 import { compareNames } from "../catalog/model.ts";
 import { Copy, Empty, Failure, Loading, NoPermission, notify, Pending } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { type Entry, examples, type Fields, fieldOf, kinds, nameOf, textOf } from "./documents.ts";
-import { Document } from "./editor.tsx";
-import { entryPath, inPrimary, isUnknownKind } from "./entry-api.ts";
+import { DocumentEditor } from "./editor.tsx";
+import { entryPath, primaryDatacenterQuery, isUnknownKind } from "./entry-api.ts";
 import { DocumentHead, List, ListHead } from "./frame.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const pageOf = (kind: string, name: string): string => href(["config", "entries", kind, name]);
 const readRule = 'service_prefix "" { policy = "read" }';
@@ -22,7 +22,7 @@ const listInterval = 10_000;
  * The lists of the kinds that the agent knows. Consul documents no list of all kinds, and a browser
  * has too few connections to block on each, so the page polls.
  */
-function useKinds(): ReadonlyMap<string, Live<Entry[]>> {
+function useKinds(): ReadonlyMap<string, LiveResult<Entry[]>> {
   const unknown = useRef(new Set<string>()).current;
   const lists = kinds.map((kind) => {
     const live = useLive<Entry[]>(unknown.has(kind) ? undefined : `config/${kind}`, { every: listInterval });
@@ -91,15 +91,16 @@ function identityOf(fields: Fields): { kind: string; name: string } {
   return { kind, name };
 }
 
-const put = (body: Fields, cas: number) => call<boolean>("PUT", "config", { query: { ...inPrimary(), cas }, body });
+const put = (body: Fields, cas: number) =>
+  requestJson<boolean>("PUT", "config", { query: { ...primaryDatacenterQuery(), cas }, body });
 
 function NewEntry({ known }: { known: readonly string[] }) {
   const Kind = known.find((kind) => kind === route.value.query.get("kind")) ?? "service-defaults";
   const save = async (fields: Fields) => {
     const { kind, name } = identityOf(fields);
-    if (!(await put(fields, 0))) throw new Error(t.exists(kind, visible(name)));
+    if (!(await put(fields, 0))) throw new Error(t.exists(kind, displayName(name)));
     navigate(pageOf(kind, name), { replace: true });
-    notify({ text: t.saved(visible(name)) });
+    notify({ text: t.saved(displayName(name)) });
     return undefined;
   };
   const options = known.filter((kind) => kind in examples).map((kind) => [kind, kind] as const);
@@ -109,7 +110,7 @@ function NewEntry({ known }: { known: readonly string[] }) {
       <div class="cols two config">
         <div class="stack">
           <Select label={t.kind} value={Kind} options={options} onInput={(kind) => setQuery({ new: "entry", kind })} />
-          <Document
+          <DocumentEditor
             id={`new ${Kind}`}
             text={textOf({ Kind, ...examples[Kind] })}
             save={save}
@@ -125,7 +126,7 @@ function NewEntry({ known }: { known: readonly string[] }) {
 }
 
 async function readCurrent(path: string): Promise<Entry> {
-  const response = await request("GET", path, { query: inPrimary(), accept: [404] });
+  const response = await request("GET", path, { query: primaryDatacenterQuery(), accept: [404] });
   if (!response.ok) throw new Error(t.deletedMeanwhile);
   return response.json();
 }
@@ -139,13 +140,13 @@ export function EntryPage({ kind, name }: { kind: string; name: string }) {
     if (typed.kind !== current.Kind || typed.name !== nameOf(current)) throw new Error(t.fixedIdentity);
     if (textOf(current) !== base) return textOf(current);
     if (!(await put(fields, current.ModifyIndex))) return textOf(await readCurrent(path));
-    notify({ text: t.saved(visible(name)) });
+    notify({ text: t.saved(displayName(name)) });
     return undefined;
   };
   const run = async () => {
     // Consul 1.8 ignores `cas` in a deletion, and our agent under its servers refuses it.
     const current = await readCurrent(path);
-    const remove = (cas?: number) => call("DELETE", path, { query: { ...inPrimary(), cas } });
+    const remove = (cas?: number) => requestJson("DELETE", path, { query: { ...primaryDatacenterQuery(), cas } });
     const done =
       textOf(current) === text &&
       (await remove(current.ModifyIndex).catch((error) => (error.status === 501 ? remove() : Promise.reject(error))));
@@ -154,17 +155,17 @@ export function EntryPage({ kind, name }: { kind: string; name: string }) {
   const warning = kind === "service-intentions" ? t.intentionsLoss : t.entryLoss;
   return (
     <>
-      <DocumentHead tab="entries" title={visible(name)} deletion={text === undefined ? undefined : { warning, run }}>
-        <span class="tag">{visible(kind)}</span>
+      <DocumentHead tab="entries" title={displayName(name)} deletion={text === undefined ? undefined : { warning, run }}>
+        <span class="tag">{displayName(kind)}</span>
       </DocumentHead>
       <div class="cols two config">
-        <Document id={path} text={text} save={save}>
+        <DocumentEditor id={path} text={text} save={save}>
           {live.data === null ? (
             <Empty icon="search" title={t.gone.entries} />
           ) : (
             <Pending live={live} things={t.things.entries} rule={readRule} />
           )}
-        </Document>
+        </DocumentEditor>
         {live.data && <About entry={live.data} />}
       </div>
     </>
@@ -175,7 +176,7 @@ function About({ entry }: { entry: Entry }) {
   const name = nameOf(entry);
   const service = /^service-|-gateway$/.test(entry.Kind) && name !== "*" && (
     <a class="link" href={href(["services", name])}>
-      {visible(name)}
+      {displayName(name)}
     </a>
   );
   return (
@@ -183,9 +184,9 @@ function About({ entry }: { entry: Entry }) {
       <div class="pad stack">
         {t.kinds[entry.Kind] && <p class="dim">{t.kinds[entry.Kind]}</p>}
         {JSON.stringify(entry).includes('"LegacyID"') && <p>{t.hasIds}</p>}
-        <Copy long text={`consul config read -kind ${shellWord(entry.Kind)} -name ${shellWord(name)}`} />
+        <Copy long text={`consul config read -kind ${shellQuote(entry.Kind)} -name ${shellQuote(name)}`} />
       </div>
-      <Facts
+      <PropertyList
         facts={[
           [t.service, service],
           ["ModifyIndex", entry.ModifyIndex],

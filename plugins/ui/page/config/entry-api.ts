@@ -4,7 +4,7 @@ import { self } from "../base/agent.ts";
  * The primary datacenter takes all writes of config entries and intentions. A copy in another one
  * has other indexes, so a check-and-set must read there, too.
  */
-export function inPrimary(): { readonly dc?: string } {
+export function primaryDatacenterQuery(): { readonly dc?: string } {
   const dc = self.value?.Config.PrimaryDatacenter || self.value?.DebugConfig?.PrimaryDatacenter;
   return dc ? { dc } : {};
 }

@@ -2,9 +2,9 @@
 import type { ComponentChildren } from "preact";
 import { type Command, useCommands } from "../base/commands.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { CommandButton, confirm, Icon, NoMatch, notify, SearchField, Table, Tabs } from "../parts/parts.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 type Tab = "entries" | "queries";
 
@@ -49,14 +49,14 @@ export function List({ tab, rows, partial }: { tab: Tab; rows: readonly Row[]; p
       <td class="max">
         <a class="name" href={address}>
           <Icon name={tab === "entries" ? "file" : "search"} />
-          <span class="cut">{visible(texts[0])}</span>
+          <span class="cut">{displayName(texts[0])}</span>
         </a>
       </td>
       <td class="max under dim">
-        <div class="cut">{visible(texts[1])}</div>
+        <div class="cut">{displayName(texts[1])}</div>
       </td>
       <td class="max no-phone dim">
-        <div class="cut">{visible(texts[2])}</div>
+        <div class="cut">{displayName(texts[2])}</div>
       </td>
     </>
   );
@@ -66,7 +66,7 @@ export function List({ tab, rows, partial }: { tab: Tab; rows: readonly Row[]; p
         <SearchField label={t.search[tab]} value={search} onInput={(q) => setQuery({ q })} />
       </div>
       {found.length === 0 ? (
-        <NoMatch title={t.noMatch(visible(search))} />
+        <NoMatch title={t.noMatch(displayName(search))} />
       ) : (
         <section class="card">
           <Table
@@ -98,14 +98,14 @@ export function DocumentHead({ tab, title, deletion, children }: HeadProps) {
     navigate(list, { replace: true });
     notify({ text: t.deleted(title) });
   };
-  const ask = () => confirm({ title: t.askDelete(title), body: deletion?.warning, action: t.delete, run });
+  const openConfirmation = () => confirm({ title: t.confirmDelete(title), body: deletion?.warning, action: t.delete, run });
   const remove: Command | undefined = deletion && {
     label: `${t.delete} ${title}`,
     icon: "trash",
     key: "d",
     writes: true,
     risk: true,
-    run: ask,
+    run: openConfirmation,
   };
   useCommands(remove ? [remove] : []);
   return (

@@ -1,18 +1,18 @@
 import { useState } from "preact/hooks";
 import { Field } from "../access/fields.tsx";
 import { self } from "../base/agent.ts";
-import { call, request } from "../base/api.ts";
+import { requestJson, request } from "../base/api.ts";
 import { useLive } from "../base/live.ts";
-import { atHome, datacenter, href, navigate, route } from "../base/router.ts";
-import { visible } from "../base/words.ts";
-import { Card, type Fact, Facts } from "../catalog/detail.tsx";
-import { type Check, compareNames, endpointOf, rate, type ServiceRecord } from "../catalog/model.ts";
-import { Button, Empty, Mark, NoPermission, notify, Pending } from "../parts/parts.ts";
+import { isLocalDatacenter, datacenter, href, navigate, route } from "../base/router.ts";
+import { displayName } from "../base/messages.ts";
+import { Card, type Property, PropertyList } from "../catalog/detail.tsx";
+import { type Check, compareNames, endpointOf, aggregateHealth, type ServiceRecord } from "../catalog/model.ts";
+import { Button, Empty, HealthIcon, NoPermission, notify, Pending } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { exampleQuery, type Fields, hiddenToken, type PreparedQuery, textOf, withToken } from "./documents.ts";
-import { Document } from "./editor.tsx";
+import { DocumentEditor } from "./editor.tsx";
 import { DocumentHead, List, ListHead } from "./frame.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const readRule = 'query_prefix "" { policy = "read" }';
 const pageOf = (id: string): string => href(["config", "queries", id]);
@@ -53,7 +53,7 @@ export function Queries() {
 
 function NewQuery() {
   const save = async (body: Fields) => {
-    const { ID } = await call<{ ID: string }>("POST", "query", { body });
+    const { ID } = await requestJson<{ ID: string }>("POST", "query", { body });
     navigate(pageOf(ID), { replace: true });
     notify({ text: t.created });
     return undefined;
@@ -62,7 +62,12 @@ function NewQuery() {
     <>
       <DocumentHead tab="queries" title={t.create.queries} />
       <div class="cols two config">
-        <Document id="new query" text={textOf(exampleQuery)} save={save} cancel={() => navigate(href(["config", "queries"]))} />
+        <DocumentEditor
+          id="new query"
+          text={textOf(exampleQuery)}
+          save={save}
+          cancel={() => navigate(href(["config", "queries"]))}
+        />
         <p class="dim">
           {t.purpose.queries} {t.example}
         </p>
@@ -82,7 +87,7 @@ export function QueryPage({ id }: { id: string }) {
   const live = useLive<PreparedQuery[]>(pathOf(id));
   const query = live.data?.[0];
   const text = query && textOf(query);
-  const title = visible(query ? titleOf(query) : id);
+  const title = displayName(query ? titleOf(query) : id);
   const save = async (fields: Fields, base: string) => {
     // The user may choose another datacenter while the read is under way.
     const dc = datacenter.value;
@@ -90,25 +95,25 @@ export function QueryPage({ id }: { id: string }) {
     if (textOf(current) !== base) return textOf(current);
     const body = withToken(fields, current);
     if (body === undefined) throw new Error(t.tokenHidden);
-    await call("PUT", pathOf(id), { query: { dc }, body: { ...body, ID: id } });
+    await requestJson("PUT", pathOf(id), { query: { dc }, body: { ...body, ID: id } });
     notify({ text: t.saved(title) });
     return undefined;
   };
   const run = async () => {
     if (textOf(await readCurrent(id)) !== text) throw new Error(t.changedMeanwhile);
-    await call("DELETE", pathOf(id));
+    await requestJson("DELETE", pathOf(id));
   };
   return (
     <>
       <DocumentHead tab="queries" title={title} deletion={query && { warning: t.queryLoss, run }} />
       <div class="cols two config">
-        <Document id={pathOf(id)} text={text} save={save}>
+        <DocumentEditor id={pathOf(id)} text={text} save={save}>
           {live.data === null ? (
             <Empty icon="search" title={t.gone.queries} />
           ) : (
             <Pending live={live} things={t.things.queries} rule={readRule} />
           )}
-        </Document>
+        </DocumentEditor>
         {query && (
           <div class="stack">
             <Execution key={text} query={query} />
@@ -123,15 +128,20 @@ export function QueryPage({ id }: { id: string }) {
 function About({ query }: { query: PreparedQuery }) {
   const { ID, Name, Token } = query;
   const domain = self.value?.DebugConfig?.DNSDomain?.replace(/\.$/, "") ?? "consul";
-  const dnsName = [isTemplate(query) ? `${Name}*` : Name || ID, "query", ...(atHome.value ? [] : [datacenter.value]), domain];
-  const facts: Fact[] = [
+  const dnsName = [
+    isTemplate(query) ? `${Name}*` : Name || ID,
+    "query",
+    ...(isLocalDatacenter.value ? [] : [datacenter.value]),
+    domain,
+  ];
+  const facts: Property[] = [
     ["ID", <code key="id">{ID}</code>],
-    ["DNS", <code key="dns">{visible(dnsName.join("."))}</code>],
+    ["DNS", <code key="dns">{displayName(dnsName.join("."))}</code>],
     [t.token, Token === "" ? t.noToken : Token === hiddenToken ? t.tokenHidden : t.tokenKept],
   ];
   return (
     <Card title={t.about}>
-      <Facts facts={facts} />
+      <PropertyList facts={facts} />
     </Card>
   );
 }
@@ -157,16 +167,16 @@ function Execution({ query }: { query: PreparedQuery }) {
   const execute = async () => {
     setResult(undefined);
     // A template has no meaning under its ID.
-    setResult(await call<Result>("GET", `${pathOf(isTemplate(query) ? name : query.ID)}/execute`));
+    setResult(await requestJson<Result>("GET", `${pathOf(isTemplate(query) ? name : query.ID)}/execute`));
   };
-  const fault = isTemplate(query) && (name === "" || !name.toLowerCase().startsWith(query.Name.toLowerCase()));
+  const isInvalid = isTemplate(query) && (name === "" || !name.toLowerCase().startsWith(query.Name.toLowerCase()));
   const instances = result?.Nodes ?? [];
   return (
     <Card title={t.result}>
       <form class="pad stack">
-        {isTemplate(query) && <Field label={t.askedName} value={name} onInput={setName} />}
+        {isTemplate(query) && <Field label={t.lookupName} value={name} onInput={setName} />}
         <p>
-          <Button icon="play" submits off={fault ? t.needsPrefix(visible(query.Name)) : undefined} onClick={execute}>
+          <Button icon="play" submits off={isInvalid ? t.needsPrefix(displayName(query.Name)) : undefined} onClick={execute}>
             {t.execute}
           </Button>
         </p>
@@ -174,17 +184,17 @@ function Execution({ query }: { query: PreparedQuery }) {
       <div class="pad stack found-instances" role="status">
         {result && (
           <p>
-            {t.found(instances.length, visible(result.Service), visible(result.Datacenter))}{" "}
+            {t.found(instances.length, displayName(result.Service), displayName(result.Datacenter))}{" "}
             {result.Failovers > 0 && t.failovers(result.Failovers)} {instances.length > instancesMax && t.firstOnly(instancesMax)}
           </p>
         )}
         {instances.slice(0, instancesMax).map(({ Node, Service, Checks }, at) => (
           <div key={at} class="row">
-            <Mark health={rate(Checks ?? [])} spoken />
+            <HealthIcon health={aggregateHealth(Checks ?? [])} spoken />
             <a class="link cut grow" href={href(["services", Service.Service, Node.Node, Service.ID], {}, result?.Datacenter)}>
-              {visible(Node.Node)}
+              {displayName(Node.Node)}
             </a>
-            <code class="cut dim">{visible(endpointOf({ address: Service.Address || Node.Address, record: Service }))}</code>
+            <code class="cut dim">{displayName(endpointOf({ address: Service.Address || Node.Address, record: Service }))}</code>
           </div>
         ))}
       </div>

@@ -1,8 +1,8 @@
 /** The number of events over time. Dragging, or the arrow keys with Shift, choose a period. */
 import { useRef } from "preact/hooks";
 import { minute, now, timeText } from "../base/time.ts";
-import type { Story } from "./stories.ts";
-import { t } from "./words.ts";
+import type { EventGroup } from "./event-groups.ts";
+import { t } from "./messages.ts";
 
 /** In milliseconds, without `to` itself. An open end is infinite. */
 export interface Period {
@@ -11,7 +11,7 @@ export interface Period {
 }
 
 interface BarsProps {
-  readonly stories: readonly Story[];
+  readonly groups: readonly EventGroup[];
   /** The time of the oldest event, whether the search finds it or not. */
   readonly oldest: number;
   readonly period: Period | undefined;
@@ -27,8 +27,8 @@ const clamp = (bar: number): number => Math.max(0, Math.min(barCount - 1, Math.f
 export const periodText = ({ from, to }: Period): string =>
   [from, to].map((end) => (Number.isFinite(end) ? timeText(end) : "…")).join(" – ");
 
-export function Bars({ stories, oldest, period, onChoose }: BarsProps) {
-  const latest = Math.max(now.value, stories[0]?.at ?? 0);
+export function EventHistogram({ groups, oldest, period, onChoose }: BarsProps) {
+  const latest = Math.max(now.value, groups[0]?.at ?? 0);
   const step = fineSteps.find((step) => latest - oldest < step * (barCount - 1)) ?? usualStep;
   const start = (Math.floor(latest / step) + 1 - barCount) * step;
   const bars = Array.from({ length: barCount }, (_, at) => ({
@@ -37,7 +37,7 @@ export function Bars({ stories, oldest, period, onChoose }: BarsProps) {
     all: 0,
     critical: 0,
   }));
-  for (const { at, turn } of stories) {
+  for (const { at, turn } of groups) {
     const bar = bars[Math.floor((at - start) / step)];
     if (bar === undefined) continue;
     bar.all++;

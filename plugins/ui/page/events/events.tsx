@@ -1,23 +1,23 @@
 /**
  * The page "Events": changes as sentences, newest first. The filters are in the address.
  *
- *   /v1/changes, or useObserved ──► stories.ts ──► bars.tsx, feed.tsx ──► line.tsx
+ *   /v1/changes, or useObserved ──► event-groups.ts ──► bars.tsx, feed.tsx ──► line.tsx
  */
 import { useMemo, useRef, useState } from "preact/hooks";
 import { features } from "../base/agent.ts";
 import { useCommands } from "../base/commands.ts";
 import { download } from "../base/download.ts";
 import { datacenter, route, setQuery } from "../base/router.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { WithCatalog } from "../catalog/detail.tsx";
-import { type Catalog, keyOn } from "../catalog/model.ts";
-import { changesMax, useChanges } from "../catalog/past.ts";
+import { type Catalog, nodeScopedKey } from "../catalog/model.ts";
+import { changesMax, useChanges } from "../catalog/history.ts";
 import { Button, Choice, CommandButton, Loading, SearchField } from "../parts/parts.ts";
-import { Bars, type Period, periodText } from "./bars.tsx";
+import { EventHistogram, type Period, periodText } from "./bars.tsx";
 import { Feed } from "./feed.tsx";
 import type { Change } from "../catalog/spans.ts";
-import { storiesOf, type Story, topics } from "./stories.ts";
-import { t } from "./words.ts";
+import { eventGroupsOf, type EventGroup, topics } from "./event-groups.ts";
+import { t } from "./messages.ts";
 
 export const Page = () => <WithCatalog>{(catalog) => <Events catalog={catalog} />}</WithCatalog>;
 
@@ -27,9 +27,9 @@ function Events({ catalog }: { catalog: Catalog }) {
   const latest = useChanges("node,service,check,session,key,leader")?.changes ?? observed;
   const [paused, setPaused] = useState<typeof latest>();
   const changes = paused ?? latest;
-  const stories = useMemo(() => storiesOf(changes ?? []), [changes]);
+  const groups = useMemo(() => eventGroupsOf(changes ?? []), [changes]);
   const { about, topic, period } = readFilters();
-  const found = stories.filter(matcher(about, topic, catalog));
+  const found = groups.filter(matcher(about, topic, catalog));
   const shown = period ? found.filter(({ at }) => at >= period.from && at < period.to) : found;
 
   const pause = {
@@ -38,7 +38,7 @@ function Events({ catalog }: { catalog: Catalog }) {
     run: () => setPaused(paused ? undefined : latest),
   };
   const run = () => {
-    const told = new Set(shown.flatMap((story) => story.changes));
+    const told = new Set(shown.flatMap((group) => group.changes));
     download(`${datacenter.value}-events.json`, JSON.stringify(changes?.filter((change) => told.has(change)) ?? [], null, 2));
   };
   const save = { label: t.export, icon: "export", run };
@@ -73,11 +73,13 @@ function Events({ catalog }: { catalog: Catalog }) {
         <Loading />
       ) : (
         <section class="card chronicle">
-          {stories.length > 0 && <Bars stories={found} oldest={stories.at(-1)!.at} period={period} onChoose={choosePeriod} />}
+          {groups.length > 0 && (
+            <EventHistogram groups={found} oldest={groups.at(-1)!.at} period={period} onChoose={choosePeriod} />
+          )}
           {shown.length > 0 ? (
-            <Feed key={String(route.value.query)} stories={shown} all={stories} catalog={catalog} />
+            <Feed key={String(route.value.query)} groups={shown} all={groups} catalog={catalog} />
           ) : (
-            <Nothing about={about} isFiltered={stories.length > 0} />
+            <Nothing about={about} isFiltered={groups.length > 0} />
           )}
         </section>
       )}
@@ -101,21 +103,21 @@ function choosePeriod(period: Period | undefined): void {
 }
 
 /** The exact name of a service also finds the failures of the nodes that it runs on. */
-function matcher(about: string, topic: string, { services }: Catalog): (story: Story) => boolean {
+function matcher(about: string, topic: string, { services }: Catalog): (group: EventGroup) => boolean {
   const words = about.toLowerCase().match(/\S+/g) ?? [];
   const carriers = new Set(services.find(({ name }) => name === about)?.instances.map(({ node }) => node.name));
-  const mentions = ({ name, node = "", detail = "", consequences }: Story, word: string): boolean =>
+  const mentions = ({ name, node = "", detail = "", consequences }: EventGroup, word: string): boolean =>
     `${name} ${node} ${detail}`.toLowerCase().includes(word) || consequences.some((one) => mentions(one, word));
-  const isOnTopic = (story: Story): boolean =>
-    story.topic === topic || (topic === "health" && story.turn !== undefined) || story.consequences.some(isOnTopic);
-  const isCarrier = ({ subject, turn, name }: Story) => subject === "node" && turn !== undefined && carriers.has(name);
-  return (story) => (topic === "" || isOnTopic(story)) && (isCarrier(story) || words.every((word) => mentions(story, word)));
+  const isOnTopic = (group: EventGroup): boolean =>
+    group.topic === topic || (topic === "health" && group.turn !== undefined) || group.consequences.some(isOnTopic);
+  const isCarrier = ({ subject, turn, name }: EventGroup) => subject === "node" && turn !== undefined && carriers.has(name);
+  return (group) => (topic === "" || isOnTopic(group)) && (isCarrier(group) || words.every((word) => mentions(group, word)));
 }
 
 function Nothing({ about, isFiltered }: { about: string; isFiltered: boolean }) {
   return (
     <div class="note-card">
-      <h2>{isFiltered ? t.noMatch(visible(about)) : t.waiting}</h2>
+      <h2>{isFiltered ? t.noMatch(displayName(about)) : t.waiting}</h2>
       {isFiltered && (
         <p>
           <Button class="tiny" onClick={() => setQuery({ about: "", kind: "", from: "", to: "" })}>
@@ -139,7 +141,7 @@ function recordsOf({ nodes }: Catalog): Records {
     checks,
   } of nodes) {
     const add = (Kind: Change["Kind"], id: string, record: object, state = JSON.stringify(record)) =>
-      records.set(`${Kind} ${keyOn(Node, id)}`, { Kind, record, state });
+      records.set(`${Kind} ${nodeScopedKey(Node, id)}`, { Kind, record, state });
     add("node", "", { Node, Address });
     for (const { record } of instances) add("service", record.ID, { ...record, Node });
     for (const check of checks) add("check", check.CheckID, check, check.Status);

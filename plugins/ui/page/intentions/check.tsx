@@ -2,20 +2,20 @@
 import { useState } from "preact/hooks";
 import { Card, Field } from "../access/fields.tsx";
 import { route, setQuery } from "../base/router.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Button, Failure } from "../parts/parts.ts";
-import { EffectMark, IntentionLink, Permissions, serviceNames } from "./marks.tsx";
-import { applying, effectOf, isBetween, type Pair } from "./model.ts";
-import { canAskAbout, pageOf, useCheck, useMatch } from "./store.ts";
-import { t } from "./words.ts";
+import { EffectMark, IntentionLink, Permissions, serviceDatalistId } from "./marks.tsx";
+import { applicableIntentions, effectOf, isSamePair, type Pair } from "./model.ts";
+import { isQueryableName, pageOf, useCheck, useMatch } from "./store.ts";
+import { t } from "./messages.ts";
 
 export function Check() {
   const [SourceName = "", DestinationName = ""] = ["source", "destination"].map((name) => route.value.query.get(name) ?? "");
   const [form, setForm] = useState({ source: SourceName, destination: DestinationName });
   const [source, destination] = [form.source.trim(), form.destination.trim()];
   // An answer must not stand under another question.
-  const isAsked = source !== "" && destination !== "" && source === SourceName && destination === DestinationName;
-  const fault = faultOf([source, destination]);
+  const isSubmitted = source !== "" && destination !== "" && source === SourceName && destination === DestinationName;
+  const error = validateNames([source, destination]);
   return (
     <Card title={t.mayIt}>
       <form class="stack">
@@ -23,41 +23,44 @@ export function Check() {
           <Field
             key={end}
             label={t[end]}
-            list={serviceNames}
+            list={serviceDatalistId}
             value={form[end]}
             onInput={(name) => setForm({ ...form, [end]: name })}
           />
         ))}
         <p>
-          <Button submits off={fault} onClick={() => setQuery({ source, destination })}>
+          <Button submits off={error} onClick={() => setQuery({ source, destination })}>
             {t.check}
           </Button>
         </p>
       </form>
       <div class="stack answer" role="status">
-        {fault === t.hasSlash && <p class="dim">{fault}</p>}
-        {isAsked && !fault && <Answer pair={{ SourceName, DestinationName }} />}
+        {error === t.hasSlash && <p class="dim">{error}</p>}
+        {isSubmitted && !error && <CheckResult pair={{ SourceName, DestinationName }} />}
       </div>
     </Card>
   );
 }
 
-function faultOf(names: readonly string[]): string | undefined {
+function validateNames(names: readonly string[]): string | undefined {
   if (names.includes("")) return t.needsNames;
   if (names.includes("*")) return t.noWildcard;
-  return names.every(canAskAbout) ? undefined : t.hasSlash;
+  return names.every(isQueryableName) ? undefined : t.hasSlash;
 }
 
-function Answer({ pair }: { pair: Pair }) {
+function CheckResult({ pair }: { pair: Pair }) {
   const matched = useMatch("destination", pair.DestinationName);
-  const [deciding, ...overruled] = applying(pair, matched.data ?? [], "destination");
+  const [deciding, ...overruled] = applicableIntentions(pair, matched.data ?? [], "destination");
   const checked = useCheck(deciding === undefined && (matched.data || matched.error) ? pair : undefined);
   const effect = deciding ? effectOf(deciding) : checked.data;
   if (!effect) return checked.error ? <Failure error={checked.error} /> : null;
   return (
     <>
       <p>
-        <EffectMark effect={effect} text={t.answers[effect](visible(pair.SourceName), visible(pair.DestinationName))} />
+        <EffectMark
+          effect={effect}
+          text={t.checkResults[effect](displayName(pair.SourceName), displayName(pair.DestinationName))}
+        />
       </p>
       {deciding ? (
         <p class="dim">
@@ -80,7 +83,7 @@ function Answer({ pair }: { pair: Pair }) {
           ))}
         </ul>
       )}
-      {matched.data && !(deciding && isBetween(deciding, pair)) && (
+      {matched.data && !(deciding && isSamePair(deciding, pair)) && (
         <p>
           <a class="link" href={pageOf(pair)}>
             {t.createFor}

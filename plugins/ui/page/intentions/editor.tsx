@@ -3,24 +3,33 @@ import { Field } from "../access/fields.tsx";
 import { type Command, useCommands } from "../base/commands.ts";
 import { href, navigate, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
-import { visible } from "../base/words.ts";
-import { type Fact, Facts, metaFacts } from "../catalog/detail.tsx";
+import { displayName } from "../base/messages.ts";
+import { type Property, PropertyList, metaProperties } from "../catalog/detail.tsx";
 import { Button, Choice, CommandButton, confirm, Empty, Icon, notify, Pending } from "../parts/parts.ts";
-import { EffectMark, Permissions, ServiceNames, serviceNames, titleOf } from "./marks.tsx";
-import { type Action, effectOf, everything, type Intention, isBetween, type Pair, peerOf, successorsOf } from "./model.ts";
-import { type Changes, change, contentOf, create, readRule, useCheck, useMatch } from "./store.ts";
-import { t } from "./words.ts";
+import { EffectMark, Permissions, ServiceDatalist, serviceDatalistId, titleOf } from "./marks.tsx";
+import {
+  type Action,
+  effectOf,
+  wildcardPair,
+  type Intention,
+  isSamePair,
+  type Pair,
+  peerOf,
+  fallbackIntentionsOf,
+} from "./model.ts";
+import { type Changes, updateOrDelete, contentOf, create, intentionReadRule, useCheck, useMatch } from "./store.ts";
+import { t } from "./messages.ts";
 
 /** `named` is undefined if the user is to type the names. */
 export function Editor({ named, peer }: { named: Pair | undefined; peer: string }) {
   const live = useMatch("destination", named?.DestinationName);
-  const saved = named && live.data?.find((one) => isBetween(one, named) && peerOf(one) === peer);
+  const saved = named && live.data?.find((one) => isSamePair(one, named) && peerOf(one) === peer);
   const title = named ? titleOf(named, peer) : t.create;
-  const remove = saved && deletion(saved);
+  const remove = saved && deleteCommand(saved);
   useCommands(remove ? [remove] : []);
   const content = () => {
     if (live.data === null) return <Empty icon="intentions" title={t.unavailable} />;
-    if (named && !live.data) return <Pending live={live} things={t.things} rule={readRule(named.DestinationName)} />;
+    if (named && !live.data) return <Pending live={live} things={t.things} rule={intentionReadRule(named.DestinationName)} />;
     if (peer && !saved) return <Empty icon="search" title={t.gone} />;
     return (
       <div class="cols two intentions">
@@ -61,19 +70,19 @@ function Form({ named, saved }: { named: Pair | undefined; saved: Intention | un
   const shown = { ...base, ...draft?.changes };
   const edit = (more: Changes) => setDraft({ base, changes: { ...draft?.changes, ...more } });
   const isOvertaken = (base && contentOf(base)) !== (saved && contentOf(saved));
-  const fault = () => {
+  const validate = () => {
     if (!pair.SourceName || !pair.DestinationName) return t.needsNames;
     return base ? (draft ? undefined : t.unchanged) : shown.Action ? undefined : t.needsAction;
   };
   const save = async () => {
-    await (base ? change(base, draft?.changes ?? {}) : create(pair, draft?.changes ?? {}));
+    await (base ? updateOrDelete(base, draft?.changes ?? {}) : create(pair, draft?.changes ?? {}));
     notify({ text: t.saved(titleOf(pair)) });
     leave();
   };
   const end = (field: keyof Pair, label: string) => (
     <Field
       label={label}
-      list={serviceNames}
+      list={serviceDatalistId}
       placeholder={t.nameHint}
       value={typed[field]}
       onInput={(name) => setTyped({ ...typed, [field]: name })}
@@ -88,7 +97,7 @@ function Form({ named, saved }: { named: Pair | undefined; saved: Intention | un
             <div class="row wrap">
               {end("SourceName", t.source)}
               {end("DestinationName", t.destination)}
-              <ServiceNames />
+              <ServiceDatalist />
             </div>
           )}
           {!base?.Permissions?.length && <ActionChoice value={shown.Action} onChange={(Action) => edit({ Action })} />}
@@ -104,7 +113,7 @@ function Form({ named, saved }: { named: Pair | undefined; saved: Intention | un
           </div>
         )}
         <div class="row">
-          <Button class="main" writes submits off={fault()} onClick={save}>
+          <Button class="main" writes submits off={validate()} onClick={save}>
             {t.save}
           </Button>
           <Button onClick={leave}>{t.cancel}</Button>
@@ -151,34 +160,35 @@ function About({ intention }: { intention: Intention }) {
   const { ID, Precedence, Meta = null, SourceName, DestinationName } = intention;
   const link = (address: readonly string[], text: string) => (
     <a class="link" href={href(address)}>
-      {visible(text)}
+      {displayName(text)}
     </a>
   );
   const service = (name: string) => (name === "*" ? t.allServices : link(["services", name, "topology"], name));
-  const facts: Fact[] = [
-    [t.source, peerOf(intention) ? visible(SourceName) : service(SourceName)],
+  const facts: Property[] = [
+    [t.source, peerOf(intention) ? displayName(SourceName) : service(SourceName)],
     [t.destination, service(DestinationName)],
     [t.precedence, Precedence],
     ["ID", ID && <code key="id">{ID}</code>],
     [t.entry, !ID && link(["config", "entries", "service-intentions", DestinationName], DestinationName)],
-    ...metaFacts(Meta),
+    ...metaProperties(Meta),
   ];
   return (
     <section class="card" aria-label={t.about}>
-      <Facts facts={facts} />
+      <PropertyList facts={facts} />
     </section>
   );
 }
 
-export function deletion(intention: Intention): Command {
+export function deleteCommand(intention: Intention): Command {
   const title = titleOf(intention, peerOf(intention));
   const run = async () => {
-    await change(intention, undefined);
+    await updateOrDelete(intention, undefined);
     if (route.value.rest[0]) navigate(href(["intentions"]), { replace: true });
     notify({ text: t.deleted(title) });
   };
-  const ask = () => confirm({ title: t.askDelete(title), body: <Afterwards intention={intention} />, action: t.delete, run });
-  return { label: t.deleteIt(title), icon: "trash", key: "d", writes: true, risk: true, run: ask };
+  const openConfirmation = () =>
+    confirm({ title: t.confirmDelete(title), body: <Afterwards intention={intention} />, action: t.delete, run });
+  return { label: t.deleteIt(title), icon: "trash", key: "d", writes: true, risk: true, run: openConfirmation };
 }
 
 const successorsMax = 5;
@@ -187,10 +197,10 @@ const successorsMax = 5;
 function Afterwards({ intention }: { intention: Intention }) {
   const { SourceName, DestinationName } = intention;
   const matched = useMatch("destination", peerOf(intention) ? undefined : DestinationName).data;
-  const successors = successorsOf(intention, matched ?? []);
+  const successors = fallbackIntentionsOf(intention, matched ?? []);
   const isCovered = successors.some((one) => one.SourceName === "*" || one.SourceName === SourceName);
   // While the intention * → * exists, no request tells the default policy.
-  const fallback = useCheck(matched && !isCovered && !isBetween(intention, everything) ? everything : undefined).data;
+  const fallback = useCheck(matched && !isCovered && !isSamePair(intention, wildcardPair) ? wildcardPair : undefined).data;
   return (
     <>
       {successors.slice(0, successorsMax).map((one) => (

@@ -9,17 +9,17 @@
  */
 import { useMemo } from "preact/hooks";
 import { useCommands } from "../base/commands.ts";
-import { type Live, useLive } from "../base/live.ts";
+import { type LiveResult, useLive } from "../base/live.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
-import { figure, visible } from "../base/words.ts";
+import { formatCount, displayName } from "../base/messages.ts";
 import { CommandButton, Empty, Icon, NoMatch, NoPermission, Pending, SearchField, Table } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { Check } from "./check.tsx";
-import { deletion, Editor } from "./editor.tsx";
-import { EffectMark, endText, ServiceNames } from "./marks.tsx";
-import { effectOf, everything, type Intention, isBetween, peerOf, readSlug } from "./model.ts";
-import { pageOf, readRule, useCheck } from "./store.ts";
-import { t } from "./words.ts";
+import { deleteCommand, Editor } from "./editor.tsx";
+import { EffectMark, intentionEndText, ServiceDatalist } from "./marks.tsx";
+import { effectOf, wildcardPair, type Intention, isSamePair, peerOf, readSlug } from "./model.ts";
+import { pageOf, intentionReadRule, useCheck } from "./store.ts";
+import { t } from "./messages.ts";
 
 export function Page() {
   const live = useLive<Intention[]>("connect/intentions");
@@ -29,7 +29,7 @@ export function Page() {
     // An agent without the plugin answers 404 or 501, and Consul without Connect 500.
     if (all === null || live.error?.status === 501 || /Connect must be enabled/.test(live.error?.message ?? ""))
       return <Empty icon="intentions" title={t.unavailable} />;
-    if (all === undefined) return <Pending live={live} things={t.things} rule={readRule()} />;
+    if (all === undefined) return <Pending live={live} things={t.things} rule={intentionReadRule()} />;
     return first ? <Empty icon="search" title={t.gone} /> : <Overview all={all} live={live} />;
   };
   if (first === "create" && !second) return <Editor key="" named={undefined} peer="" />;
@@ -54,19 +54,19 @@ function Head({ count }: { count: number | undefined }) {
   return (
     <div class="head">
       <h1>{t.title}</h1>
-      <span class="faint grow">{count ? figure(count) : ""}</span>
+      <span class="faint grow">{count ? formatCount(count) : ""}</span>
       {count !== undefined && <CommandButton command={create}>{t.create}</CommandButton>}
     </div>
   );
 }
 
-function Overview({ all, live }: { all: readonly Intention[]; live: Live<unknown> }) {
+function Overview({ all, live }: { all: readonly Intention[]; live: LiveResult<unknown> }) {
   // Consul 1.8 does not say that it has filtered a list.
   const partial = useDenied("intention") || live.filtered;
-  const catchAll = all.find((one) => isBetween(one, everything) && peerOf(one) === "");
-  const fallback = useCheck(everything).data;
+  const catchAll = all.find((one) => isSamePair(one, wildcardPair) && peerOf(one) === "");
+  const fallback = useCheck(wildcardPair).data;
   const empty = partial ? (
-    <NoPermission things={t.things} rule={readRule()} />
+    <NoPermission things={t.things} rule={intentionReadRule()} />
   ) : (
     <Empty icon="intentions" title={t.none}>
       <p class="dim">{t.purpose}</p>
@@ -81,7 +81,7 @@ function Overview({ all, live }: { all: readonly Intention[]; live: Live<unknown
         </p>
       </div>
       <Check />
-      <ServiceNames />
+      <ServiceDatalist />
     </div>
   );
 }
@@ -111,7 +111,7 @@ function List({ all }: { all: readonly Intention[] }) {
         <SearchField label={t.search} value={search} onInput={(q) => setQuery({ q })} />
       </div>
       {rows.length === 0 ? (
-        <NoMatch title={t.noMatch(visible(search))} />
+        <NoMatch title={t.noMatch(displayName(search))} />
       ) : (
         <section class="card">
           <Table
@@ -120,7 +120,7 @@ function List({ all }: { all: readonly Intention[] }) {
             rows={rows}
             keyOf={(one) => one.ID || pageOf(one, peerOf(one))}
             cells={cells}
-            commands={(one) => [deletion(one)]}
+            commands={(one) => [deleteCommand(one)]}
           />
         </section>
       )}
@@ -133,20 +133,20 @@ function cells(one: Intention) {
     <>
       <td class="max">
         <a class="name" href={pageOf(one, peerOf(one))}>
-          <span class="cut">{endText(one.SourceName, peerOf(one))}</span>
+          <span class="cut">{intentionEndText(one.SourceName, peerOf(one))}</span>
         </a>
       </td>
       <td class="max under">
         <span class="row">
           <Icon name="arrow" />
-          <span class="cut medium">{endText(one.DestinationName)}</span>
+          <span class="cut medium">{intentionEndText(one.DestinationName)}</span>
         </span>
       </td>
       <td class="fit">
         <EffectMark effect={effectOf(one)} />
       </td>
       <td class="max dim roomy described">
-        <div class="cut">{visible(one.Description ?? "")}</div>
+        <div class="cut">{displayName(one.Description ?? "")}</div>
       </td>
       <td class="fit num dim no-phone">{one.Precedence}</td>
     </>

@@ -1,10 +1,10 @@
 /** The small parts that the list, the form, the check and the topology share. */
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { useCatalog } from "../catalog/catalog.ts";
 import { Icon } from "../parts/parts.ts";
 import { conditionsOf, type Effect, type Intention, type Pair, peerOf } from "./model.ts";
 import { pageOf } from "./store.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const icons = { allow: "check", deny: "x", l7: "settings" };
 
@@ -18,11 +18,11 @@ export function EffectMark({ effect, text = t.actions[effect] }: { effect: Effec
   );
 }
 
-export const endText = (name: string, peer = ""): string =>
-  (name === "*" ? t.allServices : visible(name)) + (peer && t.ofPeer(visible(peer)));
+export const intentionEndText = (name: string, peer = ""): string =>
+  (name === "*" ? t.allServices : displayName(name)) + (peer && t.ofPeer(displayName(peer)));
 
 export const titleOf = ({ SourceName, DestinationName }: Pair, peer = ""): string =>
-  `${visible(SourceName)}${peer && t.ofPeer(visible(peer))} → ${visible(DestinationName)}`;
+  `${displayName(SourceName)}${peer && t.ofPeer(displayName(peer))} → ${displayName(DestinationName)}`;
 
 export function IntentionLink({ intention }: { intention: Intention }) {
   return (
@@ -34,7 +34,7 @@ export function IntentionLink({ intention }: { intention: Intention }) {
 
 /** The L7 permissions and the JWT requirement of an intention. */
 export function Permissions({ intention: { Permissions: all = [], JWT } }: { intention: Intention }) {
-  const providers = JWT?.Providers?.map(({ Name }) => visible(Name)).join(", ");
+  const providers = JWT?.Providers?.map(({ Name }) => displayName(Name)).join(", ");
   return (
     <>
       {providers && <p class="dim">{t.needsJwt(providers)}</p>}
@@ -44,7 +44,7 @@ export function Permissions({ intention: { Permissions: all = [], JWT } }: { int
             {all.map((permission, at) => (
               <li key={at}>
                 <EffectMark effect={permission.Action} />
-                <code>{conditionsOf(permission).map(visible).join(", ")}</code>
+                <code>{conditionsOf(permission).map(displayName).join(", ")}</code>
               </li>
             ))}
           </ol>
@@ -56,14 +56,14 @@ export function Permissions({ intention: { Permissions: all = [], JWT } }: { int
 }
 
 const suggestionsMax = 500;
-export const serviceNames = "service-names";
+export const serviceDatalistId = "service-names";
 
-/** Suggests the registered services to each field whose `list` is {@link serviceNames}. */
-export function ServiceNames() {
+/** Suggests the registered services to each field whose `list` is {@link serviceDatalistId}. */
+export function ServiceDatalist() {
   const services = useCatalog().data?.services ?? [];
   const names = services.slice(0, suggestionsMax).map(({ name }) => name);
   return (
-    <datalist id={serviceNames}>
+    <datalist id={serviceDatalistId}>
       {names.sort().map((name) => (
         <option key={name} value={name} />
       ))}

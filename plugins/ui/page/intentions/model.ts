@@ -23,7 +23,7 @@ export interface Pair {
   readonly DestinationName: string;
 }
 
-export const everything: Pair = { SourceName: "*", DestinationName: "*" };
+export const wildcardPair: Pair = { SourceName: "*", DestinationName: "*" };
 
 /** An intention keeps further fields when it is saved. */
 export interface Intention extends Pair {
@@ -51,14 +51,14 @@ export function effectOf({ Action, Permissions, JWT }: Intention): Effect {
 /** The peer or sameness group of a source in another cluster, or "". */
 export const peerOf = ({ SourcePeer, SourceSamenessGroup }: Intention): string => SourcePeer || SourceSamenessGroup || "";
 
-export const isBetween = (one: Pair, other: Pair): boolean =>
+export const isSamePair = (one: Pair, other: Pair): boolean =>
   one.SourceName === other.SourceName && sameName(one.DestinationName, other.DestinationName);
 
 /**
  * The intentions that apply to a connection, the deciding one first. `matched` is the agent's match
  * for the end `by`, which the agent has compared. Case matters only for a source.
  */
-export function applying(pair: Pair, matched: readonly Intention[], by: "source" | "destination"): Intention[] {
+export function applicableIntentions(pair: Pair, matched: readonly Intention[], by: "source" | "destination"): Intention[] {
   const covers = (one: Intention) =>
     by === "destination"
       ? one.SourceName === "*" || one.SourceName === pair.SourceName
@@ -70,9 +70,9 @@ export function applying(pair: Pair, matched: readonly Intention[], by: "source"
  * The intentions that decide the connections of `deleted` once it is gone. `matched` is the match
  * for its destination. The default policy decides the rest, unless the last one covers its source.
  */
-export function successorsOf(deleted: Intention, matched: readonly Intention[]): Intention[] {
+export function fallbackIntentionsOf(deleted: Intention, matched: readonly Intention[]): Intention[] {
   const lower = (one: Intention) => one.Precedence < deleted.Precedence;
-  const [covering] = applying(deleted, matched, "destination").filter(lower);
+  const [covering] = applicableIntentions(deleted, matched, "destination").filter(lower);
   const local = matched.filter((one) => peerOf(one) === "");
   const decided = new Set(local.filter((one) => !lower(one)).map(({ SourceName }) => SourceName));
   const ofSingleSources = local.filter((one) => deleted.SourceName === "*" && lower(one) && !decided.has(one.SourceName));

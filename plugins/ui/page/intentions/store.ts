@@ -2,17 +2,17 @@
  * Reads and writes intentions. Those with an ID are written by it, which keeps the IDs. All others
  * are sources of a `service-intentions` entry, which is written with check-and-set.
  */
-import { apiError, call, request } from "../base/api.ts";
-import { type Live, useLive } from "../base/live.ts";
+import { apiError, requestJson, request } from "../base/api.ts";
+import { type LiveResult, useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
-import { entryPath, inPrimary, isUnknownKind } from "../config/entry-api.ts";
+import { entryPath, primaryDatacenterQuery, isUnknownKind } from "../config/entry-api.ts";
 import { type Action, type Intention, type Pair, peerOf } from "./model.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 export const pageOf = ({ SourceName, DestinationName }: Pair, peer = ""): string =>
   href(["intentions", SourceName, DestinationName], { peer: peer || undefined });
 
-export const readRule = (name?: string): string =>
+export const intentionReadRule = (name?: string): string =>
   `${name === undefined ? 'service_prefix ""' : `service ${JSON.stringify(name)}`} { policy = "read" intentions = "read" }`;
 
 async function readMatch(response: Response): Promise<Intention[]> {
@@ -20,22 +20,26 @@ async function readMatch(response: Response): Promise<Intention[]> {
 }
 
 /** A match and a check read "a/b" as the service b of the namespace a. */
-export const canAskAbout = (name: string | undefined): boolean => !name?.includes("/");
-const unaskable = (): Live<never> => ({ error: apiError(400, t.hasSlash) });
+export const isQueryableName = (name: string | undefined): boolean => !name?.includes("/");
+const unaskable = (): LiveResult<never> => ({ error: apiError(400, t.hasSlash) });
 
 /** Unlike the list, a match hides no intention from a token: it is complete, or it is denied. */
-export function useMatch(by: "source" | "destination", name: string | undefined): Live<Intention[]> {
-  const path = name !== undefined && canAskAbout(name) ? "connect/intentions/match" : undefined;
+export function useMatch(by: "source" | "destination", name: string | undefined): LiveResult<Intention[]> {
+  const path = name !== undefined && isQueryableName(name) ? "connect/intentions/match" : undefined;
   const live = useLive(path, { query: { by, name }, read: readMatch });
-  return canAskAbout(name) ? live : unaskable();
+  return isQueryableName(name) ? live : unaskable();
 }
 
 /** The agent's own answer. For a pair to which no intention applies, it is the default policy. */
-export function useCheck(pair: Pair | undefined): Live<Action> {
+export function useCheck(pair: Pair | undefined): LiveResult<Action> {
   const query = { source: pair?.SourceName, destination: pair?.DestinationName };
-  const canAsk = Object.values(query).every(canAskAbout);
-  const live = useLive(pair && canAsk ? "connect/intentions/check" : undefined, { query, every: checkInterval, read: readCheck });
-  return canAsk ? live : unaskable();
+  const canQuery = Object.values(query).every(isQueryableName);
+  const live = useLive(pair && canQuery ? "connect/intentions/check" : undefined, {
+    query,
+    every: checkInterval,
+    read: readCheck,
+  });
+  return canQuery ? live : unaskable();
 }
 
 const checkInterval = 2000;
@@ -61,17 +65,17 @@ export type Changes = Pick<Intention, "Action" | "Description">;
 const kind = "service-intentions";
 
 async function readEntry(Name: string): Promise<Entry> {
-  const response = await request("GET", entryPath(kind, Name), { query: inPrimary(), accept: [404] });
+  const response = await request("GET", entryPath(kind, Name), { query: primaryDatacenterQuery(), accept: [404] });
   return response.ok ? response.json() : ({ Kind: kind, Name, Sources: [], ModifyIndex: 0 } as Entry);
 }
 
 /** The API has no entry without sources. */
 async function writeSources(name: string, entry: Entry, Sources: readonly Source[]): Promise<void> {
   if (Sources.length === 0 && Object.keys({ ...entry.JWT, ...entry.Meta }).length > 0) throw new Error(t.lastOfEntry);
-  const query = { ...inPrimary(), cas: entry.ModifyIndex };
+  const query = { ...primaryDatacenterQuery(), cas: entry.ModifyIndex };
   const done = await (Sources.length === 0
-    ? call("DELETE", entryPath(kind, name), { query })
-    : call("PUT", "config", { query, body: { ...entry, Sources } }));
+    ? requestJson("DELETE", entryPath(kind, name), { query })
+    : requestJson("PUT", "config", { query, body: { ...entry, Sources } }));
   if (done === false) throw new Error(t.raced);
 }
 
@@ -84,7 +88,7 @@ export async function create(pair: Pair, changes: Changes): Promise<void> {
   );
   if (entry && indexIn(entry, pair.SourceName) >= 0) throw new Error(t.exists);
   if (entry === undefined || entry.Sources.some(({ LegacyID }) => LegacyID))
-    await call("POST", "connect/intentions", { body: { ...pair, SourceType: "consul", ...changes } });
+    await requestJson("POST", "connect/intentions", { body: { ...pair, SourceType: "consul", ...changes } });
   else await writeSources(pair.DestinationName, entry, [...entry.Sources, { Name: pair.SourceName, ...changes }]);
 }
 
@@ -92,14 +96,14 @@ export const contentOf = ({ Action, Permissions, Description }: Omit<Source, "Na
   JSON.stringify([Action || "", Permissions ?? [], Description ?? ""]);
 
 /** Deletes the intention if there are no `changes`. Rejects if it is no longer as in `seen`. */
-export async function change(seen: Intention, changes: Changes | undefined): Promise<void> {
+export async function updateOrDelete(seen: Intention, changes: Changes | undefined): Promise<void> {
   if (seen.ID) {
     // These requests have no check-and-set, so the page compares just before it writes.
     const path = `connect/intentions/${encodeURIComponent(seen.ID)}`;
-    const response = await request("GET", path, { query: inPrimary(), accept: [404] });
+    const response = await request("GET", path, { query: primaryDatacenterQuery(), accept: [404] });
     const current: Intention | undefined = response.ok ? await response.json() : undefined;
     if (!current || pageOf(current) !== pageOf(seen) || contentOf(current) !== contentOf(seen)) throw new Error(t.overtaken);
-    await call(changes ? "PUT" : "DELETE", path, changes && { body: { ...current, ...changes } });
+    await requestJson(changes ? "PUT" : "DELETE", path, changes && { body: { ...current, ...changes } });
     return;
   }
   const entry = await readEntry(seen.DestinationName);

@@ -3,26 +3,26 @@
  * agent adds those that it infers, such as the calls of native services; Consul 1.8 cannot.
  */
 import { useMemo } from "preact/hooks";
-import { type Live, useLive } from "../base/live.ts";
+import { type LiveResult, useLive } from "../base/live.ts";
 import { datacenter, href } from "../base/router.ts";
-import { figure, visible } from "../base/words.ts";
+import { formatCount, displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
-import { type Catalog, compareNames, healthyOf, type Service } from "../catalog/model.ts";
-import { Icon, Mark } from "../parts/parts.ts";
+import { type Catalog, compareNames, healthyCountOf, type Service } from "../catalog/model.ts";
+import { Icon, HealthIcon } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { EffectMark, IntentionLink } from "./marks.tsx";
 import {
   type Action,
-  applying,
+  applicableIntentions,
   declaredNeighbours,
   effectOf,
   type Intention,
-  isBetween,
+  isSamePair,
   type Neighbour,
   type Pair,
 } from "./model.ts";
-import { canAskAbout, pageOf, useCheck, useMatch } from "./store.ts";
-import { t } from "./words.ts";
+import { isQueryableName, pageOf, useCheck, useMatch } from "./store.ts";
+import { t } from "./messages.ts";
 
 type Summary = { readonly Name: string; readonly Datacenter?: string; readonly PeerName?: string };
 type Inferred = Readonly<Record<"Upstreams" | "Downstreams", readonly Summary[] | null>>;
@@ -39,25 +39,25 @@ export function Topology({ service, catalog }: { service: Service; catalog: Cata
   const declared = useMemo(() => declaredNeighbours(name, catalog.services, datacenter.value), [name, catalog]);
   const services = useMemo(() => new Map(catalog.services.map((one) => [one.name, one])), [catalog]);
   const isPartial = [useDenied("service"), useDenied("node")].includes(true);
-  const shared = { isPartial, centre: name, services };
+  const common = { isPartial, centre: name, services };
   return (
     <div class="stack">
       <div class="topology">
-        <Side {...shared} by="destination" neighbours={joined(declared.downstreams, inferred.data?.Downstreams)} />
+        <Side {...common} by="destination" neighbours={joined(declared.downstreams, inferred.data?.Downstreams)} />
         <div class="centre" aria-hidden="true">
           <Icon name="arrow" />
           <b class="card pad state">
-            <Mark health={service.health} />
-            <span class="cut">{visible(name)}</span>
+            <HealthIcon health={service.health} />
+            <span class="cut">{displayName(name)}</span>
           </b>
           <Icon name="arrow" />
         </div>
-        <Side {...shared} by="source" neighbours={joined(declared.upstreams, inferred.data?.Upstreams)} />
+        <Side {...common} by="source" neighbours={joined(declared.upstreams, inferred.data?.Upstreams)} />
       </div>
       <p class="small dim">
         {t.declaredOnly} {(inferred.data === null || inferred.error) && t.noInference}{" "}
         <a class="link" href={href(["intentions"], { q: name })}>
-          {t.intentionsOf(visible(name))}
+          {t.intentionsOf(displayName(name))}
         </a>
       </p>
     </div>
@@ -89,22 +89,22 @@ function Side({ centre, isPartial, by, neighbours, services }: SideProps) {
   const calls = neighbours.slice(0, neighboursMax).map((neighbour) => {
     const [SourceName, DestinationName] = by === "source" ? [centre, neighbour.name] : [neighbour.name, centre];
     const pair = { SourceName, DestinationName };
-    return { neighbour, pair, deciding: applying(pair, matched.data ?? [], by)[0] };
+    return { neighbour, pair, deciding: applicableIntentions(pair, matched.data ?? [], by)[0] };
   });
   // One call without an intention tells the default policy for all. The token must be able to read
   // its destination, which is certain for one in the catalog.
   const undecided = calls.filter(
-    (call) => matched.data && !call.deciding && !call.neighbour.elsewhere && canAskAbout(call.neighbour.name),
+    (call) => matched.data && !call.deciding && !call.neighbour.elsewhere && isQueryableName(call.neighbour.name),
   );
   const fallback = useCheck((undecided.find(({ pair }) => services.has(pair.DestinationName)) ?? undecided[0])?.pair).data;
   return (
-    <Card title={t.sides[by]} beside={<span class="faint small">{figure(neighbours.length)}</span>}>
-      {calls.length === 0 && !isPartial && <p class="pad dim">{t.noNeighbour[by](visible(centre))}</p>}
+    <Card title={t.sides[by]} beside={<span class="faint small">{formatCount(neighbours.length)}</span>}>
+      {calls.length === 0 && !isPartial && <p class="pad dim">{t.noNeighbour[by](displayName(centre))}</p>}
       <ul class="calls" aria-label={t.sides[by]}>
         {calls.map(({ neighbour, ...call }) => (
           <li key={JSON.stringify(neighbour)}>
             {neighbour.elsewhere ? (
-              <Elsewhere name={neighbour.name} place={neighbour.elsewhere} />
+              <Elsewhere name={neighbour.name} remote={neighbour.elsewhere} />
             ) : (
               <>
                 <Local neighbour={neighbour} service={services.get(neighbour.name)} />
@@ -123,35 +123,35 @@ function Side({ centre, isPartial, by, neighbours, services }: SideProps) {
 function Local({ neighbour: { name, inferred }, service }: { neighbour: Neighbour; service: Service | undefined }) {
   return (
     <div class="row wrap">
-      <Mark health={service?.health ?? "lost"} spoken />
+      <HealthIcon health={service?.health ?? "lost"} spoken />
       <a class="cut medium" href={href(["services", name, "topology"])}>
-        {visible(name)}
+        {displayName(name)}
       </a>
       {inferred && <span class="tag">{t.inferred}</span>}
-      <span class="small dim end">{service ? t.healthy(healthyOf(service), service.instances.length) : t.unregistered}</span>
+      <span class="small dim end">{service ? t.healthy(healthyCountOf(service), service.instances.length) : t.unregistered}</span>
     </div>
   );
 }
 
-function Elsewhere({ name, place }: { name: string; place: NonNullable<Neighbour["elsewhere"]> }) {
+function Elsewhere({ name, remote }: { name: string; remote: NonNullable<Neighbour["elsewhere"]> }) {
   const address = {
     query: href(["config", "queries"], { q: name }),
-    datacenter: href(["services", name, "topology"], {}, place.name),
+    datacenter: href(["services", name, "topology"], {}, remote.name),
     peer: undefined,
-  }[place.kind];
+  }[remote.kind];
   return (
     <>
       <div class="row">
-        <Mark health="lost" spoken />
+        <HealthIcon health="lost" spoken />
         {address ? (
           <a class="cut medium" href={address}>
-            {visible(name)}
+            {displayName(name)}
           </a>
         ) : (
-          <span class="cut medium">{visible(name)}</span>
+          <span class="cut medium">{displayName(name)}</span>
         )}
       </div>
-      <p class="small dim">{t.elsewhere[place.kind](visible(place.name))}</p>
+      <p class="small dim">{t.elsewhere[remote.kind](displayName(remote.name))}</p>
     </>
   );
 }
@@ -159,7 +159,7 @@ function Elsewhere({ name, place }: { name: string; place: NonNullable<Neighbour
 interface VerdictProps {
   readonly pair: Pair;
   readonly deciding: Intention | undefined;
-  readonly matched: Live<unknown>;
+  readonly matched: LiveResult<unknown>;
   readonly fallback: Action | null | undefined;
 }
 
@@ -173,7 +173,7 @@ function Verdict({ pair, deciding, matched, fallback }: VerdictProps) {
     <p class="row wrap small dim">
       {effect && <EffectMark effect={effect} text={t.verdicts[effect]} />}
       <span>{deciding ? [t.byIntention, <IntentionLink key="link" intention={deciding} />] : t.byDefaultPolicy}</span>
-      {!(deciding && isBetween(deciding, pair)) && (
+      {!(deciding && isSamePair(deciding, pair)) && (
         <a class="link end" href={pageOf(pair)}>
           {t.createShort}
         </a>

@@ -11,8 +11,8 @@
 import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { navigate, route } from "../base/router.ts";
-import { figure } from "../base/words.ts";
-import { CommandButton, Copy, Empty, Menu, NoPermission, Pending, Undos } from "../parts/parts.ts";
+import { formatCount } from "../base/messages.ts";
+import { CommandButton, Copy, Empty, Menu, NoPermission, Pending, UndoNotices } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { pageCommands, pathCommands } from "./actions/actions.ts";
 import { currentPath, keyHref } from "./address.ts";
@@ -20,7 +20,7 @@ import { draftOf } from "./drafts.ts";
 import { isFolder, parentOf } from "./store/pairs.ts";
 import { useMemo } from "preact/hooks";
 import { PathBar } from "./path-bar.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 import { RowList } from "./tree/row-list.tsx";
 import { Tree } from "./tree/tree.tsx";
 import { Value } from "./value/value.tsx";
@@ -38,7 +38,7 @@ export function Page() {
     <>
       <div class="head">
         <h1>{t.title}</h1>
-        {names.data && <span class="faint">{figure(names.data.count)}</span>}
+        {names.data && <span class="faint">{formatCount(names.data.count)}</span>}
         <span class="grow" />
         <CommandButton class="no-phone" command={importing}>
           {t.import}
@@ -59,7 +59,7 @@ export function Page() {
         <Pending live={names} things={t.keys} rule={rule} />
       ) : (
         <>
-          <Undos />
+          <UndoNotices />
           <NoKeys />
         </>
       )}
@@ -89,7 +89,7 @@ function Folder({ path, names }: { path: string; names: unknown }) {
       <PathBar path={path}>
         <Menu class="btn icon tiny bare" label={t.more} commands={[importing, exporting, ...commands]} />
       </PathBar>
-      <Undos />
+      <UndoNotices />
       <RowList label={t.content} view={view} caption={(total) => total === 0 && <p class="pad dim">{t.emptyFolder}</p>} />
     </div>
   );

@@ -1,9 +1,9 @@
 import type { ComponentChildren } from "preact";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Icon } from "../parts/parts.ts";
 import { keyHref } from "./address.ts";
 import { foldersOf, nameOf, parentOf } from "./store/pairs.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const foldersMax = 8;
 
@@ -15,7 +15,7 @@ export function PathBar({ path, children }: { path: string; children?: Component
         <a
           class="btn icon tiny bare only-phone up"
           href={keyHref(parentOf(path))}
-          aria-label={visible(parentOf(path)) || t.allKeys}
+          aria-label={displayName(parentOf(path)) || t.allKeys}
         >
           <Icon name="right" />
         </a>
@@ -25,10 +25,10 @@ export function PathBar({ path, children }: { path: string; children?: Component
           {foldersOf(parentOf(path))
             .slice(-foldersMax)
             .map((folder) => (
-              <a key={folder} href={keyHref(folder)}>{`${visible(nameOf(folder))} / `}</a>
+              <a key={folder} href={keyHref(folder)}>{`${displayName(nameOf(folder))} / `}</a>
             ))}
         </span>
-        <b class="cut">{visible(nameOf(path)) || t.allKeys}</b>
+        <b class="cut">{displayName(nameOf(path)) || t.allKeys}</b>
       </div>
       {children}
     </div>

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type Marks, marksOf, type Versions } from "./text/diff.ts";
-import { colour, type Format, formatOf, lineEnds, withLineEnds } from "./text/text.ts";
+import { highlightLine, type Format, formatOf, lineEnds, withLineEnds } from "./text/text.ts";
 
 interface SourceProps {
   readonly label: string;
@@ -28,7 +28,7 @@ function Lines({
 }: Pick<SourceProps, "format" | "marks"> & { lines: readonly string[]; numbers: readonly number[] }) {
   return numbers.map((at) => (
     <div key={at} class={marks?.get(at)} data-line={at + 1}>
-      {colour(lines[at] ?? "", format).map(({ role, text }) =>
+      {highlightLine(lines[at] ?? "", format).map(({ role, text }) =>
         role === "plain" ? text : <span class={`as-${role}`}>{text}</span>,
       )}
     </div>
@@ -38,7 +38,7 @@ function Lines({
 const range = (start: number, end: number): number[] => Array.from({ length: end - start }, (_, at) => start + at);
 const useLines = (text: string): readonly string[] => useMemo(() => text.split(/\r?\n/), [text]);
 
-export function Source({ label, text, ...look }: SourceProps) {
+export function CodeBlock({ label, text, ...look }: SourceProps) {
   const lines = useLines(text);
   const step = readLinesMax / 4;
   const [steps, setSteps] = useState(0);
@@ -58,7 +58,7 @@ export function Source({ label, text, ...look }: SourceProps) {
 }
 
 /** A transparent text area over the coloured lines, so that undo and input methods are native. */
-export function SourceInput({ label, text, onInput, ...look }: SourceProps & { onInput: (text: string) => void }) {
+export function CodeEditor({ label, text, onInput, ...look }: SourceProps & { onInput: (text: string) => void }) {
   const lines = useMemo(() => text.split(lineEnds), [text]);
   const input = useRef<HTMLTextAreaElement>(null);
   const [{ left, top }, setScroll] = useState({ left: 0, top: 0 });
@@ -92,7 +92,7 @@ export function SourceInput({ label, text, onInput, ...look }: SourceProps & { o
 }
 
 /** One half of a comparison. `children` stand beside its heading. */
-export function ComparedSource({ label, text, children, ...look }: SourceProps & { children?: ComponentChildren }) {
+export function DiffPane({ label, text, children, ...look }: SourceProps & { children?: ComponentChildren }) {
   const lines = useLines(text);
   const isShown = (at: number) => lines.length <= comparedLinesMax || context.some((step) => look.marks?.has(at + step));
   const numbers = range(0, lines.length).filter(isShown);
@@ -127,7 +127,7 @@ export function Comparison({
   return (
     <div class="diff">
       {(["before", "after"] as const).map((side) => (
-        <ComparedSource
+        <DiffPane
           key={side}
           label={labels[side]}
           text={texts[side]}
@@ -135,7 +135,7 @@ export function Comparison({
           marks={marks[side]}
         >
           {notes?.[side]}
-        </ComparedSource>
+        </DiffPane>
       ))}
     </div>
   );

@@ -1,10 +1,10 @@
 import { durationText, now } from "../base/time.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { keyHref } from "../kv/address.ts";
 import { CommandButton, Icon, Time } from "../parts/parts.ts";
 import type { Claim } from "./claims.ts";
-import { releasing } from "./release.ts";
-import { t } from "./words.ts";
+import { releaseCommand } from "./release.ts";
+import { t } from "./messages.ts";
 
 export function KeyCell({ claim }: { claim: Claim }) {
   if (claim.kind === "idle") return <td class="max faint">{t.idle}</td>;
@@ -12,7 +12,7 @@ export function KeyCell({ claim }: { claim: Claim }) {
     <td class="max">
       <a class="name" href={keyHref(claim.path)}>
         <Icon name={claim.kind === "waiting" ? "pause" : "locks"} />
-        <span class="cut mono">{visible(claim.path)}</span>
+        <span class="cut mono">{displayName(claim.path)}</span>
         {claim.kind !== "lock" && <span class="tag no-phone">{t[claim.kind](claim.limit)}</span>}
       </a>
     </td>
@@ -32,7 +32,7 @@ export function TimeCells({ claim: { session }, since }: { claim: Claim; since: 
 
 export function ReleaseButton({ claim }: { claim: Claim }) {
   return (
-    <CommandButton class="tiny" icon={undefined} command={releasing(claim)}>
+    <CommandButton class="tiny" icon={undefined} command={releaseCommand(claim)}>
       {t.release}
     </CommandButton>
   );

@@ -1,8 +1,8 @@
 import { href } from "../base/router.ts";
-import { figure } from "../base/words.ts";
+import { formatCount } from "../base/messages.ts";
 import { KeyCell, ReleaseButton, TimeCells } from "./cells.tsx";
 import { useClaims } from "./use-claims.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const rowsMax = 20;
 
@@ -15,7 +15,7 @@ export function LocksOf({ node }: { node: string }) {
     <section class="card">
       <header>
         <h2>{t.locksHeld}</h2>
-        <span class="faint small grow">{figure(held.length)}</span>
+        <span class="faint small grow">{formatCount(held.length)}</span>
         {held.length > rowsMax && (
           <a class="link small" href={href(["locks"], { q: node })}>
             {t.showAll}

@@ -7,14 +7,14 @@
  *   cells.tsx       the cells that this page shares with locks-of.tsx, the card of a node
  */
 import { href, route, setQuery } from "../base/router.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { CommandButton, Copy, Empty, Failure, NoMatch, NoPermission, Pending, SearchField, Table } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { KeyCell, ReleaseButton, TimeCells } from "./cells.tsx";
 import type { Claim } from "./claims.ts";
-import { ending, releasing, sessionName } from "./release.ts";
+import { destroySessionCommand, releaseCommand, sessionName } from "./release.ts";
 import { useClaims } from "./use-claims.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const rule = 'session_prefix "" { policy = "read" }';
 
@@ -53,7 +53,7 @@ function Claims({ claims, since }: { claims: readonly Claim[]; since: (claim: Cl
     <>
       <SearchField label={t.search} value={search} onInput={(q) => setQuery({ q })} />
       {rows.length === 0 ? (
-        <NoMatch title={t.noMatch(visible(search))} />
+        <NoMatch title={t.noMatch(displayName(search))} />
       ) : (
         <section class="card">
           <Table
@@ -62,7 +62,7 @@ function Claims({ claims, since }: { claims: readonly Claim[]; since: (claim: Cl
             rows={rows}
             keyOf={({ session, path }) => session.ID + path}
             cells={(claim) => <Cells claim={claim} since={since(claim)} />}
-            commands={(claim) => [releasing(claim) ?? [], ending(claim.session)].flat()}
+            commands={(claim) => [releaseCommand(claim) ?? [], destroySessionCommand(claim.session)].flat()}
           />
         </section>
       )}
@@ -79,7 +79,7 @@ function Cells({ claim, since }: { claim: Claim; since: string | undefined }) {
         <div class="cut" title={session.ID}>
           {sessionName(session)} ·{" "}
           <a class="link" href={href(["nodes", session.Node])}>
-            {visible(session.Node)}
+            {displayName(session.Node)}
           </a>
         </div>
       </td>
@@ -87,7 +87,7 @@ function Cells({ claim, since }: { claim: Claim; since: string | undefined }) {
       <td class="fit">
         <div class="row" style={{ justifyContent: "end" }}>
           <ReleaseButton claim={claim} />
-          <CommandButton class="icon tiny bare" command={ending(session)} />
+          <CommandButton class="icon tiny bare" command={destroySessionCommand(session)} />
         </div>
       </td>
     </>

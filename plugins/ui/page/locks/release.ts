@@ -1,15 +1,15 @@
 import { request } from "../base/api.ts";
 import type { Command } from "../base/commands.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { readEntries, transact } from "../kv/store/store.ts";
 import { confirm, notify } from "../parts/parts.ts";
 import type { Claim, Session } from "./claims.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
-export const sessionName = ({ Name, ID }: Session): string => visible(Name) || ID.slice(0, 8);
+export const sessionName = ({ Name, ID }: Session): string => displayName(Name) || ID.slice(0, 8);
 
 /** Takes one key from a session. Undefined if the session holds none. */
-export function releasing({ entry, session, path }: Claim): Command | undefined {
+export function releaseCommand({ entry, session, path }: Claim): Command | undefined {
   if (entry === undefined) return undefined;
   const run = async () => {
     const fresh = (await readEntries(entry.Key)).find(({ Key }) => Key === entry.Key);
@@ -21,25 +21,25 @@ export function releasing({ entry, session, path }: Claim): Command | undefined 
       { Verb: "unlock", Key, Value, Flags, Session: session.ID },
     ]);
     if (changedKey !== undefined) throw new Error(t.changed);
-    notify({ text: t.released(visible(path)) });
+    notify({ text: t.released(displayName(path)) });
   };
-  const label = `${t.release} ${visible(path)}`;
-  const question = {
+  const label = `${t.release} ${displayName(path)}`;
+  const confirmation = {
     icon: "locks",
-    title: t.question(label),
+    title: t.confirmTitle(label),
     body: t.releaseEffect(sessionName(session)),
     action: t.releaseLock,
     run,
   };
-  return { label, icon: "locks", key: "r", writes: true, run: () => confirm(question) };
+  return { label, icon: "locks", key: "r", writes: true, run: () => confirm(confirmation) };
 }
 
-export function ending(session: Session): Command {
+export function destroySessionCommand(session: Session): Command {
   const run = async () => {
     await request("PUT", `session/destroy/${encodeURIComponent(session.ID)}`);
     notify({ text: t.ended(sessionName(session)) });
   };
   const label = `${t.end} ${sessionName(session)}`;
-  const question = { title: t.question(label), body: t.endEffects[session.Behavior], action: t.end, run };
-  return { label, icon: "trash", key: "d", writes: true, risk: true, run: () => confirm(question) };
+  const confirmation = { title: t.confirmTitle(label), body: t.endEffects[session.Behavior], action: t.end, run };
+  return { label, icon: "trash", key: "d", writes: true, risk: true, run: () => confirm(confirmation) };
 }

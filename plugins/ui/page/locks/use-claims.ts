@@ -3,7 +3,7 @@ import { features } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { readBounded } from "../kv/store/bounded.ts";
 import type { Entry } from "../kv/store/pairs.ts";
-import { askWorker } from "../kv/worker/client.ts";
+import { callWorker } from "../kv/worker/client.ts";
 import { type Claim, claimsOf, type Session } from "./claims.ts";
 
 interface KeyChange {
@@ -19,7 +19,7 @@ const bytesPerMillisecond = 500;
 
 async function read(response: Response) {
   const json = await readBounded(response);
-  return { rest: json.size / bytesPerMillisecond, entries: await askWorker("pickLocks", json) };
+  return { rest: json.size / bytesPerMillisecond, entries: await callWorker("pickLocks", json) };
 }
 
 /** The claims of all sessions, or of those on one node. They are undefined while they load. */

@@ -3,15 +3,15 @@ import { useState } from "preact/hooks";
 import { describeIssuer, isOnLoopback, parseCode } from "../../../../core/acl/join-code.ts";
 import type { ListedJoinCode } from "../../../../core/catalog/model/join-code-records.ts";
 import { self } from "../base/agent.ts";
-import { call } from "../base/api.ts";
+import { requestJson } from "../base/api.ts";
 import { useLive } from "../base/live.ts";
 import { datacenter } from "../base/router.ts";
 import { durationText, hour, minute } from "../base/time.ts";
-import { plural, shellWord, visible, words } from "../base/words.ts";
-import { explain } from "../parts/notices.tsx";
-import { Button, Choice, closeDialog, Copy, Dialog, Mark } from "../parts/parts.ts";
+import { plural, shellQuote, displayName, defineMessages } from "../base/messages.ts";
+import { explainError } from "../parts/notices.tsx";
+import { Button, Choice, closeDialog, Copy, Dialog, HealthIcon } from "../parts/parts.ts";
 
-const t = words(
+const t = defineMessages(
   {
     title: "Add a node",
     intro: "A join code gives a new client agent the datacenter, the gossip key and the addresses of the servers.",
@@ -68,8 +68,14 @@ export function AddNode() {
   const others = codes?.filter(({ ID, Status }) => Status === "open" && ID !== created?.ID) ?? [];
   return (
     <Dialog title={t.title} icon="plus">
-      {isMissing ? <ByAddress /> : created ? <NewCode created={created} codes={codes} /> : <Terms onCreated={setCreated} />}
-      {error && !isMissing && <Warning text={explain(error).details} />}
+      {isMissing ? (
+        <ByAddress />
+      ) : created ? (
+        <NewCode created={created} codes={codes} />
+      ) : (
+        <JoinCodeForm onCreated={setCreated} />
+      )}
+      {error && !isMissing && <Warning text={explainError(error).details} />}
       {others.length > 0 && <h3 class="h3">{t.others}</h3>}
       {others.map((code) => (
         <Listed key={code.ID} code={code} />
@@ -81,10 +87,10 @@ export function AddNode() {
   );
 }
 
-function Terms({ onCreated }: { onCreated: (created: Created) => void }) {
+function JoinCodeForm({ onCreated }: { onCreated: (created: Created) => void }) {
   const [uses, setUses] = useState(1);
   const [ttl, setTtl] = useState(hour);
-  const create = async () => onCreated(await call<Created>("PUT", path, { query: { uses, ttl: `${ttl}ms` } }));
+  const create = async () => onCreated(await requestJson<Created>("PUT", path, { query: { uses, ttl: `${ttl}ms` } }));
   const spans = [10 * minute, hour, 24 * hour].map((span) => [span, durationText(span)] as const);
   return (
     <>
@@ -112,7 +118,7 @@ function NewCode({ created, codes }: { created: Created; codes: readonly ListedJ
   return (
     <>
       <p>{t.run}</p>
-      <Copy long text={`consul agent -join-code=${shellWord(created.Code)}`} />
+      <Copy long text={`consul agent -join-code=${shellQuote(created.Code)}`} />
       <p class="small dim">{t.secret}</p>
       {isOnLoopback(issuer) && <Warning text={t.loopback(describeIssuer(issuer))} />}
       {!created.Encrypted && <Warning text={t.unencrypted} />}
@@ -123,15 +129,19 @@ function NewCode({ created, codes }: { created: Created; codes: readonly ListedJ
 
 function Listed({ code, onRevoked }: { code: ListedJoinCode; onRevoked?: () => void }) {
   const { ID, Status, SecondsLeft, Uses, UsedBy } = code;
-  const names = UsedBy.slice(-namesMax).map(visible).join(", ") + (UsedBy.length > namesMax ? ", …" : "");
+  const names = UsedBy.slice(-namesMax).map(displayName).join(", ") + (UsedBy.length > namesMax ? ", …" : "");
   return (
     <div class="row small">
       <span class="grow">
-        <code>{visible(ID)}</code> {names && `${t.usedBy(names)} `}
+        <code>{displayName(ID)}</code> {names && `${t.usedBy(names)} `}
         {Status === "open" ? t.open(Uses - UsedBy.length, durationText(SecondsLeft * 1000)) : t.ended}
       </span>
       {Status === "open" && (
-        <Button class="tiny risk" writes onClick={() => call("DELETE", `${path}/${encodeURIComponent(ID)}`).then(onRevoked)}>
+        <Button
+          class="tiny risk"
+          writes
+          onClick={() => requestJson("DELETE", `${path}/${encodeURIComponent(ID)}`).then(onRevoked)}
+        >
           {t.revoke}
         </Button>
       )}
@@ -141,18 +151,18 @@ function Listed({ code, onRevoked }: { code: ListedJoinCode; onRevoked?: () => v
 
 function ByAddress() {
   const { Addr = "ADDRESS", Port = 8301 } = self.value?.Member ?? {};
-  const join = shellWord(`${Addr.includes(":") ? `[${Addr}]` : Addr}:${Port}`);
+  const join = shellQuote(`${Addr.includes(":") ? `[${Addr}]` : Addr}:${Port}`);
   return (
     <>
       <p class="dim">{t.without}</p>
-      <Copy long text={`consul agent -data-dir=consul-data -datacenter=${shellWord(datacenter.value)} -retry-join=${join}`} />
+      <Copy long text={`consul agent -data-dir=consul-data -datacenter=${shellQuote(datacenter.value)} -retry-join=${join}`} />
     </>
   );
 }
 
 const Warning = ({ text }: { text: string }) => (
   <p class="small row">
-    <Mark health="warn" spoken />
+    <HealthIcon health="warn" spoken />
     {text}
   </p>
 );

@@ -1,44 +1,44 @@
-import { figure, visible } from "../base/words.ts";
-import { Card, DetailHead, type Fact, Facts, metaFacts } from "../catalog/detail.tsx";
+import { formatCount, displayName } from "../base/messages.ts";
+import { Card, DetailHead, type Property, PropertyList, metaProperties } from "../catalog/detail.tsx";
 import { Since } from "../catalog/health.tsx";
 import { InstanceTable } from "../catalog/instances.tsx";
 import { roleOf, useLeader, useVersions } from "../catalog/members.ts";
-import { type Catalog, type Check, gossipCheck, healthOf, type Node, rate } from "../catalog/model.ts";
-import { usePast, useSince } from "../catalog/past.ts";
-import { dnsName, removal, runCheck } from "../catalog/repairs.tsx";
-import { t as common } from "../catalog/words.ts";
+import { type Catalog, type Check, gossipCheck, healthOf, type Node, aggregateHealth } from "../catalog/model.ts";
+import { useRecentHistory, useStateSince } from "../catalog/history.ts";
+import { dnsName, removeCommand, runCheckCommand } from "../catalog/repairs.tsx";
+import { t as common } from "../catalog/messages.ts";
 import { LocksOf } from "../locks/locks-of.tsx";
-import { CommandButton, Mark, Undos } from "../parts/parts.ts";
+import { CommandButton, HealthIcon, UndoNotices } from "../parts/parts.ts";
 import { RoundTrips } from "./round-trips.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const namedMax = 3;
 
 export function NodePage({ node, catalog }: { node: Node; catalog: Catalog }) {
   const { record, instances, machineChecks } = node;
-  const past = usePast(catalog);
-  const about: Fact[] = [
+  const past = useRecentHistory(catalog);
+  const about: Property[] = [
     [t.role, t.roles[roleOf(node, useLeader(catalog))]],
     [t.version, useVersions()(node)],
-    ...metaFacts(record.Meta),
-    ["DNS", <code key="dns">{visible(dnsName(node))}</code>],
+    ...metaProperties(record.Meta),
+    ["DNS", <code key="dns">{displayName(dnsName(node))}</code>],
     ["ID", record.ID && <code key="id">{record.ID}</code>],
   ];
   const remove = (
-    <CommandButton class="risk no-phone" command={removal([node])}>
+    <CommandButton class="risk no-phone" command={removeCommand([node])}>
       {common.remove}
     </CommandButton>
   );
   return (
     <>
       <DetailHead subject={node} among={catalog.nodes} last={remove}>
-        <span class="mono faint cut grow">{visible(record.Address)}</span>
+        <span class="mono faint cut grow">{displayName(record.Address)}</span>
       </DetailHead>
       <Verdict node={node} />
       <div class="cols two">
         <div class="stack">
-          <Card title={t.servicesHere} beside={<span class="faint small">{figure(instances.length)}</span>}>
-            <Undos />
+          <Card title={t.servicesHere} beside={<span class="faint small">{formatCount(instances.length)}</span>}>
+            <UndoNotices />
             {instances.length > 0 ? (
               <InstanceTable instances={instances} by="service" past={past} />
             ) : (
@@ -59,7 +59,7 @@ export function NodePage({ node, catalog }: { node: Node; catalog: Catalog }) {
             </Card>
           )}
           <Card title={common.about}>
-            <Facts facts={about} />
+            <PropertyList facts={about} />
           </Card>
         </div>
       </div>
@@ -69,7 +69,7 @@ export function NodePage({ node, catalog }: { node: Node; catalog: Catalog }) {
 
 function Verdict({ node }: { node: Node }) {
   const { health, agent, instances } = node;
-  const since = useSince()(node);
+  const since = useStateSince()(node);
   const dated = since !== undefined;
   const end = (
     <>
@@ -93,7 +93,7 @@ function Verdict({ node }: { node: Node }) {
       </p>
     );
   const state = health as Parameters<typeof t.state>[0];
-  if (rate(node.machineChecks) === health)
+  if (aggregateHealth(node.machineChecks) === health)
     return (
       <p class="dim verdict">
         {t.machine}
@@ -101,7 +101,7 @@ function Verdict({ node }: { node: Node }) {
         {end}
       </p>
     );
-  const names = instances.filter((instance) => instance.health === health).map(({ name }) => visible(name));
+  const names = instances.filter((instance) => instance.health === health).map(({ name }) => displayName(name));
   const [before, after] = t.someOf(names.length, instances.length);
   return (
     <p class="dim verdict">
@@ -121,10 +121,10 @@ function MachineCheck({ node, check }: { node: Node; check: Check }) {
     <div>
       <div class="row">
         <span class={`state grow ${health}`}>
-          <Mark health={health} spoken />
-          <span class="cut">{check.CheckID === gossipCheck ? t.gossip : visible(check.Name)}</span>
+          <HealthIcon health={health} spoken />
+          <span class="cut">{check.CheckID === gossipCheck ? t.gossip : displayName(check.Name)}</span>
         </span>
-        {health !== "ok" && <CommandButton class="tiny icon" command={runCheck(node, check)} />}
+        {health !== "ok" && <CommandButton class="tiny icon" command={runCheckCommand(node, check)} />}
       </div>
       <p class="small faint" style={{ marginLeft: "22px", overflowWrap: "anywhere" }}>
         {check.Output || check.Notes}

@@ -1,18 +1,18 @@
 /** The list of nodes. node.tsx is the page of one, and round-trips.tsx its chart. */
 import { isSameProduct, self } from "../base/agent.ts";
 import { useCommands } from "../base/commands.ts";
-import { atHome, href, navigate, route } from "../base/router.ts";
-import { figure, visible } from "../base/words.ts";
-import { Absent, WithCatalog } from "../catalog/detail.tsx";
+import { isLocalDatacenter, href, navigate, route } from "../base/router.ts";
+import { formatCount, displayName } from "../base/messages.ts";
+import { NotInCatalog, WithCatalog } from "../catalog/detail.tsx";
 import { NameCell, StateCell } from "../catalog/health.tsx";
 import { Listing } from "../catalog/listing.tsx";
-import { onScale, roleOf, useLeader, useNodes, useRoundTrips, useVersions } from "../catalog/members.ts";
+import { logScalePosition, roleOf, useLeader, useNodes, useRoundTrips, useVersions } from "../catalog/members.ts";
 import { type Catalog, compareNames, type Node } from "../catalog/model.ts";
-import { commandsOf, removal } from "../catalog/repairs.tsx";
-import { t as common } from "../catalog/words.ts";
+import { commandsOf, removeCommand } from "../catalog/repairs.tsx";
+import { t as common } from "../catalog/messages.ts";
 import { Choice, CommandButton, Icon, Menu, openDialog } from "../parts/parts.ts";
 import { NodePage } from "./node.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 export function Page() {
   const [name] = route.value.rest;
@@ -22,7 +22,7 @@ export function Page() {
     return node ? (
       <NodePage key={name} node={node} catalog={catalog} />
     ) : (
-      <Absent kind="node" name={name} among={catalog.nodes} />
+      <NotInCatalog kind="node" name={name} among={catalog.nodes} />
     );
   };
   return <WithCatalog>{draw}</WithCatalog>;
@@ -41,7 +41,7 @@ const columns = () => [
 ];
 
 function Nodes({ catalog }: { catalog: Catalog }) {
-  const here = atHome.value ? self.value?.Config.NodeName : undefined;
+  const here = isLocalDatacenter.value ? self.value?.Config.NodeName : undefined;
   const nodes = useNodes(catalog);
   const leader = useLeader(catalog);
   const versionOf = useVersions();
@@ -54,25 +54,25 @@ function Nodes({ catalog }: { catalog: Catalog }) {
         <NameCell subject={node} leads={node === leader} />
         <StateCell subject={node} />
         <td class="fit mono dim">
-          <div class="cut brief">{visible(node.record.Address)}</div>
+          <div class="cut brief">{displayName(node.record.Address)}</div>
         </td>
         <td class="fit roomy">
           <Role role={roleOf(node, leader)} />
         </td>
-        <td class="fit num roomy">{figure(node.instances.length)}</td>
+        <td class="fit num roomy">{formatCount(node.instances.length)}</td>
         <td class="fit num roomy">
-          {passing < node.checks.length && `${figure(passing)} / `}
-          {figure(node.checks.length)}
+          {passing < node.checks.length && `${formatCount(passing)} / `}
+          {formatCount(node.checks.length)}
         </td>
         <td class="fit roomy faint">
-          {lost ? t.noAnswer : node.name === here ? t.thisAgent : <RoundTrip millis={roundTrip(node)} />}
+          {lost ? t.noResponse : node.name === here ? t.thisAgent : <RoundTrip millis={roundTrip(node)} />}
         </td>
         <td class="fit roomy faint">
           <Version own={versionOf(node)} leaders={versionOf(leader)} />
         </td>
         <td class="fit no-phone num">
           {lost ? (
-            <CommandButton class="tiny" command={removal([node])}>
+            <CommandButton class="tiny" command={removeCommand([node])}>
               {common.remove}
             </CommandButton>
           ) : (
@@ -83,7 +83,7 @@ function Nodes({ catalog }: { catalog: Catalog }) {
     );
   };
   // Only the agents of a datacenter make its join codes.
-  const add = atHome.value ? { label: t.add, icon: "plus", writes: true, run: addNode } : undefined;
+  const add = isLocalDatacenter.value ? { label: t.add, icon: "plus", writes: true, run: addNode } : undefined;
   useCommands(add ? [add] : []);
   const views = [
     ["nodes", [<Icon key="list" name="menu" />, t.list]],
@@ -123,7 +123,7 @@ function RoundTrip({ millis }: { millis: number }) {
     <span class="row dim">
       <svg width="96" height="8" aria-hidden="true">
         <path d="M0 4H96" stroke="var(--line)" />
-        <circle cx={4 + 88 * onScale(millis)} cy="4" r="3.5" fill="var(--ink2)" />
+        <circle cx={4 + 88 * logScalePosition(millis)} cy="4" r="3.5" fill="var(--ink2)" />
       </svg>
       {millis.toFixed(1)} ms
     </span>
@@ -131,10 +131,10 @@ function RoundTrip({ millis }: { millis: number }) {
 }
 
 function Version({ own, leaders }: { own: string | undefined; leaders: string | undefined }) {
-  if (!own || !leaders || own === leaders || !isSameProduct(own, leaders)) return visible(own ?? "–");
+  if (!own || !leaders || own === leaders || !isSameProduct(own, leaders)) return displayName(own ?? "–");
   return (
     <>
-      <b class="medium">{visible(own)}</b> {compareNames(own, leaders) < 0 ? t.older : t.newer}
+      <b class="medium">{displayName(own)}</b> {compareNames(own, leaders) < 0 ? t.older : t.newer}
     </>
   );
 }

@@ -1,15 +1,15 @@
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
-import { onScale, roleOf, useRoundTrips } from "../catalog/members.ts";
-import { type Catalog, grouped, type Node } from "../catalog/model.ts";
-import { t } from "./words.ts";
+import { logScalePosition, roleOf, useRoundTrips } from "../catalog/members.ts";
+import { type Catalog, groupBy, type Node } from "../catalog/model.ts";
+import { t } from "./messages.ts";
 
 /** Dots at the same place pile up, this far apart and at most this high. */
 const pitch = 9;
 const pileMax = 5;
 const ticks = [0.1, 1, 10, 100, 1000];
 
-const xOf = (millis: number): number => 20 + Math.round((720 * onScale(millis)) / pitch) * pitch;
+const xOf = (millis: number): number => 20 + Math.round((720 * logScalePosition(millis)) / pitch) * pitch;
 const anchorAt = (x: number) => (x < 100 ? "start" : x > 660 ? "end" : "middle");
 
 /** One dot for each other node, on a logarithmic line. Servers are rings. */
@@ -22,8 +22,8 @@ export function RoundTrips({ node, catalog }: { node: Node; catalog: Catalog }) 
     .sort((a, b) => a.millis - b.millis);
   const [middle, farthest] = [trips[trips.length >> 1], trips.at(-1)];
   if (middle === undefined || farthest === undefined) return null;
-  const caption = ({ other, millis }: typeof middle) => `${visible(other.name)}, ${millis.toFixed(millis < 10 ? 1 : 0)} ms`;
-  const piles = [...grouped(trips, ({ millis }) => String(xOf(millis))).values()].map((pile) => pile.slice(0, pileMax));
+  const caption = ({ other, millis }: typeof middle) => `${displayName(other.name)}, ${millis.toFixed(millis < 10 ? 1 : 0)} ms`;
+  const piles = [...groupBy(trips, ({ millis }) => String(xOf(millis))).values()].map((pile) => pile.slice(0, pileMax));
   const median = t.median(middle.millis.toFixed(1));
   const farX = xOf(farthest.millis);
   const nearby = piles.filter(([trip]) => farX - xOf(trip!.millis) < 100).map((pile) => pile.length);

@@ -1,21 +1,21 @@
 import { backupState, type SnapshotSchedule } from "../../rules/backup.ts";
 import type { ClusterHealth } from "../../rules/cluster.ts";
 import { useLive } from "../base/live.ts";
-import { atHome, href } from "../base/router.ts";
+import { isLocalDatacenter, href } from "../base/router.ts";
 import { durationText, now } from "../base/time.ts";
-import { figure, visible } from "../base/words.ts";
-import { Card, Facts } from "../catalog/detail.tsx";
+import { formatCount, displayName } from "../base/messages.ts";
+import { Card, PropertyList } from "../catalog/detail.tsx";
 import { useNodes } from "../catalog/members.ts";
 import { type Catalog, countOf } from "../catalog/model.ts";
-import type { Past } from "../catalog/past.ts";
+import type { RecentHistory } from "../catalog/history.ts";
 import { clusterMarks } from "../catalog/servers.ts";
-import { t as common } from "../catalog/words.ts";
-import { Mark } from "../parts/parts.ts";
-import { t } from "./words.ts";
+import { t as common } from "../catalog/messages.ts";
+import { HealthIcon } from "../parts/parts.ts";
+import { t } from "./messages.ts";
 
 /** Only a server's gauge tells the number of keys without listing them all. */
 function useKeyCount(): number | undefined {
-  const { data } = useLive<{ Gauges: { Name: string; Value: number }[] }>(atHome.value ? "agent/metrics" : undefined, {
+  const { data } = useLive<{ Gauges: { Name: string; Value: number }[] }>(isLocalDatacenter.value ? "agent/metrics" : undefined, {
     every: 10_000,
   });
   return data?.Gauges.find(({ Name }) => Name.endsWith(".state.kv_entries"))?.Value;
@@ -30,26 +30,34 @@ function useLastSnapshot() {
   if (state !== "failing" && state !== "overdue") return age;
   return (
     <span class="state degraded" title={data.LastError}>
-      <Mark health="degraded" />
+      <HealthIcon health="degraded" />
       {age} · {t.backupStates[state]}
     </span>
   );
 }
 
-export function ClusterCard({ catalog, cluster, past }: { catalog: Catalog; cluster: ClusterHealth; past: Past | undefined }) {
+export function ClusterCard({
+  catalog,
+  cluster,
+  past,
+}: {
+  catalog: Catalog;
+  cluster: ClusterHealth;
+  past: RecentHistory | undefined;
+}) {
   const { instances } = catalog;
   const { state, leader, servers, tolerance } = cluster;
   const nodes = useNodes(catalog);
   const keys = useKeyCount();
   const lastSnapshot = useLastSnapshot();
   const election = past?.changes.findLast((change) => change.Kind === "leader");
-  const reign =
+  const termDuration =
     election && election.After?.Node === leader?.Node && t.lasting(durationText(now.value - Date.parse(election.Time)));
   const verdict = (
     <>
       <span class="grow" />
       <a class={`state ${clusterMarks[state]}`} href={href(["cluster"])}>
-        <Mark health={clusterMarks[state]} />
+        <HealthIcon health={clusterMarks[state]} />
         {t.states[state]}
       </a>
     </>
@@ -58,18 +66,18 @@ export function ClusterCard({ catalog, cluster, past }: { catalog: Catalog; clus
     common.list(
       states.flatMap((state) => {
         const count = all.filter((one) => one === state).length;
-        return count > 0 ? `${figure(count)}\u00a0${t.census[state]}` : [];
+        return count > 0 ? `${formatCount(count)}\u00a0${t.census[state]}` : [];
       }),
       0,
     );
   const leads = leader && (
     <span>
-      <b>{visible(leader.Node)}</b> <span class="faint">{reign}</span>
+      <b>{displayName(leader.Node)}</b> <span class="faint">{termDuration}</span>
     </span>
   );
   return (
     <Card title={t.cluster} beside={verdict}>
-      <Facts
+      <PropertyList
         facts={[
           [t.leader, leads ?? "–"],
           [
@@ -88,7 +96,7 @@ export function ClusterCard({ catalog, cluster, past }: { catalog: Catalog; clus
             ),
           ],
           [common.instances, clusterMarks[state] !== "down" && t.instancesPassing(instances.length, countOf(instances, "ok"))],
-          [t.keys, keys && figure(keys)],
+          [t.keys, keys && formatCount(keys)],
           [t.lastSnapshot, lastSnapshot],
         ]}
       />

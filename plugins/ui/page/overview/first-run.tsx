@@ -1,13 +1,13 @@
 import { self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { datacenter } from "../base/router.ts";
-import { shellWord, visible } from "../base/words.ts";
+import { shellQuote, displayName } from "../base/messages.ts";
 import { hrefOf } from "../catalog/catalog.ts";
 import { useLeader } from "../catalog/members.ts";
 import type { Catalog, Service } from "../catalog/model.ts";
 import { dnsName } from "../catalog/repairs.tsx";
 import { Button, Copy } from "../parts/parts.ts";
-import { guide as t } from "./words.ts";
+import { guideMessages as t } from "./messages.ts";
 
 const exampleKey = "redis/config/minconns";
 
@@ -22,13 +22,13 @@ export function FirstRun({ catalog, service, onDone }: { catalog: Catalog; servi
         <h1>
           {t.running}
           <br />
-          {service ? t.looksAfter(visible(service.name)) : t.give}
+          {service ? t.looksAfter(displayName(service.name)) : t.give}
         </h1>
         <p class="dim intro">{t.changes}</p>
         <ol class="steps">
           <li class="done">
             <h2>{t.start}</h2>
-            <p class="dim">{leader && t.leads(visible(leader.name), datacenter.value, catalog.nodes.length)}</p>
+            <p class="dim">{leader && t.leads(displayName(leader.name), datacenter.value, catalog.nodes.length)}</p>
           </li>
           <li class={service ? "done" : ""}>
             <h2>{t.register}</h2>
@@ -36,7 +36,7 @@ export function FirstRun({ catalog, service, onDone }: { catalog: Catalog; servi
             <p class="small faint row" role="status">
               {service ? (
                 <a class="link" href={hrefOf(service)}>
-                  {t.registered(visible(service.name))}
+                  {t.registered(displayName(service.name))}
                 </a>
               ) : (
                 <>
@@ -48,8 +48,8 @@ export function FirstRun({ catalog, service, onDone }: { catalog: Catalog; servi
           </li>
           {port > 0 && (
             <li>
-              <h2>{t.ask}</h2>
-              <Copy text={`dig @127.0.0.1 -p ${port} ${shellWord(name)}`} />
+              <h2>{t.lookUp}</h2>
+              <Copy text={`dig @127.0.0.1 -p ${port} ${shellQuote(name)}`} />
             </li>
           )}
           <li class={stored ? "done" : ""}>
@@ -85,13 +85,13 @@ function Orbits({ service }: { service: Service | undefined }) {
         <circle cx="190" cy="190" r="13" />
         <circle class="core" cx="190" cy="190" r="5.5" />
         <text x="190" y="224" font-weight="600">
-          {visible(self.value?.Config.NodeName ?? "")}
+          {displayName(self.value?.Config.NodeName ?? "")}
         </text>
       </g>
       <g class={service ? "near real" : "near"}>
         <circle cx="252" cy="154" r="9" />
         <text x="252" y="181">
-          {visible(service?.name ?? "web?")}
+          {displayName(service?.name ?? "web?")}
         </text>
       </g>
       {examples.map(([name, x, y]) => (

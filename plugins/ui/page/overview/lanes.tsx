@@ -1,17 +1,17 @@
 /** The health of services and nodes over time. The address holds the `range`, in minutes. */
 import { useMemo } from "preact/hooks";
-import { contact } from "../base/agent.ts";
+import { connectionState } from "../base/agent.ts";
 import { href, route, setQuery } from "../base/router.ts";
 import { day, durationText, hoursText, minute, now, timeText } from "../base/time.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
 import { type Catalog, gossipCheck } from "../catalog/model.ts";
-import type { Past } from "../catalog/past.ts";
-import type { Stretch } from "../catalog/spans.ts";
-import { t as common } from "../catalog/words.ts";
-import { Choice, healthWords, Icon, Mark } from "../parts/parts.ts";
+import type { RecentHistory } from "../catalog/history.ts";
+import type { TimeRange } from "../catalog/spans.ts";
+import { t as common } from "../catalog/messages.ts";
+import { Choice, healthLabels, Icon, HealthIcon } from "../parts/parts.ts";
 import { fittingRange, type Lane, lanesOf, outcomeOf } from "./timeline.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const lanesMax = 8;
 const barsMax = 200;
@@ -19,9 +19,10 @@ const electionsMax = 20;
 const ranges = [15, 60, 360, 1440];
 
 /** The place of a time on the axis, in percent. */
-const placeOf = (time: number, { from, to }: Stretch): number => Math.min(100, Math.max(0, (100 * (time - from)) / (to - from)));
+const percentOf = (time: number, { from, to }: TimeRange): number =>
+  Math.min(100, Math.max(0, (100 * (time - from)) / (to - from)));
 
-export function Lanes({ catalog, past }: { catalog: Catalog; past: Past }) {
+export function Lanes({ catalog, past }: { catalog: Catalog; past: RecentHistory }) {
   const chosen = ranges.find((range) => String(range) === route.value.query.get("range"));
   const start = chosen ? past.start + day - (chosen + 1) * minute : past.start;
   const all = useMemo(() => lanesOf(catalog, past.spans, start), [catalog, past, start]);
@@ -51,9 +52,9 @@ export function Lanes({ catalog, past }: { catalog: Catalog; past: Past }) {
         <Elections past={past} axis={axis} />
         <div class="lab faint">{all.length > lanesMax && t.more(all.length - lanesMax)}</div>
         <div class="axis">
-          {[0, 25, 50, 75, 100].map((place) => (
-            <span key={place} class={place % 50 ? "no-phone roomy" : ""} style={{ left: `${place}%` }}>
-              {place === 100 ? t.now : timeText(axis.from + (range * place) / 100, range < 4 * minute ? "seconds" : "clock")}
+          {[0, 25, 50, 75, 100].map((percent) => (
+            <span key={percent} class={percent % 50 ? "no-phone roomy" : ""} style={{ left: `${percent}%` }}>
+              {percent === 100 ? t.now : timeText(axis.from + (range * percent) / 100, range < 4 * minute ? "seconds" : "clock")}
             </span>
           ))}
         </div>
@@ -62,7 +63,7 @@ export function Lanes({ catalog, past }: { catalog: Catalog; past: Past }) {
   );
 }
 
-function Row({ lane, past, axis }: { lane: Lane; past: Past; axis: Stretch }) {
+function Row({ lane, past, axis }: { lane: Lane; past: RecentHistory; axis: TimeRange }) {
   const { kind, name, subject, health, spans } = lane;
   const periods = useMemo(() => past.of(subject ?? { kind, name }), [lane, past]).filter(({ to }) => to > axis.from);
   const outcome = outcomeOf(periods, [
@@ -75,23 +76,23 @@ function Row({ lane, past, axis }: { lane: Lane; past: Past; axis: Stretch }) {
     outcome?.health === "crit" &&
     spans.some(({ check, to }) => check.CheckID === gossipCheck && to >= outcome.to);
   // A service that is still there has lost an instance, and was not removed itself.
-  const ending = outcome?.kind === "removed" && subject?.kind === "service" ? "shrunk" : outcome?.kind;
-  const told = outcome && t.outcomes[ending!](lasted!, hasFailed ? common.lost : healthWords[outcome.health]);
-  const note = health === "maint" && visible(spans.find((span) => span.health === health)?.check.Notes ?? "");
+  const outcomeKind = outcome?.kind === "removed" && subject?.kind === "service" ? "shrunk" : outcome?.kind;
+  const told = outcome && t.outcomes[outcomeKind!](lasted!, hasFailed ? common.lost : healthLabels[outcome.health]);
+  const note = health === "maint" && displayName(spans.find((span) => span.health === health)?.check.Notes ?? "");
   const caption = note || (outcome && (outcome.failures > 1 ? t.repeated(outcome.failures) : "") + told);
   return (
     <>
       <a class="lab" href={subject ? href([`${kind}s`, name]) : href(["events"], { about: name })}>
-        <Mark health={health} spoken />
-        <span class="cut">{visible(name)}</span>
+        <HealthIcon health={health} spoken />
+        <span class="cut">{displayName(name)}</span>
       </a>
       <div class="lane">
         {periods.slice(-barsMax).map(({ from, to, health }) => (
           <span
             key={from}
             class={`bar ${health}`}
-            title={`${healthWords[health]} ${common.since(timeText(from))}`}
-            style={{ right: `${100 - placeOf(to, axis)}%`, width: `${placeOf(to, axis) - placeOf(from, axis)}%` }}
+            title={`${healthLabels[health]} ${common.since(timeText(from))}`}
+            style={{ right: `${100 - percentOf(to, axis)}%`, width: `${percentOf(to, axis) - percentOf(from, axis)}%` }}
           />
         ))}
       </div>
@@ -102,7 +103,7 @@ function Row({ lane, past, axis }: { lane: Lane; past: Past; axis: Stretch }) {
   );
 }
 
-function Elections({ past, axis }: { past: Past; axis: Stretch }) {
+function Elections({ past, axis }: { past: RecentHistory; axis: TimeRange }) {
   const elections = past.changes
     .filter((change) => change.Kind === "leader")
     .filter(({ Time }) => Date.parse(Time) > axis.from)
@@ -117,12 +118,14 @@ function Elections({ past, axis }: { past: Past; axis: Stretch }) {
       </div>
       <div class="lane">
         {elections.map(({ ID, Time }) => (
-          <span key={ID} class="mark" style={{ left: `${placeOf(Date.parse(Time), axis)}%` }}>
+          <span key={ID} class="mark" style={{ left: `${percentOf(Date.parse(Time), axis)}%` }}>
             <Icon name="crown" />
           </span>
         ))}
       </div>
-      <div class="tell cut">{contact.value.kind === "leaderless" ? t.states.leaderless : visible(names) || t.noElection}</div>
+      <div class="tell cut">
+        {connectionState.value.kind === "leaderless" ? t.states.leaderless : displayName(names) || t.noElection}
+      </div>
     </>
   );
 }

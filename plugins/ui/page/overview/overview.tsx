@@ -1,33 +1,33 @@
 /**
  * The first page: is anything wrong, since when, and what can be done about it?
  *
- *   troubles.ts  todo.tsx   the things to do, joined by cause
+ *   problems.ts  todo.tsx   the things to do, joined by cause
  *   timeline.ts  lanes.tsx  the health of up to 24 hours
  *   cluster-card.tsx        leader, servers and counts
  *   first-run.tsx           takes the page's place while no service is registered
  */
 import { useRef, useState } from "preact/hooks";
 import type { ClusterHealth } from "../../rules/cluster.ts";
-import { contact } from "../base/agent.ts";
+import { connectionState } from "../base/agent.ts";
 import { datacenter, href } from "../base/router.ts";
 import { durationText, minute, timeText } from "../base/time.ts";
-import { figure, visible } from "../base/words.ts";
+import { formatCount, displayName } from "../base/messages.ts";
 import { useCommands } from "../base/commands.ts";
 import { hrefOf, useCatalog } from "../catalog/catalog.ts";
 import { Card, CatalogForbidden, WithCatalog } from "../catalog/detail.tsx";
-import { Pips } from "../catalog/health.tsx";
-import { type Catalog, countOf, healthyOf, isTroubled, type Service } from "../catalog/model.ts";
-import { type Past, usePast, useSince } from "../catalog/past.ts";
-import { CommandButton, copyText, type Health, healthWords, Icon, Mark } from "../parts/parts.ts";
-import { isTouched, useSteady } from "../parts/steady.ts";
+import { InstanceDots } from "../catalog/health.tsx";
+import { type Catalog, countOf, healthyCountOf, isUnhealthy, type Service } from "../catalog/model.ts";
+import { type RecentHistory, useRecentHistory, useStateSince } from "../catalog/history.ts";
+import { CommandButton, copyText, type Health, healthLabels, Icon, HealthIcon } from "../parts/parts.ts";
+import { isHoveredOrFocused, useStableOrder } from "../parts/steady.ts";
 import { useCluster } from "../catalog/members.ts";
 import { clusterDetails, clusterHeadline, clusterMarks } from "../catalog/servers.ts";
 import { ClusterCard } from "./cluster-card.tsx";
 import { FirstRun } from "./first-run.tsx";
 import { Lanes } from "./lanes.tsx";
-import { datedBy, summaryLine, Todo } from "./todo.tsx";
-import { type Trouble, troublesOf } from "./troubles.ts";
-import { t } from "./words.ts";
+import { startTimeSourceOf, summaryLine, ProblemList } from "./todo.tsx";
+import { type Problem, problemsOf } from "./problems.ts";
+import { t } from "./messages.ts";
 
 const tilesMax = 200;
 const sentencesMax = 3;
@@ -38,8 +38,8 @@ export function Page() {
   // A cluster that never had a leader has no catalog.
   if (isEmpty && cluster.state === "leaderless")
     return (
-      <div class="lede">
-        <Mark health="down" />
+      <div class="page-summary">
+        <HealthIcon health="down" />
         <div>
           <h1>{clusterHeadline(cluster)}</h1>
           <p>{clusterDetails(cluster)}</p>
@@ -49,25 +49,25 @@ export function Page() {
   return <WithCatalog>{(catalog) => <Overview catalog={catalog} cluster={cluster} />}</WithCatalog>;
 }
 
-const needsAttention = ({ state }: ClusterHealth): boolean => isTroubled({ health: clusterMarks[state] });
+const needsAttention = ({ state }: ClusterHealth): boolean => isUnhealthy({ health: clusterMarks[state] });
 
 function Overview({ catalog, cluster }: { catalog: Catalog; cluster: ClusterHealth }) {
-  const past = usePast(catalog);
-  const troubles = troublesOf(catalog);
+  const past = useRecentHistory(catalog);
+  const problems = problemsOf(catalog);
   const servers = needsAttention(cluster) ? { cluster, details: clusterDetails(cluster, past?.changes) } : undefined;
-  const isCalm = troubles.length === 0 && servers === undefined;
+  const isCalm = problems.length === 0 && servers === undefined;
   const own = catalog.services.filter(({ name }) => name !== "consul");
   // The guide stays for its later steps when the first service has come.
   const beganEmpty = useRef(own.length === 0);
   const [dismissed, dismiss] = useState(false);
   if (catalog.services.length === 0) return <CatalogForbidden />;
-  if (beganEmpty.current && !dismissed && own.length <= 1 && isCalm && !past?.spans.some(isTroubled))
+  if (beganEmpty.current && !dismissed && own.length <= 1 && isCalm && !past?.spans.some(isUnhealthy))
     return <FirstRun catalog={catalog} service={own[0]} onDone={() => dismiss(true)} />;
   return (
     <>
-      <Lede catalog={catalog} cluster={cluster} troubles={troubles} past={past} />
-      <div class="stack overview" data-contact={cluster.state === "noQuorum" ? "unreachable" : contact.value.kind}>
-        {!isCalm && <Todo troubles={troubles} servers={servers} />}
+      <Summary catalog={catalog} cluster={cluster} problems={problems} past={past} />
+      <div class="stack overview" data-contact={cluster.state === "noQuorum" ? "unreachable" : connectionState.value.kind}>
+        {!isCalm && <ProblemList problems={problems} servers={servers} />}
         <div class={past ? "cols two level" : ""}>
           {past && <Lanes catalog={catalog} past={past} />}
           <ClusterCard catalog={catalog} cluster={cluster} past={past} />
@@ -78,24 +78,24 @@ function Overview({ catalog, cluster }: { catalog: Catalog; cluster: ClusterHeal
   );
 }
 
-interface LedeProps {
+interface SummaryProps {
   readonly catalog: Catalog;
   readonly cluster: ClusterHealth;
-  readonly troubles: readonly Trouble[];
-  readonly past: Past | undefined;
+  readonly problems: readonly Problem[];
+  readonly past: RecentHistory | undefined;
 }
 
-const isOutOfContact = (): boolean => ["lost", "unreachable"].includes(contact.value.kind);
+const isOutOfContact = (): boolean => ["lost", "unreachable"].includes(connectionState.value.kind);
 
 /** Names the worst thing that is true. */
-function headlineOf({ catalog: { services }, cluster, troubles }: LedeProps): [Health, string] {
+function headlineOf({ catalog: { services }, cluster, problems }: SummaryProps): [Health, string] {
   const ofServices = (health: "down" | "degraded" | "warn" | "starting"): [Health, string] | undefined => {
     const count = countOf(services, health);
-    const name = visible(services.find((one) => one.health === health)?.name ?? "");
+    const name = displayName(services.find((one) => one.health === health)?.name ?? "");
     return count > 0 ? [health, t.services(count, name, health)] : undefined;
   };
   const ofNodes = (health: "crit" | "warn"): [Health, string] | undefined => {
-    const count = troubles.filter((trouble) => trouble.health === health).length;
+    const count = problems.filter((problem) => problem.health === health).length;
     return count > 0 ? [health, t.nodes(count, health)] : undefined;
   };
   const ofCluster: [Health, string] | undefined = needsAttention(cluster)
@@ -109,45 +109,45 @@ function headlineOf({ catalog: { services }, cluster, troubles }: LedeProps): [H
 }
 
 /** The sentences under the headline: the services without a healthy instance, then the others. */
-function sentencesOf({ catalog: { services }, cluster, troubles, past }: LedeProps, headline: string): string[] {
+function sentencesOf({ catalog: { services }, cluster, problems, past }: SummaryProps, headline: string): string[] {
   if (cluster.state === "leaderless") return [t.frozen];
   if (cluster.state === "noQuorum" || isOutOfContact()) return [t.old];
-  const empty = services.filter((service) => healthyOf(service) === 0);
+  const empty = services.filter((service) => healthyCountOf(service) === 0);
   const degraded = services.filter(({ health, name }) => health === "degraded" && name !== "consul");
   const failedAt = past?.spans
     .filter((span) => span.health === "crit")
     .reduce((last, { to }) => Math.max(last, to), Math.max(past.start, past.knownFrom));
   const calm = Date.now() - (failedAt ?? Infinity);
-  const isTold = headline === clusterHeadline(cluster) || (troubles.length > 0 && !needsAttention(cluster));
+  const isTold = headline === clusterHeadline(cluster) || (problems.length > 0 && !needsAttention(cluster));
   const few = degraded.length + empty.length <= sentencesMax;
   return [
-    ...empty.slice(0, sentencesMax).map(({ name }) => t.noneHealthy(visible(name))),
-    ...(few ? degraded.map((one) => t.someHealthy(visible(one.name), healthyOf(one), one.instances.length)) : []),
+    ...empty.slice(0, sentencesMax).map(({ name }) => t.noneHealthy(displayName(name))),
+    ...(few ? degraded.map((one) => t.someHealthy(displayName(one.name), healthyCountOf(one), one.instances.length)) : []),
     !few &&
       degraded.length > 0 &&
-      (empty.length > 0 ? t.sentence(t.services(degraded.length, visible(degraded[0]!.name), "degraded")) : t.stillServe),
+      (empty.length > 0 ? t.sentence(t.services(degraded.length, displayName(degraded[0]!.name), "degraded")) : t.stillServe),
     calm >= minute && t.calmFor(durationText(calm)),
     !isTold && t.sentence(clusterHeadline(cluster)),
   ].filter((sentence) => sentence !== false);
 }
 
-function Lede(props: LedeProps) {
-  const { cluster, troubles, past } = props;
+function Summary(props: SummaryProps) {
+  const { cluster, problems, past } = props;
   const [health, headline] = headlineOf(props);
-  const since = useSince();
+  const since = useStateSince();
   const sentences = [...sentencesOf(props, headline), ...(useCatalog().filtered ? [t.filtered] : [])].join(" ");
   const summary = () => [
     `${datacenter.value}, ${timeText(Date.now(), "exact")}: ${headline}`,
     sentences,
     needsAttention(cluster) && `- ${clusterDetails(cluster, past?.changes)}`,
-    ...troubles.map((trouble) => summaryLine(trouble, since(datedBy(trouble)))),
+    ...problems.map((problem) => summaryLine(problem, since(startTimeSourceOf(problem)))),
     location.href,
   ];
   const copy = { label: t.copySummary, icon: "copy", run: () => copyText(summary().filter(Boolean).join("\n")) };
   useCommands([copy]);
   return (
-    <div class={`lede ${health}`}>
-      <Mark health={health} />
+    <div class={`page-summary ${health}`}>
+      <HealthIcon health={health} />
       <div class="grow">
         <h1>{headline}</h1>
         <p>{sentences}</p>
@@ -164,20 +164,20 @@ function Lede(props: LedeProps) {
 function Tiles({ services }: { services: readonly Service[] }) {
   const grid = useRef<HTMLDivElement>(null);
   const wanted = services.length > tilesMax ? services.filter(({ health }) => health !== "ok").slice(0, tilesMax) : services;
-  const { rows, sortAnew } = useSteady(
+  const { rows, sortAnew } = useStableOrder(
     wanted,
     ({ name }) => name,
-    () => isTouched(grid.current),
+    () => isHoveredOrFocused(grid.current),
   );
   const legend = (
     <>
       <span class="faint small grow">
-        {figure(services.length)} {contact.value.kind === "leaderless" && t.lastKnown}
+        {formatCount(services.length)} {connectionState.value.kind === "leaderless" && t.lastKnown}
       </span>
       <span class="row small faint no-phone legend">
         {(["ok", "warn", "crit", "starting", "maint"] as const).map((health) => (
           <span key={health}>
-            <Icon class="pip" name={`p-${health}`} /> {healthWords[health]}
+            <Icon class="pip" name={`p-${health}`} /> {healthLabels[health]}
           </span>
         ))}
       </span>
@@ -188,12 +188,12 @@ function Tiles({ services }: { services: readonly Service[] }) {
       <div class="tiles" ref={grid} onPointerLeave={sortAnew}>
         {rows.map((service) => (
           <a key={service.name} class={`tile ${service.health}`} href={hrefOf(service)}>
-            <span class="cut" title={visible(service.name)}>
-              {visible(service.name)}
+            <span class="cut" title={displayName(service.name)}>
+              {displayName(service.name)}
             </span>
             <span class="row wrap">
-              <Pips service={service} />
-              {service.health !== "ok" && <small>{healthWords[service.health]}</small>}
+              <InstanceDots service={service} />
+              {service.health !== "ok" && <small>{healthLabels[service.health]}</small>}
             </span>
           </a>
         ))}

@@ -1,6 +1,15 @@
 /** Chooses the lanes of the timeline and the length of its axis, and says how a trouble ended. */
-import { type Catalog, grouped, isTroubled, type Node, rate, type Service, severity, worst } from "../catalog/model.ts";
-import { joined, type Period, type Span } from "../catalog/spans.ts";
+import {
+  type Catalog,
+  groupBy,
+  isUnhealthy,
+  type Node,
+  aggregateHealth,
+  type Service,
+  severity,
+  worstHealth,
+} from "../catalog/model.ts";
+import { mergeTimeRanges, type HealthPeriod, type FailureSpan } from "../catalog/spans.ts";
 import type { Health } from "../parts/parts.ts";
 
 export interface Lane {
@@ -11,16 +20,16 @@ export interface Lane {
   /** The present health. */
   readonly health: Health;
   /** Those of its own checks, newest first. */
-  readonly spans: readonly Span[];
+  readonly spans: readonly FailureSpan[];
 }
 
 /** Passing services fill the timeline up to this many lanes. */
 const lanesMin = 5;
 
 /** Present troubles come first, then past ones, and mere starts last. */
-export function lanesOf({ services, nodes }: Catalog, spans: readonly Span[], start: number): Lane[] {
+export function lanesOf({ services, nodes }: Catalog, spans: readonly FailureSpan[], start: number): Lane[] {
   const newestFirst = spans.filter(({ to }) => to > start).sort((a, b) => b.from - a.from);
-  const byName = grouped(newestFirst, ({ check }) => (check.ServiceName ? `service ${check.ServiceName}` : `node ${check.Node}`));
+  const byName = groupBy(newestFirst, ({ check }) => (check.ServiceName ? `service ${check.ServiceName}` : `node ${check.Node}`));
   const lanes = new Map<string, Lane>();
   for (const [key, own] of byName) {
     const { ServiceName, Node } = own[0]!.check;
@@ -36,11 +45,11 @@ export function lanesOf({ services, nodes }: Catalog, spans: readonly Span[], st
     const { kind, name } = subject;
     const key = `${kind} ${name}`;
     if (!lanes.has(key) && (kind === "node" || (subject.health !== "down" && lanes.size >= lanesMin))) continue;
-    const health = kind === "node" ? rate(subject.machineChecks) : subject.health;
+    const health = kind === "node" ? aggregateHealth(subject.machineChecks) : subject.health;
     lanes.set(key, { kind, name, subject, health, spans: byName.get(key) ?? [] });
   }
   const rank = (lane: Lane) =>
-    isTroubled(lane) ? severity[lane.health] : lane.spans.some(isTroubled) ? 2 : Number(lane.health !== "ok");
+    isUnhealthy(lane) ? severity[lane.health] : lane.spans.some(isUnhealthy) ? 2 : Number(lane.health !== "ok");
   return [...lanes.values()].sort((a, b) => rank(b) - rank(a));
 }
 
@@ -56,7 +65,7 @@ export function fittingRange(lanes: readonly Lane[], knownFrom: number, now: num
   return Math.min(round, Math.max(rangeMin, 1.04 * (now - knownFrom)));
 }
 
-export interface Outcome extends Period {
+export interface Outcome extends HealthPeriod {
   /** "recovered" needs a check that passes again. The removal of a failing one is no recovery. */
   readonly kind: "lasts" | "recovered" | "removed" | "started" | "ended";
   /** The number of separate times that it was in trouble. */
@@ -64,24 +73,24 @@ export interface Outcome extends Period {
 }
 
 /** Tells the present state if it does not pass, or else the end of the latest trouble. */
-export function outcomeOf(periods: readonly Period[], spans: readonly Span[]): Outcome | undefined {
+export function outcomeOf(periods: readonly HealthPeriod[], spans: readonly FailureSpan[]): Outcome | undefined {
   const last = periods.at(-1);
   if (last === undefined) return undefined;
-  const troubled = periods.filter(isTroubled);
-  const troubles = joined(troubled);
-  const failures = troubles.length;
+  const troubled = periods.filter(isUnhealthy);
+  const problems = mergeTimeRanges(troubled);
+  const failures = problems.length;
   if (last.to === Infinity && last.health !== "ok") return { ...last, kind: "lasts", failures };
-  const trouble = troubles.at(-1);
-  if (trouble === undefined) {
+  const problem = problems.at(-1);
+  if (problem === undefined) {
     const pause = periods.findLast(({ health }) => health !== "ok");
     if (last.to < Infinity) return { ...last, kind: "removed", failures };
     return pause
       ? { ...pause, kind: pause.health === "starting" ? "started" : "ended", failures }
       : { ...last, kind: "lasts", failures };
   }
-  const health = worst(troubled.filter(({ from }) => from >= trouble.from).map(({ health }) => health));
-  const isRemoved = last.to < Infinity || spans.some((span) => span.isRemoved && span.to === trouble.to);
+  const health = worstHealth(troubled.filter(({ from }) => from >= problem.from).map(({ health }) => health));
+  const isRemoved = last.to < Infinity || spans.some((span) => span.isRemoved && span.to === problem.to);
   // Maintenance, or the removal of a failed node, also ends a trouble without a passing check.
-  const hasPassed = spans.some((span) => !span.isRemoved && span.to === trouble.to);
-  return { ...trouble, health, failures, kind: isRemoved ? "removed" : hasPassed ? "recovered" : "ended" };
+  const hasPassed = spans.some((span) => !span.isRemoved && span.to === problem.to);
+  return { ...problem, health, failures, kind: isRemoved ? "removed" : hasPassed ? "recovered" : "ended" };
 }

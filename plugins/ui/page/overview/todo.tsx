@@ -4,48 +4,48 @@ import { features } from "../base/agent.ts";
 import { useRowCommands } from "../base/commands.ts";
 import { href } from "../base/router.ts";
 import { durationText, now, timeText } from "../base/time.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { hrefOf } from "../catalog/catalog.ts";
 import { Since } from "../catalog/health.tsx";
-import { healthyOf } from "../catalog/model.ts";
-import { useSince } from "../catalog/past.ts";
-import { commandsOf, maintenance, removal, rerun } from "../catalog/repairs.tsx";
+import { healthyCountOf } from "../catalog/model.ts";
+import { useStateSince } from "../catalog/history.ts";
+import { commandsOf, maintenanceCommand, removeCommand, rerunCheckCommand } from "../catalog/repairs.tsx";
 import { clusterMarks } from "../catalog/servers.ts";
-import { t as common } from "../catalog/words.ts";
-import { CommandButton, healthWords, Mark, Menu } from "../parts/parts.ts";
-import { isTouched, useSteady, useStepping } from "../parts/steady.ts";
-import type { Trouble } from "./troubles.ts";
-import { t } from "./words.ts";
+import { t as common } from "../catalog/messages.ts";
+import { CommandButton, healthLabels, HealthIcon, Menu } from "../parts/parts.ts";
+import { isHoveredOrFocused, useStableOrder, useRowNavigation } from "../parts/steady.ts";
+import type { Problem } from "./problems.ts";
+import { t } from "./messages.ts";
 
-const troublesMax = 8;
+const problemsMax = 8;
 const carriedMax = 3;
 
 interface TodoProps {
-  readonly troubles: readonly Trouble[];
+  readonly problems: readonly Problem[];
   /** Set if the servers need attention, which comes before all else. */
   readonly servers: { readonly cluster: ClusterHealth; readonly details: string } | undefined;
 }
 
-export function Todo({ troubles, servers }: TodoProps) {
+export function ProblemList({ problems, servers }: TodoProps) {
   const list = useRef<HTMLUListElement>(null);
-  const { rows, sortAnew } = useSteady(
-    troubles,
+  const { rows, sortAnew } = useStableOrder(
+    problems,
     ({ key }) => key,
-    () => isTouched(list.current),
+    () => isHoveredOrFocused(list.current),
   );
-  useStepping(".todo .who a");
+  useRowNavigation(".todo .who a");
   return (
     <section class="card" aria-label={t.attention}>
       <ul class="todo" ref={list} onPointerLeave={sortAnew}>
         {servers && <ServersItem {...servers} />}
-        {rows.slice(0, troublesMax).map((trouble) => (
-          <Item key={trouble.key} trouble={trouble} />
+        {rows.slice(0, problemsMax).map((problem) => (
+          <Item key={problem.key} problem={problem} />
         ))}
       </ul>
-      {rows.length > troublesMax && (
+      {rows.length > problemsMax && (
         <p class="pad small">
-          <a class="link" href={href([`${rows[troublesMax]?.subject.kind}s`])}>
-            {t.more(rows.length - troublesMax)}
+          <a class="link" href={href([`${rows[problemsMax]?.subject.kind}s`])}>
+            {t.more(rows.length - problemsMax)}
           </a>
         </p>
       )}
@@ -58,7 +58,7 @@ function ServersItem({ cluster, details }: NonNullable<TodoProps["servers"]>) {
   const advice = isQuorumLost ? t.restoreQuorum : clusterMarks[cluster.state] === "down" ? t.checkServers : t.restoreServer;
   return (
     <li>
-      <Mark health={clusterMarks[cluster.state]} spoken />
+      <HealthIcon health={clusterMarks[cluster.state]} spoken />
       <div class="what wide">
         <div class="who">
           <a href={href(["cluster"])}>{advice}</a>
@@ -74,55 +74,55 @@ function ServersItem({ cluster, details }: NonNullable<TodoProps["servers"]>) {
   );
 }
 
-const stateOf = ({ subject, machine, health }: Trouble): string =>
-  subject === machine && machine.agent === "lost" ? common.lost : healthWords[health];
+const stateOf = ({ subject, machine, health }: Problem): string =>
+  subject === machine && machine.agent === "lost" ? common.lost : healthLabels[health];
 
-function extentOf({ subject, health, instances, carried = [] }: Trouble): string {
+function extentOf({ subject, health, instances, carried = [] }: Problem): string {
   if (subject.kind === "service")
     return health === "warn"
       ? t.extent(instances.length, subject.instances.length)
-      : t.healthyOf(healthyOf(subject), subject.instances.length);
-  const names = carried.slice(0, carriedMax).map(({ name, health }) => visible(name) + (health === "down" ? t.downNote : ""));
+      : t.healthyOf(healthyCountOf(subject), subject.instances.length);
+  const names = carried.slice(0, carriedMax).map(({ name, health }) => displayName(name) + (health === "down" ? t.downNote : ""));
   return names.length === 0 ? "" : t.carries(common.list(names, carried.length - carriedMax));
 }
 
 /** The subject whose state dates a trouble, or the checks that do. */
-export const datedBy = ({ subject, health, causes }: Trouble) => (health === "down" ? subject : causes);
+export const startTimeSourceOf = ({ subject, health, causes }: Problem) => (health === "down" ? subject : causes);
 
-function outputOf({ causes: [check] }: Trouble): string {
+function outputOf({ causes: [check] }: Problem): string {
   const text = check?.Output || check?.Notes || check?.Name || "";
   // The address would push the reason out of the line.
-  return visible(text.replace(/^HTTP (\w+) https?:\/\/[^/\s]+(?=\/)/, "$1 ").replace(/\s+/g, " "));
+  return displayName(text.replace(/^HTTP (\w+) https?:\/\/[^/\s]+(?=\/)/, "$1 ").replace(/\s+/g, " "));
 }
 
 /** One line of plain text, for a chat. */
-export function summaryLine(trouble: Trouble, since: number | undefined): string {
-  const { subject, machine } = trouble;
-  const state = [stateOf(trouble), since && common.since(timeText(since))].filter(Boolean).join(" ");
-  const reason = machine?.agent === "lost" ? t.itsNode.join(visible(machine.name)) : outputOf(trouble);
-  return `- ${[visible(subject.name), state, extentOf(trouble)].filter(Boolean).join(", ")}: ${reason}`;
+export function summaryLine(problem: Problem, since: number | undefined): string {
+  const { subject, machine } = problem;
+  const state = [stateOf(problem), since && common.since(timeText(since))].filter(Boolean).join(" ");
+  const reason = machine?.agent === "lost" ? t.itsNode.join(displayName(machine.name)) : outputOf(problem);
+  return `- ${[displayName(subject.name), state, extentOf(problem)].filter(Boolean).join(", ")}: ${reason}`;
 }
 
-function Item({ trouble }: { trouble: Trouble }) {
-  const { subject, machine, health, instances } = trouble;
+function Item({ problem }: { problem: Problem }) {
+  const { subject, machine, health, instances } = problem;
   const [focused, setFocused] = useState(false);
   const lost = machine?.agent === "lost";
   const target = machine ?? instances[0] ?? subject;
-  const maintain = maintenance(machine ? [machine] : instances);
+  const maintain = maintenanceCommand(machine ? [machine] : instances);
   const commands = commandsOf(target);
   useRowCommands(focused ? commands : []);
   return (
     <li class={health === "warn" ? "calm" : ""} onFocusIn={() => setFocused(true)} onFocusOut={() => setFocused(false)}>
-      <Mark health={health} spoken />
+      <HealthIcon health={health} spoken />
       <div class="what">
         <div class="who">
           <a class="cut" href={hrefOf(subject)}>
-            {visible(subject.name)}
+            {displayName(subject.name)}
           </a>
-          <span class={`word ${health}`}>{stateOf(trouble)}</span>
-          <span class="cut">{extentOf(trouble)}</span>
+          <span class={`word ${health}`}>{stateOf(problem)}</span>
+          <span class="cut">{extentOf(problem)}</span>
         </div>
-        {!lost && <div class="why cut mono">{outputOf(trouble)}</div>}
+        {!lost && <div class="why cut mono">{outputOf(problem)}</div>}
         {lost && (
           <div class="why cut">
             {subject === machine ? (
@@ -130,16 +130,16 @@ function Item({ trouble }: { trouble: Trouble }) {
             ) : (
               <>
                 {t.itsNode[0]}
-                <b>{visible(machine.name)}</b>
+                <b>{displayName(machine.name)}</b>
                 {t.itsNode[1]}
               </>
             )}
           </div>
         )}
       </div>
-      <Age trouble={trouble} />
+      <Age problem={problem} />
       <div class="acts">
-        <CommandButton class="tiny" busy={common.running} command={rerun(target)}>
+        <CommandButton class="tiny" busy={common.running} command={rerunCheckCommand(target)}>
           {t.runCheck}
         </CommandButton>
         {health !== "warn" && (
@@ -148,7 +148,7 @@ function Item({ trouble }: { trouble: Trouble }) {
           </CommandButton>
         )}
         {lost && (
-          <CommandButton class="tiny" command={removal([machine])}>
+          <CommandButton class="tiny" command={removeCommand([machine])}>
             {t.removeNode}
           </CommandButton>
         )}
@@ -159,8 +159,8 @@ function Item({ trouble }: { trouble: Trouble }) {
 }
 
 /** Without the change history, the page knows only when it first saw the trouble. */
-function Age({ trouble }: { trouble: Trouble }) {
-  const since = useSince()(datedBy(trouble));
+function Age({ problem }: { problem: Problem }) {
+  const since = useStateSince()(startTimeSourceOf(problem));
   const [seenAt] = useState(Date.now);
   if (since === undefined && features.value.since !== false) return <div class="since" />;
   return (

@@ -4,8 +4,8 @@ import { agentLost } from "../base/agent.ts";
 import type { Command } from "../base/commands.ts";
 import { settings } from "../base/settings.ts";
 import { Icon } from "./marks.tsx";
-import { attempt } from "./notices.tsx";
-import { t } from "./words.ts";
+import { runAction } from "./notices.tsx";
+import { t } from "./messages.ts";
 
 interface ButtonProps {
   /** Any of: main, risk, bare, tiny, icon, slim, no-phone. */
@@ -34,7 +34,7 @@ export function Button({ class: look = "", icon, label, writes, off, busy, submi
     event.preventDefault();
     if (busyWidth > 0) return;
     setBusyWidth((event.currentTarget as HTMLElement).offsetWidth);
-    await attempt({ run: onClick, writes });
+    await runAction({ run: onClick, writes });
     setBusyWidth(0);
   };
   return (

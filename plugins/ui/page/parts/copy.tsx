@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Icon } from "./marks.tsx";
-import { attempt, notify } from "./notices.tsx";
-import { t } from "./words.ts";
+import { runAction, notify } from "./notices.tsx";
+import { t } from "./messages.ts";
 
 const checkTime = 2000;
 
@@ -33,16 +33,16 @@ export function Copy({ text, long }: { text: string; long?: boolean }) {
     setTimeout(() => setCopied(false), checkTime);
   };
   return (
-    <button type="button" class={long ? "copy long" : "copy"} onClick={() => attempt({ run })}>
+    <button type="button" class={long ? "copy long" : "copy"} onClick={() => runAction({ run })}>
       <span class="sr" aria-live="polite">
         {copied ? t.copied : t.copy}
       </span>
       <span class="cut">
         {long
-          ? visible(text)
+          ? displayName(text)
               .split(" ")
               .map((word, at) => [at > 0 && " ", <span key={word}>{word}</span>])
-          : visible(text)}
+          : displayName(text)}
       </span>
       <Icon name={copied ? "check" : "copy"} />
     </button>

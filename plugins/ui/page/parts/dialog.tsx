@@ -5,7 +5,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Button } from "./button.tsx";
 import { Icon } from "./marks.tsx";
 import { Notices } from "./notices.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const open = signal<VNode | undefined>(undefined);
 
@@ -53,7 +53,7 @@ export function Dialog({ title, icon, children }: { title: string; icon?: string
   );
 }
 
-interface Question {
+interface ConfirmOptions {
   readonly title: string;
   readonly icon?: string;
   readonly body: ComponentChildren;
@@ -67,9 +67,9 @@ interface Question {
   readonly run: () => Promise<unknown>;
 }
 
-export const confirm = (question: Question): void => openDialog(<Confirmation {...question} />);
+export const confirm = (options: ConfirmOptions): void => openDialog(<Confirmation {...options} />);
 
-function Confirmation({ title, icon = "trash", body, action, typed = "", others, run }: Question) {
+function Confirmation({ title, icon = "trash", body, action, typed = "", others, run }: ConfirmOptions) {
   const [text, setText] = useState("");
   return (
     <Dialog title={title} icon={icon}>

@@ -1,11 +1,11 @@
 import type { CheckState, ServiceState } from "../../rules/health.ts";
 import { timeText } from "../base/time.ts";
-import { words } from "../base/words.ts";
+import { defineMessages } from "../base/messages.ts";
 
 /** The names are those of the style sheet's classes. */
 export type Health = CheckState | ServiceState | "lost";
 
-export const healthWords = words<Record<Health, string>>(
+export const healthLabels = defineMessages<Record<Health, string>>(
   {
     down: "Down",
     crit: "Critical",
@@ -29,9 +29,9 @@ export function Icon({ name, class: look = "i" }: { name: string; class?: string
 }
 
 /** The shape of a state of health. Set `spoken` where its word does not stand beside it. */
-export function Mark({ health, spoken }: { health: Health; spoken?: boolean }) {
+export function HealthIcon({ health, spoken }: { health: Health; spoken?: boolean }) {
   return (
-    <svg class={`h ${health}`} role="img" aria-label={healthWords[health]} aria-hidden={!spoken}>
+    <svg class={`h ${health}`} role="img" aria-label={healthLabels[health]} aria-hidden={!spoken}>
       <use href={`#h-${health}`} />
     </svg>
   );

@@ -3,7 +3,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Command, isAllowed } from "../base/commands.ts";
 import { moveFocus } from "./choice.tsx";
 import { Icon } from "./marks.tsx";
-import { attempt } from "./notices.tsx";
+import { runAction } from "./notices.tsx";
 
 /** A button that opens a list of commands. Without `children` it shows three dots. */
 export function Menu(props: { label: string; commands: readonly Command[]; class?: string; children?: ComponentChildren }) {
@@ -24,7 +24,7 @@ export function Menu(props: { label: string; commands: readonly Command[]; class
   };
   const choose = (command: Command) => {
     close();
-    void attempt(command);
+    void runAction(command);
   };
   return (
     <div class="drop" onFocusOut={(event) => event.currentTarget.contains(event.relatedTarget as Node) || setOpen(false)}>

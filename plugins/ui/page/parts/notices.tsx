@@ -6,8 +6,8 @@ import { readDenial } from "../base/denial.ts";
 import { refresh } from "../base/live.ts";
 import { datacenter, href, route } from "../base/router.ts";
 import { minute } from "../base/time.ts";
-import { type Health, Icon, Mark } from "./marks.tsx";
-import { t } from "./words.ts";
+import { type Health, Icon, HealthIcon } from "./marks.tsx";
+import { t } from "./messages.ts";
 
 interface Notice {
   readonly text: string;
@@ -38,16 +38,16 @@ function dismiss(notice: Notice): void {
 }
 
 /** Runs an action and shows its failure. Never rejects. */
-export async function attempt({ run, writes }: { run: () => unknown; writes?: boolean | undefined }): Promise<void> {
+export async function runAction({ run, writes }: { run: () => unknown; writes?: boolean | undefined }): Promise<void> {
   try {
     await run();
   } catch (error) {
-    notify({ health: "crit", ...explain(error) });
+    notify({ health: "crit", ...explainError(error) });
   }
   if (writes) refresh();
 }
 
-export function explain(error: unknown): { text: string; details: string } {
+export function explainError(error: unknown): { text: string; details: string } {
   const details = error instanceof Error ? error.message : String(error);
   const status = statusOf(error);
   if (status === undefined) return { text: details, details: "" };
@@ -80,7 +80,7 @@ const hostingPath = signal<string | undefined>(undefined);
 const isHosted = ({ undo, path }: Shown): boolean => undo !== undefined && path === hostingPath.value;
 
 /** Offers to undo the removals that were made on this page. A page has one, at its list. */
-export function Undos() {
+export function UndoNotices() {
   const path = pathIn(datacenter.value);
   useLayoutEffect(() => {
     hostingPath.value = path;
@@ -99,12 +99,12 @@ export function Notices() {
 }
 
 function Cards({ class: look, shown }: { class: string; shown: readonly Shown[] }) {
-  const undo = (notice: Notice) => attempt({ writes: true, run: () => notice.undo?.().then(() => dismiss(notice)) });
+  const undo = (notice: Notice) => runAction({ writes: true, run: () => notice.undo?.().then(() => dismiss(notice)) });
   return (
     <div class={look} role="status">
       {shown.map((notice) => (
         <div key={notice} class="card pad row">
-          <Mark health={notice.health ?? "ok"} />
+          <HealthIcon health={notice.health ?? "ok"} />
           <div class="grow">
             {notice.text}
             <Details {...notice} />

@@ -1,7 +1,7 @@
 import { useRef } from "preact/hooks";
 import { useKeys } from "../base/keyboard.ts";
 import { Icon } from "./marks.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 interface SearchProps {
   readonly label: string;

@@ -2,14 +2,14 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { readDenial } from "../base/denial.ts";
-import { type Live, useLive } from "../base/live.ts";
+import { type LiveResult, useLive } from "../base/live.ts";
 import { minute } from "../base/time.ts";
 import { href, setQuery } from "../base/router.ts";
 import { Button } from "./button.tsx";
 import { Copy } from "./copy.tsx";
 import { Icon } from "./marks.tsx";
-import { Details, explain } from "./notices.tsx";
-import { t } from "./words.ts";
+import { Details, explainError } from "./notices.tsx";
+import { t } from "./messages.ts";
 
 const loadingDelay = 300;
 
@@ -38,12 +38,12 @@ export function NoMatch({ title }: { title: string }) {
 
 /** Grey lines. They come late, so that a quick answer does not flicker. */
 export function Loading() {
-  const [late, setLate] = useState(false);
+  const [isVisible, setVisible] = useState(false);
   useEffect(() => {
-    const timer = setTimeout(() => setLate(true), loadingDelay);
+    const timer = setTimeout(() => setVisible(true), loadingDelay);
     return () => clearTimeout(timer);
   }, []);
-  if (!late) return null;
+  if (!isVisible) return null;
   return (
     <section class="card note-card" aria-busy="true">
       <h2>{t.loading}</h2>
@@ -65,7 +65,7 @@ export function NoPermission({ things, rule }: Permission) {
   const token = useLive<{ AccessorID: string }>("acl/token/self", { every: minute }).data;
   return (
     <Empty icon="lock" title={t.mayNotRead(things)}>
-      <p class="dim">{t.askFor(things)}</p>
+      <p class="dim">{t.ruleNeeded(things)}</p>
       <Copy text={rule} long />
       {token && (
         <p class="small dim">
@@ -82,7 +82,7 @@ export function NoPermission({ things, rule }: Permission) {
 }
 
 export function Failure({ error }: { error: unknown }) {
-  const explained = explain(error);
+  const explained = explainError(error);
   return (
     <Empty icon="x" title={t.unreadable}>
       <p class="dim">{explained.text}</p>
@@ -92,7 +92,7 @@ export function Failure({ error }: { error: unknown }) {
 }
 
 /** Says why a live query has no data. */
-export function Pending({ live: { error }, things, rule }: { live: Live<unknown> } & Permission) {
+export function Pending({ live: { error }, things, rule }: { live: LiveResult<unknown> } & Permission) {
   if (error === undefined) return <Loading />;
   if (error.status !== 403) return <Failure error={error} />;
   return <NoPermission things={things} rule={readDenial(error.message)?.rule ?? rule} />;

@@ -5,15 +5,15 @@ import { useKeys } from "../base/keyboard.ts";
  * Keeps the order of rows while `isHeld()`, so that none moves away under a hand. New rows go to
  * the end. `moved` counts the rows that are out of order. A new `view` always sorts again.
  */
-export function useSteady<Row>(sorted: readonly Row[], keyOf: (row: Row) => string, isHeld: () => boolean, view = "") {
+export function useStableOrder<Row>(sorted: readonly Row[], keyOf: (row: Row) => string, isHeld: () => boolean, view = "") {
   const [sortings, setSortings] = useState(0);
   const epoch = `${sortings} ${view}`;
   const last = useRef({ epoch: "", rows: sorted });
   const steady = useMemo(() => {
     if (last.current.epoch !== epoch || !isHeld()) return { rows: sorted, moved: 0 };
-    const places = new Map(last.current.rows.map((row, at) => [keyOf(row), at]));
-    const ranked = sorted.map((row, rank) => ({ row, rank, place: places.get(keyOf(row)) ?? places.size }));
-    ranked.sort((left, right) => left.place - right.place);
+    const positions = new Map(last.current.rows.map((row, at) => [keyOf(row), at]));
+    const ranked = sorted.map((row, rank) => ({ row, rank, position: positions.get(keyOf(row)) ?? positions.size }));
+    ranked.sort((left, right) => left.position - right.position);
     // One row that rises pushes many down, and the other way round. The smaller group has moved.
     const moved = Math.min(ranked.filter(({ rank }, at) => rank < at).length, ranked.filter(({ rank }, at) => rank > at).length);
     return { rows: ranked.map(({ row }) => row), moved };
@@ -22,10 +22,10 @@ export function useSteady<Row>(sorted: readonly Row[], keyOf: (row: Row) => stri
   return { ...steady, sortAnew: () => setSortings(sortings + 1) };
 }
 
-export const isTouched = (list: Element | null): boolean => list?.matches(":hover, :focus-within") === true;
+export const isHoveredOrFocused = (list: Element | null): boolean => list?.matches(":hover, :focus-within") === true;
 
 /** Gives a short list the keys of a table. `selector` matches one link in each row. */
-export function useStepping(selector: string): void {
+export function useRowNavigation(selector: string): void {
   const step = (by: number) => () => {
     const links = [...document.querySelectorAll<HTMLElement>(selector)];
     const next = links[links.indexOf(document.activeElement as HTMLElement) + by];

@@ -4,9 +4,9 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type Command, useRowCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
-import { remember, route, setQuery } from "../base/router.ts";
-import { isTouched, useSteady } from "./steady.ts";
-import { t } from "./words.ts";
+import { saveHistoryState, route, setQuery } from "../base/router.ts";
+import { isHoveredOrFocused, useStableOrder } from "./steady.ts";
+import { t } from "./messages.ts";
 
 export interface Column {
   readonly label: string;
@@ -34,9 +34,9 @@ interface TableProps<Row> {
 export function Table<Row>(props: TableProps<Row>) {
   const { keyOf, selection } = props;
   const body = useRef<HTMLTableSectionElement>(null);
-  const isHeld = () => Boolean(selection?.value.size || isTouched(body.current));
+  const isHeld = () => Boolean(selection?.value.size || isHoveredOrFocused(body.current));
   const view = String(route.value.query);
-  const { rows, moved, sortAnew } = useSteady(props.rows, keyOf, isHeld, view);
+  const { rows, moved, sortAnew } = useStableOrder(props.rows, keyOf, isHeld, view);
   const { first, end } = useDrawnRange(body, rows.length);
   const drawn = rows.slice(first, end);
   const slots = useSlots(body, drawn.map(keyOf), view, first);
@@ -57,7 +57,7 @@ export function Table<Row>(props: TableProps<Row>) {
             ))}
           </tr>
         </thead>
-        <tbody ref={body} onClickCapture={() => remember({ here, selected: [...(selection?.value ?? [])] })}>
+        <tbody ref={body} onClickCapture={() => saveHistoryState({ here, selected: [...(selection?.value ?? [])] })}>
           {gap(first)}
           {drawn.map((row, at) => {
             const key = keyOf(row);
@@ -69,7 +69,7 @@ export function Table<Row>(props: TableProps<Row>) {
                 aria-selected={selection?.value.has(key)}
                 onFocusIn={() => setHere(key)}
               >
-                <KeptCells row={row} cells={props.cells} />
+                <MemoizedCells row={row} cells={props.cells} />
               </tr>
             );
           })}
@@ -99,7 +99,7 @@ function Head({ label, class: look, span, sort, unseen }: Column) {
 type CellsProps<Row> = Pick<TableProps<Row>, "cells"> & { readonly row: Row };
 
 /** Scrolling draws only the new rows, because Preact skips an element that it has seen before. */
-function KeptCells<Row>({ row, cells }: CellsProps<Row>) {
+function MemoizedCells<Row>({ row, cells }: CellsProps<Row>) {
   return useMemo(() => <Cells row={row} cells={cells} />, [row, cells]);
 }
 

@@ -1,13 +1,13 @@
-import { facts, root } from "../base/base.ts";
+import { pageConfig, rootUrl } from "../base/base.ts";
 import { useLive } from "../base/live.ts";
-import { atHome, datacenter, queryText } from "../base/router.ts";
-import { shellWord, visible } from "../base/words.ts";
-import { Card, type Fact, Facts, metaFacts } from "../catalog/detail.tsx";
-import { answers, grouped, type Instance, type Service } from "../catalog/model.ts";
+import { isLocalDatacenter, datacenter, queryText } from "../base/router.ts";
+import { shellQuote, displayName } from "../base/messages.ts";
+import { Card, type Property, PropertyList, metaProperties } from "../catalog/detail.tsx";
+import { isInDns, groupBy, type Instance, type Service } from "../catalog/model.ts";
 import { dnsName, namesOf } from "../catalog/repairs.tsx";
-import { t as common } from "../catalog/words.ts";
+import { t as common } from "../catalog/messages.ts";
 import { Button, Copy, copyText, Failure, Loading } from "../parts/parts.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const namedMax = 4;
 const shownMax = 50;
@@ -16,16 +16,16 @@ const healthPath = ({ name }: Service): string => `health/service/${encodeURICom
 
 function some(values: readonly string[]): string {
   const distinct = [...new Set(values)].filter(Boolean);
-  return common.list(distinct.slice(0, namedMax).map(visible), distinct.length - namedMax);
+  return common.list(distinct.slice(0, namedMax).map(displayName), distinct.length - namedMax);
 }
 
 export function Aside({ service }: { service: Service }) {
   const records = service.instances.map(({ record }) => record);
-  const shared = Object.entries(records[0]?.Meta ?? {}).filter(([name, value]) =>
+  const commonMeta = Object.entries(records[0]?.Meta ?? {}).filter(([name, value]) =>
     records.every(({ Meta }) => Meta?.[name] === value),
   );
-  const about: Fact[] = [
-    ...metaFacts(Object.fromEntries(shared)),
+  const about: Property[] = [
+    ...metaProperties(Object.fromEntries(commonMeta)),
     [t.port, some(records.map(({ Port }) => String(Port || "")))],
     [t.weights, some(records.map(({ Weights }) => t.weighted(Weights?.Passing ?? 1, Weights?.Warning ?? 1)))],
   ];
@@ -33,7 +33,7 @@ export function Aside({ service }: { service: Service }) {
     <div class="stack">
       <Reach service={service} />
       <Card title={common.about}>
-        <Facts facts={about} />
+        <PropertyList facts={about} />
       </Card>
     </div>
   );
@@ -41,19 +41,21 @@ export function Aside({ service }: { service: Service }) {
 
 function Reach({ service }: { service: Service }) {
   const { name, kind } = service;
-  const answering = service.instances.filter(answers);
-  const tag = answering.flatMap(({ record }) => record.Tags ?? []).find(isLabel);
+  const inDns = service.instances.filter(isInDns);
+  const tag = inDns.flatMap(({ record }) => record.Tags ?? []).find(isLabel);
   const names = isLabel(name) ? [name, ...(tag ? [`${tag}.${name}`] : []), `_${name}._tcp`] : [];
   const url =
-    new URL(facts.api, root) + healthPath(service) + queryText({ passing: true, dc: !atHome.value && datacenter.value });
+    new URL(pageConfig.api, rootUrl) +
+    healthPath(service) +
+    queryText({ passing: true, dc: !isLocalDatacenter.value && datacenter.value });
   return (
     <Card title={t.reach}>
       <div class="pad stack reach">
         {names.map((name) => (
           <Copy key={name} text={dnsName({ kind, name })} />
         ))}
-        <Copy long text={`curl ${shellWord(url.replace("http://", ""))}`} />
-        <p class="small faint">{isLabel(name) ? t.dnsAnswers(some(answering.map(({ address }) => address))) : t.noLabel}</p>
+        <Copy long text={`curl ${shellQuote(url.replace("http://", ""))}`} />
+        <p class="small faint">{isLabel(name) ? t.dnsAnswers(some(inDns.map(({ address }) => address))) : t.noLabel}</p>
       </div>
     </Card>
   );
@@ -61,16 +63,16 @@ function Reach({ service }: { service: Service }) {
 
 /** Instances with the same tags and metadata share a card, so that the odd one stands out. */
 export function Metadata({ service }: { service: Service }) {
-  const groups = [...grouped(service.instances, ({ record }) => JSON.stringify([record.Tags ?? [], record.Meta ?? {}]))];
-  const factsOf = ({ record }: Instance): Fact[] => [
-    [common.tags, record.Tags?.map(visible).join(", ") || "–"],
-    ...metaFacts(record.Meta),
+  const groups = [...groupBy(service.instances, ({ record }) => JSON.stringify([record.Tags ?? [], record.Meta ?? {}]))];
+  const factsOf = ({ record }: Instance): Property[] => [
+    [common.tags, record.Tags?.map(displayName).join(", ") || "–"],
+    ...metaProperties(record.Meta),
   ];
   return (
     <>
       {groups.slice(0, shownMax).map(([key, instances]) => (
         <Card key={key} title={namesOf(instances)}>
-          <Facts facts={factsOf(instances[0] as Instance)} />
+          <PropertyList facts={factsOf(instances[0] as Instance)} />
         </Card>
       ))}
       {groups.length > shownMax && <p class="small faint">{t.firstOf(shownMax, groups.length)}</p>}

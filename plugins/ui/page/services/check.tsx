@@ -1,13 +1,13 @@
 import { awaitsResult } from "../../rules/health.ts";
 import { useLive } from "../base/live.ts";
 import { durationText, now } from "../base/time.ts";
-import { shellWord, visible } from "../base/words.ts";
+import { shellQuote, displayName } from "../base/messages.ts";
 import { type Check, healthOf, type Instance } from "../catalog/model.ts";
 import { checkPath } from "../catalog/owner.ts";
-import { runCheck } from "../catalog/repairs.tsx";
-import { t as common } from "../catalog/words.ts";
-import { Button, CommandButton, copyText, Mark } from "../parts/parts.ts";
-import { t } from "./words.ts";
+import { runCheckCommand } from "../catalog/repairs.tsx";
+import { t as common } from "../catalog/messages.ts";
+import { Button, CommandButton, copyText, HealthIcon } from "../parts/parts.ts";
+import { t } from "./messages.ts";
 
 /** The answer of check/runs/ID. */
 interface Runs {
@@ -19,18 +19,18 @@ interface Runs {
   };
 }
 
-/** `asks` allows polling the owner. A passing check is one line, unless `whole` is set. */
-export function CheckCard(props: { check: Check; instance: Instance; asks: boolean; whole: boolean }) {
-  const { check, instance, asks, whole } = props;
+/** `polls` allows polling the owner. A passing check is one line, unless `whole` is set. */
+export function CheckCard(props: { check: Check; instance: Instance; polls: boolean; whole: boolean }) {
+  const { check, instance, polls, whole } = props;
   const { node } = instance;
   const ofSidecar = instance.sidecars.some(({ record }) => record.ID === check.ServiceID);
   const health = healthOf(check);
   const brief = health === "ok" && !whole;
-  const runs = useLive<Runs>(asks && !brief ? checkPath("runs", node, check) : undefined).data;
+  const runs = useLive<Runs>(polls && !brief ? checkPath("runs", node, check) : undefined).data;
   const title = (
     <>
-      <Mark health={health} spoken />
-      <h2 class="h3 cut">{visible(check.Name)}</h2>
+      <HealthIcon health={health} spoken />
+      <h2 class="h3 cut">{displayName(check.Name)}</h2>
       {ofSidecar && <span class="tag">{common.sidecar}</span>}
     </>
   );
@@ -53,7 +53,7 @@ export function CheckCard(props: { check: Check; instance: Instance; asks: boole
         <span class="faint small">{runs?.FailuresInARow ? t.inARow(runs.FailuresInARow) : ""}</span>
         <span class="grow" />
         {health !== "ok" && (
-          <CommandButton class="tiny" busy={common.running} command={runCheck(node, check)}>
+          <CommandButton class="tiny" busy={common.running} command={runCheckCommand(node, check)}>
             {common.runNow}
           </CommandButton>
         )}
@@ -79,7 +79,7 @@ export function CheckCard(props: { check: Check; instance: Instance; asks: boole
 
 function curlOf({ Definition: { Method, Target } }: Runs): string {
   const method = Method === "" || Method === "GET" ? [] : ["-X", Method];
-  return ["curl", "-i", ...method, "--url", Target].map(shellWord).join(" ");
+  return ["curl", "-i", ...method, "--url", Target].map(shellQuote).join(" ");
 }
 
 /** Puts whole seconds into the user's language, and leaves other durations as Go writes them. */

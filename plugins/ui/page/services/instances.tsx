@@ -1,31 +1,31 @@
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { useRowCommands } from "../base/commands.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { hrefOf } from "../catalog/catalog.ts";
-import { Pulse, State } from "../catalog/health.tsx";
+import { HealthTimeline, State } from "../catalog/health.tsx";
 import { InstanceButtons, InstanceLabels, InstanceTable } from "../catalog/instances.tsx";
-import { answers, endpointOf, gossipCheck, healthOf, type Instance, type Service, severity } from "../catalog/model.ts";
-import type { Past } from "../catalog/past.ts";
+import { isInDns, endpointOf, gossipCheck, healthOf, type Instance, type Service, severity } from "../catalog/model.ts";
+import type { RecentHistory } from "../catalog/history.ts";
 import { commandsOf } from "../catalog/repairs.tsx";
 import { leadingTokens, matcher } from "../catalog/search.ts";
-import { t as common } from "../catalog/words.ts";
-import { Mark, SearchField } from "../parts/parts.ts";
-import { isTouched, useSteady, useStepping } from "../parts/steady.ts";
+import { t as common } from "../catalog/messages.ts";
+import { HealthIcon, SearchField } from "../parts/parts.ts";
+import { isHoveredOrFocused, useStableOrder, useRowNavigation } from "../parts/steady.ts";
 import { CheckCard } from "./check.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 /** More instances than this become a table with a search field. */
 const rowsMax = 30;
 /** The page asks the agents of this many failing instances about their runs. */
-const askedMax = 3;
+const polledMax = 3;
 const checksMax = 50;
 
 interface InstancesProps {
   readonly service: Service;
   /** The key of the instance that the address names. */
   readonly chosen: string | undefined;
-  readonly past: Past | undefined;
+  readonly past: RecentHistory | undefined;
 }
 
 export const Instances = (props: InstancesProps) =>
@@ -33,16 +33,16 @@ export const Instances = (props: InstancesProps) =>
 
 function Few({ service, chosen, past }: InstancesProps) {
   const card = useRef<HTMLElement>(null);
-  const { rows, sortAnew } = useSteady(
+  const { rows, sortAnew } = useStableOrder(
     service.instances,
     ({ key }) => key,
-    () => isTouched(card.current),
+    () => isHoveredOrFocused(card.current),
   );
-  useStepping(".inst .top a");
+  useRowNavigation(".inst .top a");
   return (
     <section class="card" ref={card} onPointerLeave={sortAnew}>
       {rows.map((instance, at) => (
-        <Row key={instance.key} instance={instance} chosen={instance.key === chosen} asks={at < askedMax} past={past} />
+        <Row key={instance.key} instance={instance} chosen={instance.key === chosen} polls={at < polledMax} past={past} />
       ))}
     </section>
   );
@@ -56,7 +56,7 @@ function Many({ service: { instances }, chosen, past }: InstancesProps) {
     <>
       {open && (
         <section class="card">
-          <Row key={open.key} instance={open} chosen={open.key === chosen} asks past={past} />
+          <Row key={open.key} instance={open} chosen={open.key === chosen} polls past={past} />
         </section>
       )}
       <SearchField label={t.searchInstances} value={text} tokens={leadingTokens} onInput={(q) => setQuery({ q })} />
@@ -64,14 +64,21 @@ function Many({ service: { instances }, chosen, past }: InstancesProps) {
         {found.length > 0 ? (
           <InstanceTable instances={found} by="node" past={past} />
         ) : (
-          <p class="pad dim">{t.noInstance(visible(text))}</p>
+          <p class="pad dim">{t.noInstance(displayName(text))}</p>
         )}
       </section>
     </>
   );
 }
 
-function Row({ instance, chosen, asks, past }: { instance: Instance; chosen: boolean; asks: boolean; past: Past | undefined }) {
+interface RowProps {
+  readonly instance: Instance;
+  readonly chosen: boolean;
+  readonly polls: boolean;
+  readonly past: RecentHistory | undefined;
+}
+
+function Row({ instance, chosen, polls, past }: RowProps) {
   const { health, node, record } = instance;
   const element = useRef<HTMLDivElement>(null);
   const [focused, setFocused] = useState(false);
@@ -95,15 +102,15 @@ function Row({ instance, chosen, asks, past }: { instance: Instance; chosen: boo
       onFocusOut={() => setFocused(false)}
     >
       <div class="top">
-        <Mark health={health} spoken />
+        <HealthIcon health={health} spoken />
         <div class="which">
           <a class="cut" href={hrefOf(instance)} aria-expanded={open} onClick={toggle}>
-            <b>{visible(node.name)}</b> <span class="faint mono no-phone">{visible(endpointOf(instance))}</span>
+            <b>{displayName(node.name)}</b> <span class="faint mono no-phone">{displayName(endpointOf(instance))}</span>
           </a>
           <InstanceLabels instance={instance} />
         </div>
         <div class="small no-phone dim">{health === "ok" ? t.passingWith(checks.length) : <State subject={instance} />}</div>
-        <div class="no-phone day-pulse">{past && <Pulse subject={instance} past={past} />}</div>
+        <div class="no-phone day-pulse">{past && <HealthTimeline subject={instance} past={past} />}</div>
         <InstanceButtons instance={instance} />
       </div>
       <SidecarNote instance={instance} />
@@ -111,24 +118,24 @@ function Row({ instance, chosen, asks, past }: { instance: Instance; chosen: boo
         checks
           .slice(0, checksMax)
           .map((check) => (
-            <CheckCard key={check.CheckID} check={check} instance={instance} asks={asks || chosen} whole={chosen} />
+            <CheckCard key={check.CheckID} check={check} instance={instance} polls={polls || chosen} whole={chosen} />
           ))}
       {chosen && (
         <div class="check small dim">
           <p>
             <code>
-              {visible(record.ID)} · {visible(endpointOf(instance))}
+              {displayName(record.ID)} · {displayName(endpointOf(instance))}
             </code>{" "}
             ·{" "}
             <a class="link" href={hrefOf(node)}>
-              {t.openNode(visible(node.name))}
+              {t.openNode(displayName(node.name))}
             </a>
           </p>
           {instance.sidecars.map((sidecar) => (
             <p key={sidecar.key}>
               {common.sidecar}{" "}
               <code>
-                {visible(sidecar.record.ID)} · {visible(endpointOf(sidecar))}
+                {displayName(sidecar.record.ID)} · {displayName(endpointOf(sidecar))}
               </code>
             </p>
           ))}
@@ -144,7 +151,7 @@ function SidecarNote({ instance }: { instance: Instance }) {
   return (
     <p class="sidecar-note">
       {t.sidecarFails[instance.health]}
-      {answers(instance) && t.dnsIgnores}
+      {isInDns(instance) && t.dnsIgnores}
     </p>
   );
 }

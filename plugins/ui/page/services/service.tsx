@@ -1,22 +1,31 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { features } from "../base/agent.ts";
-import { facts } from "../base/base.ts";
+import { pageConfig } from "../base/base.ts";
 import { datacenter, href, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { durationText, now } from "../base/time.ts";
-import { figure } from "../base/words.ts";
+import { formatCount } from "../base/messages.ts";
 import { DetailHead } from "../catalog/detail.tsx";
 import { Since, Tags } from "../catalog/health.tsx";
-import { answers, type Catalog, causeOf, countOf, healthyOf, isTroubled, keyOn, type Service } from "../catalog/model.ts";
-import { usePast, useSince } from "../catalog/past.ts";
-import { t as common } from "../catalog/words.ts";
-import { Failure, healthWords, Icon, Loading, Tabs, Undos } from "../parts/parts.ts";
+import {
+  isInDns,
+  type Catalog,
+  underlyingStateOf,
+  countOf,
+  healthyCountOf,
+  isUnhealthy,
+  nodeScopedKey,
+  type Service,
+} from "../catalog/model.ts";
+import { useRecentHistory, useStateSince } from "../catalog/history.ts";
+import { t as common } from "../catalog/messages.ts";
+import { Failure, healthLabels, Icon, Loading, Tabs, UndoNotices } from "../parts/parts.ts";
 import { Aside, Json, Metadata } from "./aside.tsx";
-import { History, LeadUp } from "./history.tsx";
+import { History, PrecedingEvents } from "./history.tsx";
 import { Instances } from "./instances.tsx";
 import { linkAddress } from "./link-address.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const consulTabs = new Map([
   ["tags", "metadata"],
@@ -25,24 +34,26 @@ const consulTabs = new Map([
 ]);
 
 /** Reads NAME/TAB or NAME/NODE/ID. Consul's own page writes NAME/instances/NODE/ID/TAB. */
-function readPlace(): { tab: string; chosen?: string } {
+function parseRoute(): { tab: string; chosen?: string } {
   const rest = route.value.rest.slice(1).filter(Boolean);
   const [first = "", second] = rest[0] === "instances" && rest.length > 2 ? rest.slice(1) : rest;
-  return second && rest[0] !== "intentions" ? { tab: "", chosen: keyOn(first, second) } : { tab: consulTabs.get(first) ?? first };
+  return second && rest[0] !== "intentions"
+    ? { tab: "", chosen: nodeScopedKey(first, second) }
+    : { tab: consulTabs.get(first) ?? first };
 }
 
 export function ServicePage({ service, catalog }: { service: Service; catalog: Catalog }) {
-  const past = usePast(catalog);
-  const since = useSince()(service);
-  const place = readPlace();
+  const past = useRecentHistory(catalog);
+  const since = useStateSince()(service);
+  const selection = parseRoute();
   const labels = {
-    "": `${common.instances} ${figure(service.instances.length)}`,
+    "": `${common.instances} ${formatCount(service.instances.length)}`,
     topology: t.topology,
     ...(features.value.changes && { history: t.history }),
     metadata: t.metadata,
     json: "JSON",
   };
-  const tab = Object.hasOwn(labels, place.tab) ? place.tab : "";
+  const tab = Object.hasOwn(labels, selection.tab) ? selection.tab : "";
   const tabs = Object.entries(labels).map(([name, label]) => ({
     label,
     href: href(["services", service.name, name].filter(Boolean)),
@@ -57,14 +68,16 @@ export function ServicePage({ service, catalog }: { service: Service; catalog: C
       </DetailHead>
       <Verdict service={service} since={since} />
       <Tabs tabs={tabs} />
-      <Undos />
+      <UndoNotices />
       {tab === "topology" ? (
         <LoadedTopology service={service} catalog={catalog} />
       ) : (
         <div class="cols two">
           <div class="stack">
-            {tab === "" && <Instances service={service} chosen={place.chosen} past={past} />}
-            {tab === "" && past && since && isTroubled(service) && <LeadUp service={service} past={past} since={since} />}
+            {tab === "" && <Instances service={service} chosen={selection.chosen} past={past} />}
+            {tab === "" && past && since && isUnhealthy(service) && (
+              <PrecedingEvents service={service} past={past} since={since} />
+            )}
             {tab === "history" && past && <History service={service} past={past} />}
             {tab === "metadata" && <Metadata service={service} />}
             {tab === "json" && <Json service={service} />}
@@ -91,11 +104,11 @@ function LoadedTopology(props: { service: Service; catalog: Catalog }) {
 function Verdict({ service, since }: { service: Service; since: number | undefined }) {
   const { instances, health } = service;
   if (health === "ok" || health === "lost") return <p class="dim verdict">{t.allPass(instances.length)}</p>;
-  const cause = causeOf(health) as keyof typeof t.states;
-  const [answering, healthy] = [instances.filter(answers).length, healthyOf(service)];
+  const cause = underlyingStateOf(health) as keyof typeof t.states;
+  const [inDns, healthy] = [instances.filter(isInDns).length, healthyCountOf(service)];
   return (
     <p class="dim verdict">
-      {cause !== health && <b>{t.verdict(healthWords[health])}</b>}
+      {cause !== health && <b>{t.verdict(healthLabels[health])}</b>}
       {t.affected(countOf(instances, cause), instances.length, t.states[cause], since !== undefined)}
       {since !== undefined && (
         <>
@@ -105,14 +118,14 @@ function Verdict({ service, since }: { service: Service; since: number | undefin
           {t.lasting(durationText(now.value - since))}
         </>
       )}
-      {answering > healthy ? t.meshGets(healthy, answering) : t.callersGet(answering, instances.length - answering)}
+      {inDns > healthy ? t.meshGets(healthy, inDns) : t.callersGet(inDns, instances.length - inDns)}
     </p>
   );
 }
 
 /** The dashboard of the agent's configuration, and the user's own links. */
 function Links({ service }: { service: Service }) {
-  return [{ name: t.dashboard, url: facts.dashboard ?? "" }, ...settings.links.value].map(({ name, url }, at) => {
+  return [{ name: t.dashboard, url: pageConfig.dashboard ?? "" }, ...settings.links.value].map(({ name, url }, at) => {
     const address = linkAddress(url, { service: service.name, datacenter: datacenter.value });
     return (
       address && (

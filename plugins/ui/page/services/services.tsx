@@ -7,19 +7,19 @@
  *   aside.tsx                 DNS names and metadata
  */
 import { useCommands } from "../base/commands.ts";
-import { atHome, href, navigate, route } from "../base/router.ts";
-import { figure, visible } from "../base/words.ts";
-import { Absent, isWebAddress, WithCatalog } from "../catalog/detail.tsx";
-import { NameCell, Pips, Pulse, StateCell, Tags } from "../catalog/health.tsx";
+import { isLocalDatacenter, href, navigate, route } from "../base/router.ts";
+import { formatCount, displayName } from "../base/messages.ts";
+import { NotInCatalog, isWebAddress, WithCatalog } from "../catalog/detail.tsx";
+import { NameCell, InstanceDots, HealthTimeline, StateCell, Tags } from "../catalog/health.tsx";
 import { Listing } from "../catalog/listing.tsx";
-import { answers, type Catalog, type Service } from "../catalog/model.ts";
-import { usePast } from "../catalog/past.ts";
-import { t as common } from "../catalog/words.ts";
+import { isInDns, type Catalog, type Service } from "../catalog/model.ts";
+import { useRecentHistory } from "../catalog/history.ts";
+import { t as common } from "../catalog/messages.ts";
 import { Button, closeDialog, CommandButton, Dialog, openDialog } from "../parts/parts.ts";
 import { useState } from "preact/hooks";
 import { self } from "../base/agent.ts";
-import { call } from "../base/api.ts";
-import { t } from "./words.ts";
+import { requestJson } from "../base/api.ts";
+import { t } from "./messages.ts";
 import { ServicePage } from "./service.tsx";
 
 export function Page() {
@@ -33,16 +33,16 @@ export function Page() {
     return service ? (
       <ServicePage key={name} service={service} catalog={catalog} />
     ) : (
-      <Absent kind="service" name={name} among={catalog.services} />
+      <NotInCatalog kind="service" name={name} among={catalog.services} />
     );
   };
   return <WithCatalog>{draw}</WithCatalog>;
 }
 
 function Services({ catalog }: { catalog: Catalog }) {
-  const past = usePast(catalog);
+  const past = useRecentHistory(catalog);
   const register = { label: t.registerService, icon: "plus", writes: true, run: () => openDialog(<RegisterDialog />) };
-  useCommands(atHome.value ? [register] : []);
+  useCommands(isLocalDatacenter.value ? [register] : []);
   const columns = [
     { label: common.service, sort: "name" },
     { label: common.health, sort: "health" },
@@ -51,25 +51,25 @@ function Services({ catalog }: { catalog: Catalog }) {
     { label: common.tags, class: "roomy" },
   ];
   const cells = (service: Service) => {
-    const [answering, all] = [service.instances.filter(answers).length, service.instances.length];
+    const [inDns, all] = [service.instances.filter(isInDns).length, service.instances.length];
     return (
       <>
         <NameCell subject={service} />
         <StateCell subject={service} />
         <td class="fit num no-phone dim count">
-          {answering < all && (
+          {inDns < all && (
             <>
-              <b class="medium">{figure(answering)}</b> /{" "}
+              <b class="medium">{formatCount(inDns)}</b> /{" "}
             </>
           )}
-          {figure(all)}
+          {formatCount(all)}
         </td>
         <td class="fit">
-          <Pips service={service} />
+          <InstanceDots service={service} />
         </td>
         {past && (
           <td class="fit roomy">
-            <Pulse subject={service} past={past} />
+            <HealthTimeline subject={service} past={past} />
           </td>
         )}
         <td class="roomy tags">
@@ -80,7 +80,7 @@ function Services({ catalog }: { catalog: Catalog }) {
   };
   return (
     <Listing kind="service" all={catalog.services} search={t.search} columns={columns} cells={cells}>
-      {atHome.value && (
+      {isLocalDatacenter.value && (
         <CommandButton class="no-phone" command={register}>
           {t.register}
         </CommandButton>
@@ -96,9 +96,9 @@ async function register({ name, address, port, tags, url }: typeof blank): Promi
   if (!/^\d*$/.test(port) || Number(port) > portMax) throw new Error(t.badPort);
   if (url !== "" && !isWebAddress(url)) throw new Error(t.badUrl);
   // The agent would replace a service of the same ID silently.
-  if (Object.hasOwn(await call<object>("GET", "agent/services"), name)) throw new Error(t.taken(name));
+  if (Object.hasOwn(await requestJson<object>("GET", "agent/services"), name)) throw new Error(t.taken(name));
   const Checks = url === "" ? [] : [{ HTTP: url, Interval: "10s" }];
-  await call("PUT", "agent/service/register", {
+  await requestJson("PUT", "agent/service/register", {
     body: { Name: name, Address: address, Port: Number(port), Tags: tags.match(/[^\s,，]+/g), Checks },
   });
   closeDialog();
@@ -110,7 +110,7 @@ function RegisterDialog() {
   const labels = { name: t.name, address: common.address, port: t.port, tags: common.tags, url: t.checkUrl };
   return (
     <Dialog title={t.registerService} icon="services">
-      <p class="dim">{t.belongsTo(visible(self.value?.Config.NodeName ?? ""))}</p>
+      <p class="dim">{t.belongsTo(displayName(self.value?.Config.NodeName ?? ""))}</p>
       {Object.entries(labels).map(([field, label]) => (
         <label key={field}>
           <span class="small dim">{label}</span>

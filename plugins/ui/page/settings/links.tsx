@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { settings } from "../base/settings.ts";
 import { Button, closeDialog, Dialog, openDialog } from "../parts/parts.ts";
 import { linkAddress } from "../services/link-address.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const { links } = settings;
 

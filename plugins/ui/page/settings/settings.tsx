@@ -8,11 +8,11 @@ import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { ownVersion, self } from "../base/agent.ts";
 import { isTokenSaved, settings } from "../base/settings.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Choice } from "../parts/parts.ts";
 import { Links } from "./links.tsx";
 import { moveFocus } from "../parts/choice.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 import { Token } from "./token.tsx";
 
 export function Page() {
@@ -50,7 +50,7 @@ export function Page() {
         <Switch {...t.singleKeys} state={settings.singleKeys} />
         <Setting title={t.about}>
           <p class="dim">
-            {t.privacy} {agent && t.agent({ name: visible(agent.NodeName), version: ownVersion() })}
+            {t.privacy} {agent && t.agent({ name: displayName(agent.NodeName), version: ownVersion() })}
           </p>
         </Setting>
       </div>

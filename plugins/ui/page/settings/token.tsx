@@ -2,12 +2,12 @@ import { useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
 import { settings, signOut } from "../base/settings.ts";
 import { minute } from "../base/time.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { Button, Icon } from "../parts/parts.ts";
-import { type Permission, permissionsMax, useLacking } from "../sign-in/access.ts";
+import { type Permission, permissionsMax, useMissingPermissions } from "../sign-in/access.ts";
 import { readBounded } from "../kv/store/bounded.ts";
-import { askWorker } from "../kv/worker/client.ts";
-import { t } from "./words.ts";
+import { callWorker } from "../kv/worker/client.ts";
+import { t } from "./messages.ts";
 
 /** Each action needs this access to all of these resources. */
 const actions = [
@@ -27,7 +27,8 @@ export function Token() {
   const isSignedIn = settings.token.value !== "";
   if (data === undefined && error === undefined) return null;
   if (error?.status === 401 && !isSignedIn) return <p class="dim">{t.noAcls}</p>;
-  const name = data && `${visible(data.Description) || t.token} · ${data.AccessorID.slice(0, 4)}…${data.AccessorID.slice(-4)}`;
+  const name =
+    data && `${displayName(data.Description) || t.token} · ${data.AccessorID.slice(0, 4)}…${data.AccessorID.slice(-4)}`;
   return (
     <div class="stack">
       <div class="row wrap">
@@ -45,14 +46,14 @@ export function Token() {
 }
 
 const readFolders = async (response: Response) =>
-  askWorker("pickFolders", { json: await readBounded(response), count: foldersMax });
+  callWorker("pickFolders", { json: await readBounded(response), count: foldersMax });
 
 /** A token may not read its own rules, so the page asks about each action and each top folder. */
 function Permissions() {
   const top = useLive("kv/", { query: { keys: true, separator: "/" }, read: readFolders, every: minute });
   const folders = top.data ?? [];
   const keyRights = generalPermissions.filter(({ Resource }) => Resource === "key");
-  const lacking = useLacking([
+  const lacking = useMissingPermissions([
     ...generalPermissions,
     ...folders.flatMap((Segment) => keyRights.map((right) => ({ ...right, Segment }))),
   ]);
@@ -84,7 +85,7 @@ function Action({
     lacking.some(({ Resource, Access, Segment = "" }) => Resource === resource && Access === access && Segment === segment);
   const missing = resources.find((resource) => lacks(resource));
   const resource = missing ?? resources[0];
-  const exceptions = resource === "key" ? folders.filter((folder) => lacks("key", folder) !== lacks("key")).map(visible) : [];
+  const exceptions = resource === "key" ? folders.filter((folder) => lacks("key", folder) !== lacks("key")).map(displayName) : [];
   const isRefused = missing && exceptions.length === 0;
   return (
     <tr>

@@ -1,10 +1,10 @@
 import { Fragment } from "preact";
-import { words } from "../base/words.ts";
+import { defineMessages } from "../base/messages.ts";
 import { Button, closeDialog, Dialog } from "../parts/parts.ts";
 import { sections } from "./pages.ts";
-import { pageNames } from "./words.ts";
+import { pageNames } from "./messages.ts";
 
-const t = words(
+const t = defineMessages(
   {
     title: "All keys",
     close: "Close",
@@ -45,7 +45,7 @@ const t = words(
   },
 );
 
-export function AllKeys() {
+export function ShortcutsDialog() {
   const list = (rows: readonly (readonly [string, string | undefined])[]) => (
     <dl class="kv">
       {rows.map(([keys, meaning]) => (

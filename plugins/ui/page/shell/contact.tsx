@@ -1,16 +1,16 @@
 import type { ComponentChildren } from "preact";
-import { contact, ownVersion, self, tryNow } from "../base/agent.ts";
+import { connectionState, ownVersion, self, reconnectNow } from "../base/agent.ts";
 import { datacenter, href, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { durationText, now, timeText } from "../base/time.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { useCluster } from "../catalog/members.ts";
 import { clusterDetails } from "../catalog/servers.ts";
-import { Button, type Health, Mark } from "../parts/parts.ts";
-import { switchLanguage, t } from "./words.ts";
+import { Button, type Health, HealthIcon } from "../parts/parts.ts";
+import { switchLanguage, t } from "./messages.ts";
 
-export function LiveMark() {
-  const state = contact.value;
+export function ConnectionIndicator() {
+  const state = connectionState.value;
   const paused = state.kind === "live" && !settings.live.value;
   const look = state.kind === "lost" ? "gone" : state.kind !== "live" || paused ? "stale" : "";
   const config = self.value?.Config;
@@ -23,13 +23,13 @@ export function LiveMark() {
           {t.other.name}
         </button>
       </div>
-      {config && <div class="faint cut">{`${t.agent} ${visible(config.NodeName)} · ${ownVersion()}`}</div>}
+      {config && <div class="faint cut">{`${t.agent} ${displayName(config.NodeName)} · ${ownVersion()}`}</div>}
     </div>
   );
 }
 
-export function ContactBanner() {
-  const state = contact.value;
+export function ConnectionBanner() {
+  const state = connectionState.value;
   switch (state.kind) {
     case "live":
       return settings.live.value ? null : <div class="banner only-phone">{t.paused}</div>;
@@ -44,10 +44,10 @@ export function ContactBanner() {
       return (
         <Banner
           health="crit"
-          title={t.silentSince(timeText(state.answeredAt, "seconds"))}
-          text={`${t.lastAnswer} ${t.nextAttempt(durationText(state.retryAt - now.value))}`}
+          title={t.silentSince(timeText(state.respondedAt, "seconds"))}
+          text={`${t.lastResponse} ${t.nextAttempt(durationText(state.retryAt - now.value))}`}
         >
-          <Button class="tiny" onClick={tryNow}>
+          <Button class="tiny" onClick={reconnectNow}>
             {t.tryNow}
           </Button>
         </Banner>
@@ -78,7 +78,7 @@ function Banner({
 }) {
   return (
     <div class={`banner ${health}`}>
-      <Mark health={health} />
+      <HealthIcon health={health} />
       <div class="grow">
         <b>{title}</b> {text}
       </div>

@@ -1,43 +1,43 @@
 /** Ctrl-K: everything that a button can do, and every place. entries.ts finds them. */
 import { useLayoutEffect, useState } from "preact/hooks";
-import { type Command, offeredCommands } from "../base/commands.ts";
+import { type Command, registeredCommands } from "../base/commands.ts";
 import { navigate } from "../base/router.ts";
-import { attempt, closeDialog, Icon, Mark, Modal, openDialog } from "../parts/parts.ts";
-import { type Entry, useEntries } from "./entries.ts";
-import { paletteWords as t } from "./words.ts";
+import { runAction, closeDialog, Icon, HealthIcon, Modal, openDialog } from "../parts/parts.ts";
+import { type PaletteEntry, usePaletteEntries } from "./entries.ts";
+import { paletteMessages as t } from "./messages.ts";
 
-export const openPalette = (): void => openDialog(<Palette offered={offeredCommands()} />);
+export const openPalette = (): void => openDialog(<Palette offered={registeredCommands()} />);
 
-function choose(entry: Entry | undefined, { ctrlKey, metaKey }: MouseEvent | KeyboardEvent): void {
+function choose(entry: PaletteEntry | undefined, { ctrlKey, metaKey }: MouseEvent | KeyboardEvent): void {
   if (entry === undefined) return;
   closeDialog();
-  if ("run" in entry) void attempt(entry);
+  if ("run" in entry) void runAction(entry);
   else if (ctrlKey || metaKey) open(entry.href, "_blank");
   else navigate(entry.href);
 }
 
-const idOf = (entry: Entry): string => ("run" in entry ? entry.label : entry.href);
+const idOf = (entry: PaletteEntry): string => ("run" in entry ? entry.label : entry.href);
 
 /** `offered` are the page's commands from before the palette took the focus. */
 function Palette({ offered }: { offered: readonly Command[] }) {
   const [text, setText] = useState("");
   const [chosenId, setChosenId] = useState("");
-  const { word, actions, places } = useEntries(text, offered);
-  const all: Entry[] = [...actions, ...places];
+  const { word, actions, destinations } = usePaletteEntries(text, offered);
+  const all: PaletteEntry[] = [...actions, ...destinations];
   // A name and Enter must change nothing: they run a failing check, or lead to the place.
-  const usual = actions[0]?.key === "r" ? actions[0] : (places[0] ?? actions[0]);
-  const at = all.indexOf((all.find((entry) => idOf(entry) === chosenId) ?? usual) as Entry);
+  const usual = actions[0]?.key === "r" ? actions[0] : (destinations[0] ?? actions[0]);
+  const at = all.indexOf((all.find((entry) => idOf(entry) === chosenId) ?? usual) as PaletteEntry);
   useLayoutEffect(() => void document.getElementById(`entry-${at}`)?.scrollIntoView({ block: "nearest" }), [at]);
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.isComposing) return;
     const step = Number(event.key === "ArrowDown") - Number(event.key === "ArrowUp");
     if (event.key === "Enter") choose(all[at], event);
-    else if (step !== 0 && all.length > 0) setChosenId(idOf(all.at((at + step) % all.length) as Entry));
+    else if (step !== 0 && all.length > 0) setChosenId(idOf(all.at((at + step) % all.length) as PaletteEntry));
     else if (event.key === "k" && (event.ctrlKey || event.metaKey)) closeDialog();
     else return;
     event.preventDefault();
   };
-  const group = (title: string, entries: readonly Entry[]) =>
+  const group = (title: string, entries: readonly PaletteEntry[]) =>
     entries.length > 0 && [
       <div key={title} class="h3" aria-hidden="true">
         {title}
@@ -72,7 +72,7 @@ function Palette({ offered }: { offered: readonly Command[] }) {
         </div>
         <div id="entries" role="listbox" aria-label={t.title} hidden={all.length === 0}>
           {group(t.actionsHeading, actions)}
-          {group(t.places, places)}
+          {group(t.destinations, destinations)}
         </div>
         {all.length === 0 && (
           <p class="h3" role="status">
@@ -85,7 +85,7 @@ function Palette({ offered }: { offered: readonly Command[] }) {
   );
 }
 
-function Option({ id, entry, word, selected }: { id: string; entry: Entry; word: string; selected: boolean }) {
+function Option({ id, entry, word, selected }: { id: string; entry: PaletteEntry; word: string; selected: boolean }) {
   const { label } = entry;
   const from = word === "" ? -1 : label.toLowerCase().indexOf(word);
   const key = "run" in entry && (selected ? "Enter" : entry.key);
@@ -99,7 +99,7 @@ function Option({ id, entry, word, selected }: { id: string; entry: Entry; word:
       aria-selected={selected || undefined}
       onClick={(event) => choose(entry, event)}
     >
-      {"health" in entry && entry.health ? <Mark health={entry.health} /> : <Icon name={entry.icon} />}
+      {"health" in entry && entry.health ? <HealthIcon health={entry.health} /> : <Icon name={entry.icon} />}
       <span class={"mono" in entry ? "cut mono" : "cut"}>
         {from < 0 ? (
           label

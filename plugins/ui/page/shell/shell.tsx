@@ -10,31 +10,31 @@
 import { signal, useSignalEffect } from "@preact/signals";
 import type { ComponentType } from "preact";
 import { useErrorBoundary, useLayoutEffect } from "preact/hooks";
-import { refused, scope } from "../base/agent.ts";
+import { isTokenRejected, cacheScope } from "../base/agent.ts";
 import { assetUrl } from "../base/base.ts";
-import { offeredCommands } from "../base/commands.ts";
+import { registeredCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { datacenter, href, navigate, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { useCatalog } from "../catalog/catalog.ts";
-import { attempt, Button, closeDialog, Failure, Loading, OpenDialog, openDialog } from "../parts/parts.ts";
-import { AllKeys } from "./all-keys.tsx";
-import { ContactBanner } from "./contact.tsx";
+import { runAction, Button, closeDialog, Failure, Loading, OpenDialog, openDialog } from "../parts/parts.ts";
+import { ShortcutsDialog } from "./all-keys.tsx";
+import { ConnectionBanner } from "./contact.tsx";
 import { pages, sections } from "./pages.ts";
 import { openPalette } from "./palette.tsx";
 import { Dock, SideBar } from "./side-bar.tsx";
-import { Tab } from "./tab.tsx";
-import { t } from "./words.ts";
+import { BrowserTabStatus } from "./tab.tsx";
+import { t } from "./messages.ts";
 
 export function Shell() {
   const { page } = route.value;
   useSignalEffect(applySettings);
   useSignalEffect(completeAddress);
   useSignInWhenLockedOut();
-  useLayoutEffect(closeDialog, [page, scope.value]);
+  useLayoutEffect(closeDialog, [page, cacheScope.value]);
   useKeys({
     "Mod+k": openPalette,
-    "?": () => openDialog(<AllKeys />),
+    "?": () => openDialog(<ShortcutsDialog />),
     ...Object.fromEntries(sections.map(([name, key]) => [`g ${key}`, () => navigate(href([name]))])),
     ...Object.fromEntries(commandKeys.map((key) => [key, () => runCommand(key)])),
   });
@@ -49,11 +49,11 @@ export function Shell() {
     <>
       <SideBar />
       <main id="main" tabIndex={-1}>
-        <ContactBanner />
-        <CurrentPage key={`${scope.value} ${page}`} name={page} />
+        <ConnectionBanner />
+        <CurrentPage key={`${cacheScope.value} ${page}`} name={page} />
       </main>
       <Dock />
-      <Tab />
+      <BrowserTabStatus />
       <OpenDialog />
     </>
   );
@@ -62,7 +62,7 @@ export function Shell() {
 /** Leads there once, so that a user who may read only keys can still go and read them. */
 function useSignInWhenLockedOut(): void {
   const { data, error } = useCatalog();
-  const lockedOut = refused.value && settings.token.value === "" && (data?.nodes.length === 0 || error?.status === 403);
+  const lockedOut = isTokenRejected.value && settings.token.value === "" && (data?.nodes.length === 0 || error?.status === 403);
   useLayoutEffect(() => {
     if (lockedOut && route.value.page !== "sign-in") navigate(href(["sign-in"]));
   }, [lockedOut]);
@@ -71,8 +71,8 @@ function useSignInWhenLockedOut(): void {
 const commandKeys = [..."abcdefhilmnpqrstuvwyz"];
 
 function runCommand(key: string): unknown {
-  const command = offeredCommands().find((command) => command.key === key);
-  return command !== undefined && attempt(command);
+  const command = registeredCommands().find((command) => command.key === key);
+  return command !== undefined && runAction(command);
 }
 
 function applySettings(): void {

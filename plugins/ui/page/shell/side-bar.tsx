@@ -3,11 +3,11 @@ import { datacenter, href, navigate, route } from "../base/router.ts";
 import { minute } from "../base/time.ts";
 import { useCatalog } from "../catalog/catalog.ts";
 import { countOf } from "../catalog/model.ts";
-import { Icon, Logo, Mark, Menu } from "../parts/parts.ts";
-import { LiveMark } from "./contact.tsx";
+import { Icon, Logo, HealthIcon, Menu } from "../parts/parts.ts";
+import { ConnectionIndicator } from "./contact.tsx";
 import { sections } from "./pages.ts";
 import { openPalette } from "./palette.tsx";
-import { pageNames, t } from "./words.ts";
+import { pageNames, t } from "./messages.ts";
 
 const names = sections.map(([name]) => name);
 const dockedMax = 4;
@@ -51,7 +51,7 @@ export function SideBar() {
             {pageNames[page]}
             {failing(page).map(({ health, count }) => (
               <span key={health} class={`n ${health}`}>
-                <Mark health={health} spoken />
+                <HealthIcon health={health} spoken />
                 {count}
               </span>
             ))}
@@ -65,7 +65,7 @@ export function SideBar() {
           {pageNames["settings"]}
         </a>
       </nav>
-      <LiveMark />
+      <ConnectionIndicator />
     </header>
   );
 }
@@ -98,7 +98,7 @@ export function Dock() {
         <a key={page} {...linkTo(page)}>
           <Icon name={page} />
           {page === "kv" ? t.keys : pageNames[page]}
-          {failing(page)[0] && <Mark health={failing(page)[0]!.health} spoken />}
+          {failing(page)[0] && <HealthIcon health={failing(page)[0]!.health} spoken />}
         </a>
       ))}
       <Menu

@@ -1,35 +1,35 @@
 /** The browser's tab: its title and icon, the places that it has shown, and spoken news. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { contact } from "../base/agent.ts";
+import { connectionState } from "../base/agent.ts";
 import { assetUrl } from "../base/base.ts";
 import { route } from "../base/router.ts";
-import { visible } from "../base/words.ts";
+import { displayName } from "../base/messages.ts";
 import { useCatalog } from "../catalog/catalog.ts";
 import { countOf } from "../catalog/model.ts";
-import { healthWords } from "../parts/parts.ts";
-import { pageNames, t } from "./words.ts";
+import { healthLabels } from "../parts/parts.ts";
+import { pageNames, t } from "./messages.ts";
 
 const recentMax = 5;
 const announcedMax = 5;
 let visited: readonly { label: string; icon: string; href: string }[] = [];
 
 /** The places before the present one, the latest first. */
-export const recentPlaces = () => visited.slice(1);
+export const recentDestinations = () => visited.slice(1);
 
-export function Tab() {
+export function BrowserTabStatus() {
   const { page, rest, datacenter } = route.value;
   const { data } = useCatalog();
   const failing = data?.services
     .filter(({ health }) => health === "down" || health === "degraded")
-    .map(({ name, health }) => `${visible(name)} ${healthWords[health].toLowerCase()}`);
-  const label = visible(rest.join("/")) || (pageNames[page] ?? page);
+    .map(({ name, health }) => `${displayName(name)} ${healthLabels[health].toLowerCase()}`);
+  const label = displayName(rest.join("/")) || (pageNames[page] ?? page);
   const count = failing?.length ?? 0;
   const states = (["down", "degraded"] as const).filter((health) => data && countOf(data.services, health) > 0);
-  const { kind } = contact.value;
+  const { kind } = connectionState.value;
   // In these states the counts are old.
   const outage = (kind === "leaderless" || kind === "lost" || kind === "unreachable") && t[kind];
   const alert =
-    outage || states.map((health) => `${countOf(data!.services, health)} ${healthWords[health].toLowerCase()}`).join(", ");
+    outage || states.map((health) => `${countOf(data!.services, health)} ${healthLabels[health].toLowerCase()}`).join(", ");
   const icon = outage || states[0] === "down" ? "tab-failing" : alert ? "tab-degraded" : "tab";
   useLayoutEffect(() => {
     document.title = `${alert && `(${alert}) `}${label} · Proconsul`;
@@ -38,7 +38,7 @@ export function Tab() {
   useLayoutEffect(() => {
     const href = location.pathname + location.search;
     if (datacenter)
-      visited = [{ label, icon: page, href }, ...visited.filter((place) => place.href !== href).slice(0, recentMax)];
+      visited = [{ label, icon: page, href }, ...visited.filter((destination) => destination.href !== href).slice(0, recentMax)];
   }, [label, page, datacenter]);
 
   const known = useRef<ReadonlySet<string> | undefined>(undefined);

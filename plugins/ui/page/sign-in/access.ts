@@ -1,7 +1,7 @@
 /** Asks the agent what the user's token may do. */
 import { useEffect, useState } from "preact/hooks";
-import { agentLost, scope } from "../base/agent.ts";
-import { call, statusOf } from "../base/api.ts";
+import { agentLost, cacheScope } from "../base/agent.ts";
+import { requestJson, statusOf } from "../base/api.ts";
 
 export interface Permission {
   readonly Resource: "service" | "node" | "key" | "session" | "operator" | "acl" | "intention" | "query";
@@ -14,23 +14,23 @@ export interface Permission {
 export const permissionsMax = 64;
 
 /** The permissions that the token lacks. Undefined while loading; null if the agent cannot tell. */
-export function useLacking(permissions: readonly Permission[]): readonly Permission[] | null | undefined {
+export function useMissingPermissions(permissions: readonly Permission[]): readonly Permission[] | null | undefined {
   const body = JSON.stringify(permissions);
-  const question = scope.value + body;
-  const [answer, setAnswer] = useState<{ question: string; lacking: readonly Permission[] | null }>();
+  const requestKey = cacheScope.value + body;
+  const [result, setResult] = useState<{ requestKey: string; lacking: readonly Permission[] | null }>();
   useEffect(() => {
     const stop = new AbortController();
-    void call<(Permission & { Allow: boolean })[]>("POST", "internal/acl/authorize", { body })
+    void requestJson<(Permission & { Allow: boolean })[]>("POST", "internal/acl/authorize", { body })
       .then((verdicts) => verdicts.filter(({ Allow }) => !Allow))
       .catch((error) => (statusOf(error) === 403 && /ACL/.test(error.message) ? permissions : null))
-      .then((lacking) => stop.signal.aborted || setAnswer({ question, lacking }));
+      .then((lacking) => stop.signal.aborted || setResult({ requestKey, lacking }));
     return () => stop.abort();
-  }, [question, agentLost.value]);
-  return answer?.question === question ? answer.lacking : undefined;
+  }, [requestKey, agentLost.value]);
+  return result?.requestKey === requestKey ? result.lacking : undefined;
 }
 
 /** Consul filters lists silently. True means that an empty list of this resource proves nothing. */
 export function useDenied(Resource: Permission["Resource"], Access: Permission["Access"] = "read"): boolean | undefined {
-  const lacking = useLacking([{ Resource, Access }]);
+  const lacking = useMissingPermissions([{ Resource, Access }]);
   return lacking === undefined ? undefined : Boolean(lacking?.length);
 }

@@ -4,15 +4,15 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { request } from "../base/api.ts";
 import { datacenter, href, navigate } from "../base/router.ts";
 import { canStaySignedIn, signIn } from "../base/settings.ts";
-import { words } from "../base/words.ts";
-import { Button, Copy, Logo, Mark } from "../parts/parts.ts";
+import { defineMessages } from "../base/messages.ts";
+import { Button, Copy, Logo, HealthIcon } from "../parts/parts.ts";
 
 const tokenLength = 36;
 
-const t = words(
+const t = defineMessages(
   {
     title: (name: string) => `Sign in${name && ` to ${name}`}`,
-    asks: "This datacenter asks for a token.",
+    tokenRequired: "This datacenter asks for a token.",
     token: "Token",
     signIn: "Sign in",
     checking: "Checking…",
@@ -30,7 +30,7 @@ const t = words(
   },
   {
     title: (name) => `登录 ${name}`,
-    asks: "此数据中心需要令牌。",
+    tokenRequired: "此数据中心需要令牌。",
     token: "令牌",
     signIn: "登录",
     checking: "验证中…",
@@ -50,18 +50,18 @@ const t = words(
 export function Page() {
   const [token, setToken] = useState("");
   const [stay, setStay] = useState(false);
-  const [refusal, setRefusal] = useState<{ token: string; text: string }>();
+  const [rejection, setRejection] = useState<{ token: string; text: string }>();
   const input = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => input.current?.focus(), []);
-  const doubt = refusal?.token === token ? refusal.text : lengthDoubt(token);
+  const warning = rejection?.token === token ? rejection.text : lengthWarning(token);
   const submit = async () => {
-    const text = await refusalOf(token);
+    const text = await rejectReasonOf(token);
     if (text === undefined)
       batch(() => {
         signIn(token, stay);
         goBack();
       });
-    else setRefusal({ token, text });
+    else setRejection({ token, text });
   };
   return (
     <main id="main" class="gate">
@@ -69,7 +69,7 @@ export function Page() {
         <Logo />
         <div>
           <h1>{t.title(datacenter.value)}</h1>
-          <p class="dim">{t.asks}</p>
+          <p class="dim">{t.tokenRequired}</p>
         </div>
         <div>
           <label>
@@ -85,10 +85,10 @@ export function Page() {
             </span>
           </label>
           <div id="doubt" role="status">
-            {doubt && (
+            {warning && (
               <p class="small row">
-                <Mark health="warn" />
-                {doubt}
+                <HealthIcon health="warn" />
+                {warning}
               </p>
             )}
           </div>
@@ -132,11 +132,11 @@ function WithoutToken() {
 }
 
 /** Only a doubt, because a token from a configuration file may have any length. */
-function lengthDoubt({ length }: string): string {
+function lengthWarning({ length }: string): string {
   return length === 0 || length === tokenLength ? "" : t.length(length) + (length < tokenLength ? t.cutOff : "");
 }
 
-async function refusalOf(token: string): Promise<string | undefined> {
+async function rejectReasonOf(token: string): Promise<string | undefined> {
   const fitsHeader = /^[ -~]+$/.test(token);
   if (!fitsHeader) return t.unknown;
   const { ok, status } = await request("GET", "acl/token/self", { token, query: { stale: true }, accept: [400, 401, 403] });

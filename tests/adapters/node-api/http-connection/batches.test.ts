@@ -38,8 +38,8 @@ function busyServer(clock = createClock()) {
   const arrive = (requests: string) => {
     const socket = new Duplex({
       read() {},
-      write(answer, _encoding, done) {
-        events.push(`sent ${String(answer).split("\r\n").at(-1)}`);
+      write(response, _encoding, done) {
+        events.push(`sent ${String(response).split("\r\n").at(-1)}`);
         done();
       },
     });

@@ -4,13 +4,13 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { RunningAgent } from "../../../support/program.ts";
 import type { Figure } from "../figures.ts";
 import { lifetimeProcessorOf } from "../process.ts";
-import type { Terms } from "../terms.ts";
+import type { BenchOptions } from "../options.ts";
 import { call, must } from "./http.ts";
 import { figure, Meter, peakOf } from "./meters.ts";
 import { inParallel, waitFor } from "./pace.ts";
 import { listen, Site } from "./site.ts";
 
-export async function* productionAgent({ command, scale }: Terms): AsyncGenerator<Figure> {
+export async function* productionAgent({ command, scale }: BenchOptions): AsyncGenerator<Figure> {
   const site = new Site(command);
   const { server, client } = await site.pair();
   const count = Math.round(2000 * Math.min(1, scale));

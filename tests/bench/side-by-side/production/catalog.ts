@@ -73,8 +73,8 @@ export function inventCatalog(random: Random, scale: number): Catalog {
   // Popularity is independent of size, but the largest service is always the twentieth.
   const popular = services
     .slice(1)
-    .map((service) => ({ service, place: random() }))
-    .sort((left, right) => left.place - right.place)
+    .map((service) => ({ service, sortKey: random() }))
+    .sort((left, right) => left.sortKey - right.sortKey)
     .map(({ service }) => service);
   popular.splice(19, 0, services[0] as Service);
   return { nodes, services, instances, popular };

@@ -7,7 +7,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { RunningAgent } from "../../../support/program.ts";
 import type { Figure } from "../figures.ts";
-import type { Terms } from "../terms.ts";
+import type { BenchOptions } from "../options.ts";
 import { type Catalog, inventCatalog, type Service, seeded } from "./catalog.ts";
 import { type Deployment, deploy, fill, raftOf, type Variant } from "./deployment.ts";
 import { call } from "./http.ts";
@@ -22,7 +22,7 @@ const daySeconds = 30;
 const lateSecondsMax = 20;
 const watchersAt = (scale: number): number => Math.round(3000 * Math.min(1, scale));
 
-export async function* productionCluster({ command, scale, seed }: Terms): AsyncGenerator<Figure> {
+export async function* productionCluster({ command, scale, seed }: BenchOptions): AsyncGenerator<Figure> {
   const random = seeded(seed);
   const catalog = inventCatalog(random, scale);
   const deployment = await deploy(command);
@@ -54,13 +54,13 @@ export async function* productionCluster({ command, scale, seed }: Terms): Async
 }
 
 /** The day with all watchers and requests at two followers. */
-export function productionServers(terms: Terms): AsyncGenerator<Figure> {
-  return variantDay("at servers", terms, () => ({ serverTargets: 2 }));
+export function productionServers(options: BenchOptions): AsyncGenerator<Figure> {
+  return variantDay("at servers", options, () => ({ serverTargets: 2 }));
 }
 
 /** The day with tokens that may not read one rack's nodes, at a follower and a client agent. */
-export function productionRestricted(terms: Terms): AsyncGenerator<Figure> {
-  return variantDay("restricted tokens", terms, ({ nodes }) => ({
+export function productionRestricted(options: BenchOptions): AsyncGenerator<Figure> {
+  return variantDay("restricted tokens", options, ({ nodes }) => ({
     serverTargets: 1,
     hiddenNodes: nodes.filter(({ Meta }) => Meta["rack"] === "rack-0").map(({ Node }) => Node),
   }));
@@ -68,7 +68,7 @@ export function productionRestricted(terms: Terms): AsyncGenerator<Figure> {
 
 async function* variantDay(
   name: string,
-  { command, scale, seed }: Terms,
+  { command, scale, seed }: BenchOptions,
   variantOf: (catalog: Catalog) => Variant,
 ): AsyncGenerator<Figure> {
   const random = seeded(seed);
@@ -116,7 +116,7 @@ async function* alone({ servers, clients, agents, tokens }: Deployment, traffic:
 /** Changes, DNS questions and reads together. "A client agent" is the mean of the two. */
 async function* day({ servers, clients, agents }: Deployment, traffic: Traffic, watchers: Watchers): AsyncGenerator<Figure> {
   for (const times of Object.values(traffic.times)) times.length = 0;
-  watchers.wakes = 0;
+  watchers.wakeups = 0;
   watchers.bytes = 0;
   const probes = [...servers, ...clients].map(probeStalls);
   const meter = new Meter(agents);
@@ -137,7 +137,7 @@ async function* day({ servers, clients, agents }: Deployment, traffic: Traffic, 
   for (const [kind, times] of Object.entries(traffic.times)) yield* spread(`day: ${kind}`, times);
   yield* spread("day: change to a watcher", watchers.delays.others);
   yield* spread("day: change to a watcher of the largest service", watchers.delays.largest);
-  yield figure("day: answers to watchers", "answers", watchers.wakes);
+  yield figure("day: answers to watchers", "answers", watchers.wakeups);
   yield figure("day: sent to watchers", "MiB", watchers.bytes / 2 ** 20);
   yield figure("day: longest stall of a client agent", "ms", sum(stalls.slice(servers.length)) / 2);
   yield figure("day: longest stall of the leader", "ms", stalls[0] as number);

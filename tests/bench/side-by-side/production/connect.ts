@@ -5,7 +5,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { RunningAgent } from "../../../support/program.ts";
 import type { Figure } from "../figures.ts";
 import { memoryOf } from "../process.ts";
-import type { Terms } from "../terms.ts";
+import type { BenchOptions } from "../options.ts";
 import { managementToken, must } from "./http.ts";
 import { figure, Meter, type Running } from "./meters.ts";
 import { inParallel, waitFor } from "./pace.ts";
@@ -28,7 +28,7 @@ interface Talk {
   readonly staysOpen?: boolean;
 }
 
-export async function* productionConnect({ command }: Terms): AsyncGenerator<Figure> {
+export async function* productionConnect({ command }: BenchOptions): AsyncGenerator<Figure> {
   const { client } = await new Site(command).pair({ connect: { enabled: true } });
   const host = client.address;
   const echo = createServer({ noDelay: true }, (socket) => socket.on("error", () => {}).pipe(socket));

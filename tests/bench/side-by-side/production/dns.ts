@@ -8,7 +8,7 @@ const waitMax = 5000;
 
 export class Resolver {
   readonly #socket = createSocket("udp4").unref();
-  readonly #waiting = new Map<number, (isAnswered: boolean) => void>();
+  readonly #waiting = new Map<number, (isResolved: boolean) => void>();
   #id = 0;
 
   constructor() {
@@ -16,17 +16,17 @@ export class Resolver {
   }
 
   /** Resolves with whether an answer with at least one record arrived in time. */
-  ask(agent: RunningAgent, name: string, type: keyof typeof types): Promise<boolean> {
+  query(agent: RunningAgent, name: string, type: keyof typeof types): Promise<boolean> {
     this.#id = (this.#id + 1) & 0xffff;
     const id = this.#id;
     // The header asks for recursion, and announces one question.
     const header = [id >> 8, id & 255, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
     const labels = name.split(".").flatMap((label) => [label.length, ...Buffer.from(label)]);
     return new Promise((resolve) => {
-      const settle = (isAnswered: boolean): void => {
+      const settle = (isResolved: boolean): void => {
         clearTimeout(timer);
         this.#waiting.delete(id);
-        resolve(isAnswered);
+        resolve(isResolved);
       };
       const timer = setTimeout(settle, waitMax, false);
       this.#waiting.set(id, settle);

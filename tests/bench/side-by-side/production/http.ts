@@ -17,7 +17,7 @@ export interface Call {
   readonly signal?: AbortSignal;
 }
 
-export interface Answer {
+export interface Reply {
   /** 0 if no answer arrived. The body then has the reason. */
   readonly status: number;
   readonly body: Buffer;
@@ -31,7 +31,7 @@ export interface Answer {
 const attemptsMax = 41;
 const pool = new http.Agent({ keepAlive: true, maxFreeSockets: 10_000 });
 
-export function call(agent: RunningAgent, method: string, path: string, options: Call = {}): Promise<Answer> {
+export function call(agent: RunningAgent, method: string, path: string, options: Call = {}): Promise<Reply> {
   const { body, token = managementToken, silenceMax = 120_000, signal } = options;
   const headers = { "X-Consul-Token": token, "Accept-Encoding": "gzip", "User-Agent": "Go-http-client/1.1" };
   const target = { host: agent.address, port: agent.ports.http, method, path };
@@ -61,9 +61,9 @@ export function call(agent: RunningAgent, method: string, path: string, options:
 /** Repeats a request until it succeeds, and returns its JSON. */
 export async function must<Body>(agent: RunningAgent, method: string, path: string, body?: unknown): Promise<Body> {
   for (let attempt = 1; ; attempt++) {
-    const answer = await call(agent, method, path, { body });
-    if (answer.status === 200) return JSON.parse(answer.body.toString() || "null") as Body;
-    if (attempt === attemptsMax) throw new Error(`${method} ${path}: ${answer.status} ${answer.body.subarray(0, 300)}`);
+    const response = await call(agent, method, path, { body });
+    if (response.status === 200) return JSON.parse(response.body.toString() || "null") as Body;
+    if (attempt === attemptsMax) throw new Error(`${method} ${path}: ${response.status} ${response.body.subarray(0, 300)}`);
     await pause(500);
   }
 }

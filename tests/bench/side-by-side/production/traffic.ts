@@ -14,7 +14,7 @@ import {
 } from "./catalog.ts";
 import type { Deployment } from "./deployment.ts";
 import { Resolver } from "./dns.ts";
-import { type Answer, call } from "./http.ts";
+import { type Reply, call } from "./http.ts";
 import { figure, sum } from "./meters.ts";
 
 /** A prime, so that successive changes are spread over the whole catalog. */
@@ -31,7 +31,7 @@ export class Traffic {
   readonly #popular: () => Service;
   readonly #resolver = new Resolver();
   readonly #failures = new Map<string, number>();
-  #unanswered = 0;
+  #pending = 0;
   #changes = 0;
 
   constructor(deployment: Deployment, catalog: Catalog, random: Random) {
@@ -44,16 +44,16 @@ export class Traffic {
   async lookUp(target: RunningAgent = this.#anyTarget()): Promise<void> {
     const began = performance.now();
     const name = `${this.#popular().name}.service.consul`;
-    if (await this.#resolver.ask(target, name, this.#random() < 0.8 ? "A" : "SRV"))
+    if (await this.#resolver.query(target, name, this.#random() < 0.8 ? "A" : "SRV"))
       this.times.DNS.push(performance.now() - began);
-    else this.#unanswered++;
+    else this.#pending++;
   }
 
   async read(target: RunningAgent = this.#anyTarget()): Promise<void> {
     const began = performance.now();
     const path = `/v1/health/service/${this.#popular().name}?passing`;
-    const answer = await call(target, "GET", path, { token: pick(this.#random, this.#deployment.tokens) });
-    if (this.succeeded("read", answer)) this.times.read.push(performance.now() - began);
+    const response = await call(target, "GET", path, { token: pick(this.#random, this.#deployment.tokens) });
+    if (this.succeeded("read", response)) this.times.read.push(performance.now() - began);
   }
 
   /** Four changes in five are a check that flaps. The fifth replaces an instance. */
@@ -74,7 +74,7 @@ export class Traffic {
   }
 
   /** Counts the answer if it is a failure. */
-  succeeded(what: string, { status, body }: Answer): boolean {
+  succeeded(what: string, { status, body }: Reply): boolean {
     if (status === 200) return true;
     const reason = `${what}: ${status} ${body.subarray(0, 80)}`;
     this.#failures.set(reason, (this.#failures.get(reason) ?? 0) + 1);
@@ -83,7 +83,7 @@ export class Traffic {
 
   /** Yields the numbers of failures. Then throws their reasons, if HTTP requests failed. */
   *failures(): Generator<Figure> {
-    yield figure("unanswered DNS questions", "count", this.#unanswered);
+    yield figure("unanswered DNS questions", "count", this.#pending);
     yield figure("failed HTTP requests", "count", sum([...this.#failures.values()]));
     if (this.#failures.size > 0) throw new Error([...this.#failures].map(([reason, count]) => `${count} × ${reason}`).join("\n"));
   }
@@ -91,8 +91,8 @@ export class Traffic {
   async #write(verb: "register" | "deregister", { node }: Instance, fields: object): Promise<void> {
     const began = performance.now();
     const body = { Node: node.Node, Address: node.Address, ...fields };
-    const answer = await call(this.#anyTarget(), "PUT", `/v1/catalog/${verb}`, { token: this.#deployment.deployer, body });
-    if (this.succeeded("write", answer)) this.times.write.push(performance.now() - began);
+    const response = await call(this.#anyTarget(), "PUT", `/v1/catalog/${verb}`, { token: this.#deployment.deployer, body });
+    if (this.succeeded("write", response)) this.times.write.push(performance.now() - began);
   }
 
   #anyTarget(): RunningAgent {

@@ -23,15 +23,15 @@ const watchersOfLargest = 10;
 export class Watchers {
   /** Milliseconds from a change to a watcher. */
   readonly delays = { largest: [] as number[], others: [] as number[] };
-  wakes = 0;
+  wakeups = 0;
   bytes = 0;
   readonly #traffic: Traffic;
   readonly #watchers: Watcher[] = [];
-  readonly #ending = new AbortController();
+  readonly #abort = new AbortController();
 
   constructor(traffic: Traffic) {
     this.#traffic = traffic;
-    setMaxListeners(0, this.#ending.signal);
+    setMaxListeners(0, this.#abort.signal);
     traffic.onChange = (service, mark) => {
       const began = performance.now();
       for (const watcher of this.#watchers) if (watcher.service === service) watcher.expected.set(mark, began);
@@ -64,26 +64,26 @@ export class Watchers {
   }
 
   stop(): void {
-    this.#ending.abort();
+    this.#abort.abort();
   }
 
   async #follow({ target, path, token, service, expected }: Watcher, index: string): Promise<void> {
-    const { signal } = this.#ending;
+    const { signal } = this.#abort;
     while (!signal.aborted) {
       const blocking = `${path}${path.includes("?") ? "&" : "?"}index=${index}&wait=5m`;
-      const answer = await call(target, "GET", blocking, { token, silenceMax: 400_000, signal });
+      const response = await call(target, "GET", blocking, { token, silenceMax: 400_000, signal });
       if (signal.aborted) return;
-      if (!this.#traffic.succeeded("watch", answer)) {
+      if (!this.#traffic.succeeded("watch", response)) {
         await pause(1000);
         continue;
       }
-      index = answer.index;
-      this.wakes++;
-      this.bytes += answer.bytes;
+      index = response.index;
+      this.wakeups++;
+      this.bytes += response.bytes;
       for (const [mark, began] of expected) {
-        if (!answer.body.includes(mark)) continue;
+        if (!response.body.includes(mark)) continue;
         expected.delete(mark);
-        this.delays[service?.rank === 1 ? "largest" : "others"].push(answer.arrived - began);
+        this.delays[service?.rank === 1 ? "largest" : "others"].push(response.arrived - began);
       }
     }
   }

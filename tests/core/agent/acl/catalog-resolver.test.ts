@@ -1,10 +1,10 @@
-import { CatalogResolver, type FreshCatalog } from "../../../../core/agent/acl/catalog-resolver.ts";
+import { CatalogResolver, type CatalogFreshness } from "../../../../core/agent/acl/catalog-resolver.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
 import { messageOf, noLeader } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { crypto, Rig } from "./rig.ts";
+import { crypto, Fixture } from "./fixture.ts";
 
-function resolverOf({ clock, catalog }: Rig, downPolicy: AclConfig["downPolicy"], store: FreshCatalog): CatalogResolver {
+function resolverOf({ clock, catalog }: Fixture, downPolicy: AclConfig["downPolicy"], store: CatalogFreshness): CatalogResolver {
   const config = { datacenter: "dc1", acl: { defaultPolicy: "deny", downPolicy } as AclConfig };
   return new CatalogResolver({ clock, catalog, crypto, config, store });
 }
@@ -18,9 +18,9 @@ describe("CatalogResolver", () => {
     ["allow", false, "t", /^agent$/],
   ] as const) {
     it(`CatalogResolver applies ${downPolicy} without a leader (caught up: ${hasCaughtUp}, token: ${secret})`, async () => {
-      const rig = new Rig();
-      rig.grant("t", 'acl = "read"');
-      const resolver = resolverOf(rig, downPolicy, {
+      const fixture = new Fixture();
+      fixture.grant("t", 'acl = "read"');
+      const resolver = resolverOf(fixture, downPolicy, {
         isFresh: (consistency) => hasCaughtUp && consistency === "stale",
         fresh: () => Promise.reject(noLeader()),
         hasLeader: () => false,
@@ -33,10 +33,10 @@ describe("CatalogResolver", () => {
   }
 
   it("CatalogResolver catches up with the leader before it rejects a stale read's token as unknown", async () => {
-    const rig = new Rig();
-    const resolver = resolverOf(rig, "deny", {
+    const fixture = new Fixture();
+    const resolver = resolverOf(fixture, "deny", {
       isFresh: (consistency) => consistency === "stale",
-      fresh: async (consistency) => (consistency === "stale" ? undefined : rig.grant("t", "")),
+      fresh: async (consistency) => (consistency === "stale" ? undefined : fixture.grant("t", "")),
       hasLeader: () => true,
     });
     assert.equal((await resolver.resolve("t", undefined, "stale")).accessor, "id-t");

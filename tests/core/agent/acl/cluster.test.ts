@@ -5,9 +5,9 @@ import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts"
 import { createCluster } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { registration, serviceFields } from "../../../support/registration.ts";
-import { hcl } from "./rig.ts";
+import { hcl } from "./fixture.ts";
 
-async function ask(member: ClusterMember, token: string, request: string, sent?: string) {
+async function send(member: ClusterMember, token: string, request: string, sent?: string) {
   const [method, path] = request.split(" ") as [string, string];
   const response = await fetch(`${member.url}/v1/${path}`, { method, headers: { "X-Consul-Token": token }, body: sent ?? null });
   const header = (name: string) => response.headers.get(`X-Consul-${name}`);
@@ -19,25 +19,25 @@ const grant = (leader: ClusterMember, rules: string) => tokenWith((path, init) =
 async function servesTokenUntilRevoked(member: ClusterMember, leader: ClusterMember): Promise<void> {
   const { name } = member;
   const token = await grant(leader, `key:${name}:write`);
-  assert.equal((await ask(member, token, `PUT kv/${name}`, "1")).status, 200);
-  assert.equal((await ask(member, token, "PUT kv/secret", "1")).status, 403);
+  assert.equal((await send(member, token, `PUT kv/${name}`, "1")).status, 200);
+  assert.equal((await send(member, token, "PUT kv/secret", "1")).status, 403);
   const statuses: number[] = [];
   for (const each of [managementSecret, managementSecret, token, "", "unknown"])
-    statuses.push((await ask(member, each, "GET kv/secret")).status);
+    statuses.push((await send(member, each, "GET kv/secret")).status);
   assert.deepEqual(statuses, [200, 200, 403, 403, 403]);
 
-  const { body, header } = await ask(member, token, "GET kv/?keys");
+  const { body, header } = await send(member, token, "GET kv/?keys");
   assert.deepEqual(
     [JSON.parse(body), header("Results-Filtered-By-ACLs"), header("Default-ACL-Policy")],
     [[name], "true", "deny"],
   );
-  const open = await ask(member, "", "GET kv/?keys");
+  const open = await send(member, "", "GET kv/?keys");
   assert.deepEqual([JSON.parse(open.body), open.header("Results-Filtered-By-ACLs")], [[], null]);
 
-  const waiting = ask(member, token, `GET kv/?keys&index=${header("Index")}`);
-  const [{ Author }] = JSON.parse((await ask(member, token, `GET kv/${name}?history`)).body);
-  await ask(leader, managementSecret, `DELETE acl/token/${Author}`);
-  assert.equal((await ask(member, token, `GET kv/${name}`)).status, 403);
+  const waiting = send(member, token, `GET kv/?keys&index=${header("Index")}`);
+  const [{ Author }] = JSON.parse((await send(member, token, `GET kv/${name}?history`)).body);
+  await send(leader, managementSecret, `DELETE acl/token/${Author}`);
+  assert.equal((await send(member, token, `GET kv/${name}`)).status, 403);
   assert.match((await waiting).body, /ACL not found/);
 }
 
@@ -49,7 +49,7 @@ async function registersSideBySide({ api, name }: ClusterMember, leader: Cluster
     assert.equal(result.kind, "done");
 }
 
-async function answersDnsByCurrentToken({ api, dns }: ClusterMember, leader: ClusterMember): Promise<void> {
+async function dnsUsesCurrentToken({ api, dns }: ClusterMember, leader: ClusterMember): Promise<void> {
   const lookUp = () => {
     const resolver = new Resolver();
     resolver.setServers([`127.0.0.1:${dns?.port}`]);
@@ -66,20 +66,20 @@ describe("a cluster with default_policy deny", () => {
     await using cluster = await createCluster({ clients: 1, config: { ...aclConfig, dns_config: { allow_stale: false } } });
     const leader = await cluster.leader();
     const client = cluster.clients[0] as ClusterMember;
-    await ask(leader, managementSecret, "PUT kv/secret", "x");
-    await ask(leader, managementSecret, "PUT catalog/register", '{"Node":"n","Address":"10.0.0.7","Service":{"Service":"web"}}');
+    await send(leader, managementSecret, "PUT kv/secret", "x");
+    await send(leader, managementSecret, "PUT catalog/register", '{"Node":"n","Address":"10.0.0.7","Service":{"Service":"web"}}');
     for (const member of [...cluster.servers, client]) {
       await servesTokenUntilRevoked(member, leader);
       await registersSideBySide(member, leader);
-      await answersDnsByCurrentToken(member, leader);
+      await dnsUsesCurrentToken(member, leader);
     }
 
     for (const { api } of cluster.servers) await api.tokens.set("default", managementSecret);
-    assert.equal((await ask(leader, "", "GET kv/secret")).status, 200);
-    assert.equal((await ask(client, "", "GET kv/secret")).status, 403, "a client gets the default token of its server");
+    assert.equal((await send(leader, "", "GET kv/secret")).status, 200);
+    assert.equal((await send(client, "", "GET kv/secret")).status, 403, "a client gets the default token of its server");
 
     await client.api.tokens.set("recovery", "rescue");
-    assert.equal((await ask(client, "rescue", "GET agent/self")).status, 200);
-    assert.equal((await ask(client, "rescue", "GET catalog/nodes")).body, "ACL not found");
+    assert.equal((await send(client, "rescue", "GET agent/self")).status, 200);
+    assert.equal((await send(client, "rescue", "GET catalog/nodes")).body, "ACL not found");
   });
 });

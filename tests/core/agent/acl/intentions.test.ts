@@ -1,26 +1,26 @@
-import { copiedIntentions } from "../../../../plugins/connect/config-entries.ts";
+import { replicatedIntentions } from "../../../../plugins/connect/config-entries.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { Query } from "../../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, encode } from "../../../../core/codec/msgpack.ts";
-import { decidingFor, endOf } from "../../../../core/connect/intentions.ts";
+import { findDecidingIntention, endOf } from "../../../../core/connect/intentions.ts";
 import { decodeIntention, encodeIntention } from "../../../../core/endpoints/wire/intention.ts";
 import { deepEqual } from "../../../../core/types/same.ts";
 import { intentionsPerDestinationMax } from "../../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { putIntention } from "../../../support/routing-records.ts";
 import { settle } from "../../../support/virtual-clock.ts";
-import { Rig } from "./rig.ts";
+import { Fixture } from "./fixture.ts";
 
 const matchOf = (...names: string[]): Query => ({
   kind: "intentionMatch",
   side: "destination",
   ends: names.map((name) => endOf(name)),
 });
-const idsIn = ({ catalog }: Rig) =>
+const idsIn = ({ catalog }: Fixture) =>
   catalog
     .evaluate({ kind: "intentions" })
-    .answer.map(({ id }) => id)
+    .result.map(({ id }) => id)
     .join();
 const row = (id: string, action: "allow" | "deny") => ({
   ...putIntention(id, "a => b").intention,
@@ -29,12 +29,12 @@ const row = (id: string, action: "allow" | "deny") => ({
   modifyIndex: 2,
 });
 
-function filled(): Rig {
-  const rig = new Rig();
-  rig.grant("web", "service:web:write");
-  rig.grant("others", 'service_prefix "" { policy = "write" intentions = "write" } service "db" { policy = "deny" }');
-  rig.apply(putIntention("a", "web => db"), putIntention("b", "api => web"));
-  return rig;
+function filled(): Fixture {
+  const fixture = new Fixture();
+  fixture.grant("web", "service:web:write");
+  fixture.grant("others", 'service_prefix "" { policy = "write" intentions = "write" } service "db" { policy = "deny" }');
+  fixture.apply(putIntention("a", "web => db"), putIntention("b", "api => web"));
+  return fixture;
 }
 
 describe("intentions", () => {
@@ -46,77 +46,77 @@ describe("intentions", () => {
   ];
 
   it("a token that is denied db cannot write or match its intentions under the name DB", async () => {
-    const rig = filled();
+    const fixture = filled();
     for (const command of [...byNames("db"), ...byNames("DB")])
-      await assert.rejects(rig.aclStore.write(command, { token: "others" }), /Permission denied/);
-    await assert.rejects(rig.read("others", matchOf("DB")), /Permission denied/);
+      await assert.rejects(fixture.aclStore.write(command, { token: "others" }), /Permission denied/);
+    await assert.rejects(fixture.read("others", matchOf("DB")), /Permission denied/);
   });
 
   it("intentions to db and to DB form one service-intentions entry", () => {
-    const rig = filled();
-    rig.apply(putIntention("c", "api => DB"));
-    const { answer } = rig.catalog.evaluate<"configEntries">({ kind: "configEntries", entryKinds: ["service-intentions"] });
-    assert.equal(answer.map(({ entry }) => entry.Name.toLowerCase()).join(), "db,web");
-    rig.apply({ kind: "configEntryDelete", entryKind: "service-intentions", name: "Db" });
-    assert.equal(idsIn(rig), "b");
+    const fixture = filled();
+    fixture.apply(putIntention("c", "api => DB"));
+    const { result } = fixture.catalog.evaluate<"configEntries">({ kind: "configEntries", entryKinds: ["service-intentions"] });
+    assert.equal(result.map(({ entry }) => entry.Name.toLowerCase()).join(), "db,web");
+    fixture.apply({ kind: "configEntryDelete", entryKind: "service-intentions", name: "Db" });
+    assert.equal(idsIn(fixture), "b");
   });
 
   for (const action of ["allow", "deny"] as const)
     it(`an intention to DB with action ${action} also applies to db`, () => {
-      const rig = new Rig();
+      const fixture = new Fixture();
       const put = putIntention("a", "* => DB");
-      rig.apply({ ...put, intention: { ...put.intention, action } });
+      fixture.apply({ ...put, intention: { ...put.intention, action } });
       const ends = { source: endOf("web"), destination: endOf("db") };
       const defaultAction = action === "deny" ? "allow" : "deny";
-      const { answer } = rig.catalog.evaluate<"intentionCheck">({ kind: "intentionCheck", ...ends, defaultAction });
-      assert.equal(answer, action === "allow");
+      const { result } = fixture.catalog.evaluate<"intentionCheck">({ kind: "intentionCheck", ...ends, defaultAction });
+      assert.equal(result, action === "allow");
       const match = { kind: "intentionMatch", side: "destination", ends: [ends.destination] } as const;
-      const [matched = []] = rig.catalog.evaluate<"intentionMatch">(match).answer;
-      assert.equal(decidingFor(ends, matched)?.action, action);
+      const [matched = []] = fixture.catalog.evaluate<"intentionMatch">(match).result;
+      assert.equal(findDecidingIntention(ends, matched)?.action, action);
     });
 
   it("a blocking intention match for db returns when a deny intention to DB is added", async () => {
-    const rig = filled();
-    rig.grant("db", "service:db:write");
-    const { index } = (await rig.read("db", matchOf("db"))).meta;
-    const waiting = rig.read("db", matchOf("db"), index);
+    const fixture = filled();
+    fixture.grant("db", "service:db:write");
+    const { index } = (await fixture.read("db", matchOf("db"))).meta;
+    const waiting = fixture.read("db", matchOf("db"), index);
     await settle();
     const put = putIntention("c", "api => DB");
-    rig.apply({ ...put, intention: { ...put.intention, action: "deny" } });
+    fixture.apply({ ...put, intention: { ...put.intention, action: "deny" } });
     assert.ok((await waiting).meta.index > index);
   });
 
   it("intention matches and service-intentions entries require intention:read on each destination", async () => {
-    const rig = filled();
-    await assert.rejects(rig.read("web", matchOf("web", "db")), /'intention:read' on "db"/);
-    const found = await rig.aclStore.read<"configEntries">(
+    const fixture = filled();
+    await assert.rejects(fixture.read("web", matchOf("web", "db")), /'intention:read' on "db"/);
+    const found = await fixture.aclStore.read<"configEntries">(
       { kind: "configEntries", entryKinds: ["service-intentions"] },
       { consistency: "default", token: "web" },
     );
-    assert.equal(found.answer.map(({ entry }) => entry.Name).join(), "web");
+    assert.equal(found.result.map(({ entry }) => entry.Name).join(), "web");
   });
 
   for (const query of [matchOf("web"), { kind: "intentions" } as const])
     it(`an ACL-filtered blocking ${query.kind} query ignores hidden changes and returns on a deletion`, async () => {
-      const rig = filled();
-      const { index } = (await rig.read("web", query)).meta;
-      const waiting = rig.read("web", query, index);
+      const fixture = filled();
+      const { index } = (await fixture.read("web", query)).meta;
+      const waiting = fixture.read("web", query, index);
       for (const command of [putIntention("c", "x => y"), { kind: "intentionDelete", id: "b" } as const]) {
         await settle();
-        rig.apply(command);
+        fixture.apply(command);
       }
-      assert.equal((await waiting).meta.index, rig.catalog.lastIndex);
-      assert.equal((await rig.peer().read("web", query)).meta.index, rig.catalog.lastIndex);
+      assert.equal((await waiting).meta.index, fixture.catalog.lastIndex);
+      assert.equal((await fixture.peer().read("web", query)).meta.index, fixture.catalog.lastIndex);
     });
 
   it("intentions per destination are limited, and incremental reads return them all", async () => {
-    const rig = filled();
+    const fixture = filled();
     for (let at = 1; at < intentionsPerDestinationMax; at++)
-      assert.equal(rig.apply(putIntention(`i${at}`, `s${at} => web`))?.kind, "stored");
-    assert.equal(rig.apply(putIntention("more", "more => web"))?.kind, "rejected");
+      assert.equal(fixture.apply(putIntention(`i${at}`, `s${at} => web`))?.kind, "stored");
+    assert.equal(fixture.apply(putIntention("more", "more => web"))?.kind, "rejected");
     for (const query of [matchOf("web"), { kind: "intentions" } as const]) {
-      const items = [...(rig.catalog.evaluateLong(query)?.items() ?? [])].filter((item) => item !== undefined);
-      assert.deepEqual(items, rig.catalog.evaluate<Query["kind"]>(query).answer);
+      const items = [...(fixture.catalog.evaluateLong(query)?.items() ?? [])].filter((item) => item !== undefined);
+      assert.deepEqual(items, fixture.catalog.evaluate<Query["kind"]>(query).result);
     }
   });
 
@@ -133,7 +133,7 @@ describe("intentions", () => {
   });
 
   it("intention replication writes new deny intentions first and deletes old ones last", () => {
-    const commands = copiedIntentions.commandsFor({
+    const commands = replicatedIntentions.commandsFor({
       changed: [row("2", "allow"), row("1", "deny")],
       gone: [row("4", "deny"), row("3", "allow")],
     });

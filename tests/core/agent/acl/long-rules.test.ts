@@ -4,16 +4,16 @@ import type { AclConfig } from "../../../../core/config/acl.ts";
 import { policyCharactersMax, tokenCharactersMax } from "../../../../core/types/work-limits.ts";
 import { linksTo, putPolicy } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { crypto, Rig } from "./rig.ts";
+import { crypto, Fixture } from "./fixture.ts";
 
 const long = Array.from({ length: 1000 }, (_, at) => `key:k${at}:read`).join(" ");
 
 /** Begins to resolve a token with long rules, on a clock that moves whenever it is read. */
 async function compiling() {
-  const rig = new Rig();
-  const { clock, catalog } = rig;
-  rig.grant("long", long);
-  rig.grant("short", "key:a:read");
+  const fixture = new Fixture();
+  const { clock, catalog } = fixture;
+  fixture.grant("long", long);
+  fixture.grant("short", "key:a:read");
   const monotonic = clock.monotonic.bind(clock);
   let reads = 0;
   clock.monotonic = () => monotonic() + reads++ / 100;
@@ -26,7 +26,7 @@ async function compiling() {
   await resolver.resolve("short");
   assert.ok(reads > 0);
   assert.equal(resolver.resolveNow("long"), undefined);
-  return { rig, outcome };
+  return { fixture, outcome };
 }
 
 describe("long ACL policies", () => {
@@ -34,19 +34,19 @@ describe("long ACL policies", () => {
     ["CatalogResolver serves other tokens while it compiles a long policy", () => {}, /allowed: true/],
     [
       "CatalogResolver uses the new rules when a long policy is replaced during compilation",
-      (rig: Rig) => rig.grant("long", `${long} key:k999:deny`),
+      (fixture: Fixture) => fixture.grant("long", `${long} key:k999:deny`),
       /allowed: false/,
     ],
     [
       "CatalogResolver rejects a token that is deleted while its long policy compiles",
-      (rig: Rig) => rig.apply({ kind: "aclDelete", table: "tokens", id: "id-long" }),
+      (fixture: Fixture) => fixture.apply({ kind: "aclDelete", table: "tokens", id: "id-long" }),
       /ACL not found/,
     ],
   ] as const) {
     it(name, async () => {
-      const { rig, outcome } = await compiling();
-      meanwhile(rig);
-      await rig.clock.advance(1000);
+      const { fixture, outcome } = await compiling();
+      meanwhile(fixture);
+      await fixture.clock.advance(1000);
       assert.match(await outcome, expected);
     });
   }
@@ -58,10 +58,10 @@ describe("long ACL policies", () => {
   });
 
   it("a token is rejected when its policies together exceed tokenCharactersMax", async () => {
-    const rig = new Rig();
+    const fixture = new Fixture();
     const ids = Array.from({ length: tokenCharactersMax / policyCharactersMax + 1 }, (_, at) => `p${at}`);
-    rig.apply(...ids.map((id) => putPolicy(id, { rules: " ".repeat(policyCharactersMax) })));
-    rig.grant("t", "", { policies: linksTo(...ids) });
-    await assert.rejects(rig.read("t", { kind: "nodes" }), /id-t have more than \d+ characters. Detach/);
+    fixture.apply(...ids.map((id) => putPolicy(id, { rules: " ".repeat(policyCharactersMax) })));
+    fixture.grant("t", "", { policies: linksTo(...ids) });
+    await assert.rejects(fixture.read("t", { kind: "nodes" }), /id-t have more than \d+ characters. Detach/);
   });
 });

@@ -4,7 +4,7 @@ import { after, before } from "node:test";
 import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import { encodeUserEvent } from "../../../../core/agent/events/payload.ts";
 import { fetchSnapshot, pushSnapshot } from "../../../../core/archive/stream.ts";
-import { needsOf } from "../../../../core/endpoints/dispatch/needs.ts";
+import { permissionsForMethod } from "../../../../core/endpoints/dispatch/needs.ts";
 import { rpcMethods } from "../../../../core/plugin/server.ts";
 import { type Address, formatAddress } from "../../../../core/ports/net.ts";
 import { RpcClient } from "../../../../core/rpc/client.ts";
@@ -51,7 +51,7 @@ describe("a server with a management token as its default token", () => {
   it("every RPC method declares its ACL requirement, and only open ones accept an unknown token", async () => {
     const served: string[] = [];
     const ofPlugins = new Map(server.extensions(rpcMethods).map(({ name, needs }) => [name, needs]));
-    const stated = (method: string) => ofPlugins.get(method) ?? needsOf(method);
+    const stated = (method: string) => ofPlugins.get(method) ?? permissionsForMethod(method);
     for (const method of new Set([...(await builtMethods()), ...ofPlugins.keys()])) {
       assert.notEqual(stated(method), undefined, method);
       const args = {
@@ -156,9 +156,9 @@ describe("an operator's request for another datacenter", () => {
       for (const at of [here, client]) {
         for (const line of at === here ? [...lines, "GET operator/keyring"] : lines) {
           const [method = "", path] = line.split(" ");
-          const ask = (token: string) => at.fetch(`/v1/${path}?dc=dc2&enable=false&token=${token}`, { method });
-          assert.equal((await ask(managementSecret)).status, 200, line);
-          assert.match(await (await ask(local)).text(), /anonymous token lacks/, line);
+          const send = (token: string) => at.fetch(`/v1/${path}?dc=dc2&enable=false&token=${token}`, { method });
+          assert.equal((await send(managementSecret)).status, 200, line);
+          assert.match(await (await send(local)).text(), /anonymous token lacks/, line);
         }
       }
       // From here on, the other datacenter would answer to the secret if it arrived.

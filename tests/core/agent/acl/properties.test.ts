@@ -1,7 +1,7 @@
 /** Guarded reads and writes against a model that decides and filters row by row. */
 import { isDeepStrictEqual } from "node:util";
-import type { Change, Horizon } from "../../../../core/catalog/model/changes.ts";
-import type { Answers, Query, QueryKind } from "../../../../core/catalog/model/queries.ts";
+import type { Change, RetentionHorizon } from "../../../../core/catalog/model/changes.ts";
+import type { QueryResults, Query, QueryKind } from "../../../../core/catalog/model/queries.ts";
 import type { NodeInfo } from "../../../../core/catalog/model/records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
@@ -9,7 +9,7 @@ import { checkFields, registration, serviceFields } from "../../../support/regis
 import { settle } from "../../../support/virtual-clock.ts";
 import { fillCatalog } from "../../catalog/long-catalog.ts";
 import { anyCommand, sessionIds } from "../../catalog/random-commands.ts";
-import { kvOp, Rig, set, waitMillis } from "./rig.ts";
+import { kvOp, Fixture, set, waitMillis } from "./fixture.ts";
 
 const nodeNames = ["", "n", "n1", "n2", "N2"];
 const names = { key: ["", "a", "a/", "a/b", "b"], node: nodeNames, session: nodeNames, service: ["", "w", "web", "db", "proxy"] };
@@ -37,15 +37,15 @@ function levelOf({ levels, defaultPolicy }: Rights, kind: string, given: string)
   return level ?? (defaultPolicy === "allow" ? "write" : "deny");
 }
 
-function rigWith({ levels, defaultPolicy }: Rights): Rig {
-  const rig = new Rig({ defaultPolicy });
-  rig.grant(
+function fixtureWith({ levels, defaultPolicy }: Rights): Fixture {
+  const fixture = new Fixture({ defaultPolicy });
+  fixture.grant(
     "t",
     Object.entries(levels)
       .map((rule) => rule.join(":"))
       .join(" "),
   );
-  return rig;
+  return fixture;
 }
 
 /** A reader from whom nothing can be hidden has the indexes of an agent without ACLs. */
@@ -91,9 +91,9 @@ function isVisible(rights: Rights, given: unknown): boolean {
   );
 }
 
-function expected(rig: Rig, rights: Rights, query: Query): unknown {
-  const whole = <Kind extends QueryKind>(asked: Query & { kind: Kind }) =>
-    rig.catalog.evaluate<QueryKind>(asked).answer as Answers[Kind];
+function expected(fixture: Fixture, rights: Rights, query: Query): unknown {
+  const whole = <Kind extends QueryKind>(request: Query & { kind: Kind }) =>
+    fixture.catalog.evaluate<QueryKind>(request).result as QueryResults[Kind];
   const kept = <Row>(rows: readonly Row[]) => rows.filter((row) => row !== undefined && isVisible(rights, row));
   const keptServices = (all: NodeInfo["services"]) => all.filter(({ service }) => isVisible(rights, { service }));
   const inner = (info?: Partial<NodeInfo>) =>
@@ -106,7 +106,7 @@ function expected(rig: Rig, rights: Rights, query: Query): unknown {
     case "txnRead":
       return { errors: [], results: whole<"txnRead">(query).results.filter(({ record }) => isVisible(rights, record)) };
     case "changes":
-      return whole<"changes">(query).flatMap((change): (Change | Horizon)[] => {
+      return whole<"changes">(query).flatMap((change): (Change | RetentionHorizon)[] => {
         if (change.kind === "horizon" || change.kind === "reset" || change.kind === "ready") return [change];
         const [[before], [after]] = [kept([change.before]), kept([change.after])];
         return before || after ? [{ ...change, before, after } as Change] : [];
@@ -133,18 +133,18 @@ describe("AclStore with random permissions and catalogs", () => {
   it("AclStore reads equal the unfiltered result with each unreadable row removed", async () => {
     await fc.assert(
       fc.asyncProperty(anyRights, anyPast, async (rights, past) => {
-        const rig = rigWith(rights);
-        rig.grant("all", "key_prefix::read node_prefix::read service_prefix::read session_prefix::read");
-        rig.apply(...past);
+        const fixture = fixtureWith(rights);
+        fixture.grant("all", "key_prefix::read node_prefix::read service_prefix::read session_prefix::read");
+        fixture.apply(...past);
         for (const query of queries) {
-          const wanted = expected(rig, rights, query);
-          await rig.read("all", query);
-          assert.deepEqual((await rig.read("t", query)).rendered.answer, wanted);
+          const wanted = expected(fixture, rights, query);
+          await fixture.read("all", query);
+          assert.deepEqual((await fixture.read("t", query)).rendered.result, wanted);
           assert.deepEqual(
-            rig.aclStore.sharedNow<{ answer: unknown }>(rig.keyOf(query), "default", "t")?.rendered.answer,
+            fixture.aclStore.sharedNow<{ result: unknown }>(fixture.keyOf(query), "default", "t")?.rendered.result,
             wanted,
           );
-          assert.deepEqual((await rig.aclStore.read<QueryKind>(query, { consistency: "stale", token: "t" })).answer, wanted);
+          assert.deepEqual((await fixture.aclStore.read<QueryKind>(query, { consistency: "stale", token: "t" })).result, wanted);
         }
       }),
       { numRuns: 60 },
@@ -154,19 +154,19 @@ describe("AclStore with random permissions and catalogs", () => {
   it("AclStore wakes a blocking query and changes its index exactly when the filtered result changes", async () => {
     await fc.assert(
       fc.asyncProperty(anyRights, anyPast, anyCommand, async (given, past, next) => {
-        const rig = rigWith(narrowed(given));
-        rig.apply(...past);
-        const before = await Promise.all(plain.map(async (query) => ({ query, ...(await rig.read("t", query)) })));
+        const fixture = fixtureWith(narrowed(given));
+        fixture.apply(...past);
+        const before = await Promise.all(plain.map(async (query) => ({ query, ...(await fixture.read("t", query)) })));
         const waiting = before.map(async ({ query, meta, rendered }) => {
-          const after = await rig.read("t", query, meta.index);
-          const isNews = !isDeepStrictEqual(after.rendered.answer, rendered.answer);
-          const seen = { query, isWoken: rig.clock.monotonic() === 0, hasMoved: after.meta.index !== meta.index };
+          const after = await fixture.read("t", query, meta.index);
+          const isNews = !isDeepStrictEqual(after.rendered.result, rendered.result);
+          const seen = { query, isWoken: fixture.clock.monotonic() === 0, hasMoved: after.meta.index !== meta.index };
           return [seen, { query, isWoken: isNews, hasMoved: isNews }];
         });
         await settle();
-        rig.apply(next);
+        fixture.apply(next);
         await settle();
-        await rig.clock.advance(waitMillis);
+        await fixture.clock.advance(waitMillis);
         for (const [seen, wanted] of await Promise.all(waiting)) assert.deepEqual(seen, wanted);
       }),
       { numRuns: 150 },
@@ -180,22 +180,22 @@ describe("AclStore with random permissions and catalogs", () => {
     ];
     await fc.assert(
       fc.asyncProperty(anyRights, anyPast, async (given, past) => {
-        const rig = rigWith(narrowed(given));
-        const ask = (peer: Rig) =>
+        const fixture = fixtureWith(narrowed(given));
+        const read = (peer: Fixture) =>
           Promise.all(lists.map((query) => peer.aclStore.read<QueryKind>(query, { consistency: "stale", token: "t" })));
         // A service's name may be shown without its node.
         const mayShow = (row?: object) => row !== undefined && isVisible(given, "service" in row ? { ...row, node: "" } : row);
-        let before = await ask(rig.peer());
+        let before = await read(fixture.peer());
         for (const command of past) {
-          const cursor = { index: rig.catalog.lastIndex };
-          rig.apply(command);
-          const changes = rig.catalog.evaluate({ kind: "changes", after: cursor }).answer;
+          const cursor = { index: fixture.catalog.lastIndex };
+          fixture.apply(command);
+          const changes = fixture.catalog.evaluate({ kind: "changes", after: cursor }).result;
           const isHidden = !changes.some((change) => change.kind !== "horizon" && [change.before, change.after].some(mayShow));
-          const after = await ask(rig.peer());
-          for (const [at, { answer, meta }] of after.entries()) {
+          const after = await read(fixture.peer());
+          for (const [at, { result, meta }] of after.entries()) {
             const old = before[at] as (typeof before)[number];
             const rise = Math.sign(meta.index - old.meta.index);
-            const allowed = !isDeepStrictEqual(answer, old.answer) ? [1] : isHidden ? [0] : [0, 1];
+            const allowed = !isDeepStrictEqual(result, old.result) ? [1] : isHidden ? [0] : [0, 1];
             assert.ok(allowed.includes(rise), `${JSON.stringify(lists[at])}: from ${old.meta.index} to ${meta.index}`);
           }
           before = after;
@@ -208,16 +208,17 @@ describe("AclStore with random permissions and catalogs", () => {
   it("AclStore writes change only rows the token may write, even when other commands commit first", async () => {
     await fc.assert(
       fc.asyncProperty(anyRights, anyPast, anyPast, async (rights, past, tried) => {
-        const rig = rigWith(rights);
+        const fixture = fixtureWith(rights);
         // The end of a session releases keys, whoever causes it.
         const others = past.filter(({ kind }) => kind !== "sessionCreate");
-        rig.apply(...others);
-        const changes: (Change | Horizon)[] = [];
+        fixture.apply(...others);
+        const changes: (Change | RetentionHorizon)[] = [];
         for (const [at, command] of tried.filter(({ kind }) => kind !== "sessionCreate").entries()) {
-          rig.ahead.push(...others.slice(at, at + 3));
-          const index = rig.catalog.lastIndex + rig.ahead.length;
-          await Promise.allSettled([rig.aclStore.write(command, { token: "t" })]);
-          if (rig.catalog.lastIndex > index) changes.push(...rig.catalog.evaluate({ kind: "changes", after: { index } }).answer);
+          fixture.ahead.push(...others.slice(at, at + 3));
+          const index = fixture.catalog.lastIndex + fixture.ahead.length;
+          await Promise.allSettled([fixture.aclStore.write(command, { token: "t" })]);
+          if (fixture.catalog.lastIndex > index)
+            changes.push(...fixture.catalog.evaluate({ kind: "changes", after: { index } }).result);
         }
         const may = (kind: string, name: string) => levelOf(rights, kind, name) === "write";
         for (const change of changes) {
@@ -237,26 +238,26 @@ describe("AclStore with large results", () => {
   it("AclStore filters large results like small ones, and treats a fully hidden one as small", async () => {
     const levels = { "key_prefix:app/1/n00": "read", "node_prefix:n000": "read", "node:n1": "read", "service:web": "read" };
     const rights = { defaultPolicy: "deny", levels } as const;
-    const rig = rigWith(rights);
-    rig.grant("blind", "");
-    fillCatalog((command) => rig.apply(command));
+    const fixture = fixtureWith(rights);
+    fixture.grant("blind", "");
+    fillCatalog((command) => fixture.apply(command));
     for (let at = 0; at <= 2000; at++)
-      rig.apply(
+      fixture.apply(
         registration("n1", { service: serviceFields(`s${at}`), checks: [checkFields(`c${at}`, { serviceId: `s${at}` })] }),
       );
-    const long = queries.filter((query) => rig.catalog.isLong(query));
+    const long = queries.filter((query) => fixture.catalog.isLong(query));
     assert.ok(long.length >= 15);
     for (const query of long) {
-      assert.deepEqual((await rig.read("t", query)).rendered.answer, expected(rig, rights, query));
-      assert.equal((await rig.read("blind", query)).rendered.isLong, query.kind === "changes");
+      assert.deepEqual((await fixture.read("t", query)).rendered.result, expected(fixture, rights, query));
+      assert.equal((await fixture.read("blind", query)).rendered.isLong, query.kind === "changes");
     }
     const list = { kind: "kvList", prefix: "" } as const;
-    const { meta } = await rig.read("t", list);
-    const waiting = rig.read("t", list, meta.index);
+    const { meta } = await fixture.read("t", list);
+    const waiting = fixture.read("t", list, meta.index);
     for (const key of ["hidden", "app/1/n00"]) {
       await settle();
-      rig.apply(set(key));
+      fixture.apply(set(key));
     }
-    assert.deepEqual((await waiting).meta, { ...meta, index: rig.catalog.lastIndex, isFiltered: true });
+    assert.deepEqual((await waiting).meta, { ...meta, index: fixture.catalog.lastIndex, isFiltered: true });
   });
 });

@@ -18,11 +18,11 @@ describe("ACL checks of a registration that races with another write", () => {
   const write = (command: Command, token = managementSecret) => agent.api.store.write(command, { token });
   const removal = (node: string): Command => ({ kind: "deregister", node, serviceId: undefined, checkId: undefined, now: 0 });
   async function infoOf(node: string) {
-    const { answer } = await agent.api.store.read<"nodeInfo">(
+    const { result } = await agent.api.store.read<"nodeInfo">(
       { kind: "nodeInfo", node },
       { token: managementSecret, consistency: "default" },
     );
-    return answer;
+    return result;
   }
 
   it("a registration racing with its node's removal cannot delete another node by taking its ID", async () => {

@@ -3,23 +3,23 @@ import { subscribeHandlers } from "../../../../core/agent/server/subscriptions/r
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../../core/codec/msgpack.ts";
-import { decodeEvents, type Events } from "../../../../core/endpoints/subscribe.ts";
+import { decodeEvents, type SubscriptionEvents } from "../../../../core/endpoints/subscribe.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle } from "../../../support/virtual-clock.ts";
 import { register } from "../../catalog/random-commands.ts";
-import { Rig } from "./rig.ts";
+import { Fixture } from "./fixture.ts";
 
 /** "web" runs on the nodes "open" and "secret". The token "t" sees only the first. */
 async function subscribed({ isStuck = false } = {}) {
-  const rig = new Rig();
-  rig.grant("t", "service:web:read node:open:read");
-  rig.apply(register("open", {}), register("secret", {}));
-  const handlers = new Map(subscribeHandlers({ ...rig, datacenter: "dc1" }));
+  const fixture = new Fixture();
+  fixture.grant("t", "service:web:read node:open:read");
+  fixture.apply(register("open", {}), register("secret", {}));
+  const handlers = new Map(subscribeHandlers({ ...fixture, datacenter: "dc1" }));
   const sent: number[] = [];
   const sentAsFiltered: boolean[] = [];
   const push = async (body: Encodable): Promise<void> => {
-    const { index, isFiltered } = decodeEvents(decode(encode(body))) as Events;
+    const { index, isFiltered } = decodeEvents(decode(encode(body))) as SubscriptionEvents;
     sent.push(index);
     sentAsFiltered.push(isFiltered);
     if (isStuck) await new Promise(() => {});
@@ -32,19 +32,19 @@ async function subscribed({ isStuck = false } = {}) {
   };
   const settled = async (): Promise<void> => {
     await settle();
-    await rig.clock.advance(0);
+    await fixture.clock.advance(0);
   };
   void call("Health.Subscribe");
   await settled();
   /** Asks before the subscription has heard of the commands. */
   const replyAfter = async (commands: readonly Command[]): Promise<Fields> => {
-    if (commands.length > 0) rig.apply(...commands);
+    if (commands.length > 0) fixture.apply(...commands);
     const reply = call("Health.ServiceIndex");
     await settled();
     return reply;
   };
   return {
-    rig,
+    fixture,
     sent,
     sentAsFiltered,
     indexAfter: async (...commands: readonly Command[]) => (await replyAfter(commands)).unsigned("Index"),
@@ -55,12 +55,12 @@ async function subscribed({ isStuck = false } = {}) {
 describe("Health.ServiceIndex with an ACL-filtered subscription", () => {
   for (const isStuck of [false, true])
     it(`Health.ServiceIndex gives a ${isStuck ? "stalled" : "reading"} subscriber its last visible index without a query`, async () => {
-      const { rig, indexAfter } = await subscribed({ isStuck });
-      const evaluations = rig.catalog.sharedEvaluations;
-      assert.equal(await indexAfter(register("open", { port: 81 })), rig.catalog.lastIndex);
+      const { fixture, indexAfter } = await subscribed({ isStuck });
+      const evaluations = fixture.catalog.sharedEvaluations;
+      assert.equal(await indexAfter(register("open", { port: 81 })), fixture.catalog.lastIndex);
       const removal: Command = { kind: "deregister", node: "open", serviceId: "web", checkId: "", now: 0 };
-      assert.equal(await indexAfter(removal), rig.catalog.lastIndex);
-      assert.equal(rig.catalog.sharedEvaluations, evaluations);
+      assert.equal(await indexAfter(removal), fixture.catalog.lastIndex);
+      assert.equal(fixture.catalog.sharedEvaluations, evaluations);
     });
 
   it("Health.ServiceIndex is unchanged when an instance hidden by ACLs changes", async () => {
@@ -69,17 +69,17 @@ describe("Health.ServiceIndex with an ACL-filtered subscription", () => {
   });
 
   it("Health.ServiceIndex does not reveal a hidden change that follows a visible one in the same batch", async () => {
-    const { rig, sent, indexAfter } = await subscribed();
-    const visible = rig.catalog.lastIndex + 1;
+    const { fixture, sent, indexAfter } = await subscribed();
+    const visible = fixture.catalog.lastIndex + 1;
     assert.equal(await indexAfter(register("open", { port: 81 }), register("secret", { port: 81 })), visible);
     assert.equal(sent.at(-1), visible);
   });
 
   it("Health.ServiceIndex returns the catalog's index after a restore the subscription has not yet seen", async () => {
-    const { rig, indexAfter } = await subscribed();
-    const other = rig.peer();
+    const { fixture, indexAfter } = await subscribed();
+    const other = fixture.peer();
     other.apply(register("open", { port: 81 }));
-    const restore = rig.catalog.restore();
+    const restore = fixture.catalog.restore();
     for (const chunk of other.catalog.snapshot()) restore.push(chunk);
     restore.finish();
     assert.equal(await indexAfter(), other.catalog.lastIndex);

@@ -1,11 +1,11 @@
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { Query, QueryKind } from "../../../../core/catalog/model/queries.ts";
-import { collected } from "../../../../core/types/steps.ts";
+import { collectInSteps } from "../../../../core/types/steps.ts";
 import { shortRowsMax } from "../../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { registration, serviceFields } from "../../../support/registration.ts";
 import { settle } from "../../../support/virtual-clock.ts";
-import { Rig } from "./rig.ts";
+import { Fixture } from "./fixture.ts";
 
 const instance = (node: string, service: string, id: string, tags: string[] = []): Command =>
   registration(node, { service: serviceFields(id, { service, tags }) });
@@ -13,31 +13,31 @@ const health: Query = { kind: "checkedInstances", service: "web", passingOnly: f
 
 /** "web" runs on the nodes "open" and "secret". Each token has permissions of its own. */
 class Watchers {
-  readonly rig = new Rig();
+  readonly fixture = new Fixture();
   readonly tokens = Array.from({ length: 40 }, (_, at) => `t${at}`);
-  renderings = 0;
+  renderCount = 0;
 
   constructor(instances: number) {
-    for (const token of this.tokens) this.rig.grant(token, `service:${token}:write service_prefix:web:read node:open:read`);
-    this.rig.grant("wide", "service_prefix:web:read node_prefix::read");
-    this.rig.apply(instance("secret", "web", "hidden"), instance("open", "db", "hidden"));
-    for (let at = 0; at < instances; at++) this.rig.apply(instance("open", "web", `web-${at}`));
+    for (const token of this.tokens) this.fixture.grant(token, `service:${token}:write service_prefix:web:read node:open:read`);
+    this.fixture.grant("wide", "service_prefix:web:read node_prefix::read");
+    this.fixture.apply(instance("secret", "web", "hidden"), instance("open", "db", "hidden"));
+    for (let at = 0; at < instances; at++) this.fixture.apply(instance("open", "web", `web-${at}`));
   }
 
   /** The rendering is the answer and its index as text. */
   async read(token: string, query: Query, minIndex = 0) {
-    const render = (answer: unknown, { index }: { readonly index: number }) => {
-      this.renderings++;
-      return { text: JSON.stringify(answer), index };
+    const render = (result: unknown, { index }: { readonly index: number }) => {
+      this.renderCount++;
+      return { text: JSON.stringify(result), index };
     };
-    const { meta, rendered } = await this.rig.aclStore.readShared<QueryKind, ReturnType<typeof render>>(
+    const { meta, rendered } = await this.fixture.aclStore.readShared<QueryKind, ReturnType<typeof render>>(
       {
-        key: this.rig.keyOf(query),
+        key: this.fixture.keyOf(query),
         query,
         options: { consistency: "default", token },
         render,
         *renderLong(items, meta) {
-          return render(yield* collected(items), meta());
+          return render(yield* collectInSteps(items), meta());
         },
       },
       { minIndex, wait: 0 },
@@ -50,7 +50,7 @@ class Watchers {
   async until<Result>(pending: Promise<Result>): Promise<Result> {
     let isSettled = false;
     void Promise.allSettled([pending]).then(() => (isSettled = true));
-    for (await settle(); !isSettled; await settle()) this.rig.clock.advance(1);
+    for (await settle(); !isSettled; await settle()) this.fixture.clock.advance(1);
     return pending;
   }
 }
@@ -64,15 +64,15 @@ for (const [size, instances] of [
     for (const query of lists)
       it(`blocking ${query.kind} queries with different ACLs share one evaluation and encoding per change`, async () => {
         const watchers = new Watchers(instances);
-        const { rig, tokens } = watchers;
+        const { fixture, tokens } = watchers;
         const { index } = await watchers.until(watchers.read("t0", query));
         const waiting = Promise.all(tokens.map((token) => watchers.read(token, query, index)));
-        while (rig.shared.counts.waiters < tokens.length) await watchers.until(settle());
-        const before = { evaluations: rig.catalog.sharedEvaluations, renderings: watchers.renderings };
-        rig.apply(instance("open", "web", "new", ["news"]));
+        while (fixture.shared.counts.waiters < tokens.length) await watchers.until(settle());
+        const before = { evaluations: fixture.catalog.sharedEvaluations, renderCount: watchers.renderCount };
+        fixture.apply(instance("open", "web", "new", ["news"]));
         for (const { text } of await watchers.until(waiting)) assert.ok(text.includes("news") && !/hidden|"db"/.test(text));
-        assert.equal(rig.catalog.sharedEvaluations - before.evaluations, 1);
-        assert.equal(watchers.renderings - before.renderings, 1);
+        assert.equal(fixture.catalog.sharedEvaluations - before.evaluations, 1);
+        assert.equal(watchers.renderCount - before.renderCount, 1);
       });
 
     it("blocking health queries with different ACLs see only their own rows and ignore hidden changes", async () => {
@@ -81,11 +81,11 @@ for (const [size, instances] of [
       const [wide, narrow] = await watchers.until(Promise.all([read("wide"), read("t0")]));
       assert.ok(wide.text.includes("secret") && !narrow.text.includes("secret"));
       const [woken, waiting] = [read("wide", wide.index), read("t0", narrow.index)];
-      while (watchers.rig.shared.counts.waiters < 2) await watchers.until(settle());
-      watchers.rig.apply(instance("secret", "web", "another"));
+      while (watchers.fixture.shared.counts.waiters < 2) await watchers.until(settle());
+      watchers.fixture.apply(instance("secret", "web", "another"));
       assert.ok((await watchers.until(woken)).text.includes("another"));
       assert.deepEqual(await watchers.until(read("t1")), narrow);
-      assert.equal(watchers.rig.shared.counts.waiters, 1);
+      assert.equal(watchers.fixture.shared.counts.waiters, 1);
       assert.deepEqual(await watchers.until(waiting), narrow);
     });
   });
@@ -95,8 +95,8 @@ describe("encoded responses for tokens with different permissions", () => {
     const watchers = new Watchers(0);
     const set = (node: string) =>
       ({ on: "service", verb: "set", node, service: { ...serviceFields("web"), modifyIndex: 0 } }) as const;
-    watchers.rig.apply(registration("other"), { kind: "txn", ops: [set("open"), set("other")], now: 0 });
-    watchers.rig.grant("other", "service:web:read node:other:read");
+    watchers.fixture.apply(registration("other"), { kind: "txn", ops: [set("open"), set("other")], now: 0 });
+    watchers.fixture.grant("other", "service:web:read node:other:read");
     const [first, second] = [await watchers.read("t0", health), await watchers.read("other", health)];
     assert.equal(first.index, second.index);
     assert.ok(!first.text.includes("other") && !second.text.includes("open"));
@@ -104,9 +104,9 @@ describe("encoded responses for tokens with different permissions", () => {
 
   it("AclStore returns different indexes for the same rows when only one token could see a removal", async () => {
     const watchers = new Watchers(1);
-    watchers.rig.apply(instance("gone", "web", "web"));
-    watchers.rig.apply({ kind: "deregister", node: "gone", serviceId: "web", checkId: undefined, now: 0 });
-    watchers.rig.grant("saw", "service:web:read node:open:read node:gone:read");
+    watchers.fixture.apply(instance("gone", "web", "web"));
+    watchers.fixture.apply({ kind: "deregister", node: "gone", serviceId: "web", checkId: undefined, now: 0 });
+    watchers.fixture.grant("saw", "service:web:read node:open:read node:gone:read");
     const [saw, other] = [await watchers.read("saw", health), await watchers.read("t0", health)];
     assert.equal(saw.text, other.text);
     assert.ok(other.index < saw.index);

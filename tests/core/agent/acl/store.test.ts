@@ -1,12 +1,12 @@
 import type { Command, TxnOp } from "../../../../core/catalog/model/commands.ts";
-import { departuresMax } from "../../../../core/catalog/tables/removal-log.ts";
+import { removalsMax } from "../../../../core/catalog/tables/removal-log.ts";
 import type { Query } from "../../../../core/catalog/model/queries.ts";
 import { messageOf } from "../../../../core/types/errors.ts";
 import { putPolicy } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
 import { settle } from "../../../support/virtual-clock.ts";
-import { kvOp, Rig, set } from "./rig.ts";
+import { kvOp, Fixture, set } from "./fixture.ts";
 
 const id = "10de0000-0000-0000-0000-000000000000";
 const asT = { token: "t", consistency: "default" } as const;
@@ -34,10 +34,10 @@ const proxyDefaults = { kind: "configEntryPut", entry: { Kind: "proxy-defaults",
 const ofDb: (...fields: Parameters<typeof checkFields>) => Command = (checkId, more) =>
   onN1("n1", { checks: [checkFields(checkId, { serviceId: "db", ...more })] });
 
-function rigWith(rules: string): Rig {
-  const rig = new Rig();
-  rig.grant("t", rules);
-  rig.apply(
+function fixtureWith(rules: string): Fixture {
+  const fixture = new Fixture();
+  fixture.grant("t", rules);
+  fixture.apply(
     registration("n1", { id, service: serviceFields("db"), checks: [checkFields("serfHealth")] }),
     ofDb("up", { status: "passing" }),
     ofDb("down", { status: "critical" }),
@@ -45,13 +45,13 @@ function rigWith(rules: string): Rig {
     set("a/1"),
     set("b/1"),
   );
-  return rig;
+  return fixture;
 }
 
 describe("AclStore write authorization", () => {
   const team = "service:web:write";
   const tree = "key_prefix:a/:write key:a/1:read";
-  const cases: readonly (readonly [title: string, rules: string, command: Command, refusal: RegExp | undefined])[] = [
+  const cases: readonly (readonly [title: string, rules: string, command: Command, rejection: RegExp | undefined])[] = [
     ["ACLs allow a recursive KV delete with key_prefix write", "key_prefix:a/:write", deleteTree("a/"), undefined],
     [
       "ACLs deny a recursive KV delete that covers a read-only key (CVE-2019-12291)",
@@ -218,53 +218,53 @@ describe("AclStore write authorization", () => {
     ],
     ["AclStore rejects a raw policy command even with acl:write", 'acl = "write"', putPolicy("p"), /internal to servers/],
   ];
-  for (const [title, rules, command, refusal] of cases) {
+  for (const [title, rules, command, rejection] of cases) {
     it(title, async () => {
-      const rig = rigWith(rules);
-      const before = rig.catalog.lastIndex;
-      const said = await rig.aclStore
+      const fixture = fixtureWith(rules);
+      const before = fixture.catalog.lastIndex;
+      const said = await fixture.aclStore
         .write(command, asT)
         .then(
           (result) => (result.kind === "txn" ? result.errors[0]?.what : result.kind === "rejected" ? result.message : undefined),
           messageOf,
         );
-      assert.match(said ?? "", refusal ?? /^$/);
-      assert.equal(rig.catalog.lastIndex > before, refusal === undefined);
+      assert.match(said ?? "", rejection ?? /^$/);
+      assert.equal(fixture.catalog.lastIndex > before, rejection === undefined);
     });
   }
 });
 
 describe("registrations that are authorized when the log entry is applied", () => {
-  const inPlaceOfDb = registration("n1", { id, service: { ...web, id: "db" } });
-  const state = (rig: Rig) => rig.catalog.evaluate({ kind: "nodeDump" });
+  const replacingDb = registration("n1", { id, service: { ...web, id: "db" } });
+  const state = (fixture: Fixture) => fixture.catalog.evaluate({ kind: "nodeDump" });
   for (const [title, rules, command, denial] of [
     ["a node with another's ID", "node:n2:write", registration("n2", { id }), /'node:write'$/],
-    ["a service in place of another's", "node:n1:write service:web:write", inPlaceOfDb, /'service:write'$/],
+    ["a service in place of another's", "node:n1:write service:web:write", replacingDb, /'service:write'$/],
   ] as const) {
     it(`registering ${title} is denied after one log entry and changes no row or index`, async () => {
-      const rig = rigWith(rules);
-      const [before, entries] = [state(rig), rig.catalog.lastIndex];
-      await assert.rejects(rig.aclStore.write(command, asT), denial);
-      assert.deepEqual(state(rig), before);
-      assert.equal(rig.catalog.lastIndex, entries + 1);
+      const fixture = fixtureWith(rules);
+      const [before, entries] = [state(fixture), fixture.catalog.lastIndex];
+      await assert.rejects(fixture.aclStore.write(command, asT), denial);
+      assert.deepEqual(state(fixture), before);
+      assert.equal(fixture.catalog.lastIndex, entries + 1);
     });
   }
 
   it("AclStore lets a registration replace another service when the token may write both", async () => {
-    const rig = rigWith("node:n1:write service_prefix::write");
-    assert.deepEqual(await rig.aclStore.write(inPlaceOfDb, asT), { kind: "done" });
-    assert.equal(rig.catalog.rows.service("n1", "db")?.service, "web");
+    const fixture = fixtureWith("node:n1:write service_prefix::write");
+    assert.deepEqual(await fixture.aclStore.write(replacingDb, asT), { kind: "done" });
+    assert.equal(fixture.catalog.rows.service("n1", "db")?.service, "web");
   });
 });
 
 describe("AclStore", () => {
   it("the change log lists no keys without key:list when enable_key_list_policy is set", async () => {
-    const rig = new Rig({ demandsKeyList: true });
-    rig.grant("t", "key_prefix::read key_prefix:a/:list node_prefix::read service_prefix::read session_prefix::read");
-    rig.apply(set("a/1"), set("b/1"), set("b/12"), set("c/1"), deleteTree("c/"));
+    const fixture = new Fixture({ demandsKeyList: true });
+    fixture.grant("t", "key_prefix::read key_prefix:a/:list node_prefix::read service_prefix::read session_prefix::read");
+    fixture.apply(set("a/1"), set("b/1"), set("b/12"), set("c/1"), deleteTree("c/"));
     const names = async (more: object) => {
-      const { rendered } = await rig.read("t", { kind: "changes", ...more } as Query);
-      return JSON.stringify(rendered.answer).match(/[abc]\/\d*/g);
+      const { rendered } = await fixture.read("t", { kind: "changes", ...more } as Query);
+      return JSON.stringify(rendered.result).match(/[abc]\/\d*/g);
     };
     assert.deepEqual(await names({}), ["a/1"]);
     assert.deepEqual(await names({ resets: true }), ["a/1"]);
@@ -272,17 +272,18 @@ describe("AclStore", () => {
   });
 
   it("AclStore shares cached responses only between tokens with equal permissions, and never denials", async () => {
-    const rig = rigWith("key_prefix:a/:read");
-    rig.grant("u", "key_prefix:a/:read");
-    rig.grant("v", "key_prefix:b/:read");
-    const { rendered } = await rig.read("t", list);
-    assert.equal(rig.aclStore.sharedNow(rig.keyOf(list), "default", "u")?.rendered, rendered);
+    const fixture = fixtureWith("key_prefix:a/:read");
+    fixture.grant("u", "key_prefix:a/:read");
+    fixture.grant("v", "key_prefix:b/:read");
+    const { rendered } = await fixture.read("t", list);
+    assert.equal(fixture.aclStore.sharedNow(fixture.keyOf(list), "default", "u")?.rendered, rendered);
     const key = { kind: "kvGet", key: "b/1" } as const;
-    await rig.read("v", key);
-    for (const token of ["v", "", "unknown"]) assert.equal(rig.aclStore.sharedNow(rig.keyOf(list), "default", token), undefined);
+    await fixture.read("v", key);
+    for (const token of ["v", "", "unknown"])
+      assert.equal(fixture.aclStore.sharedNow(fixture.keyOf(list), "default", token), undefined);
     for (const token of ["t", "u"]) {
-      assert.equal(rig.aclStore.sharedNow(rig.keyOf(key), "default", token), undefined);
-      await assert.rejects(rig.read(token, key), new RegExp(`'id-${token}' lacks permission 'key:read'`));
+      assert.equal(fixture.aclStore.sharedNow(fixture.keyOf(key), "default", token), undefined);
+      await assert.rejects(fixture.read(token, key), new RegExp(`'id-${token}' lacks permission 'key:read'`));
     }
   });
 
@@ -299,10 +300,10 @@ describe("AclStore", () => {
       { kind: "txnRead", ops: [kvOp("get", key), kvOp("get", "a/1")] },
       { kind: "txnRead", ops: [kvOp("check-index", key), kvOp("check-not-exists", key)] },
     ];
-    const rig = rigWith("key_prefix:a/:read");
-    const answers = async (queries: Query[]) =>
-      JSON.stringify(await Promise.all(queries.map((query) => rig.read("t", query).catch(messageOf))));
-    assert.equal(await answers(about("db", "n1", "b/1")), (await answers(about("no", "no", "b/9"))).replaceAll("b/9", "b/1"));
+    const fixture = fixtureWith("key_prefix:a/:read");
+    const resultsOf = async (queries: Query[]) =>
+      JSON.stringify(await Promise.all(queries.map((query) => fixture.read("t", query).catch(messageOf))));
+    assert.equal(await resultsOf(about("db", "n1", "b/1")), (await resultsOf(about("no", "no", "b/9"))).replaceAll("b/9", "b/1"));
   });
 
   it("a transaction's get of a node, service or check hidden by ACLs behaves as if it were missing", async () => {
@@ -313,56 +314,56 @@ describe("AclStore", () => {
       (op) => ({ ...op, verb: "get" }) as TxnOp,
     );
     async function outcomes(get: TxnOp, ...past: Command[]) {
-      const rig = rigWith("key:a/1:write service:web:read");
-      rig.apply(...past);
-      const { answer, meta } = await rig.aclStore.read({ kind: "txnRead", ops: [get] }, asT);
-      return [answer, meta.isFiltered, await rig.aclStore.write(txn(get, kvOp("set", "a/1")), asT)];
+      const fixture = fixtureWith("key:a/1:write service:web:read");
+      fixture.apply(...past);
+      const { result, meta } = await fixture.aclStore.read({ kind: "txnRead", ops: [get] }, asT);
+      return [result, meta.isFiltered, await fixture.aclStore.write(txn(get, kvOp("set", "a/1")), asT)];
     }
     for (const get of gets) assert.deepEqual(await outcomes(get), await outcomes(get, removal()));
   });
 
   it("the catalog rejects a split deregistration whose ACL preconditions no longer hold", () => {
-    const rig = rigWith("");
-    rig.apply(...Array.from({ length: 2000 }, (_, at) => onN1("n1", { service: serviceFields(`s${at}`) })));
+    const fixture = fixtureWith("");
+    fixture.apply(...Array.from({ length: 2000 }, (_, at) => onN1("n1", { service: serviceFields(`s${at}`) })));
     const command: Command = { ...removal(), preconditions: [["node", "n1", "", "n1"]] };
-    const parts = rig.catalog.splitCommand(command);
-    assert.equal(rig.apply(registration("N1"), ...parts)?.kind, "rejected");
-    assert.deepEqual(rig.catalog.splitCommand(command), []);
+    const parts = fixture.catalog.splitCommand(command);
+    assert.equal(fixture.apply(registration("N1"), ...parts)?.kind, "rejected");
+    assert.deepEqual(fixture.catalog.splitCommand(command), []);
   });
 
   it("a filter expression cannot match on rows hidden by ACLs", async () => {
     const filter = 'Services.Service == "db"';
     const dump = async (rules: string) =>
-      (await rigWith(rules).aclStore.read<"nodeDump">({ kind: "nodeDump", filter }, asT)).answer.length;
+      (await fixtureWith(rules).aclStore.read<"nodeDump">({ kind: "nodeDump", filter }, asT)).result.length;
     assert.deepEqual([await dump("node:n1:read"), await dump("node:n1:read service:db:read")], [0, 1]);
-    const { rendered } = await rigWith("service:db:read").read("t", { kind: "services", filter: 'Node == "n1"' });
-    assert.deepEqual(rendered.answer, []);
+    const { rendered } = await fixtureWith("service:db:read").read("t", { kind: "services", filter: 'Node == "n1"' });
+    assert.deepEqual(rendered.result, []);
   });
 
   it("the change log reports a large recursive delete only to tokens that may read keys under it", async () => {
-    const rig = rigWith("key_prefix:a/1:read");
-    rig.grant("u", "key_prefix:b/:read");
-    rig.apply(...Array.from({ length: 2500 }, (_, at) => set(`a/${at}`)), deleteTree("a/"));
-    const query = { kind: "changes", after: { index: rig.catalog.lastIndex - 1 } } as const;
+    const fixture = fixtureWith("key_prefix:a/1:read");
+    fixture.grant("u", "key_prefix:b/:read");
+    fixture.apply(...Array.from({ length: 2500 }, (_, at) => set(`a/${at}`)), deleteTree("a/"));
+    const query = { kind: "changes", after: { index: fixture.catalog.lastIndex - 1 } } as const;
     const kinds = async (token: string) =>
-      (await rig.aclStore.read<"changes">(query, { ...asT, token })).answer.map(({ kind }) => kind);
+      (await fixture.aclStore.read<"changes">(query, { ...asT, token })).result.map(({ kind }) => kind);
     assert.deepEqual([await kinds("t"), await kinds("u")], [["horizon", "tree"], ["horizon"]]);
   });
 
   it("AclStore requires key:list to list keys when enable_key_list_policy is set", async () => {
-    const rig = new Rig({ demandsKeyList: true });
-    rig.grant("t", "key_prefix::read");
-    await assert.rejects(rig.read("t", list), /key:list/);
-    rig.grant("t", "key_prefix::list");
-    await rig.read("t", list);
+    const fixture = new Fixture({ demandsKeyList: true });
+    fixture.grant("t", "key_prefix::read");
+    await assert.rejects(fixture.read("t", list), /key:list/);
+    fixture.grant("t", "key_prefix::list");
+    await fixture.read("t", list);
   });
 
   it("AclStore's token list shows secrets only with acl:write and omits expired tokens", async () => {
-    const rig = rigWith('acl = "read"');
-    rig.grant("w", 'acl = "write"');
-    rig.grant("old", "", { expires: rig.clock.wall() });
+    const fixture = fixtureWith('acl = "read"');
+    fixture.grant("w", 'acl = "write"');
+    fixture.grant("old", "", { expires: fixture.clock.wall() });
     const secrets = async (token: string) =>
-      (await rig.aclStore.read<"aclTokens">({ kind: "aclTokens" }, { ...asT, token })).answer.map(({ secret }) => secret);
+      (await fixture.aclStore.read<"aclTokens">({ kind: "aclTokens" }, { ...asT, token })).result.map(({ secret }) => secret);
     assert.deepEqual(
       [await secrets("w"), await secrets("t")],
       [
@@ -370,92 +371,92 @@ describe("AclStore", () => {
         ["<hidden>", "<hidden>"],
       ],
     );
-    rig.grant("<hidden>", 'acl = "write"');
+    fixture.grant("<hidden>", 'acl = "write"');
     for (const token of ["<hidden>", "old"]) await assert.rejects(secrets(token), /ACL not found/);
-    await assert.rejects(rig.read("w", { kind: "aclGrants", by: "secretHash", value: "x" }), /internal to servers/);
+    await assert.rejects(fixture.read("w", { kind: "aclGrants", by: "secretHash", value: "x" }), /internal to servers/);
   });
 
   it("AclStore does not forward a local token to another datacenter (CVE-2020-13170)", async () => {
-    const rig = rigWith("");
-    rig.grant("local", "", { isLocal: true });
-    for (const token of ["t", "local", "local-there"]) await rig.aclStore.write(set("k"), { token, datacenter: "dc2" });
-    assert.deepEqual(rig.sent, ["t", "", "local-there"]);
+    const fixture = fixtureWith("");
+    fixture.grant("local", "", { isLocal: true });
+    for (const token of ["t", "local", "local-there"]) await fixture.aclStore.write(set("k"), { token, datacenter: "dc2" });
+    assert.deepEqual(fixture.sent, ["t", "", "local-there"]);
   });
 
   it("KV history takes each version's author from the token, not the command, and keeps it in snapshots", async () => {
-    const rig = rigWith("key:a/1:write");
-    rig.apply({ kind: "kvHistorySet", prefix: "a/", isEnabled: true });
-    rig.grant("u", "key:a/1:write", { description: `${"x".repeat(127)}😀` });
-    await rig.aclStore.write({ ...set("a/1", "2"), author: "forged" } as Command, asT);
-    await rig.aclStore.write(txn(kvOp("delete", "a/1")), { token: "u" });
-    rig.apply(set("a/1", "3"));
-    for (const value of ["4", "5", "6"]) await rig.aclStore.write(set("a/1", value), asT);
-    const copy = rig.peer().catalog;
-    const authors = copy.evaluate({ kind: "kvHistory", key: "a/1" }).answer.map(({ author }) => author);
+    const fixture = fixtureWith("key:a/1:write");
+    fixture.apply({ kind: "kvHistorySet", prefix: "a/", isEnabled: true });
+    fixture.grant("u", "key:a/1:write", { description: `${"x".repeat(127)}😀` });
+    await fixture.aclStore.write({ ...set("a/1", "2"), author: "forged" } as Command, asT);
+    await fixture.aclStore.write(txn(kvOp("delete", "a/1")), { token: "u" });
+    fixture.apply(set("a/1", "3"));
+    for (const value of ["4", "5", "6"]) await fixture.aclStore.write(set("a/1", value), asT);
+    const copy = fixture.peer().catalog;
+    const authors = copy.evaluate({ kind: "kvHistory", key: "a/1" }).result.map(({ author }) => author);
     assert.deepEqual(authors, ["id-t", "id-t", "id-t", undefined, "x".repeat(127), "id-t", undefined]);
   });
 });
 
 describe("blocking queries under ACLs", () => {
-  async function outcomeOf(act: (rig: Rig) => unknown): Promise<unknown> {
-    const rig = rigWith("");
-    rig.grant("t", "key_prefix:a/:read", { expires: rig.clock.wall() + 500 });
+  async function outcomeOf(act: (fixture: Fixture) => unknown): Promise<unknown> {
+    const fixture = fixtureWith("");
+    fixture.grant("t", "key_prefix:a/:read", { expires: fixture.clock.wall() + 500 });
     let outcome: unknown = "waits";
-    void rig
-      .read("t", list, (await rig.read("t", list)).meta.index)
-      .then(({ rendered }) => rendered.answer, messageOf)
+    void fixture
+      .read("t", list, (await fixture.read("t", list)).meta.index)
+      .then(({ rendered }) => rendered.result, messageOf)
       .then((said) => (outcome = said));
     await settle();
-    await act(rig);
+    await act(fixture);
     await settle();
-    assert.equal(rig.shared.counts.waiters, outcome === "waits" ? 1 : 0);
+    assert.equal(fixture.shared.counts.waiters, outcome === "waits" ? 1 : 0);
     return outcome;
   }
-  const cases: readonly (readonly [title: string, act: (rig: Rig) => unknown, outcome: unknown])[] = [
-    ["a blocking query fails when its token is revoked", (rig) => rig.apply(revoke), "ACL not found"],
+  const cases: readonly (readonly [title: string, act: (fixture: Fixture) => unknown, outcome: unknown])[] = [
+    ["a blocking query fails when its token is revoked", (fixture) => fixture.apply(revoke), "ACL not found"],
     [
       "a blocking query does not return a write from the batch that revokes its token",
-      (rig) => rig.apply(set("a/2"), revoke),
+      (fixture) => fixture.apply(set("a/2"), revoke),
       "ACL not found",
     ],
-    ["a blocking query fails when its token expires", (rig) => rig.clock.advance(500), "ACL not found"],
+    ["a blocking query fails when its token expires", (fixture) => fixture.clock.advance(500), "ACL not found"],
     [
       "a blocking query returns the newly visible keys when its token's permissions change",
-      (rig) => rig.grant("t", "key_prefix:b/:read"),
+      (fixture) => fixture.grant("t", "key_prefix:b/:read"),
       ["b/1"],
     ],
     [
       "a blocking query keeps waiting through changes to other tokens and hidden keys",
-      (rig) => [rig.grant("u", ""), rig.apply(set("b/2"))],
+      (fixture) => [fixture.grant("u", ""), fixture.apply(set("b/2"))],
       "waits",
     ],
   ];
   for (const [title, act, outcome] of cases) it(title, async () => assert.deepEqual(await outcomeOf(act), outcome));
 
   it("an ACL-filtered blocking query detects a deletion that has left the removal log", async () => {
-    const rig = rigWith("key_prefix:a/:read");
-    const { meta } = await rig.read("t", list);
-    rig.apply(deleteTree("a/1"));
-    const removed = rig.catalog.lastIndex;
-    for (let at = 0; at < departuresMax; at++) rig.apply(set(`c/${at}`), deleteTree("c/"));
-    assert.equal((await rig.peer().read("t", list, meta.index)).meta.index, removed);
+    const fixture = fixtureWith("key_prefix:a/:read");
+    const { meta } = await fixture.read("t", list);
+    fixture.apply(deleteTree("a/1"));
+    const removed = fixture.catalog.lastIndex;
+    for (let at = 0; at < removalsMax; at++) fixture.apply(set(`c/${at}`), deleteTree("c/"));
+    assert.equal((await fixture.peer().read("t", list, meta.index)).meta.index, removed);
   });
 
   it("an ACL-filtered blocking query detects the deletion of a key it saw only at another server", async () => {
-    const rig = rigWith("key_prefix:a/:read");
-    await rig.read("t", list);
-    rig.apply(set("a/2"), deleteTree("a/2"));
-    await rig.read("t", list);
-    assert.equal((await rig.read("t", list, rig.catalog.lastIndex - 1)).meta.index, rig.catalog.lastIndex);
+    const fixture = fixtureWith("key_prefix:a/:read");
+    await fixture.read("t", list);
+    fixture.apply(set("a/2"), deleteTree("a/2"));
+    await fixture.read("t", list);
+    assert.equal((await fixture.read("t", list, fixture.catalog.lastIndex - 1)).meta.index, fixture.catalog.lastIndex);
   });
 
   it("an ACL-filtered blocking query detects the deletion of a key it saw at a server that was ahead", async () => {
-    const rig = rigWith("key_prefix:a/:read");
-    const waiting = rig.read("t", list, rig.catalog.lastIndex + 1);
+    const fixture = fixtureWith("key_prefix:a/:read");
+    const waiting = fixture.read("t", list, fixture.catalog.lastIndex + 1);
     await settle();
-    rig.apply(set("a/2"), deleteTree("a/2"));
+    fixture.apply(set("a/2"), deleteTree("a/2"));
     await settle();
-    assert.equal(rig.shared.counts.waiters, 0);
-    assert.equal((await waiting).meta.index, rig.catalog.lastIndex);
+    assert.equal(fixture.shared.counts.waiters, 0);
+    assert.equal((await waiting).meta.index, fixture.catalog.lastIndex);
   });
 });

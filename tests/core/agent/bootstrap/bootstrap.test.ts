@@ -4,20 +4,20 @@
  * whole groups under faults.
  */
 import { Bootstrap, type BootstrapOptions } from "../../../../core/agent/bootstrap/bootstrap.ts";
-import { answerClaim, answerBootstrap, type MemberView } from "../../../../core/agent/bootstrap/member.ts";
+import { handleClaim, handleBootstrapMessage, type MemberInput } from "../../../../core/agent/bootstrap/member.ts";
 import {
   type Attempt,
   compareBallots,
-  type BootstrapAnswer,
+  type BootstrapResponse,
   type BootstrapMessage,
-  readBootstrapAnswer,
+  readBootstrapResponse,
   readBootstrapMessage,
 } from "../../../../core/agent/bootstrap/messages.ts";
 import {
   decodeRecord,
   emptyRecord,
   encodeRecord,
-  recordName,
+  recordFileName,
   type BootstrapRecord,
 } from "../../../../core/agent/bootstrap/record.ts";
 import { encode, tryDecode } from "../../../../core/codec/cbor.ts";
@@ -47,17 +47,17 @@ const attemptOf = (by: string, ids: string, number = 1): Attempt => ({
   servers: ids.split("").map((id) => ({ id, address: "10.0.0.1:8300", voter: true })),
 });
 
-interface Asked {
+interface PendingRequest {
   readonly to: string;
   readonly message: BootstrapMessage;
-  readonly answer: (answer: BootstrapAnswer) => void;
+  readonly respond: (response: BootstrapResponse) => void;
 }
 
 /** A server in a pool of `pool`. Records what it asks, and what it bootstraps. */
 async function server(self: string, pool = "abc", more: Partial<BootstrapOptions> & { readonly hasData?: boolean } = {}) {
   const clock = new VirtualClock();
   const founded: string[] = [];
-  const asked: Asked[] = [];
+  const pending: PendingRequest[] = [];
   const seen = { pool };
   const { hasData = false } = more;
   const proposer = new Bootstrap({
@@ -70,8 +70,8 @@ async function server(self: string, pool = "abc", more: Partial<BootstrapOptions
     members: { members: () => seen.pool.split("").map(member) },
     raft: { hasData, bootstrap: (servers) => founded.push(servers.map(({ id }) => id).join("")) },
     requests: {
-      ask: (to, { message }) =>
-        new Promise((resolve) => asked.push({ to, message: message as BootstrapMessage, answer: resolve })),
+      send: (to, { message }) =>
+        new Promise((resolve) => pending.push({ to, message: message as BootstrapMessage, respond: resolve })),
     },
     ...more,
   });
@@ -79,17 +79,17 @@ async function server(self: string, pool = "abc", more: Partial<BootstrapOptions
   proposer.start(() => {});
   await settle();
   /** Answers all open questions in their order. Returns them. */
-  const reply = async (answer: (asked: Asked) => BootstrapAnswer): Promise<string> => {
-    const questions = asked.splice(0);
-    for (const question of questions) question.answer(answer(question));
+  const reply = async (respond: (pending: PendingRequest) => BootstrapResponse): Promise<string> => {
+    const batch = pending.splice(0);
+    for (const request of batch) request.respond(respond(request));
     await settle();
-    return questions.map(({ to, message }) => `${message.kind} ${to}`).join(", ");
+    return batch.map(({ to, message }) => `${message.kind} ${to}`).join(", ");
   };
-  return { clock, proposer, founded, asked, seen, reply };
+  return { clock, proposer, founded, pending, seen, reply };
 }
 
-const enrolled: BootstrapAnswer = { kind: "enrolled", others: [] };
-const accepted: BootstrapAnswer = { kind: "accepted" };
+const enrolled: BootstrapResponse = { kind: "enrolled", others: [] };
+const accepted: BootstrapResponse = { kind: "accepted" };
 
 describe("a server that bootstraps a cluster", () => {
   it("the bootstrap initiator enrolls all servers, then bootstraps once a majority accepts", async () => {
@@ -112,26 +112,26 @@ describe("a server that bootstraps a cluster", () => {
           stored = resolve;
         }),
     };
-    const { asked } = await server("a", "abc", { files: store });
-    assert.equal(asked.length, 0);
+    const { pending } = await server("a", "abc", { files: store });
+    assert.equal(pending.length, 0);
     stored();
     await settle();
-    assert.equal(asked.length, 2);
+    assert.equal(pending.length, 2);
   });
 
   it("a server with Raft data starts no bootstrap attempt", async () => {
-    const { asked, clock } = await server("a", "abc", { hasData: true });
+    const { pending, clock } = await server("a", "abc", { hasData: true });
     await clock.advance(60_000);
-    assert.equal(asked.length, 0);
+    assert.equal(pending.length, 0);
   });
 
   it("the bootstrap initiator retries enrollment until every server has enrolled", async () => {
-    const { reply, asked, founded, clock } = await server("a");
-    asked.find(({ to }) => to === "b")?.answer(enrolled);
-    asked
+    const { reply, pending, founded, clock } = await server("a");
+    pending.find(({ to }) => to === "b")?.respond(enrolled);
+    pending
       .splice(0)
       .find(({ to }) => to === "c")
-      ?.answer({ kind: "noted" });
+      ?.respond({ kind: "noted" });
     await settle();
     await clock.advance(100);
     assert.equal(await reply(() => enrolled), "accept b, accept c".replaceAll("accept", "enrol"));
@@ -140,7 +140,7 @@ describe("a server that bootstraps a cluster", () => {
   });
 
   it("the bootstrap initiator waits for a server that only its peers see, then retries with it included", async () => {
-    const { reply, asked, seen, clock, founded } = await server("a");
+    const { reply, pending, seen, clock, founded } = await server("a");
     await reply(() => ({ kind: "enrolled", others: ["d"] }));
     await clock.advance(100);
     assert.equal(await reply(() => ({ kind: "enrolled", others: ["d"] })), "enrol b, enrol c");
@@ -149,7 +149,7 @@ describe("a server that bootstraps a cluster", () => {
     await clock.advance(100);
     // The bootstrap of three is declared void by a majority; then there is one of four.
     assert.equal(await reply(() => ({ kind: "promised", accepted: undefined })), "prepare b, prepare c");
-    const outcomes = asked.map(({ message }) => message.kind === "accept" && message.outcome);
+    const outcomes = pending.map(({ message }) => message.kind === "accept" && message.outcome);
     assert.deepEqual(outcomes, ["void", "void"]);
     await reply(() => accepted);
     await reply(() => ({ kind: "noted" }));
@@ -160,15 +160,15 @@ describe("a server that bootstraps a cluster", () => {
   });
 
   it("the bootstrap initiator voids its attempt and stops when a peer has Raft data", async () => {
-    const { reply, asked, clock, founded } = await server("a");
+    const { reply, pending, clock, founded } = await server("a");
     await reply(({ to }) => (to === "c" ? { kind: "refused", highest: 1, hasData: true } : enrolled));
     assert.deepEqual(
-      asked.map(({ message }) => message.kind),
+      pending.map(({ message }) => message.kind),
       ["voided", "voided"],
     );
-    asked.splice(0);
+    pending.splice(0);
     await clock.advance(60_000);
-    assert.deepEqual([asked.length, founded.length], [0, 0]);
+    assert.deepEqual([pending.length, founded.length], [0, 0]);
   });
 
   it("the bootstrap initiator resumes and completes the same attempt after a restart", async () => {
@@ -177,7 +177,7 @@ describe("a server that bootstraps a cluster", () => {
     await first.reply(() => enrolled);
     first.proposer.stop();
     const second = await server("a", "abc", { files: store });
-    assert.equal(second.asked[0]?.message.attempt.number, 1);
+    assert.equal(second.pending[0]?.message.attempt.number, 1);
     await second.reply(() => enrolled);
     await second.reply(() => accepted);
     assert.deepEqual(second.founded, ["abc"]);
@@ -187,16 +187,16 @@ describe("a server that bootstraps a cluster", () => {
 describe("bootstrap with an unresponsive initiator", () => {
   const orphan = async () => {
     const one = await server("b");
-    await one.proposer.answer("a", { kind: "enrol", attempt: attemptOf("a", "abc") });
+    await one.proposer.handleRequest("a", { kind: "enrol", attempt: attemptOf("a", "abc") });
     await one.clock.advance(4900);
-    assert.equal(one.asked.length, 0);
+    assert.equal(one.pending.length, 0);
     await one.clock.advance(200);
     return one;
   };
 
   it("a server voids an abandoned bootstrap attempt that no server of a majority has accepted", async () => {
     const { reply, founded, proposer } = await orphan();
-    const promised: BootstrapAnswer = { kind: "promised", accepted: undefined };
+    const promised: BootstrapResponse = { kind: "promised", accepted: undefined };
     assert.equal(await reply(() => promised), "prepare a, prepare c");
     await reply(() => accepted);
     assert.deepEqual(founded, []);
@@ -211,9 +211,9 @@ describe("bootstrap with an unresponsive initiator", () => {
   });
 
   it("a server stays enrolled in an abandoned bootstrap attempt until a majority responds", async () => {
-    const { asked, founded, clock, proposer } = await orphan();
+    const { pending, founded, clock, proposer } = await orphan();
     for (let times = 0; times < 20; times++) {
-      for (const { answer } of asked.splice(0)) answer({ kind: "noted" });
+      for (const { respond } of pending.splice(0)) respond({ kind: "noted" });
       await clock.advance(10_000);
     }
     assert.deepEqual(founded, []);
@@ -229,19 +229,19 @@ describe("bootstrap with an unresponsive initiator", () => {
 
 describe("bootstrap on a slow disk or network", () => {
   it("the bootstrap initiator counts a late response to a request that it has since retried", async () => {
-    const { asked, clock, founded } = await server("a");
-    const first = asked.splice(0);
+    const { pending, clock, founded } = await server("a");
+    const first = pending.splice(0);
     await clock.advance(25_000);
-    assert.ok(asked.length > 10, "it asks again, so that the others know that it lives");
-    for (const { answer } of first) answer(enrolled);
+    assert.ok(pending.length > 10, "it asks again, so that the others know that it lives");
+    for (const { respond } of first) respond(enrolled);
     await settle();
-    asked.splice(
+    pending.splice(
       0,
-      asked.findIndex(({ message }) => message.kind === "accept"),
+      pending.findIndex(({ message }) => message.kind === "accept"),
     );
-    const [accepting] = asked.splice(0);
+    const [accepting] = pending.splice(0);
     await clock.advance(25_000);
-    accepting?.answer(accepted);
+    accepting?.respond(accepted);
     await settle();
     assert.deepEqual(founded, ["abc"]);
   });
@@ -253,10 +253,10 @@ describe("bootstrap on a slow disk or network", () => {
       writes++;
       return store.put(name, bytes);
     };
-    const { proposer, clock, asked } = await server("b", "abc", { files: { ...store, put } });
-    await proposer.answer("a", { kind: "enrol", attempt: attemptOf("a", "abc") });
+    const { proposer, clock, pending } = await server("b", "abc", { files: { ...store, put } });
+    await proposer.handleRequest("a", { kind: "enrol", attempt: attemptOf("a", "abc") });
     await clock.advance(60_000);
-    const ballots = new Set(asked.map(({ message }) => JSON.stringify("ballot" in message && message.ballot)));
+    const ballots = new Set(pending.map(({ message }) => JSON.stringify("ballot" in message && message.ballot)));
     assert.deepEqual([...ballots], ['{"round":1,"by":"b"}']);
     assert.equal(writes, 2);
   });
@@ -271,63 +271,66 @@ describe("bootstrap on a slow disk or network", () => {
     ];
     let record = emptyRecord;
     for (const message of messages) {
-      const once = answerBootstrap(record, message, { hasData: false, othersThan: () => [] });
+      const once = handleBootstrapMessage(record, message, { hasData: false, othersThan: () => [] });
       assert.notEqual(once.record, record);
-      const again = answerBootstrap(once.record, message, { hasData: false, othersThan: () => [] });
+      const again = handleBootstrapMessage(once.record, message, { hasData: false, othersThan: () => [] });
       assert.equal(again.record, once.record, message.kind);
-      assert.equal(again.answer.kind, once.answer.kind);
+      assert.equal(again.response.kind, once.response.kind);
       record = once.record;
     }
   });
 });
 
 describe("bootstrap promises", () => {
-  const free: MemberView = { hasData: false, othersThan: () => [] };
+  const free: MemberInput = { hasData: false, othersThan: () => [] };
   const enrol = (record: BootstrapRecord, to: Attempt, view = free) =>
-    answerBootstrap(record, { kind: "enrol", attempt: to }, view);
+    handleBootstrapMessage(record, { kind: "enrol", attempt: to }, view);
 
   it("a server enrolled in one bootstrap attempt rejects others until that one is voided", () => {
     const first = enrol(emptyRecord, attemptOf("a", "abc"));
-    assert.equal(first.answer.kind, "enrolled");
-    assert.equal(enrol(first.record, attemptOf("a", "abc")).answer.kind, "enrolled");
+    assert.equal(first.response.kind, "enrolled");
+    assert.equal(enrol(first.record, attemptOf("a", "abc")).response.kind, "enrolled");
     const second = enrol(first.record, attemptOf("d", "bde", 5));
-    assert.deepEqual(second.answer, { kind: "refused", highest: 5, hasData: false });
-    const { record } = answerBootstrap(second.record, { kind: "voided", attempt: attemptOf("a", "abc") }, free);
-    assert.equal(enrol(record, attemptOf("d", "bde", 5)).answer.kind, "refused", "what it refused it never enrols in");
-    assert.equal(enrol(record, attemptOf("d", "bde", 6)).answer.kind, "enrolled");
+    assert.deepEqual(second.response, { kind: "refused", highest: 5, hasData: false });
+    const { record } = handleBootstrapMessage(second.record, { kind: "voided", attempt: attemptOf("a", "abc") }, free);
+    assert.equal(enrol(record, attemptOf("d", "bde", 5)).response.kind, "refused", "what it refused it never enrols in");
+    assert.equal(enrol(record, attemptOf("d", "bde", 6)).response.kind, "enrolled");
   });
 
   it("a server rejects bootstrap enrollment if it has Raft data or a cluster has claimed it", () => {
-    assert.deepEqual(enrol(emptyRecord, attemptOf("a", "abc"), { ...free, hasData: true }).answer, {
+    assert.deepEqual(enrol(emptyRecord, attemptOf("a", "abc"), { ...free, hasData: true }).response, {
       kind: "refused",
       highest: 1,
       hasData: true,
     });
-    const claimed = answerClaim(emptyRecord, ["x", "y"]);
-    assert.deepEqual(claimed.answer, []);
-    assert.deepEqual(enrol(claimed.record, attemptOf("a", "abc")).answer, { kind: "refused", highest: 1, hasData: true });
-    assert.deepEqual(answerClaim(claimed.record, ["y", "z"]).answer, [], "the same group, with another server");
-    assert.deepEqual(answerClaim(claimed.record, ["p", "q"]).answer, ["x", "y"], "another group");
+    const claimed = handleClaim(emptyRecord, ["x", "y"]);
+    assert.deepEqual(claimed.response, []);
+    assert.deepEqual(enrol(claimed.record, attemptOf("a", "abc")).response, { kind: "refused", highest: 1, hasData: true });
+    assert.deepEqual(handleClaim(claimed.record, ["y", "z"]).response, [], "the same group, with another server");
+    assert.deepEqual(handleClaim(claimed.record, ["p", "q"]).response, ["x", "y"], "another group");
     const bound = enrol(emptyRecord, attemptOf("a", "abc"));
-    assert.deepEqual(answerClaim(bound.record, ["p", "q"]).answer, ["a", "b", "c"]);
+    assert.deepEqual(handleClaim(bound.record, ["p", "q"]).response, ["a", "b", "c"]);
   });
 
   it("a server rejects a bootstrap accept with a lower ballot than it has promised", () => {
     const of = attemptOf("a", "abc");
     const { record } = enrol(emptyRecord, of);
-    const prepared = answerBootstrap(record, { kind: "prepare", attempt: of, ballot: { round: 1, by: "b" } }, free);
-    assert.deepEqual(prepared.answer, { kind: "promised", accepted: undefined });
+    const prepared = handleBootstrapMessage(record, { kind: "prepare", attempt: of, ballot: { round: 1, by: "b" } }, free);
+    assert.deepEqual(prepared.response, { kind: "promised", accepted: undefined });
     const late: BootstrapMessage = { kind: "accept", attempt: of, ballot: { round: 0, by: "a" }, outcome: "found" };
-    assert.deepEqual(answerBootstrap(prepared.record, late, free).answer, { kind: "behind", promised: { round: 1, by: "b" } });
+    assert.deepEqual(handleBootstrapMessage(prepared.record, late, free).response, {
+      kind: "behind",
+      promised: { round: 1, by: "b" },
+    });
     assert.ok(compareBallots({ round: 1, by: "c" }, { round: 1, by: "b" }) > 0);
   });
 
   it("Bootstrap rejects a message from the wrong sender, or for an attempt that excludes this server", async () => {
     const { proposer } = await server("b");
     const of = attemptOf("a", "abc");
-    await assert.rejects(proposer.answer("c", { kind: "enrol", attempt: of }), { code: "bad-request" });
-    await assert.rejects(proposer.answer("d", { kind: "voided", attempt: of }), { code: "bad-request" });
-    await assert.rejects(proposer.answer("a", { kind: "enrol", attempt: attemptOf("a", "acd") }), { code: "bad-request" });
+    await assert.rejects(proposer.handleRequest("c", { kind: "enrol", attempt: of }), { code: "bad-request" });
+    await assert.rejects(proposer.handleRequest("d", { kind: "voided", attempt: of }), { code: "bad-request" });
+    await assert.rejects(proposer.handleRequest("a", { kind: "enrol", attempt: attemptOf("a", "acd") }), { code: "bad-request" });
   });
 });
 
@@ -349,18 +352,18 @@ describe("the bootstrap record file", () => {
   it("decodeRecord rejects a bootstrap record that has a flipped bit or is truncated", () => {
     const file = encodeRecord(full);
     for (let at = 0; at < file.length; at++) {
-      const hurt = file.slice();
-      hurt[at] = (hurt[at] as number) ^ 4;
-      assert.equal(decodeRecord(hurt), undefined);
+      const corrupted = file.slice();
+      corrupted[at] = (corrupted[at] as number) ^ 4;
+      assert.equal(decodeRecord(corrupted), undefined);
       assert.equal(decodeRecord(file.subarray(0, at)), undefined);
     }
   });
 
   it("a corrupt bootstrap record fails startup without Raft data, and only enrollment with it", async () => {
-    const store = files(new Map([[recordName, new Uint8Array(20)]]));
+    const store = files(new Map([[recordFileName, new Uint8Array(20)]]));
     await assert.rejects(server("a", "abc", { files: store }), /raft\/bootstrap in the data directory is corrupt/);
     const { proposer } = await server("a", "abc", { files: store, hasData: true });
-    await assert.rejects(proposer.answer("b", { kind: "enrol", attempt: attemptOf("b", "abc") }), {
+    await assert.rejects(proposer.handleRequest("b", { kind: "enrol", attempt: attemptOf("b", "abc") }), {
       code: "storage-failed",
     });
   });
@@ -389,7 +392,7 @@ describe("messages about a bootstrap attempt", () => {
         ),
         (value) => {
           readBootstrapMessage(value);
-          readBootstrapAnswer(value);
+          readBootstrapResponse(value);
           const message = readBootstrapMessage({ kind: "accept", attempt: value, ballot: value, outcome: value });
           return message === undefined;
         },

@@ -32,10 +32,10 @@ describe("decideBootstrap", () => {
         ...more,
       });
       const rest =
-        decision.kind === "ask"
+        decision.kind === "propose"
           ? ` ${decision.servers.map(({ id }) => id).join(" ")}`
-          : decision.kind === "wait" && decision.problem !== undefined
-            ? ` ${/conflicting expect value|bootstrap mode/.exec(decision.problem.message)?.[0]}: ${decision.problem.member}`
+          : decision.kind === "wait" && decision.error !== undefined
+            ? ` ${/conflicting expect value|bootstrap mode/.exec(decision.error.message)?.[0]}: ${decision.error.member}`
             : "";
       assert.equal(decision.kind + rest, expected);
     });

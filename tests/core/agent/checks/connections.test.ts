@@ -13,13 +13,13 @@ describe("a UDP check", () => {
   const limits = { timeout: 10_000, outputBytesMax: 4096, cancel: new CancelSource() };
 
   it("a UDP check passes with or without a response and is critical on connection refused", async () => {
-    const refusal = new AgentError("connection-refused", { message: "dial udp 10.0.0.1:53: connect: connection refused" });
-    for (const [answered, said] of [
+    const rejection = new AgentError("connection-refused", { message: "dial udp 10.0.0.1:53: connect: connection refused" });
+    for (const [respond, said] of [
       [async () => undefined, "passing UDP connect 10.0.0.1:53: Success"],
       [async () => utf8("hello"), "passing UDP connect 10.0.0.1:53: Success"],
-      [() => Promise.reject(refusal), `critical ${refusal.message}`],
+      [() => Promise.reject(rejection), `critical ${rejection.message}`],
     ] as const) {
-      const datagrams = { bind: () => Promise.reject(new Error("a check does not listen")), ask: answered };
+      const datagrams = { bind: () => Promise.reject(new Error("a check does not listen")), exchange: respond };
       const { status, output } = await runUdp(
         { clock: new VirtualClock(), datagrams },
         { ...noCheck, udp: "10.0.0.1:53" },
@@ -32,7 +32,7 @@ describe("a UDP check", () => {
 
 describe("an OS service check", () => {
   const limits = { timeout: 10_000, outputBytesMax: 4096, cancel: new CancelSource() };
-  const trials: readonly [answer: string, code: number, said: string][] = [
+  const trials: readonly [response: string, code: number, said: string][] = [
     ["LoadState=loaded\nActiveState=active\n", 0, 'passing Service "cron" is healthy'],
     ["LoadState=loaded\nActiveState=activating\n", 0, "warning service status: activating"],
     ["LoadState=loaded\nActiveState=failed\n", 0, "critical service status: failed - OS Service unhealthy"],

@@ -9,19 +9,22 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { noCheck } from "./script.ts";
 
-type Answers = Readonly<Record<string, readonly [status: number, body: string]>>;
+type Responses = Readonly<Record<string, readonly [status: number, body: string]>>;
 
-const healthy: Answers = {
+const healthy: Responses = {
   "POST /containers/web%2F1/exec": [201, '{"Id":"e1"}'],
   "POST /exec/e1/start": [200, "hello\r\n"],
   "GET /exec/e1/json": [200, '{"ExitCode":0}'],
 };
 
-async function check(answers: Answers, dockerHost?: string): Promise<{ outcome: CheckOutcome; requests: HttpClientRequest[] }> {
+async function check(
+  responses: Responses,
+  dockerHost?: string,
+): Promise<{ outcome: CheckOutcome; requests: HttpClientRequest[] }> {
   const requests: HttpClientRequest[] = [];
   const request = async (given: HttpClientRequest) => {
     requests.push(given);
-    const [status, body] = answers[`${given.method} ${given.url.replace(/^http:\/\/[^/]*/, "")}`] ?? [0, ""];
+    const [status, body] = responses[`${given.method} ${given.url.replace(/^http:\/\/[^/]*/, "")}`] ?? [0, ""];
     if (status === 0) throw new AgentError("connection-refused", { message: "connection refused" });
     if (status < 300) given.receive?.(utf8(body));
     return { status, statusText: "", headers: {}, body: utf8(body), truncated: false };
@@ -48,7 +51,7 @@ describe("a Docker check", () => {
   });
 
   it("a Docker check is warning on exit code 1, critical on 2, and keeps the end of long output", async () => {
-    const ended = (code: number): Answers => ({
+    const ended = (code: number): Responses => ({
       ...healthy,
       "POST /exec/e1/start": [200, "a long line"],
       "GET /exec/e1/json": [200, `{"ExitCode":${code}}`],

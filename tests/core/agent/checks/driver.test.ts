@@ -11,7 +11,7 @@ import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { noCheck } from "./script.ts";
-import type { FollowNode } from "../../../../core/agent/checks/alias.ts";
+import type { WatchNode } from "../../../../core/agent/checks/alias.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 
 class Bench {
@@ -19,7 +19,7 @@ class Bench {
   readonly results: string[] = [];
   readonly reaped: string[] = [];
   readonly logged: string[] = [];
-  readonly followed = new Set<Parameters<FollowNode>>();
+  readonly followed = new Set<Parameters<WatchNode>>();
   readonly requests: HttpClientRequest[] = [];
   readonly commands: ProcessCommand[] = [];
   readonly dialled: string[] = [];
@@ -406,15 +406,15 @@ describe("ChecksDriver", () => {
 
   it("ChecksDriver leaves no timer and reports no result after stop", async () => {
     const bench = new Bench();
-    let answer: () => void = () => {};
-    bench.http = () => new Promise((resolve) => (answer = () => resolve(response(200, "OK", ""))));
+    let respond: () => void = () => {};
+    bench.http = () => new Promise((resolve) => (respond = () => resolve(response(200, "OK", ""))));
     bench.add({ id: "c", http: "http://127.0.0.1/", interval: 1000 });
     bench.add({ id: "copy", aliasService: "web" });
     bench.add({ id: "t", ttl: 5000 });
     await bench.clock.advance(600);
     const before = bench.results.length;
     bench.runner.stop();
-    answer();
+    respond();
     await settle();
     assert.equal(bench.clock.pending, 0);
     assert.equal(bench.results.length, before);
@@ -434,9 +434,9 @@ describe("on-demand check runs", () => {
   it("ChecksDriver.demand shares a run among callers, runs at most once a second and resets the interval", async () => {
     const bench = new Bench();
     bench.add(hourly);
-    const asked = [bench.runner.demand("c"), bench.runner.demand("c")];
+    const requests = [bench.runner.demand("c"), bench.runner.demand("c")];
     await bench.clock.advance(0);
-    for (const output of await Promise.all(asked)) assert.match(output ?? "", /200 OK/);
+    for (const output of await Promise.all(requests)) assert.match(output ?? "", /200 OK/);
     void bench.runner.demand("c");
     await bench.clock.advance(999);
     assert.equal(bench.requests.length, 1);
@@ -472,14 +472,14 @@ describe("an alias of another node", () => {
     const bench = new Bench();
     bench.setLocal({ checkId: "c", status: "warning", output: "as before" });
     await bench.once({ interval: 0, aliasNode: "other", token: "t" });
-    const [{ node, token }, onAnswer, onError] = [...bench.followed][0] ?? assert.fail("nothing is followed");
+    const [{ node, token }, onResult, onError] = [...bench.followed][0] ?? assert.fail("nothing is followed");
     assert.deepEqual([node, token], ["other", "t"]);
     for (const expected of ["c warning as before", "c critical Failure checking aliased node or service: away"]) {
       onError(new Error("away"));
       await bench.clock.advance(1);
       assert.equal(bench.results.at(-1), expected);
     }
-    onAnswer(undefined);
+    onResult(undefined);
     await bench.clock.advance(1);
     assert.match(bench.results.at(-1) ?? "", /^c critical .* could not be found on node other$/);
     assert.equal(await bench.once({ interval: 0, aliasNode: "SELF" }), "c passing No checks found.");

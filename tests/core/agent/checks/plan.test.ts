@@ -1,7 +1,7 @@
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
-import { checkTypeProblem } from "../../../../core/config/definitions/validate.ts";
+import { validateCheckType } from "../../../../core/config/definitions/validate.ts";
 import { fc } from "../../../support/property.ts";
-import { keepFront } from "../../../../core/agent/checks/output.ts";
+import { truncateOutput } from "../../../../core/agent/checks/output.ts";
 import { planCheck } from "../../../../core/agent/checks/plan.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -28,20 +28,20 @@ describe("a check's definition", () => {
   });
 
   it("check validation rejects inconsistent definitions with Consul's error messages", () => {
-    assert.equal(checkTypeProblem({ ...noCheck, http: "http://x" }), "Interval must be > 0 for Script, HTTP, or TCP checks");
-    assert.equal(checkTypeProblem({ ...noCheck, ttl: 1, interval: 1 }), "Interval and TTL cannot both be specified");
-    assert.equal(checkTypeProblem(noCheck), "TTL must be > 0 for TTL checks");
+    assert.equal(validateCheckType({ ...noCheck, http: "http://x" }), "Interval must be > 0 for Script, HTTP, or TCP checks");
+    assert.equal(validateCheckType({ ...noCheck, ttl: 1, interval: 1 }), "Interval and TTL cannot both be specified");
+    assert.equal(validateCheckType(noCheck), "TTL must be > 0 for TTL checks");
     assert.equal(
-      checkTypeProblem({ ...noCheck, aliasService: "x", http: "http://x", interval: 1 }),
+      validateCheckType({ ...noCheck, aliasService: "x", http: "http://x", interval: 1 }),
       "Interval cannot be set for Alias checks",
     );
-    assert.equal(checkTypeProblem({ ...noCheck, aliasService: "x", ttl: 1 }), "TTL must be not be set for Alias checks");
-    assert.equal(checkTypeProblem({ ...noCheck, ttl: 1, outputMaxSize: -1 }), "MaxOutputMaxSize must be positive");
+    assert.equal(validateCheckType({ ...noCheck, aliasService: "x", ttl: 1 }), "TTL must be not be set for Alias checks");
+    assert.equal(validateCheckType({ ...noCheck, ttl: 1, outputMaxSize: -1 }), "MaxOutputMaxSize must be positive");
     assert.equal(
-      checkTypeProblem({ ...noCheck, ttl: 1, failuresBeforeWarning: 2, failuresBeforeCritical: 1 }),
+      validateCheckType({ ...noCheck, ttl: 1, failuresBeforeWarning: 2, failuresBeforeCritical: 1 }),
       "FailuresBeforeWarning can't be higher than FailuresBeforeCritical",
     );
-    assert.equal(checkTypeProblem({ ...noCheck, ttl: 1 }), undefined);
+    assert.equal(validateCheckType({ ...noCheck, ttl: 1 }), undefined);
   });
 
   it("planCheck raises deregister_critical_service_after to 1m and ignores it for node checks", () => {
@@ -56,7 +56,7 @@ describe("the output of a TTL update", () => {
   it("TTL check output is unchanged within the limit and ends with the captured byte count above it", () => {
     fc.assert(
       fc.property(fc.string({ unit: "binary", maxLength: 60 }), fc.integer({ min: 1, max: 80 }), (output, max) => {
-        const kept = keepFront(output, max);
+        const kept = truncateOutput(output, max);
         const total = utf8(output).length;
         if (total <= max) assert.equal(kept, output);
         else assert.ok(kept.endsWith(` ... (captured ${max} of ${total} bytes)`));

@@ -99,7 +99,7 @@ export class CheckScript {
 
 function duration(text: string): number {
   const parsed = parseDuration(text);
-  if (parsed.kind === "invalid") throw new Error(parsed.problem);
+  if (parsed.kind === "invalid") throw new Error(parsed.error);
   return parsed.millis;
 }
 

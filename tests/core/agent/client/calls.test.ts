@@ -10,41 +10,41 @@ import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 const second = 1000;
 
 /**
- * Three servers. The one with the number `answers` answers. The others hold each call for `held`
- * and then end the connection.
+ * Three servers. The one with the number `respondingCall` answers. The others hold each call for
+ * `held` and then end the connection.
  */
-function createCalls(held: Millis, answers: number, remote = false) {
+function createCalls(held: Millis, respondingCall: number, remote = false) {
   const clock = new VirtualClock();
   const order: KnownServer[] = ["s1", "s2", "s3"].map((name) => ({ name, address: { host: name, port: 8300 } }));
-  const asked: string[] = [];
+  const called: string[] = [];
   const client = {
     receive: ({ host }: { readonly host: string }) => {
-      asked.push(host);
-      const answer = asked.length === answers;
+      called.push(host);
+      const responds = called.length === respondingCall;
       return new Promise((resolve, reject) => {
         const failure = remote
           ? new AgentError("connection-refused", { message: "rpc error getting client: refused" })
           : new AgentError("connection-closed", { message: "rpc error making call: EOF" });
-        clock.after(held, () => (answer ? resolve(true) : reject(failure)));
+        clock.after(held, () => (responds ? resolve(true) : reject(failure)));
       });
     },
   } as unknown as RpcClient;
   const servers = {
     first: () => order[0],
     size: 3,
-    answered() {},
+    markResponsive() {},
     unreachable() {},
     failed: () => void order.push(order.shift() as KnownServer),
   } as unknown as ServerList;
   const logger = { log: () => {} } as unknown as Logger;
   const random = { uint32: () => 0, fork: () => random };
-  const refusal = remote ? () => undefined : undefined;
-  const calls = new ServerCalls({ client, servers, clock, random, logger, holdTimeout: () => 7 * second, refusal });
-  const ask = (isRead: boolean) =>
+  const rejectReason = remote ? () => undefined : undefined;
+  const calls = new ServerCalls({ client, servers, clock, random, logger, holdTimeout: () => 7 * second, rejectReason });
+  const send = (isRead: boolean) =>
     calls
-      .call({ method: "KVS.Get", args: {}, isRead, timeout: 60 * second }, () => `answered by ${asked.at(-1)}`)
+      .call({ method: "KVS.Get", args: {}, isRead, timeout: 60 * second }, () => `answered by ${called.at(-1)}`)
       .catch((error: AgentError) => error.message);
-  return { clock, asked, ask };
+  return { clock, called, send };
 }
 
 /** Returns the result or the error, and the seconds until then. */
@@ -82,33 +82,33 @@ describe("ServerCalls logging", () => {
 
 describe("ServerCalls retries after connection errors", () => {
   it("ServerCalls retries a long-running read on the next server each time its connection closes", async () => {
-    const { clock, asked, ask } = createCalls(9 * second, 4);
-    const [result] = await outcome(clock, ask(true));
-    assert.deepEqual([result, asked], ["answered by s1", ["s1", "s2", "s3", "s1"]]);
+    const { clock, called, send } = createCalls(9 * second, 4);
+    const [result] = await outcome(clock, send(true));
+    assert.deepEqual([result, called], ["answered by s1", ["s1", "s2", "s3", "s1"]]);
   });
 
   it("ServerCalls stops retrying a read after its timeout plus the hold timeout", async () => {
-    const { clock, ask } = createCalls(9 * second, 0);
-    const [result, took] = await outcome(clock, ask(true));
+    const { clock, send } = createCalls(9 * second, 0);
+    const [result, took] = await outcome(clock, send(true));
     assert.equal(result, "rpc error making call: EOF");
     assert.ok(took >= 60 && took <= 80, `${took} s`);
   });
 
   it("ServerCalls stops retrying quickly failing reads one hold timeout after the first failure", async () => {
-    const { clock, ask } = createCalls(second, 0);
-    const [, took] = await outcome(clock, ask(true));
+    const { clock, send } = createCalls(second, 0);
+    const [, took] = await outcome(clock, send(true));
     assert.ok(took >= 7 && took <= 10, `${took} s`);
   });
 
   it("ServerCalls fails a call to another datacenter once each server has refused the connection", async () => {
-    const { clock, asked, ask } = createCalls(10, 0, true);
-    const [result, took] = await outcome(clock, ask(true));
-    assert.deepEqual([result, took, asked], ["rpc error getting client: refused", 1, ["s1", "s2", "s3"]]);
+    const { clock, called, send } = createCalls(10, 0, true);
+    const [result, took] = await outcome(clock, send(true));
+    assert.deepEqual([result, took, called], ["rpc error getting client: refused", 1, ["s1", "s2", "s3"]]);
   });
 
   it("ServerCalls does not retry a write after its connection closes", async () => {
-    const { clock, asked, ask } = createCalls(9 * second, 0);
-    await outcome(clock, ask(false));
-    assert.deepEqual(asked, ["s1"]);
+    const { clock, called, send } = createCalls(9 * second, 0);
+    await outcome(clock, send(false));
+    assert.deepEqual(called, ["s1"]);
   });
 });

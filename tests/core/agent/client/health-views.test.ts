@@ -1,17 +1,17 @@
 /** Materialized views and one server's handlers. tests/sim/views.test.ts adds faults and ACLs. */
-import { withoutAcls } from "../../../../core/api/acl.ts";
-import type { Consistency, Shared } from "../../../../core/api/store.ts";
+import { disabledAclApi } from "../../../../core/api/acl.ts";
+import type { Consistency, CachedResult } from "../../../../core/api/store.ts";
 import { HealthViews, type HealthViewsOptions } from "../../../../core/agent/client/health-views.ts";
 import { subscribeHandlers } from "../../../../core/agent/server/subscriptions/rpc.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { QueryOf } from "../../../../core/catalog/model/queries.ts";
-import type { CheckedInstance } from "../../../../core/catalog/model/records.ts";
+import type { CheckServiceNode } from "../../../../core/catalog/model/records.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../../core/codec/msgpack.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
 import { argsOf } from "../../../../core/endpoints/dispatch/method.ts";
-import { encodeCheckedInstance } from "../../../../core/endpoints/wire/records.ts";
+import { encodeCheckServiceNode } from "../../../../core/endpoints/wire/records.ts";
 import type { RpcCall } from "../../../../core/rpc/server.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
@@ -22,7 +22,7 @@ import { anyCommand, anyGatewayCommand, register } from "../../catalog/random-co
 import { parseEntry } from "../../../../core/connect/entry-rules.ts";
 
 type Query = Partial<QueryOf<"checkedInstances">>;
-type Answer = Shared<{ readonly instances: readonly CheckedInstance[] }>;
+type Result = CachedResult<{ readonly instances: readonly CheckServiceNode[] }>;
 
 interface ClientOptions extends Pick<HealthViewsOptions, "limits"> {
   readonly error?: AgentError;
@@ -37,7 +37,7 @@ function clientWith({ limits, error, meanwhile, hasLeader = true }: ClientOption
   const meta = (index: number) => ({ index, knownLeader: true, lastContact: 7 });
   const store = { fresh: async () => {}, meta, hasLeader: () => hasLeader };
   const aclStore = { readShared: () => assert.fail("without ACLs, nothing is hidden") };
-  const handlers = new Map(subscribeHandlers({ clock, acl: withoutAcls, catalog, store, aclStore, datacenter: "dc1" }));
+  const handlers = new Map(subscribeHandlers({ clock, acl: disabledAclApi, catalog, store, aclStore, datacenter: "dc1" }));
   const avoided: string[] = [];
   const sent = { calls: [] as string[], bytes: 0, streams: 0 };
   const overWire = (body: Encodable) => {
@@ -73,10 +73,10 @@ function clientWith({ limits, error, meanwhile, hasLeader = true }: ClientOption
         return { server: "s1", ended: ended.finally(() => sent.streams--).then(async (last) => void (await take(last))) };
       },
     },
-    async ask({ query, render }, { minIndex }) {
+    async send({ query, render }, { minIndex }) {
       sent.calls.push(`Health.ServiceNodes ${minIndex}`);
-      const { index, answer } = catalog.evaluate(query);
-      return { meta: meta(index), rendered: render(answer, meta(index)) };
+      const { index, result } = catalog.evaluate(query);
+      return { meta: meta(index), rendered: render(result, meta(index)) };
     },
   });
   const settled = async (): Promise<void> => {
@@ -96,7 +96,7 @@ function clientWith({ limits, error, meanwhile, hasLeader = true }: ClientOption
       render: (instances: unknown) => ({ instances }),
       ...(keepsView && { keepsView }),
     };
-    return views.read(request, { minIndex, wait: 0 }) as Promise<Answer> | undefined;
+    return views.read(request, { minIndex, wait: 0 }) as Promise<Result> | undefined;
   };
   return {
     catalog,
@@ -113,10 +113,10 @@ function clientWith({ limits, error, meanwhile, hasLeader = true }: ClientOption
       await settled();
     },
     /** Asks as DNS does. */
-    async lookUp(query: Query = {}): Promise<Answer | undefined> {
-      const answer = start(query, "stale", { keepsView: true });
+    async lookUp(query: Query = {}): Promise<Result | undefined> {
+      const result = start(query, "stale", { keepsView: true });
       await settled();
-      return answer;
+      return result;
     },
   };
 }
@@ -145,13 +145,13 @@ describe("a materialized view", () => {
       const client = clientWith();
       for (const command of all) {
         await client.apply(command);
-        const answers = selections.map((query) => client.start(query, "stale", { keepsView: true }));
+        const results = selections.map((query) => client.start(query, "stale", { keepsView: true }));
         await client.settled();
         for (const [at, selection] of selections.entries()) {
           const query = { kind: "checkedInstances", service: "web", passingOnly: false, ...selection } as const;
           const expected = client.catalog.evaluate<"checkedInstances">(query);
-          const { meta, rendered } = (await answers[at]) as Answer;
-          assert.deepEqual(rendered.instances.map(encodeCheckedInstance), expected.answer.map(encodeCheckedInstance));
+          const { meta, rendered } = (await results[at]) as Result;
+          assert.deepEqual(rendered.instances.map(encodeCheckServiceNode), expected.result.map(encodeCheckServiceNode));
           assert.equal(client.catalog.instances.indexOf(query), expected.index);
           if (at === 0) assert.equal(meta.index, expected.index);
         }
@@ -164,11 +164,11 @@ describe("a materialized view", () => {
     const bytesOfChange = async (count: number): Promise<number> => {
       const client = clientWith();
       await client.apply(...instancesOf("other", 1000 - count), ...instancesOf("web", count));
-      const before = (await client.lookUp()) as Answer;
+      const before = (await client.lookUp()) as Result;
       const watcher = client.start({}, "stale", { minIndex: before.meta.index });
       client.sent.bytes = 0;
       await client.apply(register("n1000", { port: 81 }));
-      const { instances } = ((await watcher) as Answer).rendered;
+      const { instances } = ((await watcher) as Result).rendered;
       assert.equal(instances[0]?.service.port, 81);
       assert.ok(instances.slice(1).every((instance, at) => instance === before.rendered.instances[at + 1]));
       assert.deepEqual(client.sent.calls, ["Health.Subscribe"]);
@@ -182,9 +182,9 @@ describe("a materialized view", () => {
     await client.apply(register("n1", {}));
     await client.lookUp();
     client.catalog.apply(client.catalog.lastIndex + 1, register("n2", {}));
-    const answer = client.start({}, "default");
+    const result = client.start({}, "default");
     await client.settled();
-    assert.equal((await answer)?.rendered.instances.length, 2);
+    assert.equal((await result)?.rendered.instances.length, 2);
     assert.deepEqual(client.sent.calls, ["Health.Subscribe", "Health.ServiceIndex"]);
   });
 
@@ -192,10 +192,10 @@ describe("a materialized view", () => {
     const client = clientWith();
     await client.apply(register("n0"), register("n1", {}));
     await client.lookUp();
-    const answers = [60_000, 59_000].map((maxStale) => client.start({}, "stale", { minIndex: 1, maxStale }));
+    const results = [60_000, 59_000].map((maxStale) => client.start({}, "stale", { minIndex: 1, maxStale }));
     await client.settled();
     assert.deepEqual(
-      (await Promise.all(answers)).map((answer) => answer?.meta.lastContact),
+      (await Promise.all(results)).map((result) => result?.meta.lastContact),
       [0, 7],
     );
   });
@@ -269,8 +269,8 @@ describe("HealthViews", () => {
       await client.settled();
     }
     await client.apply(register("n1000", { port: 81 }));
-    const answers = await Promise.all(watchers);
-    assert.deepEqual([client.sent.streams, new Set(answers.map((answer) => answer?.rendered)).size], [3, 1]);
+    const results = await Promise.all(watchers);
+    assert.deepEqual([client.sent.streams, new Set(results.map((result) => result?.rendered)).size], [3, 1]);
   });
 
   it("HealthViews does not serve another token from a view newer than the server's check of that token", async () => {

@@ -1,5 +1,5 @@
 import type { Command, TxnOp } from "../../../../core/catalog/model/commands.ts";
-import type { Answers, Query } from "../../../../core/catalog/model/queries.ts";
+import type { QueryResults, Query } from "../../../../core/catalog/model/queries.ts";
 import type { ServiceFields } from "../../../../core/catalog/model/records.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -170,8 +170,8 @@ describe("a client agent's store", () => {
     const { served, store, settle } = await pair();
     for (const query of queries) {
       const expected = served.catalog.evaluate(query);
-      const { answer, meta } = await settle(store.read(query, { consistency: "default" }));
-      assert.deepEqual(answer, withoutSince(expected.answer), JSON.stringify(query));
+      const { result, meta } = await settle(store.read(query, { consistency: "default" }));
+      assert.deepEqual(result, withoutSince(expected.result), JSON.stringify(query));
       if (query.kind !== "txnRead") assert.equal(meta.index, expected.index, JSON.stringify(query));
       assert.equal(meta.knownLeader, true);
     }
@@ -180,41 +180,41 @@ describe("a client agent's store", () => {
   it("a client agent's store returns instances without node indexes, and looks up by address", async () => {
     const { served, store, settle } = await pair();
     const unapplied = { createIndex: 0, modifyIndex: 0 };
-    const { answer } = await settle(
+    const { result } = await settle(
       store.read<"serviceInstances">({ kind: "serviceInstances", service: "web" }, { consistency: "stale" }),
     );
-    const expected = served.catalog.evaluate<"serviceInstances">({ kind: "serviceInstances", service: "web" }).answer;
+    const expected = served.catalog.evaluate<"serviceInstances">({ kind: "serviceInstances", service: "web" }).result;
     assert.deepEqual(
-      answer,
+      result,
       expected.map(({ node, service }) => ({ node: { ...node, ...unapplied }, service })),
     );
     const found = await settle(store.read<"byAddress">({ kind: "byAddress", address: "10.0.0.9" }, { consistency: "stale" }));
-    assert.deepEqual(found.answer.nodes, []);
+    assert.deepEqual(found.result.nodes, []);
     assert.deepEqual(
-      found.answer.services.map(({ service }) => service.id),
+      found.result.services.map(({ service }) => service.id),
       ["web1", "web1-sidecar"],
     );
     const node = await settle(store.read<"byAddress">({ kind: "byAddress", address: "10.0.0.2" }, { consistency: "stale" }));
     assert.deepEqual(
-      node.answer.nodes.map((record) => record.node),
+      node.result.nodes.map((record) => record.node),
       ["n2"],
     );
   });
 
   it("a client agent's store fetches a node or service dump in one RPC", async () => {
     const { served, store, settle } = await pair();
-    const withoutRest = (found: Answers["nodeDump"]) =>
+    const withoutRest = (found: QueryResults["nodeDump"]) =>
       found.map(({ node: { id, node, address, taggedAddresses, meta }, services, checks }) => ({
         node: { id, node, address, taggedAddresses, meta },
         services,
         checks,
       }));
-    const { answer, meta } = await settle(store.read<"nodeDump">({ kind: "nodeDump" }, { consistency: "default" }));
+    const { result, meta } = await settle(store.read<"nodeDump">({ kind: "nodeDump" }, { consistency: "default" }));
     const expected = served.catalog.evaluate({ kind: "nodeDump" });
-    assert.deepEqual([answer, meta.index], [withoutSince(withoutRest(expected.answer)), expected.index]);
-    assert.equal(answer[0]?.services.length, 2);
+    assert.deepEqual([result, meta.index], [withoutSince(withoutRest(expected.result)), expected.index]);
+    assert.equal(result[0]?.services.length, 2);
     const one = await settle(store.read<"nodeInfo">({ kind: "nodeInfo", node: "N1" }, { consistency: "default" }));
-    assert.deepEqual(one.answer, answer[0]);
+    assert.deepEqual(one.result, result[0]);
     await settle(store.read({ kind: "serviceDump" }, { consistency: "default" }));
     assert.deepEqual(methodsOf(served), ["Internal.NodeDump", "Internal.NodeInfo", "Internal.ServiceDump"]);
   });
@@ -225,7 +225,7 @@ describe("a client agent's store", () => {
     const kv = (op: Extract<Command, { kind: "kv" }>["op"]): Command => ({ kind: "kv", op, now: 0 });
     const value = utf8("x");
     assert.deepEqual(await write(kv({ op: "set", key: "k", value, flags: 7 })), { kind: "took", effect: true });
-    const { modifyIndex } = served.catalog.evaluate<"kvGet">({ kind: "kvGet", key: "k" }).answer ?? { modifyIndex: 0 };
+    const { modifyIndex } = served.catalog.evaluate<"kvGet">({ kind: "kvGet", key: "k" }).result ?? { modifyIndex: 0 };
     assert.deepEqual(await write(kv({ op: "cas", key: "k", value, flags: 7, index: 1 })), { kind: "took", effect: false });
     assert.deepEqual(await write(kv({ op: "cas", key: "k", value: utf8("y"), flags: 7, index: modifyIndex })), {
       kind: "took",
@@ -242,16 +242,16 @@ describe("a client agent's store", () => {
     assert.deepEqual(await write(kv({ op: "deleteCas", key: "k", index: 1 })), { kind: "took", effect: false });
     assert.deepEqual(await write(kv({ op: "delete", key: "k" })), { kind: "took", effect: true });
     assert.deepEqual(await write(kv({ op: "deleteTree", prefix: "a/" })), { kind: "took", effect: true });
-    assert.equal(served.catalog.evaluate<"kvList">({ kind: "kvList", prefix: "a/" }).answer.length, 0);
+    assert.equal(served.catalog.evaluate<"kvList">({ kind: "kvList", prefix: "a/" }).result.length, 0);
 
     const again = { ...registration, node: "n3", id: "", service: sidecar, checks: [check("c9", "web1-sidecar", "warning")] };
     assert.deepEqual(await write(again), { kind: "done" });
-    const n3 = served.catalog.evaluate<"nodeServices">({ kind: "nodeServices", node: "n3" }).answer;
+    const n3 = served.catalog.evaluate<"nodeServices">({ kind: "nodeServices", node: "n3" }).result;
     assert.deepEqual(
       n3?.services.map(({ proxy }) => proxy),
       [sidecar.proxy],
     );
-    const [kept] = served.catalog.evaluate<"nodeChecks">({ kind: "nodeChecks", node: "n3" }).answer;
+    const [kept] = served.catalog.evaluate<"nodeChecks">({ kind: "nodeChecks", node: "n3" }).result;
     assert.deepEqual(kept?.definition, check("", "", "").definition);
     assert.deepEqual(await write({ kind: "deregister", node: "n3", serviceId: undefined, checkId: "c9", now: 0 }), {
       kind: "done",
@@ -273,7 +273,7 @@ describe("a client agent's store", () => {
       now: 0,
     });
     const id = created.kind === "session" ? created.id : "";
-    assert.equal(served.catalog.evaluate<"session">({ kind: "session", id }).answer?.lockDelay, 15_000);
+    assert.equal(served.catalog.evaluate<"session">({ kind: "session", id }).result?.lockDelay, 15_000);
     assert.equal(await settle(store.renewSession(id)), true);
     assert.deepEqual(await write({ kind: "sessionDestroy", id, now: 0 }), { kind: "done" });
     assert.equal(await settle(store.renewSession(id)), false);
@@ -356,9 +356,9 @@ describe("blocking queries of a client agent", () => {
     await served.world.pass(1000);
     assert.deepEqual(methodsOf(served), ["KVS.Get"]);
     served.set("a/b", "new");
-    const answers = await settle(Promise.all(waiting), 1000);
-    assert.equal(new Set(answers.map(({ rendered }) => rendered)).size, 1);
-    assert.ok(answers.every(({ meta }) => meta.index > first.meta.index));
+    const results = await settle(Promise.all(waiting), 1000);
+    assert.equal(new Set(results.map(({ rendered }) => rendered)).size, 1);
+    assert.ok(results.every(({ meta }) => meta.index > first.meta.index));
     assert.deepEqual(methodsOf(served), []);
   });
 
@@ -489,7 +489,7 @@ describe("the servers of a client agent", () => {
     ]);
     await dying.stop();
     assert.match(await served.world.settle(outcome), /^rpc error making call: /);
-    assert.equal((await served.world.settle(read)).answer, undefined);
+    assert.equal((await served.world.settle(read)).result, undefined);
   });
 
   it("a client agent rebalances within three minutes to a server that responds to Status.Ping", async () => {

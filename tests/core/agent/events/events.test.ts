@@ -44,14 +44,14 @@ function createEvents(serviceId = "api-1", onEvent: (event: UserEvent) => void =
 const plain: EventToFire = { name: "deploy", payload: undefined, nodeFilter: "", serviceFilter: "", tagFilter: "" };
 const id = "cd6d758d-2ca6-5b6f-9f7e-c0b9f281ff23";
 
-function heard(change: Partial<UserEvent>): Uint8Array {
+function encodedEvent(change: Partial<UserEvent>): Uint8Array {
   return encodeUserEvent({ ...plain, id, version: 1, time: 0, ...change });
 }
 
 describe("an expensive user event filter", () => {
   it("Events.receive drops an event and logs an error when its filter is too expensive", () => {
     const { events, lines } = createEvents("x".repeat(5_000_000));
-    events.receive(heard({ serviceFilter: "(a|x)*~|[a-z]+[0-9]" }), 1);
+    events.receive(encodedEvent({ serviceFilter: "(a|x)*~|[a-z]+[0-9]" }), 1);
     assert.deepEqual(events.list(), []);
     assert.deepEqual(lines, ["error Failed to apply the filters of an event"]);
   });
@@ -84,7 +84,7 @@ describe("the payload of a user event", () => {
     });
 
   it("decodeUserEvent rejects an ID that is not a UUID", () => {
-    assert.throws(() => decodeUserEvent(heard({ id: "x" }), 1), Malformed);
+    assert.throws(() => decodeUserEvent(encodedEvent({ id: "x" }), 1), Malformed);
   });
 
   it("decodeUserEvent throws only Malformed for random bytes", () => {
@@ -144,7 +144,7 @@ describe("Events.receive", () => {
   for (const [change, concerns] of cases)
     it(`Events.receive on web-1 with service api-1 ${concerns ? "keeps" : "ignores"} event ${JSON.stringify(change)}`, () => {
       const { events } = createEvents();
-      events.receive(heard(change), 3);
+      events.receive(encodedEvent(change), 3);
       assert.equal(events.list().length, concerns ? 1 : 0);
     });
 
@@ -152,20 +152,20 @@ describe("Events.receive", () => {
     const { events } = createEvents();
     let calls = 0;
     const unfollow = events.follow(() => calls++);
-    for (let time = 1; time <= 300; time++) events.receive(heard({}), time);
+    for (let time = 1; time <= 300; time++) events.receive(encodedEvent({}), time);
     assert.equal(events.list().length, 256);
     assert.equal(events.list()[0]?.time, 45);
     assert.equal(events.list().at(-1)?.time, 300);
     unfollow();
-    events.receive(heard({}), 301);
+    events.receive(encodedEvent({}), 301);
     assert.equal(calls, 300);
   });
 
   it("Events.list returns a list that later events do not change", () => {
     const { events } = createEvents();
-    events.receive(heard({}), 1);
+    events.receive(encodedEvent({}), 1);
     const before = events.list();
-    events.receive(heard({}), 2);
+    events.receive(encodedEvent({}), 2);
     assert.equal(before.length, 1);
   });
 
@@ -179,7 +179,7 @@ describe("Events.receive", () => {
   it("Events passes a _rexec event to plugins but does not list it", () => {
     const told: string[] = [];
     const { events } = createEvents("api-1", ({ name }) => told.push(name));
-    for (const name of ["_rexec", "deploy"]) events.receive(heard({ name }), 1);
+    for (const name of ["_rexec", "deploy"]) events.receive(encodedEvent({ name }), 1);
     assert.deepEqual([told, events.list().map(({ name }) => name)], [["_rexec", "deploy"], ["deploy"]]);
   });
 });

@@ -1,5 +1,5 @@
 /** Which servers a leader adds and removes: what it sees, and what it decides. */
-import { belongs, deadServers, leavesQuorum, nextChange } from "../../../../core/agent/leader/autopilot.ts";
+import { mayJoinCluster, deadServers, hasQuorumWithout, nextChange } from "../../../../core/agent/leader/autopilot.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { members, servers } from "../described.ts";
 
@@ -71,27 +71,27 @@ describe("autopilot membership decisions", () => {
   });
 
   it("autopilot admits only servers without Raft data or from the same cluster", () => {
-    assert.equal(belongs([], "c", servers("a b")), true);
-    assert.equal(belongs(["a", "b", "c"], "c", servers("a b")), true);
-    assert.equal(belongs(["b", "x"], "c", servers("a b")), true);
-    assert.equal(belongs(["c"], "c", servers("a b")), false);
-    assert.equal(belongs(["c"], "c", servers("a c")), false);
+    assert.equal(mayJoinCluster([], "c", servers("a b")), true);
+    assert.equal(mayJoinCluster(["a", "b", "c"], "c", servers("a b")), true);
+    assert.equal(mayJoinCluster(["b", "x"], "c", servers("a b")), true);
+    assert.equal(mayJoinCluster(["c"], "c", servers("a b")), false);
+    assert.equal(mayJoinCluster(["c"], "c", servers("a c")), false);
     const skipped = new Set(["c"]);
     const view = { now: 0, self: "a", datacenter: "dc1", autopilot, healthySince: new Map<string, number>(), skipped };
     assert.equal(nextChange({ ...view, servers: servers("a b"), members: members("a b c") }), undefined);
   });
 
-  it("leavesQuorum counts only alive servers toward the quorum after a removal", () => {
+  it("hasQuorumWithout counts only alive servers toward the quorum after a removal", () => {
     const view = (raft: string, seen: string) => ({
       servers: servers(raft),
       members: members(seen),
       datacenter: "dc1",
       self: "a",
     });
-    assert.equal(leavesQuorum(view("a b c", "a b c"), ["c"]), true);
-    assert.equal(leavesQuorum(view("a b", "a b"), ["b"]), true);
-    assert.equal(leavesQuorum(view("a", "a"), ["a"]), false);
-    assert.equal(leavesQuorum(view("a b c d", "a b:failed c:failed d"), ["d"]), false);
+    assert.equal(hasQuorumWithout(view("a b c", "a b c"), ["c"]), true);
+    assert.equal(hasQuorumWithout(view("a b", "a b"), ["b"]), true);
+    assert.equal(hasQuorumWithout(view("a", "a"), ["a"]), false);
+    assert.equal(hasQuorumWithout(view("a b c d", "a b:failed c:failed d"), ["d"]), false);
   });
 
   const dead: readonly (readonly [string, string, number, string])[] = [

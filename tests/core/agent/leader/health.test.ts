@@ -3,7 +3,7 @@
  * harm.
  */
 import { fc } from "../../../support/property.ts";
-import { type HealthView, HealthWatch, computeHealth } from "../../../../core/agent/leader/health.ts";
+import { type HealthInput, HealthWatch, computeHealth } from "../../../../core/agent/leader/health.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { type RaftStats, raftStatsCall, statusHandlers } from "../../../../core/endpoints/status.ts";
 import type { AutopilotSettings } from "../../../../core/catalog/model/records.ts";
@@ -51,7 +51,7 @@ const memberOf = (id: string, status: Member["status"]): Member => ({
 
 const well: RaftStats = { lastContact: 20, lastTerm: 3, lastIndex: 1000 };
 
-function view(changes: Partial<HealthView> = {}): HealthView {
+function view(changes: Partial<HealthInput> = {}): HealthInput {
   return {
     servers: ["a", "b", "c"].map((id) => ({ id, address: `${id}:8300`, voter: true })),
     members: ["a", "b", "c"].map((id) => memberOf(id, "alive")),
@@ -72,7 +72,7 @@ function view(changes: Partial<HealthView> = {}): HealthView {
   };
 }
 
-const withStats = (id: string, stats: RaftStats | undefined): Partial<HealthView> => {
+const withStats = (id: string, stats: RaftStats | undefined): Partial<HealthInput> => {
   const all = new Map(view().stats);
   if (stats === undefined) all.delete(id);
   else all.set(id, stats);
@@ -99,7 +99,7 @@ describe("computeHealth", () => {
     });
   });
 
-  for (const [problem, changes] of [
+  for (const [condition, changes] of [
     ["exceeds last_contact_threshold", withStats("c", { ...well, lastContact: 201 })],
     ["never had contact with the leader", withStats("c", { ...well, lastContact: Number.POSITIVE_INFINITY })],
     ["is in another term", withStats("c", { ...well, lastTerm: 2 })],
@@ -108,7 +108,7 @@ describe("computeHealth", () => {
     ["failed", { members: [memberOf("a", "alive"), memberOf("b", "alive"), memberOf("c", "failed")] }],
     ["is not known to gossip", { members: [memberOf("a", "alive"), memberOf("b", "alive")] }],
   ] as const)
-    it(`autopilot health is unhealthy with tolerance 0 if one of three servers ${problem}`, () => {
+    it(`autopilot health is unhealthy with tolerance 0 if one of three servers ${condition}`, () => {
       const { healthy, failureTolerance, servers } = computeHealth(view(changes));
       assert.deepEqual([healthy, failureTolerance, servers?.map((server) => server.healthy)], [false, 0, [true, true, false]]);
     });
@@ -126,7 +126,7 @@ describe("computeHealth", () => {
   it("autopilot health resets StableSince only for a server whose health changes", () => {
     const before = computeHealth(view()).servers ?? [];
     const changes = withStats("c", { ...well, lastTerm: 2 });
-    const since = (now: number, changed: Partial<HealthView>) =>
+    const since = (now: number, changed: Partial<HealthInput>) =>
       computeHealth(view({ before, now, ...changed })).servers?.map(({ stableSince }) => stableSince);
     assert.deepEqual(since(9000, {}), [5000, 5000, 5000]);
     assert.deepEqual(since(9000, changes), [5000, 5000, 9000]);
@@ -154,9 +154,9 @@ function watchOver(raftStats: (id: string) => Promise<RaftStats>): { readonly cl
 
 describe("HealthWatch", () => {
   it("HealthWatch polls the servers at start and every 2s, and clears its state on stop", async () => {
-    let asked = 0;
+    let callCount = 0;
     const { clock, watch } = watchOver(async (id) => {
-      asked++;
+      callCount++;
       if (id === "c") throw new AgentError("timeout", { message: "late" });
       return well;
     });
@@ -164,21 +164,21 @@ describe("HealthWatch", () => {
     assert.equal(judged(), undefined);
     watch.start();
     await settle();
-    assert.deepEqual([asked, judged()], [3, [true, true, false]]);
+    assert.deepEqual([callCount, judged()], [3, [true, true, false]]);
     await clock.advance(2000);
-    assert.equal(asked, 6);
+    assert.equal(callCount, 6);
     watch.stop();
     assert.equal(judged(), undefined);
     await clock.advance(10_000);
-    assert.deepEqual([asked, clock.pending], [6, 0]);
+    assert.deepEqual([callCount, clock.pending], [6, 0]);
   });
 
   it("HealthWatch ignores responses that arrive after stop", async () => {
-    let answer: (stats: RaftStats) => void = () => {};
-    const { watch } = watchOver(() => new Promise((resolve) => (answer = resolve)));
+    let respond: (stats: RaftStats) => void = () => {};
+    const { watch } = watchOver(() => new Promise((resolve) => (respond = resolve)));
     watch.start();
     watch.stop();
-    answer(well);
+    respond(well);
     await settle();
     assert.equal(watch.current.servers, undefined);
   });
@@ -213,8 +213,8 @@ describe("the autopilot RPC encoding", () => {
     assert.equal(told(undefined), "01000000000000000000000000ffff");
     assert.equal(told(Date.UTC(2026, 10, 20, 16, 38, 7, 987)), "010000000ee2926e6f3ad46cc0ffff");
     const recorded = fromHex("010000000ee2926e6f3af9e19e0000");
-    const answer = new Map([["Servers", [new Map([["StableSince", recorded as Uint8Array]])]]]);
-    assert.equal(Math.floor((decodeClusterHealth(answer as never).servers?.[0]?.stableSince ?? 0) / 1000), 1_795_192_687);
+    const response = new Map([["Servers", [new Map([["StableSince", recorded as Uint8Array]])]]]);
+    assert.equal(Math.floor((decodeClusterHealth(response as never).servers?.[0]?.stableSince ?? 0) / 1000), 1_795_192_687);
   });
 
   it("decodeClusterHealth throws only Malformed for random bytes", () => {

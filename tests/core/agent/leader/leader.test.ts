@@ -107,9 +107,9 @@ describe("a new leader", () => {
     await clock.advance(15_000);
     assert.equal(sessions.renew(id.toUpperCase()), true);
     await clock.advance(19_000);
-    assert.equal(catalog.evaluate({ kind: "sessions" }).answer.length, 1);
+    assert.equal(catalog.evaluate({ kind: "sessions" }).result.length, 1);
     await clock.advance(1000);
-    assert.equal(catalog.evaluate({ kind: "sessions" }).answer.length, 0);
+    assert.equal(catalog.evaluate({ kind: "sessions" }).result.length, 0);
   });
 
   it("the leader discards a restore that makes no progress for a minute, and retries on failure", async () => {

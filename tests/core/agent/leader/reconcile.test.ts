@@ -30,7 +30,7 @@ function world() {
     logger: silent,
     config: { datacenter: "dc1", nodeName: "s1", acl: { isEnabled: true } },
     members: { members: () => [...members] },
-    identities: { objection: () => undefined, isServer: ({ name }) => connected.has(name) },
+    identities: { memberRejectReason: () => undefined, isServer: ({ name }) => connected.has(name) },
     initialRestore,
     raft: { write },
   });
@@ -43,9 +43,9 @@ function world() {
   const health = (): string[] =>
     catalog
       .evaluate({ kind: "checksInState", state: "any" })
-      .answer.filter(({ checkId }) => checkId === "serfHealth")
+      .result.filter(({ checkId }) => checkId === "serfHealth")
       .map(({ node, status }) => {
-        const id = catalog.evaluate({ kind: "nodeServices", node }).answer?.node.id ?? "";
+        const id = catalog.evaluate({ kind: "nodeServices", node }).result?.node.id ?? "";
         return `${node} ${status} ${id.slice(-1)}`;
       });
   return { clock, catalog, reconciliation, members, disk, initialRestore, connected, write, health, establish };
@@ -120,7 +120,7 @@ describe("member reconciliation", () => {
     members.push(client("a", 1));
     await establish();
     await reconciliation.one(client("a", 1, { address: "10.0.0.2" }));
-    assert.equal(catalog.evaluate({ kind: "nodeServices", node: "a" }).answer?.node.address, "10.0.0.2");
+    assert.equal(catalog.evaluate({ kind: "nodeServices", node: "a" }).result?.node.address, "10.0.0.2");
   });
 
   it("reconciliation records the latest status when a member flaps before the first write commits", async () => {
@@ -159,7 +159,7 @@ describe("member reconciliation", () => {
 describe("member reconciliation with forged gossip", () => {
   const pg = { address: "10.9.9.9", service: serviceFields("pg") };
   const ofAgent = { id: idEndingIn(1), nodeMeta: { "consul-network-segment": "" } };
-  const nodeOf = (catalog: Catalog, node: string) => catalog.evaluate<"nodeServices">({ kind: "nodeServices", node }).answer;
+  const nodeOf = (catalog: Catalog, node: string) => catalog.evaluate<"nodeServices">({ kind: "nodeServices", node }).result;
   const servicesOf = (catalog: Catalog, node: string) => nodeOf(catalog, node)?.services.map(({ id }) => id);
 
   const claims = [
@@ -208,7 +208,7 @@ describe("member reconciliation with forged gossip", () => {
       assert.deepEqual(health(), [`${name} passing ${id}`]);
     });
 
-  for (const [claimed, rival] of [
+  for (const [claimed, conflicting] of [
     ["name", client("A", 2)],
     ["ID", client("b", 1)],
   ] as const)
@@ -218,8 +218,8 @@ describe("member reconciliation with forged gossip", () => {
         const register = () => write(registration("a", { ...ofAgent, address: "10.0.0.1" }));
         await register();
         await establish();
-        for (const member of [client("a", 1, { status }), rival]) await reconciliation.one(member);
-        members.push(rival, client("a", 1));
+        for (const member of [client("a", 1, { status }), conflicting]) await reconciliation.one(member);
+        members.push(conflicting, client("a", 1));
         await reconciliation.one(client("a", 1));
         await clock.advance(61_000);
         assert.deepEqual(health(), []);

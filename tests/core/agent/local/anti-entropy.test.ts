@@ -36,11 +36,11 @@ class FakeCatalog {
   async read({ kind }: Pick<Query, "kind">): Promise<unknown> {
     if (kind === "nodeServices") this.comparisons++;
     if (this.delay) await this.delay();
-    if (kind === "nodeChecks") return { answer: [...this.checks.values()] };
+    if (kind === "nodeChecks") return { result: [...this.checks.values()] };
     // Services always belong to a node. It may be one that an earlier agent with this name has
     // registered.
     const node = this.node ?? (this.services.size > 0 ? { ...nodeInfo, id: "another" } : undefined);
-    return { answer: node && { node, services: [...this.services.values()] } };
+    return { result: node && { node, services: [...this.services.values()] } };
   }
 
   async write(command: Command): Promise<CommandResult> {
@@ -155,7 +155,7 @@ describe("anti-entropy", () => {
     for (const expected of [8, 2, 0]) {
       await settle();
       assert.equal(held.length, expected);
-      for (const answer of held.splice(0)) answer();
+      for (const respond of held.splice(0)) respond();
     }
     assert.equal(catalog.services.size, 10);
   });
@@ -415,7 +415,7 @@ describe("anti-entropy with a revoked service token", () => {
 
   it("anti-entropy deregisters a removed service with a revoked token even if the agent token cannot read it", async () => {
     const { state, catalog } = await ended();
-    catalog.read = async ({ kind }) => ({ answer: kind === "nodeChecks" ? [] : undefined });
+    catalog.read = async ({ kind }) => ({ result: kind === "nodeChecks" ? [] : undefined });
     state.removeService("web");
     state.removeCheck("alive");
     await settle();

@@ -2,13 +2,13 @@ import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { CentralConfig } from "../../../../core/agent/local/central-config.ts";
 import { serviceFields } from "../../../../core/agent/local/definition.ts";
 import { LocalState } from "../../../../core/agent/local/local.ts";
-import { createPersisted } from "../../../../core/agent/local/persisted.ts";
+import { createLocalPersistence } from "../../../../core/agent/local/persisted.ts";
 import { serviceDefinition } from "../../../../core/config/definitions/defaults.ts";
 import type { JsonObject } from "../../../../core/types/json.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
-/** An agent with the proxy "p", whose servers speak only at `answer`. */
+/** An agent with the proxy "p", whose servers speak only at `respond`. */
 async function agentOn(disk = new Map<string, Uint8Array>()) {
   const clock = new VirtualClock();
   const state = new LocalState(clock);
@@ -19,19 +19,19 @@ async function agentOn(disk = new Map<string, Uint8Array>()) {
     delete: async (name: string) => disk.delete(name),
   };
   const watches = new Map<(found: object) => void, string>();
-  function follow({ name }: { name: string }, { token }: { token: string }, onAnswer: (found: object) => void) {
-    watches.set(onAnswer, `${name} as ${token}`);
-    return () => watches.delete(onAnswer);
+  function follow({ name }: { name: string }, { token }: { token: string }, onResult: (found: object) => void) {
+    watches.set(onResult, `${name} as ${token}`);
+    return () => watches.delete(onResult);
   }
   const tokens = new Map([["default", "first"]]);
-  const persisted = createPersisted({ files, crypto: createCrypto(), clock } as never);
+  const persisted = createLocalPersistence({ files, crypto: createCrypto(), clock } as never);
   const central = new CentralConfig({ state, clock, tokens, persisted, cache: { follow } } as never);
   function register(DestinationServiceName = "web"): void {
     const proxy = { DestinationServiceName, Config: { own: 1 } };
     state.setService({ ...serviceFields(serviceDefinition({ id: "p", name: "p" })), kind: "connect-proxy", proxy }, "");
   }
-  async function answer(ProxyConfig: JsonObject, meta = { knownLeader: true, index: 9 }): Promise<void> {
-    for (const onAnswer of watches.keys()) onAnswer({ answer: { ProxyConfig }, meta });
+  async function respond(ProxyConfig: JsonObject, meta = { knownLeader: true, index: 9 }): Promise<void> {
+    for (const onResult of watches.keys()) onResult({ result: { ProxyConfig }, meta });
     await settle();
   }
   await central.load();
@@ -39,15 +39,15 @@ async function agentOn(disk = new Map<string, Uint8Array>()) {
   central.start();
   await settle();
   const config = () => state.services.get("p")?.service.proxy?.["Config"];
-  return { central, state, clock, disk, tokens, watches, register, answer, config };
+  return { central, state, clock, disk, tokens, watches, register, respond, config };
 }
 
 describe("the central defaults of a proxy", () => {
   it("central proxy defaults do not override local settings and disappear when deleted", async () => {
-    const { answer, config } = await agentOn();
-    await answer({ own: 2, a: 1 });
+    const { respond, config } = await agentOn();
+    await respond({ own: 2, a: 1 });
     assert.deepEqual(config(), { own: 1, a: 1 });
-    await answer({});
+    await respond({});
     assert.deepEqual(config(), { own: 1 });
   });
 
@@ -60,14 +60,14 @@ describe("the central defaults of a proxy", () => {
   });
 
   it("central proxy defaults survive a reload and a leaderless restart, and are deleted with the proxy", async () => {
-    const { answer, config, state, register, disk, watches } = await agentOn();
-    await answer({ a: 1 });
+    const { respond, config, state, register, disk, watches } = await agentOn();
+    await respond({ a: 1 });
     state.removeService("p");
     register();
     await settle();
     assert.deepEqual(config(), { own: 1, a: 1 });
     const restarted = await agentOn(disk);
-    await restarted.answer({}, { knownLeader: false, index: 1 });
+    await restarted.respond({}, { knownLeader: false, index: 1 });
     assert.deepEqual(restarted.config(), { own: 1, a: 1 });
     state.removeService("p");
     await settle();
@@ -75,8 +75,8 @@ describe("the central defaults of a proxy", () => {
   });
 
   it("central proxy defaults are refetched when the token or the destination changes", async () => {
-    const { central, answer, config, register, tokens, watches } = await agentOn();
-    await answer({ a: 1 });
+    const { central, respond, config, register, tokens, watches } = await agentOn();
+    await respond({ a: 1 });
     tokens.set("default", "second");
     central.refresh();
     await settle();

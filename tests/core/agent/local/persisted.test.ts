@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
-import { createPersisted, type PersistedOptions } from "../../../../core/agent/local/persisted.ts";
+import { createLocalPersistence, type LocalPersistenceOptions } from "../../../../core/agent/local/persisted.ts";
 import { text, utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
@@ -22,12 +22,12 @@ function diskWith(contents: Readonly<Record<string, string>>, { isFull = false }
   return {
     disk,
     logged,
-    persisted: createPersisted({
+    persisted: createLocalPersistence({
       files,
       logger,
       crypto: createCrypto(),
       clock: new VirtualClock(),
-    } as unknown as PersistedOptions),
+    } as unknown as LocalPersistenceOptions),
   };
 }
 

@@ -4,19 +4,19 @@ import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { NodeFileStore } from "../../../../adapters/node-api/files.ts";
 import { createRandom, seedOf } from "../../../../adapters/shared/random.ts";
 import { ChecksDriver, type ChecksDriverOptions } from "../../../../core/agent/checks/driver.ts";
-import { confirmingRemoval } from "../../../../core/api/local-access.ts";
-import { unknownId } from "../../../../core/api/local.ts";
+import { confirmDeregistration } from "../../../../core/api/local-access.ts";
+import { unknownIdError } from "../../../../core/api/local.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { hasErrorCode } from "../../../../core/types/errors.ts";
 import { LocalState } from "../../../../core/agent/local/local.ts";
-import { createPersisted } from "../../../../core/agent/local/persisted.ts";
+import { createLocalPersistence } from "../../../../core/agent/local/persisted.ts";
 import { Registrations } from "../../../../core/agent/local/registrations.ts";
 import { serviceMaintenanceId } from "../../../../core/catalog/model/check-ids.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
 import { checkDefinition, serviceDefinition } from "../../../../core/config/definitions/defaults.ts";
 import { sidecarName } from "../../../../core/config/definitions/sidecar.ts";
 import { createHooks } from "../../../../core/plugin/hooks.ts";
-import { below, type Random } from "../../../../core/ports/random.ts";
+import { randomBelow, type Random } from "../../../../core/ports/random.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { SimulatedFileSystem } from "../../../support/simulated-file-system.ts";
@@ -43,25 +43,25 @@ interface Request {
 /** Deregisters as the HTTP API does with ACLs. The caller takes "not found" for a success. */
 function deregisterKnown(local: Registrations, kind: "service" | "check", id: string): Promise<void> {
   const permit = (): void => {
-    if (!(kind === "service" ? local.services : local.checks).has(id)) throw unknownId(kind, id);
+    if (!(kind === "service" ? local.services : local.checks).has(id)) throw unknownIdError(kind, id);
   };
   const deregister = () => (kind === "service" ? local.deregisterService(id, permit) : local.deregisterCheck(id, permit));
-  return confirmingRemoval({ local, config }, { kind, id }, deregister).catch((error: unknown) => {
+  return confirmDeregistration({ local, config }, { kind, id }, deregister).catch((error: unknown) => {
     if (!hasErrorCode(error, "not-found")) throw error;
   });
 }
 
 function randomRequest(registrations: Registrations, random: Random, version: number): Request {
-  const id = services[below(random, services.length)] as string;
+  const id = services[randomBelow(random, services.length)] as string;
   const [notes, extra, maintenance, sidecar] = [String(version), `${id} extra`, serviceMaintenanceId(id), sidecarName(id)];
   const noChecks = { [`${id} 0`]: undefined, [`${id} 1`]: undefined, [extra]: undefined, [maintenance]: undefined };
   const check = (checkId: string) => checkDefinition({ id: checkId, name: checkId, notes, ttl: 10_000 });
   const request = (name: string, sets: Versions, done: Promise<unknown>) => ({ name: `${version}: ${name} ${id}`, sets, done });
-  const isOn = below(random, 2) === 0;
-  switch (below(random, 9)) {
+  const isOn = randomBelow(random, 2) === 0;
+  switch (randomBelow(random, 9)) {
     case 0:
     case 1: {
-      const own = `${id} ${below(random, 2)}`;
+      const own = `${id} ${randomBelow(random, 2)}`;
       const proxy = isOn ? { sidecar: serviceDefinition({ port: version }) } : {};
       const definition = serviceDefinition({ id, name: id, port: version, checks: [check(own)], ...proxy });
       const sets = { ...noChecks, [id]: notes, [own]: notes, ...(isOn && { [sidecar]: notes }) };
@@ -101,7 +101,7 @@ async function finished<Result>(disk: SimulatedFileSystem, work: Promise<Result>
 
 async function start(disk: SimulatedFileSystem, random: Random) {
   const [clock, state, files] = [new VirtualClock(), new LocalState({ wall: () => 0 }), new NodeFileStore(root, [], disk.calls)];
-  const persisted = createPersisted({ files, crypto, clock, logger: silent });
+  const persisted = createLocalPersistence({ files, crypto, clock, logger: silent });
   const registrations = new Registrations({
     state,
     config: () => config,
@@ -140,8 +140,8 @@ async function start(disk: SimulatedFileSystem, random: Random) {
 /** Makes overlapping requests, and stops at any step. Returns them with their outcomes so far. */
 async function serve(registrations: Registrations, disk: SimulatedFileSystem, random: Random, firstVersion: number) {
   const history: (Request & { isAcknowledged: boolean })[] = [];
-  for (let rounds = 1 + below(random, 8); rounds > 0; rounds--) {
-    for (let count = 1 + below(random, 3); count > 0; count--) {
+  for (let rounds = 1 + randomBelow(random, 8); rounds > 0; rounds--) {
+    for (let count = 1 + randomBelow(random, 3); count > 0; count--) {
       const request = { ...randomRequest(registrations, random, firstVersion + history.length), isAcknowledged: false };
       history.push(request);
       request.done.then(
@@ -150,7 +150,8 @@ async function serve(registrations: Registrations, disk: SimulatedFileSystem, ra
       );
     }
     await settle();
-    for (let steps = below(random, 2) === 0 ? below(random, 40) : 1000; steps > 0 && disk.step(); steps--) await settle();
+    for (let steps = randomBelow(random, 2) === 0 ? randomBelow(random, 40) : 1000; steps > 0 && disk.step(); steps--)
+      await settle();
   }
   return history;
 }
@@ -160,24 +161,24 @@ async function checkRestarts(seed: number, failurePercent: number): Promise<void
   const random = createRandom(seedOf(seed));
   const disk = new SimulatedFileSystem(random, root);
   let agent = await start(disk, random);
-  for (let life = 1; life <= 6; life++) {
+  for (let boot = 1; boot <= 6; boot++) {
     const before = agent.found;
     disk.failurePercent = failurePercent;
-    const history = await serve(agent.registrations, disk, random, 100 * life);
-    if (below(random, 3) === 0) disk.kill();
+    const history = await serve(agent.registrations, disk, random, 100 * boot);
+    if (randomBelow(random, 3) === 0) disk.kill();
     else disk.powerFailure();
     agent = await start(disk, random);
     const { found } = agent;
     const requests = history.map(({ name, isAcknowledged }) => (isAcknowledged ? name : `(${name})`));
-    const story = `seed ${seed}: ${JSON.stringify({ before, requests, found })}`;
+    const details = `seed ${seed}: ${JSON.stringify({ before, requests, found })}`;
     for (const id of Object.keys(Object.assign({}, before, ...history.map(({ sets }) => sets)))) {
       let allowed = [before[id]];
       for (const { sets, isAcknowledged } of history) if (id in sets) allowed = [...(isAcknowledged ? [] : allowed), sets[id]];
-      assert.ok(allowed.includes(found[id]), `${id} is wrong, ${story}`);
+      assert.ok(allowed.includes(found[id]), `${id} is wrong, ${details}`);
     }
     for (const id of services)
-      if (id in found) assert.ok(`${id} 0` in found || `${id} 1` in found, `${id} lacks its check, ${story}`);
-      else assert.ok(!(sidecarName(id) in found), `${id} has left its sidecar, ${story}`);
+      if (id in found) assert.ok(`${id} 0` in found || `${id} 1` in found, `${id} lacks its check, ${details}`);
+      else assert.ok(!(sidecarName(id) in found), `${id} has left its sidecar, ${details}`);
   }
 }
 

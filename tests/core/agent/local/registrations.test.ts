@@ -1,6 +1,6 @@
 /** Registering services and checks with an agent whose disk is slow. */
 import { LocalState } from "../../../../core/agent/local/local.ts";
-import type { Persisted } from "../../../../core/agent/local/persisted.ts";
+import type { LocalPersistence } from "../../../../core/agent/local/persisted.ts";
 import { Registrations } from "../../../../core/agent/local/registrations.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
 import { serviceDefinition } from "../../../../core/config/definitions/defaults.ts";
@@ -44,7 +44,11 @@ async function run(clock: VirtualClock, acts: readonly Promise<unknown>[], look:
   await all;
 }
 
-function registrationsOver(clock: VirtualClock, persisted: Partial<Persisted> | undefined, config: () => Partial<AgentConfig>) {
+function registrationsOver(
+  clock: VirtualClock,
+  persisted: Partial<LocalPersistence> | undefined,
+  config: () => Partial<AgentConfig>,
+) {
   const state = new LocalState({ wall: () => 0 });
   const registrations = new Registrations({
     state,
@@ -53,7 +57,7 @@ function registrationsOver(clock: VirtualClock, persisted: Partial<Persisted> | 
     logger: silent,
     clock,
     random: constantRandom(),
-    persisted: persisted as Persisted,
+    persisted: persisted as LocalPersistence,
   });
   return { state, registrations };
 }
@@ -63,7 +67,7 @@ describe("an update of a TTL check", () => {
     const clock = new VirtualClock();
     const disk: string[] = [];
     const saved = (): Promise<void> => Promise.resolve();
-    const saveTtlState: Persisted["saveTtlState"] = (_id, status) =>
+    const saveTtlState: LocalPersistence["saveTtlState"] = (_id, status) =>
       new Promise((resolve) => void clock.after(2, () => resolve(void disk.push(status))));
     const { registrations } = registrationsOver(clock, { saveCheck: saved, saveTtlState }, () => ({}));
     const check = { ...noCheck, id: "app", name: "app", ttl: 10_000 };
@@ -96,7 +100,7 @@ describe("registrations", () => {
       saveCheck: ({ id }) => later(1, () => void kept.add(id)),
       forgetCheck: (id) => later(5, () => void kept.delete(id)),
       forgetTtlState: () => later(5, () => {}),
-    } satisfies Partial<Persisted>;
+    } satisfies Partial<LocalPersistence>;
     const { state, registrations } = registrationsOver(clock, persisted, () => ({}));
     await run(clock, [registrations.registerService(web)]);
     await run(clock, [registrations.deregisterService("web"), registrations.registerService(web)]);
@@ -110,7 +114,7 @@ describe("registrations", () => {
     const save = (): Promise<void> => (isFull ? Promise.reject(new Error("no space left on device")) : Promise.resolve());
     const forget = (): Promise<void> => Promise.resolve();
     for (const saveService of [save, forget]) {
-      const persisted: Partial<Persisted> = { saveService, saveCheck: save, forgetService: forget, forgetCheck: forget };
+      const persisted: Partial<LocalPersistence> = { saveService, saveCheck: save, forgetService: forget, forgetCheck: forget };
       const { state, registrations } = registrationsOver(clock, persisted, () => ({}));
       const check = { ...noCheck, id: "alone", name: "alone", ttl: 10_000 };
       isFull = true;
@@ -129,7 +133,7 @@ describe("registrations", () => {
     const clock = new VirtualClock();
     const later = <Value>(value: Value): Promise<Value> => new Promise((resolve) => void clock.after(3, () => resolve(value)));
     const api = { ...web, id: "api", name: "api", checks: [] };
-    const persisted: Partial<Persisted> = {
+    const persisted: Partial<LocalPersistence> = {
       services: () => later([api]),
       checks: () => later([{ ...noCheck, id: "of-api", name: "of-api", serviceId: "api", ttl: 10_000 }]),
       ttlStates: () => later(new Map()),
@@ -185,7 +189,7 @@ describe("batched persistence of registrations", () => {
       else if (id === failing) throw new Error("no space left on device");
       else disk.add(id);
     };
-    const persisted: Partial<Persisted> = {
+    const persisted: Partial<LocalPersistence> = {
       saveService: (_definition, id) => write("save", id),
       forgetService: (id) => write("forget", id),
       saveCheck: ({ id }) => write("save", id),
@@ -268,7 +272,7 @@ describe("a sidecar", () => {
 
   /** Starts on `disk`, with the services in `files` and three ports for sidecars. */
   async function start(files: readonly ServiceDefinition[] = [], disk = new Map<string, ServiceDefinition>()) {
-    const persisted: Partial<Persisted> = {
+    const persisted: Partial<LocalPersistence> = {
       services: async () => [...disk.values()],
       saveService: async (definition, id) => void disk.set(id, definition),
       forgetService: async (id) => void disk.delete(id),
@@ -349,7 +353,7 @@ describe("a service from a config file", () => {
 
     it(`a config file check inherits no TTL state from an API service with ID ${id} on restart`, async () => {
       const nothing = async (): Promise<void> => {};
-      const persisted: Partial<Persisted> = {
+      const persisted: Partial<LocalPersistence> = {
         services: async () => [{ ...web, id }],
         checks: async () => [planted],
         ttlStates: async () => new Map([[planted.id, { status: "passing", output: "", expires: Number.MAX_VALUE }]]),

@@ -97,7 +97,7 @@ describe("the keyring files", () => {
   });
 
   // The texts are Consul 1.8.7's, and ours also say which file is wrong and what to do.
-  const broken: readonly (readonly [content: string, problem: string])[] = [
+  const broken: readonly (readonly [content: string, error: string])[] = [
     [`["${first}`, "unexpected end of JSON input"],
     [" ", "unexpected end of JSON input"],
     ["", "unexpected end of JSON input"],
@@ -112,10 +112,10 @@ describe("the keyring files", () => {
     [`["${first}","aGVsbG8="]`, "key size must be 16, 24 or 32 bytes"],
     ["[null]", "key size must be 16, 24 or 32 bytes"],
   ];
-  for (const [content, problem] of broken)
+  for (const [content, error] of broken)
     it(`openKeyrings rejects a malformed keyring file: ${content}`, async () => {
       const { keys } = await start({ lan: content });
-      assert.equal(keys, `Failed to configure keyring: ${problem}. /data/serf/local.keyring cannot be read. ${mend}`);
+      assert.equal(keys, `Failed to configure keyring: ${error}. /data/serf/local.keyring cannot be read. ${mend}`);
       const wan = await start({ wan: content });
       assert.match(String(wan.keys), /remote\.keyring cannot be read/);
       assert.equal(wan.wan, content);

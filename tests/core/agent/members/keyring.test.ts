@@ -6,15 +6,15 @@ import { fc } from "../../../support/property.ts";
 import { createRandom, seedOf } from "../../../../adapters/shared/random.ts";
 import { KeyringOperations } from "../../../../core/agent/members/keyring.ts";
 import {
-  decodeKeyringAnswers,
+  decodeKeyringResponses,
   decodeKeyringRequest,
-  encodeKeyringAnswers,
+  encodeKeyringResponses,
   encodeKeyringRequest,
   keyringHandlers,
 } from "../../../../core/endpoints/keyring.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, encode, Malformed } from "../../../../core/codec/msgpack.ts";
-import type { KeyringAnswer, KeyringRequest } from "../../../../core/api/keyring.ts";
+import type { KeyringResponse, KeyringRequest } from "../../../../core/api/keyring.ts";
 import { createPool, type Pool } from "../../../../core/serf/pool.ts";
 import { Keyring } from "../../../../core/swim/keyring.ts";
 import { toBase64 } from "../../../../core/types/bytes.ts";
@@ -22,7 +22,7 @@ import { AgentError, messageOf } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { VirtualWorld } from "../../../support/virtual.ts";
 import { platformCrypto } from "../../swim/support.ts";
-import { withoutAcls } from "../../../../core/api/acl.ts";
+import { disabledAclApi } from "../../../../core/api/acl.ts";
 
 const key = (fill: number): string => toBase64(new Uint8Array(32).fill(fill));
 const silent = { log() {}, enabled: () => false, child: () => silent };
@@ -79,7 +79,7 @@ class Federation {
 
   server(datacenter: string, lan: Pool, wan: Pool | undefined): KeyringOperations {
     const keyring: KeyringOperations = new KeyringOperations({
-      acl: withoutAcls,
+      acl: disabledAclApi,
       config: { datacenter },
       members: { lan, wan },
       datacenters: {
@@ -90,7 +90,7 @@ class Federation {
             throw new AgentError("no-datacenter", { message: "No path to datacenter" });
           const handler = new Map(keyringHandlers(there.keyring)).get("Internal.KeyringOperation");
           const args = new Fields(decode(encode(encodeKeyringRequest(request, other))));
-          return decodeKeyringAnswers(decode(encode((await handler?.(args, {} as never)) ?? null)));
+          return decodeKeyringResponses(decode(encode((await handler?.(args, {} as never)) ?? null)));
         },
       },
     });
@@ -113,15 +113,15 @@ async function federation(keys: readonly Uint8Array[] = [new Uint8Array(32).fill
   return { all, run, rings: () => [lan1, wan1, client, lan2, wan2].map(({ pool }) => pool.ownKeys()) };
 }
 
-const brief = ({ wan, datacenter, keys, nodes, error }: KeyringAnswer) =>
+const brief = ({ wan, datacenter, keys, nodes, error }: KeyringResponse) =>
   `${wan ? "WAN" : datacenter} ${Object.values(keys).join("+")}/${nodes}${error === "" ? "" : ` ${error}`}`;
 
 describe("KeyringOperations", () => {
   it("keyring list reports the WAN pool, the local datacenter, then the other datacenters", async () => {
     const { run } = await federation();
-    const answers = await run(list);
-    assert.deepEqual(answers.map(brief), ["WAN 2/2", "dc1 2/2", "dc2 1/1"]);
-    assert.deepEqual(answers[1], {
+    const responses = await run(list);
+    assert.deepEqual(responses.map(brief), ["WAN 2/2", "dc1 2/2", "dc2 1/1"]);
+    assert.deepEqual(responses[1], {
       wan: false,
       datacenter: "dc1",
       segment: "",
@@ -142,9 +142,9 @@ describe("KeyringOperations", () => {
       ["use", 2],
       ["remove", 1],
     ] as const) {
-      const answers = await run({ ...list, operation, key: key(of) });
+      const responses = await run({ ...list, operation, key: key(of) });
       assert.deepEqual(
-        answers.map(({ error }) => error),
+        responses.map(({ error }) => error),
         ["", "", ""],
       );
     }
@@ -156,13 +156,13 @@ describe("KeyringOperations", () => {
 
   it("keyring remove of the primary key reports the failures per pool and member", async () => {
     const { run, rings } = await federation();
-    const answers = await run({ ...list, operation: "remove", key: key(1) });
-    assert.deepEqual(answers.map(brief), [
+    const responses = await run({ ...list, operation: "remove", key: key(1) });
+    assert.deepEqual(responses.map(brief), [
       "WAN /2 2/2 nodes reported failure",
       "dc1 /2 2/2 nodes reported failure",
       "dc2 /1 1/1 nodes reported failure",
     ]);
-    assert.deepEqual(answers[1]?.messages, {
+    assert.deepEqual(responses[1]?.messages, {
       c1: "Removing the primary key is not allowed",
       s1: "Removing the primary key is not allowed",
     });
@@ -171,7 +171,7 @@ describe("KeyringOperations", () => {
 
   it("keyring operations return Serf's error messages when encryption is disabled", async () => {
     const { run } = await federation([]);
-    const said = (answers: readonly KeyringAnswer[]) => new Set(answers.flatMap(({ messages }) => Object.values(messages)));
+    const said = (responses: readonly KeyringResponse[]) => new Set(responses.flatMap(({ messages }) => Object.values(messages)));
     assert.deepEqual(said(await run(list)), new Set(["Keyring is empty (encryption not enabled)"]));
     const install = await run({ ...list, operation: "install", key: key(2) });
     assert.deepEqual(said(install), new Set(["No keyring to modify (encryption not enabled)"]));
@@ -179,8 +179,8 @@ describe("KeyringOperations", () => {
 
   it("keyring install rejects a key that is not base64 without contacting any member", async () => {
     const { run, rings } = await federation();
-    const answers = await run({ ...list, operation: "install", key: "zz" });
-    assert.deepEqual(answers.map(brief), [
+    const responses = await run({ ...list, operation: "install", key: "zz" });
+    assert.deepEqual(responses.map(brief), [
       "WAN /0 illegal base64 data at input byte 0",
       "dc1 /0 illegal base64 data at input byte 0",
       "dc2 /0 illegal base64 data at input byte 0",
@@ -206,7 +206,7 @@ describe("KeyringOperations", () => {
     const { pool } = await all.pool("lan", "s1", [new Uint8Array(16)]);
     assert.deepEqual((await all.world.settle(all.server("dc1", pool, undefined).run(list))).map(brief), ["dc1 1/1"]);
     const none = new KeyringOperations({
-      acl: withoutAcls,
+      acl: disabledAclApi,
       config: { datacenter: "dc1" },
       members: { lan: undefined, wan: undefined },
       datacenters: { names: () => ["dc1"], keyring: () => assert.fail() },
@@ -219,7 +219,7 @@ describe("Internal.KeyringOperation", () => {
   it("Internal.KeyringOperation requests and responses round-trip through msgpack", () => {
     const request: KeyringRequest = { operation: "use", key: key(1), relayFactor: 3, localOnly: false, forwarded: true };
     assert.deepEqual(decodeKeyringRequest(new Fields(decode(encode(encodeKeyringRequest(request, "dc2"))))), request);
-    const answer: KeyringAnswer = {
+    const response: KeyringResponse = {
       wan: true,
       datacenter: "dc1",
       segment: "",
@@ -229,7 +229,7 @@ describe("Internal.KeyringOperation", () => {
       nodes: 2,
       error: "1/2 nodes reported failure",
     };
-    assert.deepEqual(decodeKeyringAnswers(decode(encode(encodeKeyringAnswers([answer, answer])))), [answer, answer]);
+    assert.deepEqual(decodeKeyringResponses(decode(encode(encodeKeyringResponses([response, response])))), [response, response]);
   });
 
   it("Internal.KeyringOperation decoders throw only Malformed for invalid or random fields", () => {
@@ -247,7 +247,7 @@ describe("Internal.KeyringOperation", () => {
     fc.assert(
       fc.property(fields, (random) => {
         try {
-          decodeKeyringAnswers(decode(encode(random as never)));
+          decodeKeyringResponses(decode(encode(random as never)));
         } catch (error) {
           assert.ok(error instanceof Malformed, String(error));
         }

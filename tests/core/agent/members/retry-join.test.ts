@@ -9,8 +9,8 @@ interface Trying {
   readonly retriesMax?: number;
   readonly pool?: "lan" | "wan";
   /** Addresses that answer from then on; default: all do. */
-  readonly answering?: (address: string) => boolean;
-  readonly hasCompany?: () => boolean;
+  readonly isReachable?: (address: string) => boolean;
+  readonly hasPeers?: () => boolean;
   readonly wantsAll?: boolean;
 }
 
@@ -23,14 +23,14 @@ async function attempt(options: Trying) {
     child: () => logger,
   } as never;
   const calls: number[] = [];
-  const asked: string[] = [];
+  const attempts: string[] = [];
   let exhausted = 0;
   let joined = 0;
-  const { pool = "lan", answering = () => true } = options;
+  const { pool = "lan", isReachable = () => true } = options;
   const join = async (addresses: readonly string[]): Promise<number> => {
     calls.push(clock.monotonic());
-    asked.push(addresses.join(""));
-    const joined = calls.length <= options.failures ? 0 : addresses.filter(answering).length;
+    attempts.push(addresses.join(""));
+    const joined = calls.length <= options.failures ? 0 : addresses.filter(isReachable).length;
     if (joined === 0) throw new Error("refused");
     return joined;
   };
@@ -43,14 +43,14 @@ async function attempt(options: Trying) {
     retriesMax: options.retriesMax ?? 0,
     join: (addresses) => joinOnce(addresses, { pool, logger, join: () => join(addresses) }),
     joinQuietly: join,
-    hasCompany: options.hasCompany ?? (() => true),
+    hasPeers: options.hasPeers ?? (() => true),
     wantsAll: options.wantsAll ?? true,
     onExhausted: () => exhausted++,
     onJoined: () => joined++,
   });
   retryJoin.start();
   await settle();
-  return { clock, lines, calls, asked, join: retryJoin, exhausted: () => exhausted, joined: () => joined };
+  return { clock, lines, calls, attempts, join: retryJoin, exhausted: () => exhausted, joined: () => joined };
 }
 
 describe("retry_join", () => {
@@ -91,37 +91,37 @@ describe("retry_join", () => {
 
   it("retry_join keeps trying the remaining addresses after a partial join, without logs or retry_max", async () => {
     let isUp = false;
-    const { clock, asked, lines, exhausted } = await attempt({
+    const { clock, attempts, lines, exhausted } = await attempt({
       failures: 0,
       retriesMax: 1,
-      answering: (address) => address === "a" || isUp,
-      hasCompany: () => isUp,
+      isReachable: (address) => address === "a" || isUp,
+      hasPeers: () => isUp,
     });
     await clock.advance(200_000);
     assert.equal(lines.length, 4);
     isUp = true;
     await clock.advance(10_000);
-    assert.deepEqual([asked.slice(0, 3), asked.at(-1), exhausted()], [["ab", "a", "b"], "b", 0]);
-    const tries = asked.length;
+    assert.deepEqual([attempts.slice(0, 3), attempts.at(-1), exhausted()], [["ab", "a", "b"], "b", 0]);
+    const tries = attempts.length;
     await clock.advance(100_000);
-    assert.equal(asked.length, tries);
+    assert.equal(attempts.length, tries);
   });
 
   it("retry_join, once joined, drops an unresponsive address after an hour on a server, at once on a client", async () => {
-    const onlyFirst = { failures: 0, answering: (address: string) => address === "a" };
+    const onlyFirst = { failures: 0, isReachable: (address: string) => address === "a" };
     const server = await attempt(onlyFirst);
     await server.clock.advance(3_500_000);
     await server.clock.advance(400_000);
     const last = server.calls.at(-1) as number;
-    assert.ok(server.asked.at(-1) === "b" && last > 3_500_000 && last <= 3_600_000, `the last try was at ${last} ms`);
+    assert.ok(server.attempts.at(-1) === "b" && last > 3_500_000 && last <= 3_600_000, `the last try was at ${last} ms`);
     const client = await attempt({ ...onlyFirst, wantsAll: false });
     await client.clock.advance(1000);
-    assert.deepEqual(client.asked, ["ab"]);
+    assert.deepEqual(client.attempts, ["ab"]);
   });
 
   it("retry_join restarts with backoff and ignores retry_max whenever the servers are lost", async () => {
     let hasServers = true;
-    const { clock, calls, lines, exhausted } = await attempt({ failures: 0, retriesMax: 1, hasCompany: () => hasServers });
+    const { clock, calls, lines, exhausted } = await attempt({ failures: 0, retriesMax: 1, hasPeers: () => hasServers });
     for (const lostAt of [0, 200_000]) {
       calls.length = 0;
       hasServers = false;

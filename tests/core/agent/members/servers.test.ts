@@ -1,5 +1,5 @@
 /** Which members may be in a pool, and which of them are servers. */
-import { poolRules, refuseInLan, refuseInWan, serverOf } from "../../../../core/agent/members/servers.ts";
+import { poolRules, lanRejectReason, wanRejectReason, serverOf } from "../../../../core/agent/members/servers.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { member, members } from "../described.ts";
 
@@ -17,9 +17,9 @@ describe("members of the LAN pool", () => {
     // Consul lets a plain Serf agent gossip.
     ["b:alive:role=other:dc=", undefined],
   ];
-  for (const [seen, refusal] of cases)
-    it(`LAN pool admission of ${seen}: ${refusal ?? "accepted"}`, () => {
-      assert.equal(refuseInLan(members(seen), self), refusal);
+  for (const [seen, rejection] of cases)
+    it(`LAN pool admission of ${seen}: ${rejection ?? "accepted"}`, () => {
+      assert.equal(lanRejectReason(members(seen), self), rejection);
     });
 
   it("serverOf recognizes a server only with valid role, dc, id and port tags", () => {
@@ -44,9 +44,9 @@ describe("members of the WAN pool", () => {
     ["a b:alive:role=node", "Member 'b' is not a server"],
     ["b:alive:port=x", "Member 'b' is not a server"],
   ];
-  for (const [seen, refusal] of cases)
-    it(`WAN pool admission of ${seen}: ${refusal ?? "accepted"}`, () => {
-      assert.equal(refuseInWan(members(seen)), refusal);
+  for (const [seen, rejection] of cases)
+    it(`WAN pool admission of ${seen}: ${rejection ?? "accepted"}`, () => {
+      assert.equal(wanRejectReason(members(seen)), rejection);
     });
 });
 

@@ -118,16 +118,16 @@ describe("QueryCache", () => {
     const reads = Array.from({ length: 300 }, () => world.begin(world.key("k"), 1));
     await settle();
     world.set("k", "vv");
-    const answered: number[] = [];
+    const completed: number[] = [];
     for (;;) {
       await settle();
-      answered.push(reads.filter((read) => read.page !== undefined).length);
+      completed.push(reads.filter((read) => read.page !== undefined).length);
       const turn = turns.shift();
       if (turn === undefined) break;
       world.set("k", "what is written meanwhile is not what they were woken for");
       turn();
     }
-    assert.deepEqual(answered, [128, 256, 300]);
+    assert.deepEqual(completed, [128, 256, 300]);
     assert.deepEqual(new Set(reads.map((read) => read.page?.shown)), new Set(["2 bytes at 2"]));
     assert.equal(world.queryCache.counts.waiters, 0);
   });
@@ -174,11 +174,11 @@ describe("QueryCache", () => {
   it("QueryCache waits for the requested or default time, capped at the maximum, plus jitter", async () => {
     const world = new World({}, 0.5);
     world.set("k", "v");
-    const asked = world.begin(world.key("k"), 1, { wait: 16_000 });
+    const pending = world.begin(world.key("k"), 1, { wait: 16_000 });
     const none = world.begin(world.key("k"), 1);
     const long = world.begin(world.key("k"), 1, { wait: 9_000_000 });
     await world.clock.advance(1_000_000);
-    assert.deepEqual([asked.at, none.at, long.at], [16_500, 309_375, 618_750]);
+    assert.deepEqual([pending.at, none.at, long.at], [16_500, 309_375, 618_750]);
   });
 
   it("QueryCache keeps a blocking query waiting until the index exceeds its own", async () => {

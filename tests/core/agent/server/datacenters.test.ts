@@ -191,8 +191,8 @@ describe("requests to another datacenter", () => {
       Z: 2n ** 63n,
     });
     const args = new Fields(decode(request));
-    const answer = await federation.served.world.settle(federation.datacenters.forward("dc2", "Internal.Echo", args));
-    assert.deepEqual(encode(answer), request);
+    const response = await federation.served.world.settle(federation.datacenters.forward("dc2", "Internal.Echo", args));
+    assert.deepEqual(encode(response), request);
   });
 
   it("Datacenters creates no route for non-server WAN members or for the local datacenter", async () => {

@@ -13,19 +13,20 @@ describe("LeaderForwarder", () => {
       raft: Object.assign(group, { isSoleVoter: () => false, writeFailure: undefined }),
       currentConfig: () => ({ rpcHoldTimeout: 7000 }) as AgentConfig,
     });
-    let answered: string | undefined;
+    let response: string | undefined;
     void forwarder
       .forward<string>({
         here: () => assert.fail("this server follows"),
-        there: (asked) => forwarder.ask(asked, true, () => (asked === "old" ? new Promise(() => {}) : Promise.resolve(asked))),
+        there: (target) =>
+          forwarder.sendToLeader(target, true, () => (target === "old" ? new Promise(() => {}) : Promise.resolve(target))),
         repeatable: true,
         ends: undefined,
       })
-      .then(({ value }) => (answered = value));
+      .then(({ value }) => (response = value));
     leader = "new";
     forwarder.onLeader();
     await settle();
     await clock.advance(100);
-    assert.equal(answered, "new");
+    assert.equal(response, "new");
   });
 });

@@ -2,7 +2,7 @@
 import { InitialRestore } from "../../../../core/agent/server/initial-restore.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { lonelyMember } from "../../../../core/agent/members/tags.ts";
+import { standaloneMember } from "../../../../core/agent/members/tags.ts";
 
 function leaderOf(catalog: Catalog, members: readonly object[] = []): InitialRestore {
   const raft = { readIndex: async () => 0, whenApplied: async () => {} };
@@ -27,7 +27,7 @@ describe("a leader that knows no server with -restore", () => {
 describe("a leader whose servers have different files", () => {
   it("InitialRestore rejects differing -restore files and reports each server's hash", async () => {
     const holder = (name: string, restore: string) => ({
-      ...lonelyMember(name, "10.0.0.1", 8301, { role: "consul", dc: "dc1", id: name, port: "8300", restore }),
+      ...standaloneMember(name, "10.0.0.1", 8301, { role: "consul", dc: "dc1", id: name, port: "8300", restore }),
     });
     const leader = leaderOf(new Catalog(), [holder("a", "0123"), holder("b", "4567")]);
     await assert.rejects(leader.run(), /different files for -restore \(by SHA-256, a has 0123, b has 4567\)/);

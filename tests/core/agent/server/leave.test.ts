@@ -1,6 +1,6 @@
 /** When a server may leave, and which servers an operator cannot remove. */
 import { Autopilot } from "../../../../core/agent/leader/autopilot.ts";
-import { leaveFault } from "../../../../core/agent/server/leave.ts";
+import { leaveRejectReason } from "../../../../core/agent/server/leave.ts";
 import type { MembershipChange } from "../../../../core/raft/messages.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -9,8 +9,8 @@ import { silent } from "../../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 describe("the quorum check before a server leaves", () => {
-  const fault = (raft: string, seen: string, lost: readonly string[] = []): string | undefined =>
-    leaveFault({
+  const errorOf = (raft: string, seen: string, lost: readonly string[] = []): string | undefined =>
+    leaveRejectReason({
       self: "a",
       servers: servers(raft),
       members: members(seen),
@@ -64,7 +64,7 @@ describe("the quorum check before a server leaves", () => {
   ];
   for (const [name, raft, seen, reason] of cases)
     it(name, () => {
-      const found = fault(raft, seen);
+      const found = errorOf(raft, seen);
       if (reason === undefined) assert.equal(found, undefined);
       else {
         assert.ok(found?.startsWith(`Not leaving: ${reason}`) === true, found);
@@ -73,20 +73,20 @@ describe("the quorum check before a server leaves", () => {
     });
 
   it("a leaving server does not count a disconnected peer toward quorum, even if gossip reports it alive", () => {
-    assert.match(fault("a b c", "a b c", ["c"]) ?? "", /^Not leaving: of the 2 other voters, 1 is alive/);
-    assert.equal(fault("a b c d", "a b c d", ["d"]), undefined);
+    assert.match(errorOf("a b c", "a b c", ["c"]) ?? "", /^Not leaving: of the 2 other voters, 1 is alive/);
+    assert.equal(errorOf("a b c d", "a b c d", ["d"]), undefined);
   });
 });
 
 describe("Autopilot.remove", () => {
   /**
-   * The first `busy` changes find another change under way. `heard` is when the leader last heard
-   * from each of the others.
+   * The first `busy` changes find another change under way. `lastContact` is when the leader last
+   * heard from each of the others.
    */
-  function care(raft: string, busy = 0, heard: Readonly<Record<string, number>> = {}) {
+  function care(raft: string, busy = 0, lastContact: Readonly<Record<string, number>> = {}) {
     const changes: MembershipChange[] = [];
     const clock = new VirtualClock();
-    let asked = 0;
+    let callCount = 0;
     const unused = () => Promise.reject(new Error("not asked"));
     return {
       changes,
@@ -101,16 +101,16 @@ describe("Autopilot.remove", () => {
         raft: {
           servers: () => servers(raft),
           lastIndex: 0,
-          progressOf: (id) => (heard[id] === undefined ? undefined : { match: 0, lastContact: heard[id] }),
+          progressOf: (id) => (lastContact[id] === undefined ? undefined : { match: 0, lastContact: lastContact[id] }),
           change: async (change) => {
-            if (asked++ < busy) throw new AgentError("rate-limited", { message: "Another change is under way" });
+            if (callCount++ < busy) throw new AgentError("rate-limited", { message: "Another change is under way" });
             changes.push(change);
           },
         },
         members: { forceLeave: unused },
         identities: { servers: () => [] },
-        peers: { isConnected: (id) => heard[id] !== Number.NEGATIVE_INFINITY, isLeaving: () => false },
-        requests: { ask: unused },
+        peers: { isConnected: (id) => lastContact[id] !== Number.NEGATIVE_INFINITY, isLeaving: () => false },
+        requests: { send: unused },
       }),
     };
   }

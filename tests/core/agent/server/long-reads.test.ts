@@ -1,7 +1,7 @@
 /** Reads with long answers: they are made in turns, shared, and waited for like all others. */
 import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
-import type { Blocking, SharedRead } from "../../../../core/api/store.ts";
+import type { BlockingOptions, SharedRead } from "../../../../core/api/store.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
@@ -65,7 +65,7 @@ class World {
     };
   }
 
-  begin(blocking?: Blocking) {
+  begin(blocking?: BlockingOptions) {
     const state: { keys?: number; index?: number; error?: unknown } = {};
     this.queryCache.read(this.list, blocking).then(
       ({ rendered, meta }) => Object.assign(state, { keys: rendered.keys, index: meta.index }),
@@ -108,7 +108,7 @@ describe("QueryCache with large results", () => {
       yield;
       return { keys: world.rendered++, bytes: 0 };
     }
-    const read = (key: string, blocking?: Blocking) => world.queryCache.read({ ...world.list, key, renderLong }, blocking);
+    const read = (key: string, blocking?: BlockingOptions) => world.queryCache.read({ ...world.list, key, renderLong }, blocking);
     const watchers = Array.from({ length: 1500 }, (_, at) => read(`token ${at}`, { minIndex: 1, wait: 60 * second }));
     const reads = Promise.allSettled([read("operator"), ...watchers]);
     // After their deadline, the watchers wait for no pause.

@@ -8,7 +8,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
 
 const mebibyte = 2 ** 20;
-const refusal = { code: "insufficient-memory", message: /takes 90 MiB of the 100 MiB .* Delete keys/ };
+const rejection = { code: "insufficient-memory", message: /takes 90 MiB of the 100 MiB .* Delete keys/ };
 const put = (key: string, value: string): Command => ({
   kind: "kv",
   op: { op: "set", key, value: utf8(value), flags: 0 },
@@ -68,7 +68,7 @@ describe("MemoryBudget", () => {
     tickAfter(2000);
     budget.admit(put("a", ""), mebibyte);
     state.live = 90;
-    assert.throws(() => budget.admit(put("a", ""), mebibyte), refusal);
+    assert.throws(() => budget.admit(put("a", ""), mebibyte), rejection);
     budget.admit(remove, 10);
     Object.assign(state, { live: 40, garbage: 55 });
     budget.admit(put("a", ""), 10);
@@ -90,7 +90,7 @@ describe("MemoryBudget", () => {
     ];
     for (const command of allowed) budget.admit(command, 10);
     const refused = [put("b", ""), put("a", "123"), registration("m"), web("passing", "longer")];
-    for (const command of refused) assert.throws(() => budget.admit(command, 10), refusal);
+    for (const command of refused) assert.throws(() => budget.admit(command, 10), rejection);
     const cut = `${"x".repeat(89)} ... (cut: the servers' memory is full)`;
     assert.deepEqual(budget.admit(web("critical", "x".repeat(4096)), 10), web("critical", cut));
   });
@@ -116,7 +116,7 @@ describe("MemoryBudget", () => {
     };
     fillTo(90);
     budget.admit(change, mebibyte / 4);
-    assert.throws(changeOften, refusal);
+    assert.throws(changeOften, rejection);
     fillTo(75);
     changeOften();
     fillTo(90);
@@ -160,7 +160,7 @@ describe("a catalog that is read from a snapshot", () => {
     };
     const other = new Catalog();
     const check = restoredInto(other);
-    const changes = other.evaluate<"changes">({ kind: "changes", kinds: ["check"] }).answer;
+    const changes = other.evaluate<"changes">({ kind: "changes", kinds: ["check"] }).result;
     assert.ok(changes.some((change) => change.kind === "check" && change.after === check));
     assert.ok(restoredInto(other) === check);
   });

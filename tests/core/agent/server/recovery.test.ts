@@ -2,18 +2,18 @@
 import { fc } from "../../../support/property.ts";
 import { MemoryRaftStore, memoryStorage } from "../../../../adapters/shared/memory.ts";
 import { parsePeers } from "../../../../core/agent/server/raft/peers-file.ts";
-import { peersInfoName, peersName, recover, recoveredName } from "../../../../core/agent/server/raft/recovery.ts";
+import { peersInfoFileName, peersFileName, recover, recoveredFileName } from "../../../../core/agent/server/raft/recovery.ts";
 import type { FileStore, Logger } from "../../../../core/ports/mod.ts";
 import { loadRaft } from "../../../../core/raft/driver.ts";
 import { encodeConfiguration } from "../../../../core/raft/membership.ts";
 import { type Configuration, entryConfiguration, entryNoop } from "../../../../core/raft/messages.ts";
 import {
-  decodeRecovered,
-  encodeRecovered,
+  decodeRecoveryRecord,
+  encodeRecoveryRecord,
   type StoredState,
   isOutdated,
   recoveryTerm,
-  recoveryTerms,
+  recoveryTermStep,
 } from "../../../../core/raft/recovery.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../../core/types/errors.ts";
@@ -35,7 +35,7 @@ describe("peers.json", () => {
     assert.deepEqual(parse('["127.0.0.1:3", "127.0.0.1:1"]').servers, [voter("c", 3), voter("a", 1)]);
   });
 
-  for (const [content, problem] of [
+  for (const [content, error] of [
     ["{not json", "invalid character 'n' looking for beginning of object key string"],
     ["", "EOF"],
     ['[{"id":', "unexpected EOF"],
@@ -56,7 +56,7 @@ describe("peers.json", () => {
     ['[{"non_voter":"yes"}]', "json: cannot unmarshal string into Go struct field configEntry.non_voter of type bool"],
   ] as const) {
     it(`parsePeers rejects a peers.json with ${content === "" ? "nothing in it" : content}`, () => {
-      assert.throws(() => parse(content), { code: "config-invalid", message: `recovery failed to parse peers.json: ${problem}` });
+      assert.throws(() => parse(content), { code: "config-invalid", message: `recovery failed to parse peers.json: ${error}` });
     });
   }
 
@@ -90,10 +90,10 @@ describe("peers.json", () => {
 });
 
 describe("the record of a recovery", () => {
-  it("the Raft recovery record round-trips, and decodeRecovered rejects random bytes", () => {
-    const recovered = { configuration: known, term: recoveryTerms };
-    assert.deepEqual(decodeRecovered(encodeRecovered(recovered)), recovered);
-    fc.assert(fc.property(fc.uint8Array(), (bytes) => decodeRecovered(bytes) === undefined));
+  it("the Raft recovery record round-trips, and decodeRecoveryRecord rejects random bytes", () => {
+    const recovered = { configuration: known, term: recoveryTermStep };
+    assert.deepEqual(decodeRecoveryRecord(encodeRecoveryRecord(recovered)), recovered);
+    fc.assert(fc.property(fc.uint8Array(), (bytes) => decodeRecoveryRecord(bytes) === undefined));
   });
 
   it("recoveryTerm picks the same higher term on servers whose terms differ", () => {
@@ -136,73 +136,73 @@ function stopping(files: FileStore, changes: number): FileStore {
 describe("peers.json recovery", () => {
   it("a server's first start deletes a leftover peers.json and writes peers.info", async () => {
     const { files } = memoryStorage();
-    await files.put(peersName, utf8("[]"));
+    await files.put(peersFileName, utf8("[]"));
     assert.equal(await recover({ files, logger }, nothing), undefined);
-    assert.deepEqual(await files.list("raft/"), [peersInfoName]);
+    assert.deepEqual(await files.list("raft/"), [peersInfoFileName]);
   });
 
   it("peers.json recovery is rejected on a server without Raft state", async () => {
     const { files } = memoryStorage();
-    await files.put(peersInfoName, utf8(""));
-    await files.put(peersName, utf8('[{"id":"a","address":"127.0.0.1:1"}]'));
+    await files.put(peersInfoFileName, utf8(""));
+    await files.put(peersFileName, utf8('[{"id":"a","address":"127.0.0.1:1"}]'));
     await assert.rejects(recover({ files, logger }, nothing), {
       message: "recovery failed: refused to recover cluster with no initial state, this is probably an operator error",
     });
-    assert.deepEqual(await files.list("raft/"), [peersInfoName, peersName]);
+    assert.deepEqual(await files.list("raft/"), [peersInfoFileName, peersFileName]);
   });
 
   it("peers.json recovery from an invalid file fails and records no new configuration", async () => {
     const { files } = memoryStorage();
-    await files.put(peersInfoName, utf8(""));
-    await files.put(peersName, utf8("[]"));
+    await files.put(peersInfoFileName, utf8(""));
+    await files.put(peersFileName, utf8("[]"));
     await assert.rejects(recover({ files, logger }, held), { code: "config-invalid" });
-    await files.delete(peersName);
+    await files.delete(peersFileName);
     assert.equal(await recover({ files, logger }, held), undefined);
   });
 
   it("peers.json recovery that is killed at any step completes on the next start", async () => {
     const content = utf8('["127.0.0.1:2"]');
-    const expected = { configuration: { servers: [voter("b", 2)] }, term: recoveryTerms };
+    const expected = { configuration: { servers: [voter("b", 2)] }, term: recoveryTermStep };
     for (let changes = 0; changes <= 2; changes++) {
       const { files } = memoryStorage();
-      await files.put(peersInfoName, utf8(""));
-      await files.put(peersName, content);
+      await files.put(peersInfoFileName, utf8(""));
+      await files.put(peersFileName, content);
       const outcome = await recover({ files: stopping(files, changes), logger }, held).catch(() => "killed");
       assert.equal(outcome === "killed", changes < 2);
-      const record = await files.get(recoveredName);
+      const record = await files.get(recoveredFileName);
       // The operator's decision is never lost. It is in one of the two files.
-      assert.ok((await files.get(peersName)) !== undefined || record !== undefined);
-      assert.deepEqual(record === undefined ? undefined : decodeRecovered(record), changes === 0 ? undefined : expected);
+      assert.ok((await files.get(peersFileName)) !== undefined || record !== undefined);
+      assert.deepEqual(record === undefined ? undefined : decodeRecoveryRecord(record), changes === 0 ? undefined : expected);
       assert.deepEqual(await recover({ files, logger }, held), expected);
-      assert.deepEqual(await files.list("raft/"), [peersInfoName, recoveredName]);
+      assert.deepEqual(await files.list("raft/"), [peersInfoFileName, recoveredFileName]);
     }
   });
 
   it("recoveryTerm picks a later term for a second recovery once the cluster has advanced", () => {
-    const first = { configuration: known, term: recoveryTerms };
-    const since = { ...held, hardState: { term: recoveryTerms + 7, votedFor: "b" } };
-    assert.equal(recoveryTerm(since, first), 2 * recoveryTerms);
-    assert.equal(recoveryTerm({ ...since, hardState: { term: recoveryTerms, votedFor: undefined } }, first), recoveryTerms);
+    const first = { configuration: known, term: recoveryTermStep };
+    const since = { ...held, hardState: { term: recoveryTermStep + 7, votedFor: "b" } };
+    assert.equal(recoveryTerm(since, first), 2 * recoveryTermStep);
+    assert.equal(recoveryTerm({ ...since, hardState: { term: recoveryTermStep, votedFor: undefined } }, first), recoveryTermStep);
   });
 
   it("peers.json recovery deletes its record once a snapshot from a later term exists", async () => {
     const { files } = memoryStorage();
-    await files.put(peersInfoName, utf8(""));
-    const recovered = { configuration: { servers: [voter("b", 2)] }, term: recoveryTerms };
-    await files.put(recoveredName, encodeRecovered(recovered));
+    await files.put(peersInfoFileName, utf8(""));
+    const recovered = { configuration: { servers: [voter("b", 2)] }, term: recoveryTermStep };
+    await files.put(recoveredFileName, encodeRecoveryRecord(recovered));
     const at = (term: number): StoredState => ({
       ...held,
       snapshot: { index: 2, term, configuration: configurationData, configurationIndex: 1 },
     });
     assert.deepEqual(await recover({ files, logger }, at(4)), recovered);
-    assert.ok(isOutdated(recovered, at(recoveryTerms + 1)));
-    assert.equal(await recover({ files, logger }, at(recoveryTerms + 1)), undefined);
-    assert.deepEqual(await files.list("raft/"), [peersInfoName]);
+    assert.ok(isOutdated(recovered, at(recoveryTermStep + 1)));
+    assert.equal(await recover({ files, logger }, at(recoveryTermStep + 1)), undefined);
+    assert.deepEqual(await files.list("raft/"), [peersInfoFileName]);
   });
 
   it("a corrupt raft/recovered record fails startup", async () => {
     const { files } = memoryStorage();
-    await files.put(recoveredName, utf8("rubbish"));
+    await files.put(recoveredFileName, utf8("rubbish"));
     await assert.rejects(recover({ files, logger }, held), { code: "storage-failed", message: /raft\/recovered/ });
   });
 
@@ -214,11 +214,11 @@ describe("peers.json recovery", () => {
       random: constantRandom(),
       timing: { heartbeat: 100, election: 100, lease: 50 },
       now: 0,
-      recover: async () => ({ configuration: { servers: [voter("b", 2)] }, term: recoveryTerms }),
+      recover: async () => ({ configuration: { servers: [voter("b", 2)] }, term: recoveryTermStep }),
     });
     assert.deepEqual(machine.configuration.servers, [voter("b", 2)]);
     machine.step(machine.wakeAt, { kind: "wake" });
     assert.deepEqual(machine.takeMessages(), []);
-    assert.deepEqual(machine.takeWrite(0)?.write.hardState, { term: recoveryTerms + 1, votedFor: "b" });
+    assert.deepEqual(machine.takeWrite(0)?.write.hardState, { term: recoveryTermStep + 1, votedFor: "b" });
   });
 });

@@ -11,7 +11,7 @@ import type { StoreApi } from "../../../../core/api/store.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { decode, encode } from "../../../../core/codec/cbor.ts";
 import { AgentError, type ErrorCode, leadershipLost } from "../../../../core/types/errors.ts";
-import { cut, pieceBytesMax, wholeBytesMax } from "../../../../core/raft/pieces.ts";
+import { splitIntoPieces, pieceBytesMax, unsplitBytesMax } from "../../../../core/raft/pieces.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { fc } from "../../../support/property.ts";
@@ -28,9 +28,9 @@ class Follower {
   readonly catalog = new Catalog();
   leader: string | undefined = "leader";
   applied = 10;
-  readonly asked: { readonly to: string; readonly request: ServerRequest }[] = [];
+  readonly sent: { readonly to: string; readonly request: ServerRequest }[] = [];
   /** The leader's answers, or the errors of asking, in order. The last one repeats. */
-  answers: (unknown | AgentError)[] = [];
+  responses: (unknown | AgentError)[] = [];
   readonly #behind: { readonly index: number; readonly resolve: () => void }[] = [];
   readonly store: ServerStore;
   /** The questions to the store of dc2, which answers each with the question itself. */
@@ -82,11 +82,11 @@ class Follower {
       },
       currentConfig,
       requests: {
-        ask: async (to, request) => {
-          this.asked.push({ to, request });
-          const answer = this.answers.length > 1 ? this.answers.shift() : this.answers[0];
-          if (answer instanceof AgentError) throw answer;
-          return answer;
+        send: async (to, request) => {
+          this.sent.push({ to, request });
+          const response = this.responses.length > 1 ? this.responses.shift() : this.responses[0];
+          if (response instanceof AgentError) throw response;
+          return response;
         },
       },
       metrics: new StoreMetrics(noMetrics),
@@ -94,8 +94,8 @@ class Follower {
   }
 
   /** The questions, except the one with which a server catches up. */
-  get writes(): Follower["asked"] {
-    return this.asked.filter(({ request }) => request.kind === "write");
+  get writes(): Follower["sent"] {
+    return this.sent.filter(({ request }) => request.kind === "write");
   }
 
   /** Lets time pass in small steps, because each step may lead to the next question. */
@@ -139,7 +139,7 @@ describe("a request for another datacenter", () => {
       const follower = new Follower();
       follower.leader = undefined;
       assert.equal(await act(follower.store), `dc2 ${method}`);
-      assert.deepEqual([follower.remote, follower.asked], [[[method, ...args]], []]);
+      assert.deepEqual([follower.remote, follower.sent], [[[method, ...args]], []]);
     });
 
   it('ServerStore rejects a read for an unknown datacenter with "No path to datacenter"', async () => {
@@ -175,12 +175,12 @@ describe("a leader's renewal of a session", () => {
   });
 
   it("a leader without a lease renews a session only after a quorum confirms its leadership", async () => {
-    let answer: (index: number) => void = () => {};
-    const { renewed, store } = leader(false, () => new Promise((resolve) => (answer = resolve)));
+    let respond: (index: number) => void = () => {};
+    const { renewed, store } = leader(false, () => new Promise((resolve) => (respond = resolve)));
     const kept = watched(store.renewSession("s"));
     await settle();
     assert.deepEqual([kept.done, renewed], [false, []]);
-    answer(7);
+    respond(7);
     assert.equal(await kept.promise, true);
     assert.deepEqual(renewed, ["s"]);
   });
@@ -189,10 +189,10 @@ describe("a leader's renewal of a session", () => {
     const { clock, renewed, store } = leader(false, () =>
       Promise.reject(new AgentError("no-leader", { message: "leadership was lost" })),
     );
-    const refusal = assert.rejects(store.renewSession("s"), { code: "no-leader", message: "No cluster leader" });
+    const rejection = assert.rejects(store.renewSession("s"), { code: "no-leader", message: "No cluster leader" });
     await settle();
     for (let passed = 0; passed < 8000; passed += 50) await clock.advance(50);
-    await refusal;
+    await rejection;
     assert.deepEqual(renewed, []);
   });
 });
@@ -220,8 +220,8 @@ describe("a write that reaches the leader through another server", () => {
     const ahead = clock.wall() + 3_600_000;
     await store.serve({ kind: "write", command: encode({ kind: "kv", op, now: ahead }) }, "follower");
     await store.serve({ kind: "write", command: encode({ kind: "tombstonesReap", index: 7 }) }, "follower");
-    const large = encode({ kind: "kv", op: { ...op, value: new Uint8Array(wholeBytesMax) }, now: ahead });
-    for (const [number, piece] of cut(large).entries())
+    const large = encode({ kind: "kv", op: { ...op, value: new Uint8Array(unsplitBytesMax) }, now: ahead });
+    for (const [number, piece] of splitIntoPieces(large).entries())
       await store.serve({ kind: "writePiece", id: 1, number, piece }, "follower");
     assert.deepEqual(proposed.slice(0, 2), [
       { kind: "kv", op, now: clock.wall() },
@@ -234,19 +234,19 @@ describe("a write that reaches the leader through another server", () => {
 describe("a follower's write", () => {
   it("a follower forwards a write to the leader and returns its result", async () => {
     const follower = new Follower();
-    follower.answers = [{ kind: "took", effect: true }];
+    follower.responses = [{ kind: "took", effect: true }];
     assert.deepEqual(await follower.store.write(barrier), { kind: "took", effect: true });
-    assert.deepEqual(follower.asked, [{ to: "leader", request: { kind: "write", command: encode(barrier) } }]);
+    assert.deepEqual(follower.sent, [{ to: "leader", request: { kind: "write", command: encode(barrier) } }]);
   });
 
   it('a follower prefixes the leader\'s rejection of a write with "rpc error making call"', async () => {
     const follower = new Follower();
-    follower.answers = [{ kind: "rejected", message: "Missing node registration" }];
+    follower.responses = [{ kind: "rejected", message: "Missing node registration" }];
     assert.deepEqual(await follower.store.write(barrier), {
       kind: "rejected",
       message: "rpc error making call: Missing node registration",
     });
-    follower.answers = [failure("too-large", "too much")];
+    follower.responses = [failure("too-large", "too much")];
     await assert.rejects(follower.store.write(barrier), { code: "too-large", message: "rpc error making call: too much" });
   });
 
@@ -256,11 +256,11 @@ describe("a follower's write", () => {
   ] as const)
     it(`a follower retries a forwarded write that ${name}`, async () => {
       const follower = new Follower();
-      follower.answers = [error, error, { kind: "done" }];
+      follower.responses = [error, error, { kind: "done" }];
       const write = watched(follower.store.write(barrier));
       await follower.pass(200);
       assert.ok(write.done);
-      assert.equal(follower.asked.length, 3);
+      assert.equal(follower.sent.length, 3);
     });
 
   for (const [name, error] of [
@@ -270,21 +270,21 @@ describe("a follower's write", () => {
   ] as const)
     it(`a follower does not retry a forwarded write ${name}`, async () => {
       const follower = new Follower();
-      follower.answers = [error];
+      follower.responses = [error];
       await assert.rejects(follower.store.write(barrier), { message: `rpc error making call: ${error.message}` });
-      assert.equal(follower.asked.length, 1);
+      assert.equal(follower.sent.length, 1);
     });
 
   it("a follower holds a write until a leader is elected, for at most rpc_hold_timeout", async () => {
     const follower = new Follower();
     follower.leader = undefined;
-    follower.answers = [{ kind: "done" }];
-    const patient = watched(follower.store.write(barrier));
+    follower.responses = [{ kind: "done" }];
+    const waiting = watched(follower.store.write(barrier));
     await follower.pass(6000);
-    assert.equal(patient.done, false);
+    assert.equal(waiting.done, false);
     follower.leader = "other";
     follower.store.onLeader();
-    assert.deepEqual(await patient.promise, { kind: "done" });
+    assert.deepEqual(await waiting.promise, { kind: "done" });
     assert.deepEqual(
       follower.writes.map(({ to }) => to),
       ["other"],
@@ -299,7 +299,7 @@ describe("a follower's write", () => {
 
   it("a follower fails an undeliverable write after rpc_hold_timeout or on stop", async () => {
     const follower = new Follower();
-    follower.answers = [failure("connection-refused", "no connection")];
+    follower.responses = [failure("connection-refused", "no connection")];
     const refused = assert.rejects(follower.store.write(barrier), { code: "no-leader" });
     await follower.pass(7100);
     await refused;
@@ -318,16 +318,16 @@ describe("a follower's read", () => {
 
   it("a caught-up follower serves stale reads locally and reports its last leader contact", async () => {
     const follower = new Follower();
-    follower.answers = [10];
+    follower.responses = [10];
     follower.store.onLeader();
     await settle();
-    follower.asked.length = 0;
+    follower.sent.length = 0;
     const { meta } = await follower.store.read(nodes, { consistency: "stale" });
     assert.deepEqual([meta.knownLeader, meta.lastContact], [true, 12]);
     follower.leader = undefined;
     const alone = await follower.store.read(nodes, { consistency: "stale" });
     assert.deepEqual([alone.meta.knownLeader, alone.meta.lastContact], [false, 9_223_372_036_854]);
-    assert.deepEqual(follower.asked, []);
+    assert.deepEqual(follower.sent, []);
   });
 
   it("a newly started follower serves no stale read until it has caught up with the leader", async () => {
@@ -339,7 +339,7 @@ describe("a follower's read", () => {
     await assert.rejects(refused.promise, /No cluster leader/);
 
     const held = watched(follower.store.read(nodes, { consistency: "stale" }));
-    follower.answers = [20];
+    follower.responses = [20];
     follower.leader = "leader";
     follower.store.onLeader();
     await follower.pass(100);
@@ -353,33 +353,33 @@ describe("a follower's read", () => {
   for (const consistency of ["default", "consistent"] as const)
     it(`a follower serves a ${consistency} read only after applying the leader's read index`, async () => {
       const follower = new Follower();
-      follower.answers = [12];
+      follower.responses = [12];
       const read = watched(follower.store.read(keys, { consistency }));
       await settle();
       assert.equal(read.done, false);
       follower.apply(12);
       const { meta } = await read.promise;
       assert.deepEqual([meta.knownLeader, meta.lastContact], [true, 0]);
-      assert.deepEqual(follower.asked[0]?.request, { kind: "readIndex", consistent: consistency === "consistent" });
+      assert.deepEqual(follower.sent[0]?.request, { kind: "readIndex", consistent: consistency === "consistent" });
     });
 
   it("a follower batches reads that arrive during a read index request into one new request", async () => {
     const follower = new Follower();
-    let answer: (index: number) => void = () => {};
-    follower.answers = [new Promise((resolve) => (answer = resolve as never)), 10];
+    let respond: (index: number) => void = () => {};
+    follower.responses = [new Promise((resolve) => (respond = resolve as never)), 10];
     const first = watched(follower.store.read(keys, { consistency: "default" }));
     await settle();
     const others = Array.from({ length: 50 }, () => watched(follower.store.read(keys, { consistency: "default" })));
     await settle();
-    assert.equal(follower.asked.length, 1);
-    answer(10);
+    assert.equal(follower.sent.length, 1);
+    respond(10);
     await Promise.all([first.promise, ...others.map(({ promise }) => promise)]);
-    assert.equal(follower.asked.length, 2);
+    assert.equal(follower.sent.length, 2);
   });
 
   it("a follower retries a read index request after a closed connection", async () => {
     const follower = new Follower();
-    follower.answers = [failure("connection-closed", "EOF"), 10];
+    follower.responses = [failure("connection-closed", "EOF"), 10];
     const read = watched(follower.store.read(keys, { consistency: "default" }));
     await follower.pass(100);
     assert.ok(read.done);
@@ -396,7 +396,7 @@ describe("a follower whose leader is deposed", () => {
 
   it("a follower resends pending and queued reads to a new leader immediately", async () => {
     const follower = new Follower();
-    follower.answers = [never, 10];
+    follower.responses = [never, 10];
     const reads = Array.from({ length: 3 }, () => watched(follower.store.read(keys, { consistency: "default" })));
     await settle();
     depose(follower, undefined);
@@ -408,14 +408,14 @@ describe("a follower whose leader is deposed", () => {
     depose(follower, "successor");
     await settle();
     assert.ok(reads.every(({ done }) => done));
-    assert.deepEqual(follower.asked[0]?.to, "leader");
-    assert.ok(follower.asked.slice(1).every(({ to }) => to === "successor"));
+    assert.deepEqual(follower.sent[0]?.to, "leader");
+    assert.ok(follower.sent.slice(1).every(({ to }) => to === "successor"));
     assert.equal(follower.clock.pending, 0);
   });
 
   it("a follower fails a write pending at a deposed leader rpc_hold_timeout after the next is elected", async () => {
     const follower = new Follower();
-    follower.answers = [never];
+    follower.responses = [never];
     const write = watched(follower.store.write(barrier));
     await settle();
     depose(follower, undefined);
@@ -433,12 +433,12 @@ describe("a follower whose leader is deposed", () => {
 
   it("a follower returns a deposed leader's result for a forwarded write", async () => {
     const follower = new Follower();
-    let answer: (result: unknown) => void = () => {};
-    follower.answers = [new Promise((resolve) => (answer = resolve))];
+    let respond: (result: unknown) => void = () => {};
+    follower.responses = [new Promise((resolve) => (respond = resolve))];
     const write = follower.store.write(barrier);
     await settle();
     depose(follower, "successor");
-    answer({ kind: "took", effect: true });
+    respond({ kind: "took", effect: true });
     assert.deepEqual(await write, { kind: "took", effect: true });
     assert.equal(follower.clock.pending, 0);
   });
@@ -446,11 +446,11 @@ describe("a follower whose leader is deposed", () => {
   it("a follower retries a read but not a write when the leader is shutting down", async () => {
     const follower = new Follower();
     const ends = failure("closed", "The agent is shutting down");
-    follower.answers = [ends, 10];
+    follower.responses = [ends, 10];
     const read = watched(follower.store.read(keys, { consistency: "consistent" }));
     await follower.pass(100);
     assert.ok(read.done);
-    follower.answers = [ends];
+    follower.responses = [ends];
     await assert.rejects(follower.store.write(barrier), { message: `rpc error making call: ${ends.message}` });
   });
 });
@@ -490,7 +490,7 @@ describe("a leader whose disk is behind those of its followers", () => {
         sessions: { renew: () => assert.fail("not asked") },
         datacenters: { store: () => follower.dc2 },
         currentConfig,
-        requests: { ask: () => assert.fail("it leads itself") },
+        requests: { send: () => assert.fail("it leads itself") },
         metrics: new StoreMetrics(noMetrics),
       });
     }
@@ -532,22 +532,22 @@ describe("cancellation of a request that waits for a leader", () => {
       const follower = new Follower();
       follower.leader = undefined;
       const client = new CancelSource();
-      const asked = watched(act(follower.store, client));
+      const pending = watched(act(follower.store, client));
       await follower.pass(2000);
       client.abort("gone");
       if (grace > 0) {
         await follower.pass(grace - 50);
-        assert.equal(asked.done, false);
+        assert.equal(pending.done, false);
         await follower.pass(50);
       }
-      await assert.rejects(asked.promise, /The client disconnected/);
+      await assert.rejects(pending.promise, /The client disconnected/);
       assert.equal(follower.clock.pending, 0);
     });
 
   it("ServerStore completes a cancelled read if a leader appears within the grace period", async () => {
     const follower = new Follower();
     follower.leader = undefined;
-    follower.answers = [5];
+    follower.responses = [5];
     const client = new CancelSource();
     const read = watched(follower.store.read<"kvGet">(query, { consistency: "default", cancel: client }));
     await follower.pass(1000);

@@ -1,6 +1,6 @@
 import { Feed, keyOf } from "../../../../core/agent/server/subscriptions/feed.ts";
 import { type EventWriter, type Progress, Subscriber } from "../../../../core/agent/server/subscriptions/subscriber.ts";
-import type { CheckedInstance } from "../../../../core/catalog/model/records.ts";
+import type { CheckServiceNode } from "../../../../core/catalog/model/records.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import type { SharedTurns } from "../../../../core/time/turns.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -9,7 +9,7 @@ describe("Subscriber", () => {
   it("Subscriber searches its feed in turns after the last hidden instance is removed", async () => {
     const feed = new Feed({ registration: () => new Uint8Array(1), removal: () => new Uint8Array(1) });
     for (const node of ["hidden", ...Array.from({ length: 100 }, (_, at) => `n${at}`)])
-      feed.stage(keyOf({ node, id: "web" }), { node: { node }, service: { id: "web", service: "web" } } as CheckedInstance);
+      feed.stage(keyOf({ node, id: "web" }), { node: { node }, service: { id: "web", service: "web" } } as CheckServiceNode);
     feed.publish(1);
     // A turn lasts for ten checks of permissions.
     let [checks, checksMax] = [0, 0];

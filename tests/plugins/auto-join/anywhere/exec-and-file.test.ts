@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { insist } from "../../../support/wait-limit.ts";
+import { waitFor } from "../../../support/wait-limit.ts";
 import { run, temporaryFolder } from "../../../support/system.ts";
 import { find, play, threeJoin, together } from "./scene.ts";
 
@@ -32,10 +32,10 @@ describe("provider=exec", () => {
   it("provider=exec kills a hanging command when discovery is cancelled", async () => {
     const [path, cancel] = [join(folder, "pid"), new CancelSource()];
     const ended = assert.rejects(find(exec(`echo $$ >${path}; exec sleep 600`), "lan", cancel), /cancel/);
-    const pid = await insist(() => readFile(path, "utf8").catch(() => ""), Boolean);
+    const pid = await waitFor(() => readFile(path, "utf8").catch(() => ""), Boolean);
     cancel.abort();
     await ended;
-    await insist(
+    await waitFor(
       () => run("sh", ["-c", `kill -0 ${pid}`]),
       ({ code }) => code !== 0,
     );

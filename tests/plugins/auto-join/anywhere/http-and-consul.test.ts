@@ -11,12 +11,12 @@ import { find, play, runtime, type Scene, threeJoin } from "./scene.ts";
 async function serve(scene: Scene, body: string, status = "200 OK", tls?: TlsOptions) {
   const requests: string[] = [];
   const listener = await runtime.streams.listen({ host: "127.0.0.1", port: 0 }, (plain) => {
-    const answer = async (): Promise<void> => {
+    const respond = async (): Promise<void> => {
       const stream = tls === undefined ? plain : await runtime.tls.wrap(plain, "server", tls);
       requests.push(text((await stream.read()) ?? utf8("")));
       stream.write(utf8(`HTTP/1.1 ${status}\r\nContent-Length: ${body.length}\r\n\r\n${body}`));
     };
-    answer().catch((error: Error) => plain.abort(error));
+    respond().catch((error: Error) => plain.abort(error));
   });
   scene.defer(() => listener.close());
   return { url: `${tls === undefined ? "http" : "https"}://${formatAddress(listener.local)}`, requests };

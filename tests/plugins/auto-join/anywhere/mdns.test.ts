@@ -19,11 +19,11 @@ describe("provider=mdns on loopback", () => {
     const clients = await Promise.all([1, 2].map(() => scene.agent({ server: false, retry_join: entries })));
     await together([own, ...clients]);
     await together([own, foreign], "wan");
-    const heard = [own, ...clients].flatMap(({ api }) =>
+    const received = [own, ...clients].flatMap(({ api }) =>
       api.discovered().flatMap(({ pool, addresses }) => (pool === "lan" ? addresses : [])),
     );
-    assert.ok(heard.length > 0);
-    for (const address of heard)
+    assert.ok(received.length > 0);
+    for (const address of received)
       assert.ok(
         [own, ...clients].some(({ joinAddress }) => joinAddress === address),
         address,
@@ -95,8 +95,8 @@ function instance(label: string, hosts: readonly string[], { ttl = 10, txt = "a=
 describe("mDNS queries", () => {
   it("provider=mdns sends follow-up queries for missing records and prefers IPv6", async () => {
     const records = instance("a", ["10.0.0.2", "fe80::2", "fd00::2"]);
-    const lan = new Lan(({ questions: [asked] = [] }, link) =>
-      link.deliver({ answers: records.filter(({ name, type }) => name === asked?.name && type === asked.type) }),
+    const lan = new Lan(({ questions: [question] = [] }, link) =>
+      link.deliver({ answers: records.filter(({ name, type }) => name === question?.name && type === question.type) }),
     );
     assert.deepEqual(await lan.find(), ["[fd00::2]:81"]);
     assert.deepEqual(await lan.find("v6=false"), ["10.0.0.2:81"]);

@@ -7,7 +7,7 @@ import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { openSource } from "../../../../plugins/auto-join/source.ts";
 import { createAgent } from "../../../support/embedded.ts";
 import { it } from "../../../support/harness.ts";
-import { insist } from "../../../support/wait-limit.ts";
+import { waitFor } from "../../../support/wait-limit.ts";
 
 export const runtime = ("Bun" in globalThis ? onBun : "Deno" in globalThis ? onDeno : onNode)({ logSink: () => {} });
 
@@ -41,7 +41,7 @@ export function play(
 
 /** Resolves when each of the agents has exactly these as members. */
 export async function together(agents: readonly AgentHandle[], pool: "lan" | "wan" = "lan"): Promise<void> {
-  await insist(
+  await waitFor(
     async () => agents.map(({ cluster }) => cluster.members(pool).length),
     (counts) => counts.every((count) => count === agents.length),
     (counts) => `${counts} members: ${JSON.stringify(agents.map(({ api }) => api.discovered()))}`,

@@ -6,7 +6,7 @@ import { utf8 } from "../../../../core/types/bytes.ts";
 import { openSource } from "../../../../plugins/auto-join/source.ts";
 import { freePorts } from "../../../support/free-ports.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { insist } from "../../../support/wait-limit.ts";
+import { waitFor } from "../../../support/wait-limit.ts";
 import { missingProgram } from "../../../support/system.ts";
 import { find, play, runtime, type Scene, threeJoin } from "./scene.ts";
 
@@ -21,7 +21,7 @@ async function dnsmasq(scene: Scene, records: readonly string[]): Promise<string
   scene.defer(() => child.kill("SIGKILL") && ended);
   let said = "";
   child.stderr.on("data", (chunk) => (said += chunk));
-  await insist(
+  await waitFor(
     async () => said,
     (all) => all.includes("started"),
   );

@@ -1,13 +1,13 @@
 /** EC2, ECS, STS and IMDS. They verify signatures without the library that made them. */
 import { createHash, createHmac } from "node:crypto";
 import { assert } from "../../../support/harness.ts";
-import { type Api, type Asked, pageOf } from "./cloud.ts";
+import { type Api, type ApiRequest, pageOf } from "./cloud.ts";
 
 /** The key ID has the secret "secret/ID". Only READER and TEMPORARY may list machines. */
 export const temporary = { AccessKeyId: "TEMPORARY", SecretAccessKey: "secret/TEMPORARY", Token: "session+token==" };
 export const readerKeys = "access_key_id=READER secret_access_key=secret/READER";
 
-function signerOf({ method, url, headers, body }: Asked, service: string): string {
+function signerOf({ method, url, headers, body }: ApiRequest, service: string): string {
   const [, id = "", scope = "", names = "", signature] =
     /^AWS4-HMAC-SHA256 Credential=(\w+)\/(\S+), SignedHeaders=(\S+), Signature=(\w+)$/.exec(headers.authorization ?? "") ?? [];
   const time = headers["x-amz-date"] ?? "";
@@ -31,7 +31,7 @@ function xmlOf(value: unknown): string {
   return children.map(([name, child]) => (child === undefined ? "" : `\n <${name}>${xmlOf(child)}</${name}>\n`)).join("");
 }
 
-export function xmlAnswer(value: object, status = 200): Response {
+export function xmlResponse(value: object, status = 200): Response {
   return new Response(`<?xml version="1.0" encoding="UTF-8"?>${xmlOf(value)}`, { status });
 }
 
@@ -47,9 +47,9 @@ export function instance(number: number, value = "server", name = "running") {
 
 const instances = [instance(1), instance(8, "a&b +é"), instance(2), instance(9, "server", "stopped"), instance(3)];
 
-export const ec2: Api = (asked) => {
-  assert.match(signerOf(asked, "ec2"), /READER|TEMPORARY/, "UnauthorizedOperation");
-  const { form } = asked;
+export const ec2: Api = (request) => {
+  assert.match(signerOf(request, "ec2"), /READER|TEMPORARY/, "UnauthorizedOperation");
+  const { form } = request;
   assert.deepEqual([form.Action, form.Version], ["DescribeInstances", "2016-11-15"]);
   assert.ok(Number(form.MaxResults) <= 1000);
   const filters = Object.fromEntries([1, 2].map((at) => [form[`Filter.${at}.Name`], form[`Filter.${at}.Value.1`]]));
@@ -58,7 +58,9 @@ export const ec2: Api = (asked) => {
       instanceState.name === filters["instance-state-name"] && tagSet.some(({ key, value }) => filters[`tag:${key}`] === value),
   );
   const { items, next } = pageOf(matching, form.NextToken?.replace("+&=", ""));
-  return xmlAnswer({ DescribeInstancesResponse: { reservationSet: [{ instancesSet: items }], nextToken: next && `+&=${next}` } });
+  return xmlResponse({
+    DescribeInstancesResponse: { reservationSet: [{ instancesSet: items }], nextToken: next && `+&=${next}` },
+  });
 };
 
 function task(number: number, cluster: string, { family = "consul", value = "server", desiredStatus = "RUNNING" } = {}) {
@@ -85,11 +87,11 @@ const tasks = [
   task(3, "c"),
 ];
 
-const ecs: Api = (asked) => {
-  assert.match(signerOf(asked, "ecs"), /READER|TEMPORARY/, "AccessDeniedException");
-  assert.equal(asked.headers["content-type"], "application/x-amz-json-1.1");
-  const input = JSON.parse(asked.body);
-  const action = asked.headers["x-amz-target"]?.split("AmazonEC2ContainerServiceV20141113.")[1];
+const ecs: Api = (request) => {
+  assert.match(signerOf(request, "ecs"), /READER|TEMPORARY/, "AccessDeniedException");
+  assert.equal(request.headers["content-type"], "application/x-amz-json-1.1");
+  const input = JSON.parse(request.body);
+  const action = request.headers["x-amz-target"]?.split("AmazonEC2ContainerServiceV20141113.")[1];
   const within = tasks.filter(({ cluster, family }) => cluster === input.cluster && family === (input.family ?? family));
   const listed = (name: string, all: readonly string[]) => {
     const { items, next } = pageOf(all, input.nextToken);
@@ -106,14 +108,14 @@ const ecs: Api = (asked) => {
   return Response.json({ tasks: within.filter(({ taskArn }) => input.tasks.includes(taskArn)), failures: [] });
 };
 
-const sts: Api = (asked) => {
-  const { Action, Version, RoleArn, RoleSessionName = "", WebIdentityToken, ExternalId } = asked.form;
+const sts: Api = (request) => {
+  const { Action, Version, RoleArn, RoleSessionName = "", WebIdentityToken, ExternalId } = request.form;
   assert.deepEqual([Version, RoleArn], ["2011-06-15", "arn:reader"]);
   assert.match(RoleSessionName, /^[\w+=,.@-]{2,64}$/);
   if (Action === "AssumeRoleWithWebIdentity") assert.ok(WebIdentityToken === "pod.jwt", "ExpiredTokenException");
-  else assert.deepEqual([Action, signerOf(asked, "sts") !== "READER", ExternalId], ["AssumeRole", true, "x#1"]);
+  else assert.deepEqual([Action, signerOf(request, "sts") !== "READER", ExternalId], ["AssumeRole", true, "x#1"]);
   const { Token, ...keys } = temporary;
-  return xmlAnswer({ [`${Action}Response`]: { [`${Action}Result`]: { Credentials: { ...keys, SessionToken: Token } } } });
+  return xmlResponse({ [`${Action}Response`]: { [`${Action}Result`]: { Credentials: { ...keys, SessionToken: Token } } } });
 };
 
 export function imds(version: 1 | 2): Api {

@@ -1,6 +1,6 @@
 /** Azure's Resource Manager, and Microsoft Entra. */
 import { assert } from "../../../support/harness.ts";
-import { type Api, guarded, pageOf, tokenAnswer } from "./cloud.ts";
+import { type Api, guarded, pageOf, tokenResponse } from "./cloud.ts";
 
 export const clientKeys = 'subscription_id=sub tenant_id=tenant client_id=client secret_access_key="a+b/c="';
 
@@ -37,7 +37,7 @@ const entra: Api = ({ url, form }) => {
     ["client_credentials", "client", "https://management.azure.com/.default"],
   );
   const isFederated = form.client_assertion_type === "urn:ietf:params:oauth:client-assertion-type:jwt-bearer";
-  if (isFederated ? form.client_assertion === "pod.jwt" : form.client_secret === "a+b/c=") return tokenAnswer();
+  if (isFederated ? form.client_assertion === "pod.jwt" : form.client_secret === "a+b/c=") return tokenResponse();
   return Response.json({ error: "invalid_client", error_description: "AADSTS7000222: The keys are expired." }, { status: 401 });
 };
 

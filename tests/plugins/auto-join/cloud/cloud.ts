@@ -18,7 +18,7 @@ import { assert, it } from "../../../support/harness.ts";
 const create = "Bun" in globalThis ? createBunRuntime : "Deno" in globalThis ? createDenoRuntime : createNodeRuntime;
 export const runtime = create({ logSink: () => {} });
 
-export interface Asked {
+export interface ApiRequest {
   readonly method: string;
   readonly url: URL;
   readonly query: StringMap;
@@ -28,7 +28,7 @@ export interface Asked {
 }
 
 /** A failed assertion becomes the status 400, and so a part of the provider's error. */
-export type Api = (asked: Asked) => Response | Promise<Response>;
+export type Api = (request: ApiRequest) => Response | Promise<Response>;
 
 export interface Setting {
   /** By origin. */
@@ -107,13 +107,13 @@ export function pageOf<Item>(all: readonly Item[], page = "1"): { items: Item[];
 
 export const validToken = "valid-token";
 
-/** Answers 401 with `refusal`, unless the request bears {@link validToken}. */
-export function guarded(refusal: object, api: Api): Api {
-  return (asked) =>
-    asked.headers.authorization === `Bearer ${validToken}` ? api(asked) : Response.json(refusal, { status: 401 });
+/** Answers 401 with `rejection`, unless the request bears {@link validToken}. */
+export function guarded(rejection: object, api: Api): Api {
+  return (request) =>
+    request.headers.authorization === `Bearer ${validToken}` ? api(request) : Response.json(rejection, { status: 401 });
 }
 
-export function tokenAnswer(): Response {
+export function tokenResponse(): Response {
   return Response.json({ access_token: validToken, expires_in: 3599, token_type: "Bearer" });
 }
 

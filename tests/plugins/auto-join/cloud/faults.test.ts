@@ -3,7 +3,7 @@ import { utf8 } from "../../../../core/types/bytes.ts";
 import { parseXml } from "../../../../plugins/auto-join/cloud/xml.ts";
 import { fetchJson, fetchText } from "../../../../plugins/auto-join/request.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { awsApis, imds, instance, xmlAnswer } from "./aws.ts";
+import { awsApis, imds, instance, xmlResponse } from "./aws.ts";
 import { azureApis, clientKeys } from "./azure.ts";
 import { type Api, allServers, clientOf, discover, itGives, runtime, type Setting, validToken } from "./cloud.ts";
 import { gceApis, googleMetadata } from "./gce.ts";
@@ -31,13 +31,13 @@ function cloud(entry: string, host: string, throttled = () => new Response("slow
     entry,
     throttled,
     api: apis[origin] as Api,
-    answering: (api: Api): Setting => ({ ...machine, apis: { ...apis, [origin]: api } }),
+    withApi: (api: Api): Setting => ({ ...machine, apis: { ...apis, [origin]: api } }),
   };
 }
 
 const clouds = {
   ec2: cloud("aws tag_key=role tag_value=server", "ec2.eu-west-1.amazonaws.com", () =>
-    xmlAnswer({ Response: { Errors: { Error: { Code: "RequestLimitExceeded" } } } }, 503),
+    xmlResponse({ Response: { Errors: { Error: { Code: "RequestLimitExceeded" } } } }, 503),
   ),
   ecs: cloud("aws service=ecs tag_key=role tag_value=server", "ecs.eu-west-1.amazonaws.com", () =>
     Response.json({ __type: "ThrottlingException" }, { status: 400 }),
@@ -51,22 +51,22 @@ const clouds = {
   hetzner: cloud('hetzner label_selector="role=server"', "api.hetzner.cloud"),
 };
 
-for (const [name, { entry, api, throttled, answering }] of Object.entries(clouds))
+for (const [name, { entry, api, throttled, withApi }] of Object.entries(clouds))
   describe(`the provider for ${name}`, () => {
     const fromSecondRequest = (later: Api): Setting => {
       let count = 0;
-      return answering((asked) => (++count === 1 ? api : later)(asked));
+      return withApi((request) => (++count === 1 ? api : later)(request));
     };
     let requests = 0;
     itGives(
       `${name} auto-join reads all pages when each is throttled once`,
       entry,
-      answering((asked) => (requests++ % 2 === 0 ? throttled() : api(asked))),
+      withApi((request) => (requests++ % 2 === 0 ? throttled() : api(request))),
     );
 
     it(`${name} auto-join gives up after four throttled attempts with exponential backoff`, async () => {
       const pauses: number[] = [];
-      await assert.rejects(discover(entry, { ...answering(throttled), pauses }), new RegExp(`status ${throttled().status}`));
+      await assert.rejects(discover(entry, { ...withApi(throttled), pauses }), new RegExp(`status ${throttled().status}`));
       assert.deepEqual(
         pauses.map((pause) => Math.floor(Math.log2(pause / 125))),
         [0, 1, 2],
@@ -81,7 +81,7 @@ for (const [name, { entry, api, throttled, answering }] of Object.entries(clouds
       fromSecondRequest(expired),
       /401 \(check the credentials.*: (Bearer )?hidden has expired$/,
     );
-    const cut: Api = async (asked) => new Response((await (await api(asked)).text()).slice(0, -9));
+    const cut: Api = async (request) => new Response((await (await api(request)).text()).slice(0, -9));
     itGives(
       `${name} auto-join fails instead of returning a partial list when a response is truncated`,
       entry,
@@ -91,7 +91,7 @@ for (const [name, { entry, api, throttled, answering }] of Object.entries(clouds
     itGives(
       `${name} auto-join does not follow a redirect`,
       entry,
-      answering(() => Response.redirect("https://evil.example/", 307)),
+      withApi(() => Response.redirect("https://evil.example/", 307)),
       /status 307/,
     );
 
@@ -100,7 +100,7 @@ for (const [name, { entry, api, throttled, answering }] of Object.entries(clouds
         await assert.rejects(
           discover(
             entry,
-            answering(() => new Response(body)),
+            withApi(() => new Response(body)),
           ),
           /the answer of https:\S+ (is not|has no)/,
         );
@@ -108,8 +108,8 @@ for (const [name, { entry, api, throttled, answering }] of Object.entries(clouds
   });
 
 describe("cloud auto-join with a faulty API", () => {
-  const { entry, answering } = clouds.k8s;
-  const sending = (value: () => unknown) => answering(() => Response.json(value()));
+  const { entry, withApi } = clouds.k8s;
+  const sending = (value: () => unknown) => withApi(() => Response.json(value()));
   const odd = [null, 1, [], { status: [] }, { status: { phase: "Running", conditions: {}, podIP: {} } }];
   let page = 0;
   itGives(
@@ -145,13 +145,13 @@ describe("cloud auto-join with a faulty API", () => {
   itGives(
     "cloud auto-join rejects a page above 16 MiB",
     entry,
-    answering(() => new Response(new Uint8Array(2 ** 24 + 1))),
+    withApi(() => new Response(new Uint8Array(2 ** 24 + 1))),
     /longer than/,
   );
   itGives(
     "cloud auto-join rejects a large page of truncated JSON",
     entry,
-    answering(() => new Response(`{"items":[${" ".repeat(70_000)}`)),
+    withApi(() => new Response(`{"items":[${" ".repeat(70_000)}`)),
     /not JSON/,
   );
   itGives(
@@ -163,16 +163,16 @@ describe("cloud auto-join with a faulty API", () => {
   itGives(
     "cloud auto-join rejects JSON nested more than 100 levels deep",
     entry,
-    answering(() => new Response("[".repeat(70_000))),
+    withApi(() => new Response("[".repeat(70_000))),
     /more than 100 levels/,
   );
-  const hugeText = clouds.ec2.answering(() => xmlAnswer({ DescribeInstancesResponse: "a".repeat(100_000) }));
+  const hugeText = clouds.ec2.withApi(() => xmlResponse({ DescribeInstancesResponse: "a".repeat(100_000) }));
   itGives("cloud auto-join rejects an oversized XML text node", clouds.ec2.entry, hugeText, /is not the XML/);
   const entities = '<!DOCTYPE a [<!ENTITY e "x">]><DescribeInstancesResponse>&e;</DescribeInstancesResponse>';
   itGives(
     "cloud auto-join rejects XML that declares an entity",
     clouds.ec2.entry,
-    clouds.ec2.answering(() => new Response(entities)),
+    clouds.ec2.withApi(() => new Response(entities)),
     /is not the XML/,
   );
   itGives(
@@ -186,7 +186,7 @@ describe("cloud auto-join with a faulty API", () => {
     const next = "https://evil.example/2";
     const lying = () => Response.json({ value: [], nextLink: next, droplets: [], links: { pages: { next } } });
     for (const one of [clouds.azure, clouds.digitalocean])
-      await assert.rejects(discover(one.entry, one.answering(lying)), /links to another server/);
+      await assert.rejects(discover(one.entry, one.withApi(lying)), /links to another server/);
   });
 
   it("provider=k8s rereads its token file on the next attempt", async () => {
@@ -198,7 +198,7 @@ describe("cloud auto-join with a faulty API", () => {
 
   it("cloud auto-join honours a Retry-After of seconds, but not one of an hour", async () => {
     const [waits, pauses] = [["3", "3600"], [] as number[]];
-    const busy = answering(() => new Response("", { status: 429, headers: { "retry-after": waits.shift() as string } }));
+    const busy = withApi(() => new Response("", { status: 429, headers: { "retry-after": waits.shift() as string } }));
     await assert.rejects(discover(entry, { ...busy, pauses }), /status 429/);
     assert.deepEqual(pauses, [3000]);
   });
@@ -213,10 +213,10 @@ describe("HTTP helpers of auto-join providers", () => {
 
   it("auto-join fetchText forwards headers on a redirect only within the same origin", async () => {
     const via = (location: string) => {
-      const api: Api = (asked) =>
-        asked.url.pathname === "/"
+      const api: Api = (request) =>
+        request.url.pathname === "/"
           ? new Response("", { status: 302, headers: { location } })
-          : new Response(asked.headers.key ?? "none");
+          : new Response(request.headers.key ?? "none");
       return fetchText(callerOf(api), { url, headers: { key: "mine" }, redirectsMax: 2 });
     };
     assert.deepEqual([await via("/there"), await via("https://b.example/there")], ["mine", "none"]);
@@ -244,7 +244,7 @@ describe("HTTP helpers of auto-join providers", () => {
   });
 
   it("auto-join parseXml yields repeatedly while parsing a large document", async () => {
-    const xml = await xmlAnswer({ all: Array.from({ length: 500 }, () => instance(1)) }).text();
+    const xml = await xmlResponse({ all: Array.from({ length: 500 }, () => instance(1)) }).text();
     assert.ok([...parseXml(utf8(xml))].length > 10);
   });
 });

@@ -1,7 +1,7 @@
 /** Compute Engine, Google's token service, and the metadata service. */
 import { createVerify, generateKeyPairSync } from "node:crypto";
 import { assert } from "../../../support/harness.ts";
-import { type Api, guarded, pageOf, tokenAnswer } from "./cloud.ts";
+import { type Api, guarded, pageOf, tokenResponse } from "./cloud.ts";
 
 /** A new service account's file, and a token service that knows only its key. */
 export function serviceAccount(): { readonly file: string; readonly tokens: Api } {
@@ -23,7 +23,7 @@ export function serviceAccount(): { readonly file: string; readonly tokens: Api 
         aud: "https://oauth2.googleapis.com/token",
         scope: "https://www.googleapis.com/auth/compute.readonly",
       });
-      return tokenAnswer();
+      return tokenResponse();
     },
   };
 }
@@ -60,7 +60,7 @@ export const googleMetadata: Api = ({ url, headers }) => {
   assert.equal(headers["metadata-flavor"], "Google");
   if (url.pathname === "/computeMetadata/v1/project/project-id") return new Response("shop");
   assert.equal(url.pathname, "/computeMetadata/v1/instance/service-accounts/default/token");
-  return tokenAnswer();
+  return tokenResponse();
 };
 
 export const gceApis = { "https://compute.googleapis.com": compute };

@@ -3,7 +3,7 @@ import type { StringMap } from "../../../../core/types/json.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { awsApis, ec2, imds, readerKeys, temporary } from "./aws.ts";
 import { azureApis, clientKeys } from "./azure.ts";
-import { type Api, allServers, discover, itGives, type Setting, serving, tokenAnswer, validToken } from "./cloud.ts";
+import { type Api, allServers, discover, itGives, type Setting, serving, tokenResponse, validToken } from "./cloud.ts";
 import { gceApis, googleMetadata, serviceAccount } from "./gce.ts";
 import { kubeconfig, kubernetes, listPods, pem, serverTls } from "./k8s.ts";
 import { smallApis } from "./small-clouds.ts";
@@ -202,7 +202,7 @@ describe("gce", () => {
     files: { "/me/.config/gcloud/application_default_credentials.json": JSON.stringify({ type: "authorized_user", ...user }) },
     apis: outside(({ form }) => {
       assert.deepEqual(form, { grant_type: "refresh_token", ...user });
-      return tokenAnswer();
+      return tokenResponse();
     }),
   });
 });
@@ -238,7 +238,7 @@ describe("azure", () => {
     ({ url, query, headers }) => {
       assert.deepEqual([url.pathname, headers[header]], [path, value]);
       assert.deepEqual(query, { "api-version": version, resource: "https://management.azure.com/", client_id: "client" });
-      return tokenAnswer();
+      return tokenResponse();
     };
   itGives("provider=azure uses a virtual machine's managed identity", entry, {
     env,
@@ -352,14 +352,14 @@ describe("k8s over TLS", () => {
     const trust = { "certificate-authority-data": btoa(pem("ca")) };
     const certified = { "client-certificate-data": btoa(pem("client")), "client-key": "/key" };
     const act = async (port: number) => {
-      const ask = (cluster: object, user: object) => {
+      const discoverWith = (cluster: object, user: object) => {
         const config = kubeconfig({ server: `https://127.0.0.1:${port}/`, ...cluster }, user);
         return discover(`${consulPods} kubeconfig=config`, { files: { config, "/key": pem("client.key") } });
       };
-      assert.equal(await ask(trust, certified), allServers);
-      assert.equal(await ask({ "insecure-skip-tls-verify": true }, certified), allServers);
-      await assert.rejects(ask({ ...trust, "tls-server-name": "other.example" }, certified), /other\.example/);
-      await assert.rejects(ask(trust, {}), /Get "https:/);
+      assert.equal(await discoverWith(trust, certified), allServers);
+      assert.equal(await discoverWith({ "insecure-skip-tls-verify": true }, certified), allServers);
+      await assert.rejects(discoverWith({ ...trust, "tls-server-name": "other.example" }, certified), /other\.example/);
+      await assert.rejects(discoverWith(trust, {}), /Get "https:/);
     };
     await serving(listPods, act, { ...serverTls, caPem: [pem("ca")], verifyPeer: true });
   });

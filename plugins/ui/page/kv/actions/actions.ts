@@ -8,28 +8,28 @@
  *   carry-out.tsx   writes with progress, and says how far a failed one has come
  */
 import type { Command } from "../../base/commands.ts";
-import { visible } from "../../base/words.ts";
-import { t as page } from "../words.ts";
-import { askToDelete } from "./delete.tsx";
+import { displayName } from "../../base/messages.ts";
+import { t as page } from "../messages.ts";
+import { confirmDelete } from "./delete.tsx";
 import { exportKeys } from "./export.ts";
 import { chooseImport } from "./import.tsx";
-import { askToCopy, askToCreate, askToMove } from "./naming.tsx";
-import { t } from "./words.ts";
+import { openCopyDialog, openCreateDialog, openMoveDialog } from "./naming.tsx";
+import { t } from "./messages.ts";
 
 export function pageCommands(folder: string): Record<"creating" | "importing" | "exporting", Command> {
   return {
-    creating: { label: page.newKey, icon: "plus", key: "n", writes: true, run: () => askToCreate(folder) },
+    creating: { label: page.newKey, icon: "plus", key: "n", writes: true, run: () => openCreateDialog(folder) },
     importing: { label: page.import, icon: "import", writes: true, run: chooseImport },
-    exporting: { label: `${page.export} ${visible(folder)}`, icon: "export", run: () => exportKeys(folder) },
+    exporting: { label: `${page.export} ${displayName(folder)}`, icon: "export", run: () => exportKeys(folder) },
   };
 }
 
 /** `others` stand before the command that deletes. */
 export function pathCommands(path: string, ...others: readonly Command[]): readonly Command[] {
   return [
-    { label: t.copyTo, icon: "copy", key: "c", writes: true, run: () => askToCopy(path) },
-    { label: t.moveTo, icon: "arrow", key: "r", writes: true, run: () => askToMove(path) },
+    { label: t.copyTo, icon: "copy", key: "c", writes: true, run: () => openCopyDialog(path) },
+    { label: t.moveTo, icon: "arrow", key: "r", writes: true, run: () => openMoveDialog(path) },
     ...others,
-    { label: t.delete, icon: "trash", key: "d", writes: true, risk: true, run: () => askToDelete(path) },
+    { label: t.delete, icon: "trash", key: "d", writes: true, risk: true, run: () => confirmDelete(path) },
   ];
 }

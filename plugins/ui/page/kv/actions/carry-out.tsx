@@ -1,16 +1,16 @@
 import { messageOf } from "../../../../../core/types/errors.ts";
-import { visible } from "../../base/words.ts";
+import { displayName } from "../../base/messages.ts";
 import type { Operation } from "../store/operations.ts";
 import { progress, transactAll } from "../store/store.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 /** Rejects unless all operations succeed. `onEnd` hears in either case how many are done. */
-export async function carryOut(operations: readonly Operation[], onEnd?: (done: number) => void): Promise<void> {
+export async function runOperations(operations: readonly Operation[], onEnd?: (done: number) => void): Promise<void> {
   const { done, changedKey, error } = await transactAll(operations);
   onEnd?.(done);
   if (done === operations.length) return;
   if (done === 0 && changedKey === undefined) throw error;
-  const reason = changedKey === undefined ? messageOf(error) : t.changedMeanwhile(visible(changedKey));
+  const reason = changedKey === undefined ? messageOf(error) : t.changedMeanwhile(displayName(changedKey));
   throw new Error(`${t.stopped({ done, all: operations.length })} ${reason}`);
 }
 

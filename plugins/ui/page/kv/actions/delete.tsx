@@ -1,25 +1,25 @@
 import { datacenter, navigate } from "../../base/router.ts";
-import { visible } from "../../base/words.ts";
+import { displayName } from "../../base/messages.ts";
 import { Button, closeDialog, confirm, notify } from "../../parts/parts.ts";
 import { currentPath, keyHref } from "../address.ts";
-import { deleting, writesFor, writing } from "../store/operations.ts";
+import { deleteOperation, writesFor, casOperation } from "../store/operations.ts";
 import { type Entry, isFolder, nameOf, parentOf } from "../store/pairs.ts";
 import { readEntries } from "../store/store.ts";
-import { carryOut, Progress } from "./carry-out.tsx";
+import { runOperations, Progress } from "./carry-out.tsx";
 import { exportKeys } from "./export.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 /** To delete more keys, the user has to type the name of their folder. */
 const untypedKeysMax = 100;
 const namedKeysMax = 3;
 
 /** Deletes exactly the versions that the question has counted, so the undo is complete. */
-export async function askToDelete(path: string): Promise<void> {
+export async function confirmDelete(path: string): Promise<void> {
   const entries = await readEntries(path);
   const within = datacenter.value;
   const count = entries.length;
-  if (count === 0) throw new Error(t.gone(visible(path)));
-  const names = entries.slice(0, namedKeysMax).map(({ Key }) => visible(Key.slice(path.length) || Key));
+  if (count === 0) throw new Error(t.gone(displayName(path)));
+  const names = entries.slice(0, namedKeysMax).map(({ Key }) => displayName(Key.slice(path.length) || Key));
   const held = entries.filter(({ Session }) => Session).length;
   const onEnd = (done: number) => {
     closeDialog();
@@ -28,7 +28,7 @@ export async function askToDelete(path: string): Promise<void> {
   };
   confirm({
     icon: isFolder(path) ? "folder" : "trash",
-    title: isFolder(path) ? t.deleteFolder(visible(path), count) : t.deleteKey(visible(path)),
+    title: isFolder(path) ? t.deleteFolder(displayName(path), count) : t.deleteKey(displayName(path)),
     body: (
       <>
         {isFolder(path) ? (
@@ -44,13 +44,13 @@ export async function askToDelete(path: string): Promise<void> {
       </>
     ),
     action: t.deleteCount(count),
-    typed: count > untypedKeysMax ? visible(nameOf(path)) : undefined,
+    typed: count > untypedKeysMax ? displayName(nameOf(path)) : undefined,
     others: (
       <Button icon="export" onClick={() => exportKeys(path)}>
         {t.exportFirst}
       </Button>
     ),
-    run: () => carryOut(entries.map(deleting), onEnd),
+    run: () => runOperations(entries.map(deleteOperation), onEnd),
   });
 }
 
@@ -58,7 +58,7 @@ export async function askToDelete(path: string): Promise<void> {
 async function bringBack(path: string, entries: readonly Entry[]): Promise<void> {
   const writes = writesFor(entries, await readEntries(path));
   const missing = writes.filter(({ before }) => before === undefined);
-  await carryOut(missing.map(writing));
+  await runOperations(missing.map(casOperation));
   notify({
     text: t.broughtBack(missing.length) + (writes.length > missing.length ? t.kept(writes.length - missing.length) : ""),
   });

@@ -1,18 +1,18 @@
 import { useState } from "preact/hooks";
-import { visible } from "../../base/words.ts";
-import { attempt, Button, closeDialog, Dialog, notify, openDialog } from "../../parts/parts.ts";
+import { displayName } from "../../base/messages.ts";
+import { runAction, Button, closeDialog, Dialog, notify, openDialog } from "../../parts/parts.ts";
 import { Comparison } from "../source.tsx";
-import { readBytesMax, tooLarge } from "../store/bounded.ts";
+import { readBytesMax, tooLargeError } from "../store/bounded.ts";
 import { readExport } from "../store/export-file.ts";
-import { type Write, writesFor, writing } from "../store/operations.ts";
+import { type Write, writesFor, casOperation } from "../store/operations.ts";
 import { foldersOf, type Pair, textOf } from "../store/pairs.ts";
 import { readEntries } from "../store/store.ts";
-import { carryOut, Progress } from "./carry-out.tsx";
-import { t } from "./words.ts";
+import { runOperations, Progress } from "./carry-out.tsx";
+import { t } from "./messages.ts";
 
 const listedWritesMax = 200;
 const chooser = Object.assign(document.createElement("input"), { type: "file", accept: ".json,application/json" });
-chooser.onchange = () => attempt({ run: () => chooser.files?.[0] && previewFile(chooser.files[0]) });
+chooser.onchange = () => runAction({ run: () => chooser.files?.[0] && previewFile(chooser.files[0]) });
 
 export function chooseImport(): void {
   chooser.value = "";
@@ -20,8 +20,8 @@ export function chooseImport(): void {
 }
 
 async function previewFile(file: File): Promise<void> {
-  if (file.size > readBytesMax) throw tooLarge();
-  const source = visible(file.name);
+  if (file.size > readBytesMax) throw tooLargeError();
+  const source = displayName(file.name);
   const read = readExport(await file.text());
   if (read.kind !== "pairs") throw new Error(read.kind === "no-list" ? t.noList(source) : t.badItem(source, read));
   const { pairs } = read;
@@ -45,7 +45,7 @@ export function Preview({
   const [listed, setListed] = useState(false);
   const fresh = writes.filter(({ before }) => before === undefined).length;
   const run = async () => {
-    await carryOut(writes.map(writing), closeDialog);
+    await runOperations(writes.map(casOperation), closeDialog);
     notify({ text: t.written(writes.length) });
   };
   return (
@@ -86,7 +86,7 @@ function PlannedWrite({ before, after }: Write) {
   return (
     <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>
-        <span class="mono">{visible(after.Key)}</span> <span class="tag">{before ? t.changes : t.fresh}</span>{" "}
+        <span class="mono">{displayName(after.Key)}</span> <span class="tag">{before ? t.changes : t.fresh}</span>{" "}
         {before && before.Flags !== after.Flags && <span class="tag">{`flags ${before.Flags} → ${after.Flags}`}</span>}
       </summary>
       {open && <Comparison path={after.Key} texts={{ before: shown(before), after: shown(after) }} labels={t.sides} />}

@@ -1,28 +1,40 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { navigate } from "../../base/router.ts";
-import { visible } from "../../base/words.ts";
+import { displayName } from "../../base/messages.ts";
 import { Button, closeDialog, Dialog, notify, openDialog } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
 import { draftOf, setDraft } from "../drafts.ts";
-import { deleting, writesFor, writing } from "../store/operations.ts";
+import { deleteOperation, writesFor, casOperation } from "../store/operations.ts";
 import { isAddressable, isFolder, nameOf } from "../store/pairs.ts";
 import { readEntries } from "../store/store.ts";
-import { t as page } from "../words.ts";
-import { carryOut, Progress } from "./carry-out.tsx";
+import { t as page } from "../messages.ts";
+import { runOperations, Progress } from "./carry-out.tsx";
 import { Preview } from "./import.tsx";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
-export const askToCreate = (folder: string): void =>
+export const openCreateDialog = (folder: string): void =>
   openDialog(<Naming icon="plus" title={page.newKey} action={t.create} initial={folder} run={create} />);
 
-export const askToCopy = (from: string): void =>
+export const openCopyDialog = (from: string): void =>
   openDialog(
-    <Naming icon="copy" title={`${t.copy} ${visible(from)}`} action={t.copy} initial={from} run={(to) => copy({ from, to })} />,
+    <Naming
+      icon="copy"
+      title={`${t.copy} ${displayName(from)}`}
+      action={t.copy}
+      initial={from}
+      run={(to) => copy({ from, to })}
+    />,
   );
 
-export const askToMove = (from: string): void =>
+export const openMoveDialog = (from: string): void =>
   openDialog(
-    <Naming icon="arrow" title={t.moveTitle(visible(from))} action={t.move} initial={from} run={(to) => move({ from, to })} />,
+    <Naming
+      icon="arrow"
+      title={t.moveTitle(displayName(from))}
+      action={t.move}
+      initial={from}
+      run={(to) => move({ from, to })}
+    />,
   );
 
 function Naming({
@@ -73,8 +85,8 @@ function Naming({
 
 /** A new key is written when its value is saved, so that no watcher sees it empty. */
 async function create(path: string): Promise<void> {
-  if ((await readEntries(path)).length > 0) throw new Error(t.exists(visible(path)));
-  if (isFolder(path)) await carryOut([writing({ after: { Key: path, Value: null, Flags: "0" } })]);
+  if ((await readEntries(path)).length > 0) throw new Error(t.exists(displayName(path)));
+  if (isFolder(path)) await runOperations([casOperation({ after: { Key: path, Value: null, Flags: "0" } })]);
   else setDraft(path, draftOf(path) ?? { base: undefined, text: "" });
   show(path);
 }
@@ -88,7 +100,7 @@ interface Way {
 async function plan({ from, to }: Way) {
   const target = isFolder(from) ? to.replace(/\/?$/, "/") : isFolder(to) ? to + nameOf(from) : to;
   const [entries, present] = await Promise.all([readEntries(from), readEntries(target)]);
-  if (entries.length === 0) throw new Error(t.gone(visible(from)));
+  if (entries.length === 0) throw new Error(t.gone(displayName(from)));
   return {
     target,
     present,
@@ -103,8 +115,8 @@ async function copy(way: Way): Promise<void> {
     present,
   );
   if (present.length > 0)
-    return openDialog(<Preview action="copy" source={visible(way.from)} count={steps.length} writes={writes} />);
-  await carryOut(writes.map(writing));
+    return openDialog(<Preview action="copy" source={displayName(way.from)} count={steps.length} writes={writes} />);
+  await runOperations(writes.map(casOperation));
   show(target);
   notify({ text: t.written(writes.length) });
 }
@@ -114,10 +126,10 @@ async function move(way: Way): Promise<void> {
   const { target, present, steps } = await plan(way);
   const taken = new Set(present.map(({ Key }) => Key));
   for (const { entry, after } of steps) {
-    if (taken.has(after.Key)) throw new Error(t.exists(visible(after.Key)));
-    if (entry.Session) throw new Error(t.locked(visible(entry.Key)));
+    if (taken.has(after.Key)) throw new Error(t.exists(displayName(after.Key)));
+    if (entry.Session) throw new Error(t.locked(displayName(entry.Key)));
   }
-  await carryOut(steps.flatMap(({ entry, after }) => [writing({ after }), deleting(entry)]));
+  await runOperations(steps.flatMap(({ entry, after }) => [casOperation({ after }), deleteOperation(entry)]));
   show(target);
   notify({ text: t.moved(steps.length) });
 }

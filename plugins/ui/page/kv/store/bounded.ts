@@ -1,14 +1,14 @@
-import { words } from "../../base/words.ts";
+import { defineMessages } from "../../base/messages.ts";
 
 const megabytesMax = 64;
 export const readBytesMax = megabytesMax * 1024 * 1024;
 
-const t = words(
+const t = defineMessages(
   { tooLarge: `These keys hold more than ${megabytesMax} MB, too much for a page. Use the command consul kv.` },
   { tooLarge: `这些键超过 ${megabytesMax} MB，页面无法处理。请使用 consul kv 命令。` },
 );
 
-export const tooLarge = (): Error => new Error(t.tooLarge);
+export const tooLargeError = (): Error => new Error(t.tooLarge);
 
 /** Rejects as soon as the body exceeds {@link readBytesMax}. */
 export async function readBounded(response: Response): Promise<Blob> {
@@ -21,5 +21,5 @@ export async function readBounded(response: Response): Promise<Blob> {
     bytes += value.length;
   }
   await reader.cancel();
-  throw tooLarge();
+  throw tooLargeError();
 }

@@ -16,11 +16,11 @@ export interface Write {
   readonly after: Pair;
 }
 
-export function writing({ before, after: { Key, Value, Flags } }: Write): Extract<Operation, { Verb: "cas" }> {
+export function casOperation({ before, after: { Key, Value, Flags } }: Write): Extract<Operation, { Verb: "cas" }> {
   return { Verb: "cas", Key, Value, Flags, Index: before?.ModifyIndex ?? 0 };
 }
 
-export function deleting({ Key, ModifyIndex }: Entry): Operation {
+export function deleteOperation({ Key, ModifyIndex }: Entry): Operation {
   return { Verb: "delete-cas", Key, Index: ModifyIndex };
 }
 

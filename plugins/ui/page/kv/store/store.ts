@@ -8,9 +8,9 @@
  */
 import { signal } from "@preact/signals";
 import { request } from "../../base/api.ts";
-import { type Live, useLive } from "../../base/live.ts";
+import { type LiveResult, useLive } from "../../base/live.ts";
 import { datacenter } from "../../base/router.ts";
-import { words } from "../../base/words.ts";
+import { defineMessages } from "../../base/messages.ts";
 import { readBounded } from "./bounded.ts";
 import { batchesOf, fitsTransaction, type Operation } from "./operations.ts";
 import {
@@ -33,7 +33,7 @@ export interface Version extends Pair {
   readonly Deleted: boolean;
 }
 
-const t = words(
+const t = defineMessages(
   { left: (dc: string) => `You have left ${dc}, so the work on its keys has stopped.` },
   { left: (dc) => `你已离开 ${dc}，对其键的操作已停止。` },
 );
@@ -44,7 +44,7 @@ async function read<Item>(response: Response): Promise<readonly Item[]> {
   return parseWithFlags(await (await readBounded(response)).text());
 }
 
-export function useEntry(key: string): Live<Entry> {
+export function useEntry(key: string): LiveResult<Entry> {
   const live = useLive(apiPath(key), { query: { recurse: !isAddressable(key) }, read: read<Entry> });
   return { ...live, data: live.data && (live.data.find(({ Key }) => Key === key) ?? null) };
 }

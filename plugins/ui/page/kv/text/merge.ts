@@ -71,8 +71,8 @@ function overlapsOf(edits: Readonly<Record<Side, readonly Edit[]>>): readonly Ov
   const overlaps: Overlap[] = [];
   for (const { side, edit } of all.sort((a, b) => a.edit.start - b.edit.start || a.edit.end - b.edit.end)) {
     let last = overlaps.at(-1);
-    const insertsAtSamePlace = edit.end === last?.start;
-    if (last === undefined || (edit.start >= last.end && !insertsAtSamePlace)) {
+    const insertsAtSameLine = edit.end === last?.start;
+    if (last === undefined || (edit.start >= last.end && !insertsAtSameLine)) {
       last = { start: edit.start, end: edit.end, mine: [], theirs: [] };
       overlaps.push(last);
     }

@@ -7,14 +7,14 @@ import { finish } from "../../../../../core/types/steps.ts";
 import type { Format } from "./text.ts";
 
 /** Lines and columns count from 1. */
-export interface Mistake {
+export interface SyntaxIssue {
   readonly line: number;
   readonly column: number;
   /** For JSON a code such as "CommaExpected". Otherwise the parser's own words. */
   readonly reason: string;
 }
 
-export function firstMistake(text: string, format: Format): Mistake | undefined {
+export function firstSyntaxIssue(text: string, format: Format): SyntaxIssue | undefined {
   try {
     if (format === "JSON") return jsonMistake(text);
     if (format === "YAML") parseEvents(text, {});
@@ -28,8 +28,8 @@ export function firstMistake(text: string, format: Format): Mistake | undefined 
   }
 }
 
-function jsonMistake(text: string): Mistake | undefined {
-  let first: Mistake | undefined;
+function jsonMistake(text: string): SyntaxIssue | undefined {
+  let first: SyntaxIssue | undefined;
   visit(
     text,
     {

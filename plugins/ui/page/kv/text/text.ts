@@ -15,7 +15,7 @@ const colouredCharactersMax = 256 * 1024;
 /** A longer line is shown without colours, because each colour costs an element. */
 const colouredLineMax = 2000;
 
-const endings: readonly [RegExp, Format | undefined][] = [
+const extensions: readonly [RegExp, Format | undefined][] = [
   [/\.(json|tfstate)$/i, "JSON"],
   [/\.ya?ml$/i, "YAML"],
   [/\.hcl$/i, "HCL"],
@@ -32,7 +32,7 @@ const beginnings: readonly [RegExp, Format][] = [
 export function formatOf({ key, text }: { readonly key: string; readonly text: string }): Format | undefined {
   if (text.length > colouredCharactersMax) return undefined;
   const start = text.slice(0, colouredLineMax);
-  return (endings.find(([ending]) => ending.test(key)) ?? beginnings.find(([beginning]) => beginning.test(start)))?.[1];
+  return (extensions.find(([extension]) => extension.test(key)) ?? beginnings.find(([beginning]) => beginning.test(start)))?.[1];
 }
 
 export const lineEnds = /\r\n?|\n/g;
@@ -46,7 +46,7 @@ export function withLineEnds({ before, typed }: { readonly before: string; reado
   return fresh.map((line, at) => (at === fresh.length - 1 ? line : line + (endOf(at) ?? usualEnd))).join("");
 }
 
-export interface Piece {
+export interface HighlightToken {
   readonly role: "plain" | "name" | "value" | "comment";
   readonly text: string;
 }
@@ -59,9 +59,9 @@ const patterns: Readonly<Record<Format, RegExp>> = {
 };
 
 /** Colours a line without regard to the others, so that only the lines on screen cost time. */
-export function colour(line: string, format: Format | undefined): readonly Piece[] {
+export function highlightLine(line: string, format: Format | undefined): readonly HighlightToken[] {
   if (format === undefined || line.length > colouredLineMax) return [{ role: "plain", text: line }];
-  const pieces: Piece[] = [];
+  const pieces: HighlightToken[] = [];
   let end = 0;
   for (const match of line.matchAll(patterns[format])) {
     const [text, name, value] = match;

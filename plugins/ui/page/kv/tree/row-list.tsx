@@ -1,24 +1,24 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { figure, visible } from "../../base/words.ts";
+import { formatCount, displayName } from "../../base/messages.ts";
 import { Icon } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
 import { draftOf, isUnsaved } from "../drafts.ts";
 import { nameOf, parentOf } from "../store/pairs.ts";
-import { t } from "../words.ts";
-import { askWorker, type Output } from "../worker/client.ts";
+import { t } from "../messages.ts";
+import { callWorker, type Output } from "../worker/client.ts";
 import type { Row } from "../worker/rows.ts";
-import type { View } from "../worker/worker.ts";
+import type { TreeQuery } from "../worker/worker.ts";
 
 interface RowListProps {
   readonly label: string;
   /** A new object makes the list ask the worker again. */
-  readonly view: View;
+  readonly view: TreeQuery;
   readonly current?: string;
   /** Without it, folders cannot be opened in place. */
   readonly onToggle?: (folder: string) => void;
   /** Called when the rows of a view are on the screen. */
-  readonly onDrawn?: (view: View) => void;
+  readonly onDrawn?: (view: TreeQuery) => void;
   readonly caption: (total: number) => ComponentChildren;
 }
 
@@ -29,22 +29,22 @@ const phone = matchMedia("(max-width: 720px)");
 export function RowList({ label, view, current = "", onToggle, onDrawn, caption }: RowListProps) {
   const list = useRef<HTMLElement>(null);
   const [first, setFirst] = useState(0);
-  const [slice, setSlice] = useState<Output<"slice"> & { view: View }>();
+  const [slice, setSlice] = useState<Output<"slice"> & { view: TreeQuery }>();
   const height = phone.matches || slice?.view.search ? 42 : 28;
   const count = Math.ceil(innerHeight / height) + 2 * rowsAhead;
   useLayoutEffect(
-    () => void askWorker("slice", { view, first, count }).then((rows) => setSlice({ ...rows, view })),
+    () => void callWorker("slice", { view, first, count }).then((rows) => setSlice({ ...rows, view })),
     [view, first, count],
   );
   useEffect(() => slice && onDrawn?.(slice.view), [slice?.view]);
 
   const isListed = parentOf(current) === "" || slice?.view.open.includes(parentOf(current));
   useLayoutEffect(() => {
-    const asked = list.current?.scrollTop;
-    void askWorker("locate", { view, path: current }).then(({ at }) => {
+    const initialScrollTop = list.current?.scrollTop;
+    void callWorker("locate", { view, path: current }).then(({ at }) => {
       const { scrollTop = 0, clientHeight = 0 } = list.current ?? {};
       // The user has scrolled while the worker was busy, and the list must stay there.
-      if (scrollTop !== asked) return;
+      if (scrollTop !== initialScrollTop) return;
       const top = at * height;
       if (top < scrollTop || top + height > scrollTop + clientHeight) list.current?.scrollTo(0, top - clientHeight / 2);
     });
@@ -92,7 +92,7 @@ function RowLink({
   onToggle,
 }: {
   row: Row;
-  view: View;
+  view: TreeQuery;
   isCurrent: boolean;
   onToggle: RowListProps["onToggle"];
 }) {
@@ -110,7 +110,7 @@ function RowLink({
     <a
       href={keyHref(path, { q: view.search || undefined })}
       style={{ paddingLeft: `min(${8 + depth * 16}px, 60%)` }}
-      title={visible(path)}
+      title={displayName(path)}
       aria-current={isCurrent || undefined}
       aria-expanded={onToggle && isOpen}
       onClick={() => onToggle?.(path)}
@@ -119,10 +119,10 @@ function RowLink({
       {onToggle ? <Icon name={isOpen ? "down" : "right"} /> : !view.search && <span class="i" />}
       <Icon name={count ? "folder" : "file"} />
       <span class="cut">
-        {visible(excerpt === undefined ? nameOf(path) : path)}
-        {view.search && <small class="cut faint">{visible(excerpt?.replace(/\s+/g, " ") ?? parentOf(path))}</small>}
+        {displayName(excerpt === undefined ? nameOf(path) : path)}
+        {view.search && <small class="cut faint">{displayName(excerpt?.replace(/\s+/g, " ") ?? parentOf(path))}</small>}
       </span>
-      <span class="n">{count ? figure(count) : isUnsaved(draftOf(path)) && t.unsaved}</span>
+      <span class="n">{count ? formatCount(count) : isUnsaved(draftOf(path)) && t.unsaved}</span>
     </a>
   );
 }

@@ -5,19 +5,19 @@
  */
 import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { useKeys } from "../../base/keyboard.ts";
-import { type Live, useLive } from "../../base/live.ts";
+import { type LiveResult, useLive } from "../../base/live.ts";
 import { navigate, route, setQuery } from "../../base/router.ts";
 import { minute } from "../../base/time.ts";
-import { visible } from "../../base/words.ts";
+import { displayName } from "../../base/messages.ts";
 import { Button, SearchField } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
 import { readBounded } from "../store/bounded.ts";
 import { foldersOf, isFolder, parentOf } from "../store/pairs.ts";
-import { t } from "../words.ts";
-import { askWorker } from "../worker/client.ts";
+import { t } from "../messages.ts";
+import { callWorker } from "../worker/client.ts";
 import { focusRow, RowList } from "./row-list.tsx";
 
-const read = async (response: Response) => askWorker("keepValues", await readBounded(response));
+const read = async (response: Response) => callWorker("keepValues", await readBounded(response));
 
 /** `names` is a new object whenever the worker has got new names. */
 export function Tree({ path, names }: { path: string; names: object | null | undefined }) {
@@ -32,7 +32,7 @@ export function Tree({ path, names }: { path: string; names: object | null | und
   const toggle = (folder: string) =>
     setOpen(open.includes(folder) ? open.filter((other) => other !== folder) : [...open, folder]);
   const turn = (to: "previous" | "next") => async () => {
-    const neighbour = (await askWorker("locate", { view, path }))[to];
+    const neighbour = (await callWorker("locate", { view, path }))[to];
     if (neighbour !== undefined) navigate(keyHref(neighbour, { q: search || undefined }));
   };
   useKeys({
@@ -60,17 +60,17 @@ export function Tree({ path, names }: { path: string; names: object | null | und
 }
 
 /** The worker holds the values only during a search. */
-function useValues(needed: boolean): Live<object> {
-  useEffect(() => (needed ? () => void askWorker("keepValues", undefined) : undefined), [needed]);
+function useValues(needed: boolean): LiveResult<object> {
+  useEffect(() => (needed ? () => void callWorker("keepValues", undefined) : undefined), [needed]);
   return useLive(needed ? "kv/" : undefined, { query: { recurse: true }, read, every: minute });
 }
 
-function Found({ total, search, values }: { total: number; search: string; values: Live<object> }) {
+function Found({ total, search, values }: { total: number; search: string; values: LiveResult<object> }) {
   const caveat = values.error ? `${t.namesOnly} ${values.error.message}` : values.data === undefined && t.readingValues;
   return (
     <div class="found small faint" role="status">
       <p>
-        {total > 0 || caveat ? t.found(total) : t.noMatch(visible(search))}
+        {total > 0 || caveat ? t.found(total) : t.noMatch(displayName(search))}
         {caveat && ` · ${caveat}`}
       </p>
       {total === 0 && (

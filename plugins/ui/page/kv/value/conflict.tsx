@@ -1,18 +1,18 @@
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { durationText, now, timeText } from "../../base/time.ts";
-import { visible } from "../../base/words.ts";
-import { Button, Choice, Mark } from "../../parts/parts.ts";
+import { displayName } from "../../base/messages.ts";
+import { Button, Choice, HealthIcon } from "../../parts/parts.ts";
 import { type Draft, setDraft } from "../drafts.ts";
 import { PathBar } from "../path-bar.tsx";
-import { ComparedSource } from "../source.tsx";
+import { DiffPane } from "../source.tsx";
 import { type Entry, textOf } from "../store/pairs.ts";
 import type { Version } from "../store/store.ts";
 import { merge, mergedText, type Region, type Side, sides } from "../text/merge.ts";
 import { pathOf, settingOf } from "../text/summary.ts";
 import { formatOf } from "../text/text.ts";
-import { t as page } from "../words.ts";
+import { t as page } from "../messages.ts";
 import { save } from "./save.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 export function Conflict({ draft, theirs, versions }: { draft: Draft; theirs: Entry; versions: readonly Version[] }) {
   const key = theirs.Key;
@@ -36,7 +36,7 @@ export function Conflict({ draft, theirs, versions }: { draft: Draft; theirs: En
       <Banner regions={merged.regions} savedAt={savedAt} />
       <div class="diff">
         {sides.map((side) => (
-          <ComparedSource
+          <DiffPane
             key={side}
             label={t.headings[side]}
             text={texts[side]}
@@ -44,7 +44,7 @@ export function Conflict({ draft, theirs, versions }: { draft: Draft; theirs: En
             marks={merged.marks[side]}
           >
             {side === "mine" ? page.unsaved : savedAt && t.savedAt(timeText(savedAt, "seconds"))}
-          </ComparedSource>
+          </DiffPane>
         ))}
       </div>
       <div class="bar last choices">
@@ -79,7 +79,7 @@ function Banner({ regions, savedAt }: { regions: readonly Region[]; savedAt: num
       .reduce((sum, { mine, theirs }) => sum + Math.max(mine.length, theirs.length), 0);
   return (
     <div ref={banner} class="banner" tabIndex={-1}>
-      <Mark health="warn" />
+      <HealthIcon health="warn" />
       <div class="grow">
         <b>{t.overtaken(savedAt === undefined ? "" : durationText(now.value - savedAt))}</b>
         <div class="small dim">{t.differences({ all: lines(...sides, "dispute"), merging: lines(...sides) })}</div>
@@ -101,11 +101,11 @@ function Dispute({
   const name = settingOf(base[region.start])?.name;
   const isSetting =
     name !== undefined && sides.every((side) => region[side].length === 1 && settingOf(region[side][0])?.name === name);
-  const label = isSetting ? visible(pathOf(base, region.start)) : t.line(region.start + 1);
+  const label = isSetting ? displayName(pathOf(base, region.start)) : t.line(region.start + 1);
   const brief = (lines: readonly string[]) => (isSetting ? settingOf(lines[0])?.value : lines.join(" ").trim()) || t.nothing;
   const option = (side: Side) => (
     <>
-      {t.owners[side]} <code class="cut">{visible(brief(region[side]))}</code>
+      {t.owners[side]} <code class="cut">{displayName(brief(region[side]))}</code>
     </>
   );
   return (

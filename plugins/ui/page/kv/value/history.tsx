@@ -1,25 +1,25 @@
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
 import { href, navigate, route } from "../../base/router.ts";
-import { figure, visible } from "../../base/words.ts";
+import { formatCount, displayName } from "../../base/messages.ts";
 import { Button, Empty, notify, Time } from "../../parts/parts.ts";
-import { carryOut } from "../actions/carry-out.tsx";
+import { runOperations } from "../actions/carry-out.tsx";
 import { keyHref } from "../address.ts";
 import { draftOf, isUnsaved, setDraft } from "../drafts.ts";
 import { PathBar } from "../path-bar.tsx";
 import { Comparison } from "../source.tsx";
-import { writing } from "../store/operations.ts";
+import { casOperation } from "../store/operations.ts";
 import { type Entry, textOf } from "../store/pairs.ts";
 import type { Version } from "../store/store.ts";
 import { summarize } from "../text/summary.ts";
-import { momentText, sizeText, t } from "./words.ts";
+import { versionTimeText, sizeText, t } from "./messages.ts";
 
 interface HistoryProps {
   readonly entry: Entry | undefined;
   readonly versions: readonly Version[];
 }
 
-const numberText = (index: number): string => figure(index).replaceAll(",", " ");
+const numberText = (index: number): string => formatCount(index).replaceAll(",", " ");
 
 export function History({ entry, versions }: HistoryProps) {
   const { Key, Version: latest } = versions[0] as Version;
@@ -39,7 +39,7 @@ export function History({ entry, versions }: HistoryProps) {
                 href={keyHref(Key, at === 0 ? {} : { version: latest, with: version.Version })}
                 onClick={() => leaveEditor(Key)}
               >
-                <b>{version.Time ? <Time at={Date.parse(version.Time)}>{momentText(version)}</Time> : t.earlier}</b>
+                <b>{version.Time ? <Time at={Date.parse(version.Time)}>{versionTimeText(version)}</Time> : t.earlier}</b>
               </a>
               {at === 0 && entry ? (
                 <span class="small faint">{t.current}</span>
@@ -56,7 +56,7 @@ export function History({ entry, versions }: HistoryProps) {
               )}
             </div>
             <Change version={version} previous={versions[at + 1]} />
-            {version.Author && <div class="small dim">{visible(version.Author)}</div>}
+            {version.Author && <div class="small dim">{displayName(version.Author)}</div>}
           </li>
         ))}
       </ol>
@@ -69,7 +69,7 @@ function leaveEditor(key: string): void {
 }
 
 async function bringBack(version: Version, entry: Entry | undefined): Promise<void> {
-  await carryOut([writing({ before: entry, after: version })]);
+  await runOperations([casOperation({ before: entry, after: version })]);
   leaveEditor(version.Key);
   navigate(keyHref(version.Key), { replace: true });
   notify({ text: t.broughtBack(numberText(version.Version)) });
@@ -85,7 +85,7 @@ function changeText(version: Version, previous: Version | undefined): string {
   const [before, after] = [previous && textOf(previous), textOf(version)];
   if (before === undefined || after === undefined) return sizeText(version);
   const summary = summarize({ before, after });
-  if (summary.kind === "setting") return visible(`${summary.path} ${summary.before} → ${summary.after}`);
+  if (summary.kind === "setting") return displayName(`${summary.path} ${summary.before} → ${summary.after}`);
   return summary.kind === "lines" ? t.lines(summary) : t[summary.kind];
 }
 
@@ -98,9 +98,9 @@ export function ChosenVersions({
 }: HistoryProps & { path: string; children: ComponentChildren }) {
   const { query } = route.value;
   if (!query.has("version") || versions.length === 0) return children;
-  const place = (name: string) => versions.findIndex(({ Version }) => String(Version) === query.get(name));
-  const after = versions[place("version")];
-  const before = query.has("with") ? versions[place("with")] : (versions[place("version") + 1] ?? after);
+  const indexOf = (name: string) => versions.findIndex(({ Version }) => String(Version) === query.get(name));
+  const after = versions[indexOf("version")];
+  const before = query.has("with") ? versions[indexOf("with")] : (versions[indexOf("version") + 1] ?? after);
   const both = (tell: (version: Version) => string) => ({ before: tell(before as Version), after: tell(after as Version) });
   return (
     <>
@@ -115,7 +115,7 @@ export function ChosenVersions({
             path={path}
             texts={both((version) => textOf(version) ?? `${t.binary} · ${sizeText(version)}`)}
             labels={both(({ Version }) => `${t.version} ${numberText(Version)}`)}
-            notes={both((version) => (version.Deleted ? t.deleted : momentText(version)))}
+            notes={both((version) => (version.Deleted ? t.deleted : versionTimeText(version)))}
           />
           <div class="bar last">
             {!before.Deleted && (
@@ -132,7 +132,7 @@ export function ChosenVersions({
   );
 }
 
-export function Facts({ entry }: { entry: Entry }) {
+export function EntryProperties({ entry }: { entry: Entry }) {
   return (
     <dl class="kv pad">
       <dt>{t.lock}</dt>

@@ -7,21 +7,21 @@ import { pathCommands } from "../actions/actions.ts";
 import { download } from "../../base/download.ts";
 import { setDraft } from "../drafts.ts";
 import { PathBar } from "../path-bar.tsx";
-import { Source } from "../source.tsx";
+import { CodeBlock } from "../source.tsx";
 import { bytesOf, type Entry, nameOf, type Pair, textOf } from "../store/pairs.ts";
-import { shellWord } from "../../base/words.ts";
+import { shellQuote } from "../../base/messages.ts";
 import type { Version } from "../store/store.ts";
 import { type Marks, marksOf } from "../text/diff.ts";
 import { formatOf } from "../text/text.ts";
-import { t as page } from "../words.ts";
-import { useMistake, Validity } from "./validity.tsx";
-import { momentText, sizeText, t } from "./words.ts";
+import { t as page } from "../messages.ts";
+import { useSyntaxIssue, Validity } from "./validity.tsx";
+import { versionTimeText, sizeText, t } from "./messages.ts";
 
-export function Reader({ entry, versions: [latest, previous] }: { entry: Entry; versions: readonly Version[] }) {
+export function ValueViewer({ entry, versions: [latest, previous] }: { entry: Entry; versions: readonly Version[] }) {
   const key = entry.Key;
   const text = useMemo(() => textOf(entry), [entry]);
   const format = text === undefined ? undefined : formatOf({ key, text });
-  const mistake = useMistake(text ?? "", format);
+  const mistake = useSyntaxIssue(text ?? "", format);
   const marks = useMemo(() => lastChanged(previous, text), [previous, text]);
   const downloading = { label: t.download, icon: "export", run: () => download(nameOf(key), bytesOf(entry)) };
   const menu = pathCommands(key, downloading, {
@@ -51,11 +51,11 @@ export function Reader({ entry, versions: [latest, previous] }: { entry: Entry; 
       {text === undefined ? (
         <Binary entry={entry} downloading={downloading} />
       ) : (
-        <Source label={t.value} text={text} format={format} marks={marks} />
+        <CodeBlock label={t.value} text={text} format={format} marks={marks} />
       )}
       <div class="bar last">
         <Validity format={format} mistake={mistake} />
-        {latest?.Time && <span class="small faint">{t.changedAt(momentText(latest))}</span>}
+        {latest?.Time && <span class="small faint">{t.changedAt(versionTimeText(latest))}</span>}
       </div>
     </>
   );
@@ -104,5 +104,5 @@ function putCommand(pair: Pair, datacenter: string): string {
     pair.Flags === "0" ? "" : `-flags=${pair.Flags}`,
     isPlain ? "" : "-base64",
   ];
-  return `consul kv put ${[...options.filter(Boolean), "--", pair.Key, isPlain ? text : (pair.Value ?? "")].map(shellWord).join(" ")}`;
+  return `consul kv put ${[...options.filter(Boolean), "--", pair.Key, isPlain ? text : (pair.Value ?? "")].map(shellQuote).join(" ")}`;
 }

@@ -1,9 +1,9 @@
 import { datacenter } from "../../base/router.ts";
 import { draftOf, isUnsaved, setDraft } from "../drafts.ts";
-import { writing } from "../store/operations.ts";
+import { casOperation } from "../store/operations.ts";
 import { encodeText, textOf } from "../store/pairs.ts";
 import { readEntries, transact } from "../store/store.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 let lastSave: Promise<unknown> = Promise.resolve();
 
@@ -21,7 +21,7 @@ async function saveNow(key: string): Promise<void> {
   const { base } = sent;
   const within = datacenter.value;
   const after = { Key: key, Value: encodeText(sent.text), Flags: base?.Flags ?? "0" };
-  const isWritten = (await transact([writing({ before: base, after })])) === undefined;
+  const isWritten = (await transact([casOperation({ before: base, after })])) === undefined;
   const [stored] = await readEntries(key);
   // The user may have typed on, closed the editor or left the datacenter meanwhile.
   const text = draftOf(key)?.text;

@@ -1,21 +1,21 @@
 import { useEffect, useState } from "preact/hooks";
-import { visible, words } from "../../base/words.ts";
-import { Mark } from "../../parts/parts.ts";
-import type { Mistake } from "../text/mistakes.ts";
+import { displayName, defineMessages } from "../../base/messages.ts";
+import { HealthIcon } from "../../parts/parts.ts";
+import type { SyntaxIssue } from "../text/mistakes.ts";
 import type { Format } from "../text/text.ts";
-import { t } from "./words.ts";
+import { t } from "./messages.ts";
 
 const typingPause = 120;
 
 /** Null if the text is valid. Undefined if it is not checked. */
-export function useMistake(text: string, format: Format | undefined): Mistake | null | undefined {
-  const [mistake, setMistake] = useState<Mistake | null>();
+export function useSyntaxIssue(text: string, format: Format | undefined): SyntaxIssue | null | undefined {
+  const [mistake, setMistake] = useState<SyntaxIssue | null>();
   useEffect(() => {
     if (format === undefined || text === "") return setMistake(undefined);
     // While the agent is lost, the parsers may not load. The value is then shown without a verdict.
     const check = () =>
       import("../text/mistakes.ts").then(
-        ({ firstMistake }) => firstMistake(text, format) ?? null,
+        ({ firstSyntaxIssue }) => firstSyntaxIssue(text, format) ?? null,
         () => undefined,
       );
     const timer = setTimeout(() => check().then(setMistake), typingPause);
@@ -24,7 +24,7 @@ export function useMistake(text: string, format: Format | undefined): Mistake | 
   return mistake;
 }
 
-const jsonReasons = words<Record<string, string>>(
+const jsonReasons = defineMessages<Record<string, string>>(
   {
     CommaExpected: "a comma is missing",
     ColonExpected: "a colon is missing",
@@ -47,14 +47,17 @@ const jsonReasons = words<Record<string, string>>(
   },
 );
 
-export function Validity({ format, mistake }: { format: Format | undefined; mistake: Mistake | null | undefined }) {
-  const told = ({ reason, ...place }: Mistake) =>
-    t.mistake({ ...place, reason: format === "JSON" ? String(jsonReasons[reason] ?? jsonReasons["other"]) : visible(reason) });
+export function Validity({ format, mistake }: { format: Format | undefined; mistake: SyntaxIssue | null | undefined }) {
+  const told = ({ reason, ...position }: SyntaxIssue) =>
+    t.mistake({
+      ...position,
+      reason: format === "JSON" ? String(jsonReasons[reason] ?? jsonReasons["other"]) : displayName(reason),
+    });
   return (
     <span class={mistake ? "state grow" : "state ok grow"} role="status">
       {format && mistake !== undefined && (
         <>
-          <Mark health={mistake ? "warn" : "ok"} />
+          <HealthIcon health={mistake ? "warn" : "ok"} />
           {mistake ? told(mistake) : t.valid(format)}
         </>
       )}

@@ -11,25 +11,25 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { features } from "../../base/agent.ts";
 import { datacenter, navigate } from "../../base/router.ts";
 import { settings } from "../../base/settings.ts";
-import { attempt, Button, closeDialog, confirm, Empty, Pending } from "../../parts/parts.ts";
+import { runAction, Button, closeDialog, confirm, Empty, Pending } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
 import { type Draft, draftOf, isUnsaved, setDraft } from "../drafts.ts";
 import { PathBar } from "../path-bar.tsx";
 import { useEntry, useVersions } from "../store/store.ts";
 import { Conflict } from "./conflict.tsx";
 import { useKeys } from "../../base/keyboard.ts";
-import { SourceInput } from "../source.tsx";
+import { CodeEditor } from "../source.tsx";
 import { formatOf } from "../text/text.ts";
-import { t as page } from "../words.ts";
+import { t as page } from "../messages.ts";
 import { save } from "./save.ts";
-import { useMistake, Validity } from "./validity.tsx";
-import { t } from "./words.ts";
-import { ChosenVersions, Facts, History } from "./history.tsx";
+import { useSyntaxIssue, Validity } from "./validity.tsx";
+import { t } from "./messages.ts";
+import { ChosenVersions, EntryProperties, History } from "./history.tsx";
 import { request } from "../../base/api.ts";
 import { useLive } from "../../base/live.ts";
-import { visible } from "../../base/words.ts";
+import { displayName } from "../../base/messages.ts";
 import { parentOf } from "../store/pairs.ts";
-import { Reader } from "./reader.tsx";
+import { ValueViewer } from "./reader.tsx";
 
 export function Value({ path }: { path: string }) {
   const live = useEntry(path);
@@ -54,7 +54,7 @@ export function Value({ path }: { path: string }) {
         ) : (
           <ChosenVersions path={path} entry={entry} versions={versions}>
             {entry ? (
-              <Reader entry={entry} versions={versions} />
+              <ValueViewer entry={entry} versions={versions} />
             ) : live.data === null ? (
               <Missing path={path} />
             ) : (
@@ -65,7 +65,7 @@ export function Value({ path }: { path: string }) {
       </div>
       <div>
         {versions.length > 0 && <History entry={entry} versions={versions} />}
-        {entry && <Facts entry={entry} />}
+        {entry && <EntryProperties entry={entry} />}
         {features.value.changes && <HistorySwitch path={path} />}
       </div>
     </>
@@ -89,12 +89,12 @@ function Missing({ path }: { path: string }) {
 
 function Editor({ path, draft }: { path: string; draft: Draft }) {
   const format = formatOf({ key: path, text: draft.text });
-  const mistake = useMistake(draft.text, format);
+  const mistake = useSyntaxIssue(draft.text, format);
   const unsaved = isUnsaved(draft);
   const end = async () => setDraft(path, undefined);
   const close = () =>
     unsaved && draft.text ? confirm({ title: t.discardTitle, body: t.discardBody, action: t.discard, run: end }) : end();
-  useKeys({ "Mod+s": () => attempt({ writes: true, run: () => save(path) }), Escape: close });
+  useKeys({ "Mod+s": () => runAction({ writes: true, run: () => save(path) }), Escape: close });
   return (
     <>
       <PathBar path={path}>
@@ -105,7 +105,7 @@ function Editor({ path, draft }: { path: string; draft: Draft }) {
           {t.save}
         </Button>
       </PathBar>
-      <SourceInput
+      <CodeEditor
         label={t.value}
         text={draft.text}
         format={format}
@@ -138,9 +138,9 @@ function HistorySwitch({ path }: { path: string }) {
   const isOn = rule?.Enabled === true;
   const folder = parentOf(path) || path;
   const prefix = rule && rule.Prefix.length > folder.length ? rule.Prefix : folder;
-  const name = `${visible(prefix)}*`;
+  const name = `${displayName(prefix)}*`;
   const query = { dc: datacenter.value, prefix };
-  const askToPurge = () =>
+  const confirmPurge = () =>
     confirm({
       icon: "trash",
       title: t.historyOff(name),
@@ -151,7 +151,7 @@ function HistorySwitch({ path }: { path: string }) {
   return (
     <div class="pad">
       {!isOn && <p class="small faint">{t.historyIsOff}</p>}
-      <Button class="tiny wraps" writes onClick={isOn ? askToPurge : () => request("PUT", rulesPath, { query })}>
+      <Button class="tiny wraps" writes onClick={isOn ? confirmPurge : () => request("PUT", rulesPath, { query })}>
         {isOn ? t.historyOff(name) : t.historyOn(name)}
       </Button>
     </div>

@@ -4,7 +4,7 @@ import type { Tasks } from "./worker.ts";
 export type Output<Task extends keyof Tasks> = Awaited<ReturnType<Tasks[Task]>>;
 
 let worker: Worker | undefined;
-const waiting = new Map<number, (answer: { output?: unknown; error?: Error }) => void>();
+const waiting = new Map<number, (response: { output?: unknown; error?: Error }) => void>();
 let nextId = 0;
 
 function start(): Worker {
@@ -18,7 +18,7 @@ function start(): Worker {
   return started;
 }
 
-export function askWorker<Task extends keyof Tasks>(task: Task, input: Parameters<Tasks[Task]>[0]): Promise<Output<Task>> {
+export function callWorker<Task extends keyof Tasks>(task: Task, input: Parameters<Tasks[Task]>[0]): Promise<Output<Task>> {
   return new Promise((resolve, reject) => {
     worker ??= start();
     const id = nextId++;

@@ -1,14 +1,14 @@
 import { useLayoutEffect, useState } from "preact/hooks";
-import { type Live, useLive } from "../../base/live.ts";
+import { type LiveResult, useLive } from "../../base/live.ts";
 import { readBounded } from "../store/bounded.ts";
-import { askWorker } from "./client.ts";
+import { callWorker } from "./client.ts";
 
 /** Any write makes the agent send all names again, so the page rests 5 s after 100,000 of them. */
 const namesPerMillisecond = 20;
-const read = async (response: Response) => askWorker("keepNames", await readBounded(response));
+const read = async (response: Response) => callWorker("keepNames", await readBounded(response));
 
 /** Keeps the worker's names up to date. The data is a new object whenever it has got new ones. */
-export function useNames(needed = true): Live<{ count: number }> {
+export function useNames(needed = true): LiveResult<{ count: number }> {
   return useLive(needed ? "kv/" : undefined, {
     query: { keys: true },
     read,
@@ -21,7 +21,7 @@ export function useFoundNames(search: string | undefined, count: number): readon
   const names = useNames(search !== undefined).data;
   const [found, setFound] = useState<readonly string[]>([]);
   useLayoutEffect(() => {
-    if (names && search !== undefined) void askWorker("findNames", { search, count }).then(setFound);
+    if (names && search !== undefined) void callWorker("findNames", { search, count }).then(setFound);
     else setFound([]);
   }, [names, search, count]);
   return found;

@@ -12,7 +12,7 @@ import { type Entry, isFolder, parseWithFlags } from "../store/pairs.ts";
 import { type Row, searchRows, treeRows } from "./rows.ts";
 import { parseValues } from "./values.ts";
 
-export interface View {
+export interface TreeQuery {
   readonly root: string;
   readonly open: readonly string[];
   /** Replaces the tree, unless it is empty. */
@@ -24,7 +24,7 @@ let values = new Map<string, string>();
 /** Scrolling asks for the same view again and again. */
 let last: { readonly view: string; readonly rows: readonly Row[] } | undefined;
 
-function rowsOf({ root, open, search }: View): readonly Row[] {
+function rowsOf({ root, open, search }: TreeQuery): readonly Row[] {
   const view = JSON.stringify([root, open, search]);
   if (last?.view !== view)
     last = { view, rows: search ? searchRows(names, values, search) : treeRows(names, root, new Set(open)) };
@@ -44,13 +44,13 @@ const tasks = {
     last = undefined;
     return { count: values.size };
   },
-  slice({ view, first, count }: { view: View; first: number; count: number }) {
+  slice({ view, first, count }: { view: TreeQuery; first: number; count: number }) {
     const all = rowsOf(view);
     const start = Math.max(0, Math.min(first, all.length - count));
     return { total: all.length, start, rows: all.slice(start, start + count) };
   },
   /** The number of a path's row, or -1, and the paths around it. */
-  locate({ view, path }: { view: View; path: string }) {
+  locate({ view, path }: { view: TreeQuery; path: string }) {
     const all = rowsOf(view);
     const at = all.findIndex((row) => row.path === path);
     return { at, previous: all[at - 1]?.path, next: all[at + 1]?.path };
@@ -77,8 +77,8 @@ export type Tasks = typeof tasks;
 /** Each task has a queue of its own, so that a search does not wait for the values. */
 const queues = new Map<keyof Tasks, Promise<void>>();
 addEventListener("message", ({ data: { id, task, input } }: MessageEvent<{ id: number; task: keyof Tasks; input: never }>) => {
-  const answered = Promise.resolve(queues.get(task))
+  const completed = Promise.resolve(queues.get(task))
     .then(async () => postMessage({ id, output: await tasks[task](input) }))
     .catch((error) => postMessage({ id, error }));
-  queues.set(task, answered);
+  queues.set(task, completed);
 });

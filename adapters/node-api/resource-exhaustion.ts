@@ -1,0 +1,64 @@
+import type { Clock } from "../../core/ports/clock.ts";
+import type { Logger } from "../../core/ports/telemetry.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { goErrorText, isResourceExhaustion } from "./go-errors.ts";
+import { isGranted } from "./permissions.ts";
+
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
+
+const firstPause: Millis = 10;
+const longestPause: Millis = 500;
+/** Most time that something waits for a shortage to pass. */
+const retryTimeout: Millis = 60_000;
+/** At most this often, the same kind of shortage is logged. */
+const logInterval: Millis = 60_000;
+
+/** Whether this process can open no further file at the moment. */
+export function lacksDescriptor(): boolean {
+  try {
+    if (isGranted({ name: "read", path: "/dev/null" })) fs().closeSync(fs().openSync("/dev/null", "r"));
+    return false;
+  } catch (error) {
+    return isResourceExhaustion(error);
+  }
+}
+
+/** Waits for shortages to pass. */
+export class ResourceExhaustion {
+  readonly #clock: Clock;
+  readonly #logger: Pick<Logger, "log">;
+  /** When each message was last logged. */
+  readonly #loggedAt = new Map<string, Millis>();
+
+  constructor(clock: Clock, logger: Pick<Logger, "log">) {
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  /**
+   * Does `act`, and repeats it while it fails for a shortage, for up to `timeout` or a minute.
+   * `act` receives what is left of `timeout`. Rejects with its last error.
+   */
+  async outlast<Result>(act: (left: Millis) => Promise<Result>, timeout: Millis = retryTimeout): Promise<Result> {
+    const began = this.#clock.monotonic();
+    const deadline = began + Math.min(timeout, retryTimeout);
+    for (let pause = firstPause; ; pause = Math.min(pause * 2, longestPause)) {
+      try {
+        return await act(Math.max(began + timeout - this.#clock.monotonic(), 0));
+      } catch (error) {
+        if (!isResourceExhaustion(error) || this.#clock.monotonic() + pause >= deadline) throw error;
+        this.log("The system is out of resources; waiting until some are free", { error: goErrorText(error) });
+      }
+      await new Promise<void>((resolve) => void this.#clock.after(pause, resolve));
+    }
+  }
+
+  /** Logs a message, unless it was logged within the last minute. */
+  log(message: string, fields: Readonly<Record<string, unknown>>): void {
+    const now = this.#clock.monotonic();
+    if (now < (this.#loggedAt.get(message) ?? Number.NEGATIVE_INFINITY) + logInterval) return;
+    this.#loggedAt.set(message, now);
+    this.#logger.log("warn", message, fields);
+  }
+}

@@ -1,0 +1,54 @@
+/** Permissions under the names of the API, and the answers of `explain` and `suggest`. */
+import { type Action, goQuote, isNamedResource, resources } from "../../core/agent/internal.ts";
+import { AgentError, type Permission } from "../../core/plugin/mod.ts";
+
+export type AuthorizationRequest = { readonly Resource: string; readonly Access: string; readonly Segment: string };
+
+export interface Explanation extends AuthorizationRequest {
+  readonly AccessorID: string;
+  readonly Allow: boolean;
+  readonly Reason: string;
+  /** The rule that decided, in HCL; "" if the default policy did. */
+  readonly Rule: string;
+  readonly Sources: readonly { readonly Kind: string; readonly Name: string; readonly Role: string }[];
+  /** The rules to add, in HCL; "" if none are needed. */
+  readonly WouldAllow: string;
+  readonly Notes: readonly string[];
+}
+
+export interface PolicySuggestion {
+  readonly AccessorID: string;
+  /** HCL. */
+  readonly Rules: string;
+  /** The permissions that were denied lately, and still would be. */
+  readonly Denied: readonly AuthorizationRequest[];
+  readonly Notes: readonly string[];
+}
+
+export const unknownAccessorMessage = "No token of this datacenter has this AccessorID. `consul acl token list` shows all";
+
+export function authorizationRequestOf({ resource, action, name = "" }: Permission): AuthorizationRequest {
+  return { Resource: resource, Access: action, Segment: name };
+}
+
+/** Throws `bad-request`, in Consul's words. */
+export function permissionOf({ Resource, Access, Segment }: AuthorizationRequest): Permission {
+  const resource =
+    resources.find((known) => known === Resource) ?? refuse(`Invalid ACL resource requested: ${goQuote(Resource)}`);
+  const actions: readonly Action[] = resource === "key" ? ["read", "list", "write", "write-prefix"] : ["read", "write"];
+  const action =
+    actions.find((known) => known === Access.toLowerCase()) ?? refuse(`Invalid access level for ${resource} resource: ${Access}`);
+  return isNamedResource(resource) ? { resource, action, name: Segment } : { resource, action };
+}
+
+const requestsMax = 64;
+
+/** The permissions of one request to authorize. Throws as `permissionOf` does. */
+export function permissionsOf(requests: readonly AuthorizationRequest[]): readonly Permission[] {
+  if (requests.length > requestsMax) refuse(`Refusing to process more than ${requestsMax} authorizations at once`);
+  return requests.map(permissionOf);
+}
+
+function refuse(message: string): never {
+  throw new AgentError("bad-request", { message });
+}

@@ -1,0 +1,146 @@
+/**
+ * The common part of what `consul lock` can compete for: a lock (lock.ts), or one slot of a
+ * semaphore (semaphore.ts).
+ */
+import type { QueryParameters } from "../../../core/go/url.ts";
+import { type Clock, pause } from "../../../core/ports/clock.ts";
+import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
+import { fencingTokenOf, retryInterval, ttlDefault } from "../../../core/time/lease.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
+import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import type { Api } from "../api/api.ts";
+import { type KvPair, readPairs, type WatchPairsResult, writePair } from "../api/kv.ts";
+import type { PreviousHolders } from "./predecessors.ts";
+import { isTemporary, type LockSession, retryPause } from "./session.ts";
+
+/**
+ * The fence, or why there is none. "taken" lasts until the keys change, "delayed" can end without
+ * that, and "outdated" means that they have changed since they were read.
+ */
+export type AcquireResult = bigint | "taken" | "delayed" | "outdated";
+
+/** The state of a lock that was acquired. "replaced" means lost, and held by another already. */
+export type LockStatus = "held" | "lost" | "replaced";
+
+export interface Lockable {
+  read(query: QueryParameters, cancel: Cancel): Promise<WatchPairsResult>;
+  attempt(pairs: readonly KvPair[]): Promise<AcquireResult>;
+  standing(pairs: readonly KvPair[]): LockStatus;
+  release(): Promise<void>;
+  /** Removes the keys in the KV store, unless others are using them. */
+  cleanUp(): Promise<"removed" | "in use">;
+}
+
+export interface Contender {
+  readonly api: Api;
+  readonly session: LockSession;
+  readonly predecessors: PreviousHolders;
+}
+
+/** The longest time that a read asks the agent to block. */
+const readWait: Millis = 4_000;
+/**
+ * One connection can hang while renewals succeed on another. This limit, a second read and the
+ * child's grace period fit into the time for which contenders wait for a former holder.
+ */
+const responseTimeout: Millis = 8_000;
+const releaseAttemptsMax = 12;
+
+/** Resolves with the fence, or with undefined after `stop` or the monotonic time `deadline`. */
+export async function acquire(lockable: Lockable, clock: Clock, deadline: Millis, stop: Cancel): Promise<bigint | undefined> {
+  let query: QueryParameters = {};
+  while (!stop.aborted) {
+    const read: WatchPairsResult | undefined = await readInTime(lockable, clock, query, stop).catch((error: unknown) => {
+      if (error instanceof AgentError && error.code === "timeout") return undefined;
+      throw error;
+    });
+    const outcome = read && (await withTimeout(clock, ttlDefault, lockable.attempt(read.pairs)));
+    if (typeof outcome === "bigint") return outcome;
+    query = {};
+    if (outcome === "outdated") continue;
+    const left = deadline - clock.monotonic();
+    if (left <= 0) break;
+    if (read === undefined) continue;
+    query = { index: read.index, wait: `${Math.ceil(Math.min(left, outcome === "taken" ? readWait : retryInterval))}ms` };
+  }
+  return undefined;
+}
+
+function readInTime(lockable: Lockable, clock: Clock, query: QueryParameters, stop: Cancel): Promise<WatchPairsResult> {
+  const cancel = new CancelSource();
+  const unlink = abortWith(stop, cancel);
+  return withTimeout(clock, responseTimeout, lockable.read(query, cancel), "failed to read lock: no answer in time").finally(
+    () => {
+      unlink();
+      cancel.abort();
+    },
+  );
+}
+
+/** Tries until the lease ends, because a lock that is not released keeps others out for long. */
+export async function release(lockable: Lockable, clock: Clock, { ended }: LockSession): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await withTimeout(clock, responseTimeout, lockable.release());
+    } catch (error) {
+      if (!isTemporary(error) || ended.aborted || attempt >= releaseAttemptsMax) throw error;
+      await pause(clock, retryPause, ended);
+    }
+  }
+}
+
+/** Acquires a key, and resolves with the fence. Undefined if it is held, or in its lock-delay. */
+export async function acquireKey(
+  { api, session }: Contender,
+  key: string,
+  { flags, value = "" }: { readonly flags: bigint; readonly value?: string },
+): Promise<bigint | undefined> {
+  if (!(await writePair(api, key, utf8(value), { acquire: session.id, flags: String(flags) }))) return undefined;
+  const [pair] = await readPairs(api, key, { consistent: "" });
+  return fencingTokenOf(session.id, pair && { session: pair.session, index: pair.modifyIndex });
+}
+
+interface Monitor {
+  readonly clock: Clock;
+  /** How often in a row a failing agent is asked again. */
+  readonly retriesMax: number;
+  onLost(why: string): void;
+  onReplaced(): void;
+}
+
+/** Follows an acquired lock until `stop`. The lease covers an agent that does not answer. */
+export async function monitor(
+  lockable: Lockable,
+  { clock, retriesMax, onLost, onReplaced }: Monitor,
+  stop: Cancel,
+): Promise<void> {
+  let failures = 0;
+  let query: QueryParameters = {};
+  while (!stop.aborted) {
+    try {
+      const { pairs, index } = await readInTime(lockable, clock, { consistent: "", ...query }, stop);
+      const standing = lockable.standing(pairs);
+      if (standing !== "held") onLost("its key or its session was removed");
+      if (standing === "replaced") return onReplaced();
+      failures = 0;
+      query = { index, wait: `${readWait}ms` };
+    } catch (error) {
+      if (stop.aborted) return;
+      if (!isTemporary(error) || failures++ >= retriesMax) onLost(messageOf(error));
+      query = {};
+      await pause(clock, retryPause, stop);
+    }
+  }
+}
+
+/** Waits for `work` and adds `what` to the text of an error. */
+export async function withErrorContext<Result>(what: string, work: Promise<Result>): Promise<Result> {
+  try {
+    return await work;
+  } catch (error) {
+    throw new Error(`${what}: ${messageOf(error)}`, { cause: error });
+  }
+}

@@ -1,0 +1,130 @@
+/** The change history. A real Consul has none, and every hook here then returns undefined. */
+import { computed } from "@preact/signals";
+import { useMemo } from "preact/hooks";
+import { features } from "../base/agent.ts";
+import { useLive } from "../base/live.ts";
+import { day, minute, now } from "../base/time.ts";
+import { type Catalog, type Check, decidingChecksOf, groupBy, isUnhealthy, nodeScopedKey, type CatalogItem } from "./model.ts";
+import {
+  type Change,
+  type HealthPeriod,
+  periodsOf,
+  type RegistrationSpan,
+  registrationsOf,
+  type FailureSpan,
+  spansOf,
+} from "./spans.ts";
+
+export const changesMax = 10_000;
+
+interface Memory {
+  /** Oldest first. */
+  readonly changes: readonly Change[];
+  /** No change after this time is missing. */
+  readonly knownFrom: number;
+}
+
+async function readChanges(response: Response, before: Memory | undefined): Promise<Memory> {
+  const all: Change[] = [...(before?.changes ?? []), ...(await response.json())];
+  const afterReset = all.slice(all.findLastIndex(({ Kind }) => Kind === "reset") + 1);
+  // The servers forget more wisely than by age alone. After an error, the query restarts.
+  if (before && (afterReset.length < all.length || all.length > 2 * changesMax))
+    throw new Error("The change history has to be read again");
+  const changes = before ? all : afterReset.slice(-changesMax);
+  const told = before?.knownFrom ?? Date.parse(response.headers.get("X-Consul-Changes-Since") ?? "");
+  return { changes, knownFrom: changes.length === all.length ? told || 0 : Date.parse(changes[0]?.Time ?? "") || Date.now() };
+}
+
+/** `kind` is a list with commas. */
+export function useChanges(kind: string): Memory | undefined {
+  const query = { kind, values: "false", state: "false" };
+  return useLive(features.value.changes ? "changes" : undefined, { query, read: readChanges }).data ?? undefined;
+}
+
+async function readSince(response: Response) {
+  const rows: (Check & { Since: string | null })[] = await response.json();
+  return new Map(rows.filter((row) => row.Status !== "passing").map((row) => [nodeScopedKey(row.Node, row.CheckID), row]));
+}
+
+/** Returns a function that tells when a subject took its state, or the first of some checks did. */
+export function useStateSince(): (of: CatalogItem | readonly Check[]) => number | undefined {
+  const { data } = useLive(features.value.since ? "health/since" : undefined, { read: readSince });
+  const first = (checks: readonly Check[]) =>
+    checks.reduce((least, { Node, CheckID, Status }) => {
+      const row = data?.get(nodeScopedKey(Node, CheckID));
+      return row?.Since && row.Status === Status ? Math.min(least, Date.parse(row.Since)) : least;
+    }, Infinity);
+  return (of) => {
+    let time: number;
+    if (!("kind" in of)) time = first(of);
+    // A service went down with its last instance.
+    else if (of.kind === "service" && of.health === "down")
+      time = of.instances.reduce((last, one) => Math.max(last, isUnhealthy(one) ? first(decidingChecksOf(one)) : 0), 0);
+    else time = first(decidingChecksOf(of));
+    return time < Infinity ? time : undefined;
+  };
+}
+
+/** The last 24 hours. */
+export interface RecentHistory extends Memory {
+  readonly start: number;
+  /** The spans of a sidecar are listed under its service. */
+  readonly spans: readonly FailureSpan[];
+  /** Takes a subject, or the kind and name of one that is gone. */
+  of(subject: CatalogItem | { readonly kind: "node" | "service"; readonly name: string }): readonly HealthPeriod[];
+}
+
+const dayStart = computed(() => Math.ceil(now.value / minute) * minute - day);
+
+export function useRecentHistory(catalog: Catalog): RecentHistory | undefined {
+  const memory = useChanges("node,service,check,leader");
+  const start = dayStart.value;
+  // Checks change far more often than registrations, which are therefore not read again each time.
+  const registered = useMemo(() => memory?.changes.filter(({ Kind }) => Kind === "node" || Kind === "service") ?? [], [memory]);
+  const byService = useMemo(
+    () => groupBy(registrationsOf(registered), ({ service }) => service),
+    [registered[0], registered.length],
+  );
+  return useMemo(() => memory && pastOf(memory, byService, catalog, start), [memory, catalog, start]);
+}
+
+function pastOf(
+  memory: Memory,
+  byService: ReadonlyMap<string, RegistrationSpan[]>,
+  catalog: Catalog,
+  start: number,
+): RecentHistory {
+  const present = catalog.nodes.flatMap((node) => node.checks);
+  const served = new Map<string, Pick<Check, "ServiceID" | "ServiceName">>();
+  for (const { name, record, sidecars } of catalog.instances)
+    for (const { key } of sidecars) served.set(key, { ServiceID: record.ID, ServiceName: name });
+  const spans = spansOf(memory.changes, present, memory.knownFrom)
+    .filter(({ to }) => to > start)
+    .map((span) => {
+      const instance = served.get(nodeScopedKey(span.check.Node, span.check.ServiceID));
+      return instance ? { ...span, check: { ...span.check, ...instance } } : span;
+    });
+  const spansOn = groupBy(spans, ({ check }) => nodeScopedKey(check.Node, check.ServiceID));
+  const of: RecentHistory["of"] = (subject) => {
+    const isNode = subject.kind === "node";
+    const service = isNode ? "" : subject.name;
+    const isOwn = ({ node, id }: RegistrationSpan) =>
+      "key" in subject ? nodeScopedKey(node, id) === subject.key : !isNode || node === subject.name;
+    const all = byService.get(service)?.filter(isOwn) ?? [];
+    const open = new Set(all.filter(({ to }) => to === Infinity).map(({ node, id }) => nodeScopedKey(node, id)));
+    // Those that no change has registered are older than the history.
+    const add = (node: string, id: string) =>
+      open.has(nodeScopedKey(node, id)) || all.push({ node, id, service, from: -Infinity, to: Infinity });
+    if ("health" in subject) {
+      if (subject.kind === "node") add(subject.name, "");
+      else for (const { node, record } of subject.kind === "service" ? subject.instances : [subject]) add(node.name, record.ID);
+    }
+    const lifetimes = all.map(({ node, id, from, to }) => ({
+      from: Math.max(from, memory.knownFrom),
+      to,
+      spans: [...new Set([id, ""])].flatMap((id) => spansOn.get(nodeScopedKey(node, id)) ?? []),
+    }));
+    return periodsOf(lifetimes, subject.kind !== "service").filter(({ to }) => to > start);
+  };
+  return { ...memory, start, spans, of };
+}

@@ -1,0 +1,191 @@
+/**
+ * Turns changes into stories. One entry of the log may change many records: a node goes with its
+ * services, a failed check ends a session and frees its locks. Such changes become the consequences
+ * of their cause, or a silent part of it.
+ */
+import { awaitsResult, checkState } from "../../rules/health.ts";
+import { type Check, gossipCheck, groupBy, nodeScopedKey } from "../catalog/model.ts";
+import { type Change, stateBefore } from "../catalog/spans.ts";
+import type { Health } from "../parts/parts.ts";
+
+export const topics = ["health", "members", "leader", "keys"] as const;
+
+type Verb =
+  | "created"
+  | "changed"
+  | "deleted"
+  | "registered"
+  | "removed"
+  | "joined"
+  | "left"
+  | "removedFailing"
+  | "started"
+  | "silent"
+  | "back"
+  | "leads"
+  | "crit"
+  | "warn"
+  | "recovered"
+  | "rests"
+  | "resumes"
+  | "checkAdded"
+  | "checkChanged"
+  | "checkRemoved"
+  | "locked"
+  | "released"
+  | "began"
+  | "ended";
+
+interface EventDescription {
+  readonly topic: (typeof topics)[number];
+  readonly subject: "service" | "node" | "key" | "session";
+  readonly name: string;
+  readonly verb: Verb;
+  readonly node?: string;
+  /** The health before and after. */
+  readonly turn?: readonly [Health, Health];
+  readonly detail?: string;
+  readonly term?: number | undefined;
+  /** The milliseconds for which a check had not passed. */
+  readonly lasted?: number | undefined;
+}
+
+export interface EventGroup extends EventDescription {
+  readonly id: string;
+  readonly at: number;
+  readonly consequences: EventGroup[];
+  /** All changes that it tells of, with those of its consequences. */
+  readonly changes: Change[];
+}
+
+/** For each check that does not pass: since when, and whether it began without a result. */
+type Failing = Map<string, { readonly since: number; readonly isNew: boolean }>;
+
+/** A cause is told before anything that it can cause. */
+const causesFirst = ["node", "service", "check", "session", "key"];
+
+/** Takes changes oldest first, and returns stories newest first. */
+export function eventGroupsOf(changes: readonly Change[]): EventGroup[] {
+  const groups: EventGroup[] = [];
+  const failingSince: Failing = new Map();
+  for (const entry of groupBy(changes, ({ Index }) => String(Index)).values()) {
+    const causes = new Map<string, EventGroup>();
+    for (const change of entry.sort((a, b) => causesFirst.indexOf(a.Kind) - causesFirst.indexOf(b.Kind))) {
+      const description = describeChange(change, failingSince);
+      if (description === undefined) continue;
+      const group: EventGroup = Object.assign(description, {
+        id: change.ID,
+        at: Date.parse(change.Time),
+        consequences: [],
+        changes: [change],
+      });
+      const { needs = [], gives } = linksOf(change);
+      const cause = needs.map((link) => causes.get(link)).find(Boolean);
+      if (gives !== undefined) causes.set(gives, cause ?? group);
+      if (cause === undefined) groups.push(group);
+      // The removal of a node or service ends its failure, but must not read like a recovery.
+      if (
+        cause &&
+        (cause.verb === "left" || cause.verb === "removed") &&
+        group.turn?.[0] === "crit" &&
+        group.subject === cause.subject
+      )
+        Object.assign(cause, { verb: "removedFailing", turn: group.turn });
+      cause?.changes.push(change);
+      if (change.Kind === "service" || change.Kind === "key") cause?.consequences.push(group);
+    }
+  }
+  return groups.reverse();
+}
+
+/** A change follows from an earlier one of its entry that `gives` something which it `needs`. */
+function linksOf({ Kind, Before, After }: Change): { needs?: string[]; gives?: string } {
+  const fate = Before === null ? "new" : After === null ? "gone" : "changed";
+  switch (Kind) {
+    case "node":
+      return { gives: `${fate} ${nodeScopedKey((After ?? Before)!.Node, "")}` };
+    case "service": {
+      const { Node, ID } = (After ?? Before)!;
+      return { needs: After ? [] : [`gone ${nodeScopedKey(Node, "")}`], gives: `${fate} ${nodeScopedKey(Node, ID)}` };
+    }
+    case "check": {
+      const { Node, ServiceID } = (After ?? Before)!;
+      const isNews = After !== null && After.Status !== (Before?.Status ?? "passing") && !awaitsResult(After);
+      const endsSessions = After === null || After.Status === "critical";
+      return {
+        needs: isNews ? [] : [`${fate} ${nodeScopedKey(Node, ServiceID)}`],
+        ...(endsSessions && { gives: `failed ${Node}` }),
+      };
+    }
+    case "session":
+      return After || !Before
+        ? {}
+        : { needs: [`gone ${nodeScopedKey(Before.Node, "")}`, `failed ${Before.Node}`], gives: `ended ${Before.ID}` };
+    case "key":
+      return Before?.Session ? { needs: [`ended ${Before.Session}`] } : {};
+    default:
+      return {};
+  }
+}
+
+function describeChange({ Kind, Before, After, Time }: Change, failingSince: Failing): EventDescription | undefined {
+  const either = (added: Verb, gone: Verb): Verb => (Before === null ? added : After === null ? gone : "changed");
+  switch (Kind) {
+    case "node": {
+      const { Node, Address } = (After ?? Before)!;
+      return { topic: "members", subject: "node", name: Node, verb: either("joined", "left"), detail: Address };
+    }
+    case "service": {
+      const { Node, Service } = (After ?? Before)!;
+      return { topic: "health", subject: "service", name: Service, node: Node, verb: either("registered", "removed") };
+    }
+    case "check":
+      return tellCheck({ Before, After }, Date.parse(Time), failingSince);
+    case "session": {
+      const { ID, Name, Node } = (After ?? Before)!;
+      return { topic: "keys", subject: "session", name: Name || ID, node: Node, verb: either("began", "ended") };
+    }
+    case "key": {
+      const locking = After && After.Session !== Before?.Session && (After.Session ? "locked" : "released");
+      return { topic: "keys", subject: "key", name: (After ?? Before)!.Key, verb: locking || either("created", "deleted") };
+    }
+    case "tree":
+      return { topic: "keys", subject: "key", name: `${(After ?? Before)!.Prefix}*`, verb: "deleted" };
+    case "leader":
+      return After ? { topic: "leader", subject: "node", name: After.Node, verb: "leads", term: After.Term } : undefined;
+    default:
+      return undefined;
+  }
+}
+
+function tellCheck(
+  { Before, After }: Record<"Before" | "After", Check | null>,
+  at: number,
+  failingSince: Failing,
+): EventDescription {
+  const { Node, CheckID, Name, ServiceName, Notes, Output } = (After ?? Before)!;
+  const about = { topic: "health", subject: ServiceName ? "service" : "node", name: ServiceName || Node, node: Node } as const;
+  const key = nodeScopedKey(Node, CheckID);
+  const { since, isNew = false } = failingSince.get(key) ?? {};
+  const lasted = since === undefined ? undefined : at - since;
+  if (Before?.Status === After?.Status) return { ...about, verb: "checkChanged", detail: Name };
+  const [from, to] = [Before && stateBefore(Before, After, lasted ?? Infinity, isNew), After && checkState(After)];
+  if (to === null || to === "ok") failingSince.delete(key);
+  else failingSince.set(key, { since: from === "starting" ? at : (since ?? at), isNew: to === "starting" });
+
+  if (to === "maint") return { ...about, verb: "rests", turn: ["ok", to], detail: Notes && `“${Notes}”` };
+  if (from === "maint") return { ...about, verb: "resumes", turn: [from, "ok"], lasted };
+  if (to === "starting") return { ...about, verb: "checkAdded", detail: Name };
+  if (from === "starting" && to === "ok") return { ...about, verb: "started", turn: [from, to], lasted, detail: `(${Name})` };
+  if (to === null && from === "crit") return { ...about, verb: "checkRemoved", turn: [from, "lost"], detail: Name };
+  if (to === null || (from === null && to === "ok")) return { ...about, verb: to ? "checkAdded" : "checkRemoved", detail: Name };
+  const turn = [from ?? "lost", to] as const;
+  if (CheckID === gossipCheck)
+    return { ...about, topic: "members", turn, ...(to === "ok" ? { verb: "back", lasted } : { verb: "silent" }) };
+  if (to === "ok") return { ...about, verb: "recovered", turn, lasted, detail: `(${Name})` };
+  return { ...about, verb: to === "warn" ? "warn" : "crit", turn, detail: gistOf(Output) || Name };
+}
+
+/** The status of an HTTP check's answer, or else the first line. */
+const gistOf = (output: string): string =>
+  /^HTTP \w+ \S+: (\d{3} .*?) Output:/.exec(output)?.[1] ?? output.trim().split("\n", 1)[0]!;

@@ -1,0 +1,144 @@
+import { day, timeText } from "../../base/time.ts";
+import { plural, defineMessages } from "../../base/messages.ts";
+import { bytesOf, type Pair } from "../store/pairs.ts";
+import type { Version } from "../store/store.ts";
+import type { SyntaxIssue } from "../text/mistakes.ts";
+
+export const t = defineMessages(
+  {
+    keys: "keys",
+    value: "Value",
+    missing: "This key does not exist",
+    create: "Create it",
+    edit: "Edit",
+    copyValue: "Copy value",
+    copyCommand: "Copy as command",
+    download: "Download",
+    binary: "Binary value",
+    unknownType: "Unknown type",
+    bytes: (count: number) => plural(count, "byte"),
+    changedAt: (moment: string) => `Changed ${moment}`,
+    valid: (format: string) => `Valid ${format}`,
+    mistake: ({ line, column, reason }: SyntaxIssue) => `Line ${line}, column ${column}: ${reason}.`,
+
+    close: "Close",
+    save: "Save",
+    saving: "Saving…",
+    saved: "All saved",
+    discard: "Discard mine",
+    discardTitle: "Discard your changes?",
+    discardBody: "They are not saved, and cannot be brought back.",
+    becameDeleted: "Somebody deleted this key while you were editing. Save again to recreate it.",
+    becameBinary: "Somebody saved a binary value while you were editing. Save again to replace it.",
+    overtaken: (age: string) => `Somebody saved this key${age && ` ${age} ago,`} while you were editing.`,
+    differences: ({ all, merging }: { all: number; merging: number }) =>
+      `Nothing is overwritten. ${plural(all, "line differs", "lines differ")}; ${plural(merging, "merges by itself", "of them merge by themselves")}.`,
+    headings: { mine: "Yours", theirs: "Theirs" },
+    owners: { mine: "yours", theirs: "theirs" },
+    savedAt: (time: string) => `saved ${time}`,
+    line: (number: number) => `Line ${number}`,
+    nothing: "(nothing)",
+    merge: "Merge and save",
+
+    history: "History",
+    historyIsOff: "Earlier values are not kept. With a history, a deleted secret stays readable, also in snapshots.",
+    historyOn: (keys: string) => `Keep versions of ${keys}`,
+    historyOff: (keys: string) => `Stop keeping versions of ${keys}`,
+    historyPurges: "All earlier versions of these keys are deleted for good. The current values stay.",
+    purge: "Delete earlier versions",
+    selectVersion: "Select a version to compare it.",
+    saveFirst: "Save or close to compare versions.",
+    current: "current",
+    days: ["today", "yesterday"],
+    earlier: "earlier",
+    bringBack: "Bring this version back",
+    bringBackNumber: (version: string) => `Bring version ${version} back`,
+    broughtBack: (version: string) => `The key has the value of version ${version} again.`,
+    forgotten: "The history no longer has this version",
+    created: "created",
+    deleted: "deleted",
+    formatted: "formatted",
+    same: "same value",
+    lines: ({ added, removed }: { added: number; removed: number }) =>
+      `${plural(Math.max(added, removed), "line")} ${added === 0 ? "removed" : removed === 0 ? "added" : "changed"}`,
+    lock: "Lock",
+    none: "none",
+    flags: "Flags",
+    size: "Size",
+    version: "Version",
+  },
+  {
+    keys: "键",
+    value: "值",
+    missing: "此键不存在",
+    create: "创建此键",
+    edit: "编辑",
+    copyValue: "复制值",
+    copyCommand: "复制为命令",
+    download: "下载",
+    binary: "二进制值",
+    unknownType: "未知类型",
+    bytes: (count) => `${count} 字节`,
+    changedAt: (moment) => `${moment} 修改`,
+    valid: (format) => `${format} 有效`,
+    mistake: ({ line, column, reason }) => `第 ${line} 行第 ${column} 列：${reason}。`,
+
+    close: "关闭",
+    save: "保存",
+    saving: "保存中…",
+    saved: "已全部保存",
+    discard: "放弃我的修改",
+    discardTitle: "放弃您的修改？",
+    discardBody: "修改尚未保存，放弃后无法恢复。",
+    becameDeleted: "您编辑期间，有人删除了此键。再次保存将重新创建。",
+    becameBinary: "您编辑期间，有人保存了二进制值。再次保存将替换该值。",
+    overtaken: (age) => `您编辑期间，有人${age && `在 ${age}前`}保存了此键。`,
+    differences: ({ all, merging }) => `尚未覆盖任何内容。共有 ${all} 行不同，其中 ${merging} 行可自动合并。`,
+    headings: { mine: "您的版本", theirs: "对方的版本" },
+    owners: { mine: "您的", theirs: "对方的" },
+    savedAt: (time) => `保存于 ${time}`,
+    line: (number) => `第 ${number} 行`,
+    nothing: "（空）",
+    merge: "合并并保存",
+
+    history: "历史",
+    historyIsOff: "不保留以前的值。启用历史后，已删除的机密仍可读取，快照中也是如此。",
+    historyOn: (keys) => `保留 ${keys} 的版本`,
+    historyOff: (keys) => `停止保留 ${keys} 的版本`,
+    historyPurges: "这些键以前的所有版本将被永久删除。当前值保持不变。",
+    purge: "删除以前的版本",
+    selectVersion: "选择一个版本进行对比。",
+    saveFirst: "保存或关闭后可对比版本。",
+    current: "当前",
+    days: ["今天", "昨天"],
+    earlier: "更早",
+    bringBack: "恢复此版本",
+    bringBackNumber: (version) => `恢复版本 ${version}`,
+    broughtBack: (version) => `此键已恢复为版本 ${version} 的值。`,
+    forgotten: "历史中已没有此版本",
+    created: "创建",
+    deleted: "已删除",
+    formatted: "格式化",
+    same: "值未变",
+    lines: ({ added, removed }) => `${added === 0 ? "删除" : removed === 0 ? "新增" : "修改"} ${Math.max(added, removed)} 行`,
+    lock: "锁",
+    none: "无",
+    flags: "标志",
+    size: "大小",
+    version: "版本",
+  },
+);
+
+/** "312 bytes", "48 KB". */
+export function sizeText(pair: Pair): string {
+  const { length } = bytesOf(pair);
+  return length < 1024 ? t.bytes(length) : `${Math.round(length / 1024)} KB`;
+}
+
+/** "today 01:52". */
+export function versionTimeText({ Time }: Version): string {
+  if (Time === null) return t.earlier;
+  const time = Date.parse(Time);
+  const midnight = (of: number) => new Date(of).setHours(0, 0, 0, 0);
+  return `${t.days[Math.round((midnight(Date.now()) - midnight(time)) / day)] ?? timeText(time, "date")} ${timeText(time, "clock")}`;
+}

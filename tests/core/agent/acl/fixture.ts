@@ -1,0 +1,139 @@
+/**
+ * The ACL layer with the real store, shared reads and catalog. Commands are applied at once,
+ * without Raft.
+ */
+import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
+import { DenialLog } from "../../../../core/acl/denials.ts";
+import { hashSecret } from "../../../../core/acl/secrets.ts";
+import { aclFromResolver } from "../../../../core/agent/acl/acl.ts";
+import { CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts";
+import { AclStore } from "../../../../core/agent/acl/store.ts";
+import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
+import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
+import { StoreMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
+import type { AclApi } from "../../../../core/api/acl.ts";
+import { readKey } from "../../../../core/api/read-key.ts";
+import type { WriteOptions } from "../../../../core/api/store.ts";
+import type { AclFields } from "../../../../core/catalog/model/acl-records.ts";
+import { Catalog } from "../../../../core/catalog/catalog.ts";
+import type { Command, TxnKvVerb, TxnOp } from "../../../../core/catalog/model/commands.ts";
+import { resultFromItems, type Query, type QueryKind } from "../../../../core/catalog/model/queries.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
+import { utf8 } from "../../../../core/types/bytes.ts";
+import { linksTo, putPolicy, putToken } from "../../../support/acl-records.ts";
+import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
+
+export const crypto = createCrypto();
+export const waitMillis = 1000;
+
+export const set = (key: string, value = "v"): Command => ({
+  kind: "kv",
+  op: { op: "set", key, value: utf8(value), flags: 0 },
+  now: 0,
+});
+export const kvOp = (verb: TxnKvVerb, key: string): TxnOp => ({
+  on: "kv",
+  verb,
+  key,
+  value: utf8("t"),
+  flags: 0,
+  index: 0,
+  session: "",
+});
+/** "key_prefix:a/:read node:n1:write" as HCL. */
+export const hcl = (short: string): string => short.replace(/(\w+):(\S*):(\w+)/g, '$1 "$2" { policy = "$3" }\n');
+
+export class Fixture {
+  readonly clock = new VirtualClock();
+  readonly catalog = new Catalog();
+  readonly shared: QueryCache;
+  readonly store: ServerStore;
+  readonly aclStore: AclStore;
+  readonly acl: AclApi;
+  /** The tokens of the writes that went to another datacenter. */
+  readonly sent: (string | undefined)[] = [];
+  /** These enter the log after the ACL layer's next decision, and ahead of its command. */
+  readonly ahead: Command[] = [];
+  readonly #acl: Partial<AclConfig>;
+
+  constructor(acl: Partial<AclConfig> = {}) {
+    this.#acl = acl;
+    const { clock, catalog } = this;
+    const config = { datacenter: "dc1", acl: { defaultPolicy: "deny", ...acl } as AclConfig };
+    const limits = { defaultWait: waitMillis, maxWait: waitMillis };
+    this.shared = new QueryCache({ catalog, clock, limits, random: constantRandom(), meta: (index) => store.meta(index) });
+    const leading = { isLeader: () => true, leaseValid: () => true, leader: () => "me", lastContact: () => 0 };
+    const store = new ServerStore({
+      budget: { admit: (command: Command) => command },
+      clock,
+      catalog,
+      queryCache: this.shared,
+      isNew: () => false,
+      currentConfig: () => config,
+      metrics: new StoreMetrics(noMetrics),
+      raft: {
+        ...leading,
+        appliedIndex: 0,
+        commitIndex: 0,
+        write: async (command: Command) => this.apply(...this.ahead.splice(0), command),
+      },
+      sessions: { renew: () => true },
+      datacenters: { store: () => ({ write: (_: Command, { token }: WriteOptions) => this.sent.push(token) }) },
+    } as unknown as ServerStoreOptions);
+    this.store = store;
+    const parts = { clock, crypto, catalog, config, store };
+    const resolver = new CatalogResolver(parts);
+    this.acl = aclFromResolver(resolver, new DenialLog(clock));
+    this.aclStore = new AclStore({ ...parts, resolver, acl: this.acl });
+  }
+
+  /** Applies one batch without the ACL layer. Returns the last result. */
+  apply(...commands: readonly Command[]) {
+    const results = commands.map((command) => this.catalog.apply(this.catalog.lastIndex + 1, command));
+    this.catalog.watches.flush();
+    return results.at(-1);
+  }
+
+  /** Makes or changes the token with this secret. Its accessor is "id-" and the secret. */
+  grant(secret: string, rules: string, more: Partial<AclFields<"tokens">> = {}): void {
+    const token = { secret, secretHash: hashSecret(crypto, secret), policies: linksTo(secret), ...more };
+    this.apply(putPolicy(secret, { rules: hcl(rules) }), putToken(`id-${secret}`, token));
+  }
+
+  /** Another server with the same state, which has answered nothing yet. */
+  peer(): Fixture {
+    const peer = new Fixture(this.#acl);
+    const restore = peer.catalog.restore();
+    for (const chunk of this.catalog.snapshot()) restore.push(chunk);
+    restore.finish();
+    peer.catalog.watches.flush();
+    return peer;
+  }
+
+  keyOf(query: Query): string {
+    return readKey(query, { consistency: "default" }, ["test"]);
+  }
+
+  read(token: string, query: Query, minIndex = 0) {
+    return this.aclStore.readShared<QueryKind, { readonly result: unknown; readonly isLong: boolean }>(
+      {
+        key: this.keyOf(query),
+        query,
+        options: { consistency: "default", token },
+        render: (result) => ({ result, isLong: false }),
+        *renderLong(items) {
+          yield;
+          return {
+            result: resultFromItems(
+              query.kind,
+              [...items].filter((item) => item !== undefined),
+            ),
+            isLong: true,
+          };
+        },
+      },
+      { minIndex, wait: 0 },
+    );
+  }
+}
