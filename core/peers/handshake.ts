@@ -70,7 +70,7 @@ export function encodeHello(hello: Hello): Bytes {
 export function decodeHello(bytes: Bytes): Hello | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;
-  const { version, datacenter, from, to, life: bootId, format, report } = value as Readonly<Record<string, unknown>>;
+  const { version, datacenter, from, to, bootId, format, report } = value as Readonly<Record<string, unknown>>;
   const versionNumber = checkedInteger(version);
   if (versionNumber === undefined || !isText(datacenter) || !isText(from) || !isText(to) || !isText(bootId)) return undefined;
   const [formatNumber, status] = [checkedInteger(format), reportOf(report)];
