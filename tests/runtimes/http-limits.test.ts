@@ -175,14 +175,13 @@ describe("time limits of the HTTP server", () => {
       const first = await stream.read();
       assert.match(text(first ?? utf8("")), /200 OK/);
       clock.turn(writeTimeout + 2 * sweepInterval);
-      let error: unknown;
-      try {
-        while ((await stream.read()) !== undefined);
-      } catch (thrown) {
-        error = thrown;
+      let length = first?.length ?? 0;
+      // The connection is cut either by a reset or by an early end.
+      const read = () => stream.read().catch(() => undefined);
+      for (let part = await read(); part !== undefined; part = await read()) {
+        length += part.length;
+        assert.ok(length < 20_000_000, "the whole response has arrived");
       }
-      // The connection was cut, either by a reset or by an early end.
-      assert.ok(error === undefined || error instanceof Error);
     }));
 });
 

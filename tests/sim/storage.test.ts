@@ -65,11 +65,14 @@ describe("a simulated disk that loses its power", () => {
   });
 
   it("the WAL on a simulated disk reports a flipped bit as wal-corrupt or loses no synced entry", async () => {
+    const outcomes = new Set<string>();
     for (let seed = 1; seed <= 40; seed++) {
       const found = await afterPowerFailure(seed, (_, files) => files.rot("log"));
+      outcomes.add(found);
       // The padding at the end of a record and the zeros after the last one may have any content.
       assert.ok(["wal-corrupt", "1 2 3", "1 2 3 4"].includes(found), found);
     }
+    assert.ok(outcomes.has("wal-corrupt"));
   });
 });
 

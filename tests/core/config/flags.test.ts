@@ -37,7 +37,7 @@ describe("the flags of the agent", () => {
   it("AGENT_FLAGS has 77 flags, each with a distinct help text", () => {
     assert.equal(AGENT_FLAGS.length, 77);
     assert.equal(new Set(AGENT_FLAGS.map((flag) => flag.help)).size, 77);
-    assert.deepEqual(AGENT_FLAGS.map((flag) => flag.name).sort(), [...AGENT_FLAGS.map((flag) => flag.name)].sort());
+    assert.equal(new Set(AGENT_FLAGS.map((flag) => flag.name)).size, 77);
   });
 
   it("each agent flag matches the name and type of its config key", () => {

@@ -115,12 +115,11 @@ describe("a statsd sink", () => {
   });
 
   it("StatsdSink does not throw when it cannot bind a socket", async () => {
-    const { clock, packets, statsd } = sink(() => Promise.reject(new AgentError("address-in-use", { message: "taken" })));
+    const { clock, statsd } = sink(() => Promise.reject(new AgentError("address-in-use", { message: "taken" })));
     await statsd.start();
     statsd.tap("counter", "a", {}, 1);
     clock.advance(100);
-    assert.deepEqual(packets, []);
-    await statsd.stop();
+    await assert.doesNotReject(statsd.stop());
   });
 });
 

@@ -174,11 +174,12 @@ describe("HealthWatch", () => {
   });
 
   it("HealthWatch ignores responses that arrive after stop", async () => {
-    let respond: (stats: RaftStats) => void = () => {};
-    const { watch } = watchOver(() => new Promise((resolve) => (respond = resolve)));
+    const pending: ((stats: RaftStats) => void)[] = [];
+    const { watch } = watchOver(() => new Promise((resolve) => pending.push(resolve)));
     watch.start();
     watch.stop();
-    respond(well);
+    assert.ok(pending.length > 0);
+    for (const respond of pending) respond(well);
     await settle();
     assert.equal(watch.current.servers, undefined);
   });

@@ -176,10 +176,10 @@ describe("cloud auto-join with a faulty API", () => {
     /is not the XML/,
   );
   itGives(
-    "cloud auto-join rejects a token with a line break as an invalid header value",
+    "cloud auto-join rejects a token with a line break without quoting it",
     "hetzner",
     { apis, env: { HCLOUD_TOKEN: "se\ncret" } },
-    /field value for key/,
+    /^(?!.*cret).*field value for key/s,
   );
 
   it("cloud auto-join does not follow a pagination link to another server", async () => {
