@@ -28,8 +28,13 @@ import type { RootLogger } from "../shared/logger.ts";
 import { Composition } from "./container.ts";
 import { requestFor } from "../shared/request-for.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
-import { type CheckDefinitionInput, type ServiceDefinitionInput, parseCheck, parseService } from "./given-definitions.ts";
-import { exactJson, refuseUnknownOptions } from "./known-options.ts";
+import {
+  type CheckDefinitionInput,
+  type ServiceDefinitionInput,
+  parseCheck,
+  parseService,
+} from "../../core/config/definitions-from-code.ts";
+import { exactJson, refuseUnknownOptions } from "../../core/config/known-options.ts";
 import { asPlugin } from "./loading/forms.ts";
 import { type NodeHandle, nodeHandle } from "./repair.ts";
 import { type Override, override, tokens } from "./tokens.ts";

@@ -3,7 +3,7 @@ import type { CheckRuns } from "../../core/api/local.ts";
 import type { Repair, RepairApi, RepairResult } from "../../core/api/repair.ts";
 import type { WriteOptions } from "../../core/api/store.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { refuseUnknownOptions } from "./known-options.ts";
+import { refuseUnknownOptions } from "../../core/config/known-options.ts";
 
 /** An agent anywhere in the cluster. Each method rejects as {@link RepairApi.carryOut} does. */
 export interface NodeHandle {

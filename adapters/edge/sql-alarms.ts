@@ -16,7 +16,6 @@ export class SqlAlarms implements Alarms {
   constructor(storage: SqlStorage) {
     this.#storage = storage;
     this.#sql = storage.sql;
-    // Deployed objects have their alarms in a table of this name.
     this.#sql.exec("CREATE TABLE IF NOT EXISTS alarms (name TEXT PRIMARY KEY, due REAL, item TEXT) WITHOUT ROWID");
     this.#sql.exec("CREATE INDEX IF NOT EXISTS alarms_by_due ON alarms (due)");
   }

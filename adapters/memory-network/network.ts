@@ -4,7 +4,7 @@ import { randomBelow, randomBetween, type Random } from "../../core/ports/random
 import type { StreamListener, Streams } from "../../core/ports/streams.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { SimContext, Machine } from "./context.ts";
+import type { Machine } from "./machine.ts";
 import { connectPair, type SimStream } from "./stream.ts";
 
 /** Fault parameters, drawn at random for each seed. Rates are per mille of packets. */
@@ -24,7 +24,11 @@ export interface NetworkFaults {
   cut: (from: string, to: string) => boolean;
 }
 
-type NetworkContext = Pick<SimContext, "random" | "hosts"> & { at(delay: Millis, act: () => void): unknown };
+export interface NetworkContext {
+  readonly random: Random;
+  readonly hosts: readonly Machine[];
+  at(delay: Millis, act: () => void): unknown;
+}
 
 interface Listener {
   readonly host: Machine;

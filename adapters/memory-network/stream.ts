@@ -3,7 +3,7 @@ import type { ByteStream } from "../../core/ports/streams.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { Machine } from "./context.ts";
+import type { Machine } from "./machine.ts";
 
 /** Bytes written and not yet read by the other side; beyond it `write` says false. */
 const windowBytes = 65_536;

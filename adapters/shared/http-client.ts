@@ -7,7 +7,7 @@ import type { Cancel } from "../../core/types/cancel.ts";
 import { concat, emptyBytes, toBase64, utf8 } from "../../core/types/bytes.ts";
 import { AgentError, closedByUs, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { ByteReader } from "./byte-reader.ts";
+import { ByteReader } from "../../core/codec/byte-reader.ts";
 import { ConnectionPool, type PooledConnection } from "./http-pool.ts";
 import { readResponseBody, readResponseHead } from "./http-message.ts";
 import { type HttpClientOptions, isForProxy, openRoute, proxyAuthorization, type Route, routeOf } from "./http-route.ts";

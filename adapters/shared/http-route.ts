@@ -8,7 +8,7 @@ import type { Cancel } from "../../core/types/cancel.ts";
 import { toBase64, utf8 } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { ByteReader } from "./byte-reader.ts";
+import { ByteReader } from "../../core/codec/byte-reader.ts";
 import { readResponseHead } from "./http-message.ts";
 import { socksConnect } from "./socks.ts";
 

@@ -4,7 +4,7 @@ import type { ByteStream } from "../../core/ports/streams.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { concat, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { ByteReader } from "./byte-reader.ts";
+import { ByteReader } from "../../core/codec/byte-reader.ts";
 
 const version = 5;
 const [noCredentials, byPassword] = [0, 2];

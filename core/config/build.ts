@@ -21,7 +21,7 @@ import type { AgentConfig, DnsConfig, TelemetryConfig } from "./config.ts";
 import type { GossipConfig } from "../swim/config.ts";
 import type { Settings } from "./schema/decode.ts";
 import { expandCheckAddresses, expandServiceAddresses } from "./definition-addresses.ts";
-import { checkFromFile, localityOf, serviceFromFile } from "./definitions.ts";
+import { checkFromFile, localityOf, serviceFromFile } from "./definitions-from-file.ts";
 import { addressesOf, portMax, portsOf } from "./network.ts";
 import { expandTemplate } from "./addresses/sockaddr.ts";
 import { messageOf } from "../types/errors.ts";

@@ -23,7 +23,7 @@ import { defaultSettings, devSettings, fixedSettings } from "./schema/defaults.t
 import type { ServiceDefinition } from "./definitions/definitions.ts";
 import { expandEmbeddedAddress } from "./addresses/addresses.ts";
 import { expandServiceAddresses } from "./definition-addresses.ts";
-import { serviceFromFile } from "./definitions.ts";
+import { serviceFromFile } from "./definitions-from-file.ts";
 import { formatMultiError } from "../go/text.ts";
 import { type HclObject, parseHcl, sourceCharactersMax } from "../hcl/hcl.ts";
 import { parseLiteralJson } from "../go/json.ts";

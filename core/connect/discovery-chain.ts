@@ -25,7 +25,7 @@ import {
   nanoseconds,
   optional,
   pointer,
-  shown,
+  emitEmpty,
   type StructShape,
   struct,
   text,
@@ -143,7 +143,7 @@ const targetShape = struct({
   Datacenter: text,
   Peer: text,
   MeshGateway: meshGateway,
-  Subset: shown(subsetShape),
+  Subset: emitEmpty(subsetShape),
   TransparentProxy: transparentProxy,
   External: flag,
   SNI: text,
@@ -163,8 +163,8 @@ export const chainShape: StructShape = struct({
   StartNode: text,
   Nodes: map(nodeShape),
   Targets: map(targetShape),
-  AutoVirtualIPs: shown(list(text)),
-  ManualVirtualIPs: shown(list(text)),
+  AutoVirtualIPs: emitEmpty(list(text)),
+  ManualVirtualIPs: emitEmpty(list(text)),
 });
 
 export const overridesShape: StructShape = struct({

@@ -2,9 +2,9 @@
 import type { EntryKind } from "./config-entries.ts";
 import {
   choice,
-  count,
+  uint32,
   duration,
-  either,
+  oneOf,
   enterprise,
   flag,
   int,
@@ -15,14 +15,14 @@ import {
   pointer,
   required,
   type Shape,
-  shown,
+  emitEmpty,
   type StructShape,
   struct,
   text,
   unsigned,
 } from "../schema/schema.ts";
 
-const head = { Kind: shown(text), Name: shown(text) };
+const head = { Kind: emitEmpty(text), Name: emitEmpty(text) };
 const meta = { Meta: map(text) };
 const texts = list(text);
 const freeForm = map({ kind: "any" });
@@ -37,17 +37,17 @@ const tlsVersions = { TLSMinVersion: tlsVersion, TLSMaxVersion: tlsVersion, Ciph
 
 // ---- Defaults
 
-export const meshGateway: Shape = shown(struct({ Mode: text }));
-export const transparentProxy: Shape = shown(struct({ OutboundListenerPort: int, DialedDirectly: flag }));
+export const meshGateway: Shape = emitEmpty(struct({ Mode: text }));
+export const transparentProxy: Shape = emitEmpty(struct({ OutboundListenerPort: int, DialedDirectly: flag }));
 const exposedPath = struct({ ListenerPort: int, Path: text, LocalPathPort: int, Protocol: text, ParsedFromCheck: flag });
 const defaults = {
   Mode: text,
   TransparentProxy: transparentProxy,
   MutualTLSMode: choice("strict permissive"),
   MeshGateway: meshGateway,
-  Expose: shown(struct({ Checks: flag, Paths: list(exposedPath) })),
+  Expose: emitEmpty(struct({ Checks: flag, Paths: list(exposedPath) })),
 };
-const accessLogs = shown(
+const accessLogs = emitEmpty(
   struct({
     Enabled: flag,
     DisableListenerLogs: flag,
@@ -59,28 +59,28 @@ const accessLogs = shown(
 );
 export const envoyExtensions: Shape = list(
   struct({
-    Name: shown(needed),
-    Required: shown(flag),
-    Arguments: shown(freeForm),
-    ConsulVersion: shown(text),
-    EnvoyVersion: shown(text),
+    Name: emitEmpty(needed),
+    Required: emitEmpty(flag),
+    Arguments: emitEmpty(freeForm),
+    ConsulVersion: emitEmpty(text),
+    EnvoyVersion: emitEmpty(text),
   }),
 );
 const failoverPolicy = enterprise(optional({ Mode: text, Regions: texts }));
 const locality = { PrioritizeByLocality: enterprise(optional({ Mode: text })) };
 const balance = choice("exact_balance");
 const limits = (limit: Shape) => ({ MaxConnections: limit, MaxPendingRequests: limit, MaxConcurrentRequests: limit });
-const percentage = pointer(unsigned(count, 100));
+const percentage = pointer(unsigned(uint32, 100));
 const passiveHealthCheck = optional({
   Interval: unsigned(nanoseconds),
-  MaxFailures: count,
+  MaxFailures: uint32,
   EnforcingConsecutive5xx: percentage,
   MaxEjectionPercent: percentage,
   BaseEjectionTime: pointer(unsigned(nanoseconds)),
 });
 export const upstreamShape: StructShape = struct({
   Name: text,
-  Peer: shown(text),
+  Peer: emitEmpty(text),
   EnvoyListenerJSON: text,
   EnvoyClusterJSON: text,
   Protocol: text,
@@ -102,8 +102,8 @@ export const routeShape: StructShape = struct({
     HTTP: optional({
       ...paths,
       CaseInsensitive: flag,
-      Header: list(either(valueTests, { Name: shown(needed), Invert: flag })),
-      QueryParam: list(either({ Present: flag, Exact: text, Regex: text }, { Name: shown(needed) })),
+      Header: list(oneOf(valueTests, { Name: emitEmpty(needed), Invert: flag })),
+      QueryParam: list(oneOf({ Present: flag, Exact: text, Regex: text }, { Name: emitEmpty(needed) })),
       Methods: methods,
     }),
   }),
@@ -112,15 +112,15 @@ export const routeShape: StructShape = struct({
     IdleTimeout: duration,
     ...destination,
     PrefixRewrite: text,
-    NumRetries: count,
+    NumRetries: uint32,
     RetryOnConnectFailure: flag,
     RetryOn: texts,
-    RetryOnStatusCodes: list(count),
+    RetryOnStatusCodes: list(uint32),
     ...headers,
   }),
 });
 
-export const splitShape: StructShape = struct({ Weight: shown({ kind: "float32" }), ...destination, ...headers });
+export const splitShape: StructShape = struct({ Weight: emitEmpty({ kind: "float32" }), ...destination, ...headers });
 export const subsetShape: StructShape = struct({ Filter: text, OnlyPassing: flag });
 const target = { ...destination, Datacenter: text, Peer: text };
 const samenessGroup = { SamenessGroup: enterprise(text) };
@@ -142,29 +142,29 @@ const hashPolicy = struct({
 });
 export const loadBalancer: Shape = optional({
   Policy: choice("random round_robin least_request ring_hash maglev"),
-  RingHashConfig: optional({ MinimumRingSize: count, MaximumRingSize: count }),
-  LeastRequestConfig: optional({ ChoiceCount: count }),
+  RingHashConfig: optional({ MinimumRingSize: uint32, MaximumRingSize: uint32 }),
+  LeastRequestConfig: optional({ ChoiceCount: uint32 }),
   HashPolicies: list(hashPolicy),
 });
 
 // ---- Gateways
 
 const sds = { SDS: optional({ ClusterName: text, CertResource: text }) };
-const gatewayTls = struct({ Enabled: shown(flag), ...sds, ...tlsVersions });
+const gatewayTls = struct({ Enabled: emitEmpty(flag), ...sds, ...tlsVersions });
 const ingressLimits = (limit: Shape) => ({ ...limits(limit), PassiveHealthCheck: passiveHealthCheck });
 const ingressService = struct({
-  Name: shown(text),
-  Hosts: shown(texts),
+  Name: emitEmpty(text),
+  Hosts: emitEmpty(texts),
   TLS: optional(sds),
   ...headers,
-  ...ingressLimits(count),
+  ...ingressLimits(uint32),
   ...meta,
 });
 const listener = struct({
-  Port: shown(int),
-  Protocol: shown(text),
+  Port: emitEmpty(int),
+  Protocol: emitEmpty(text),
   TLS: pointer(gatewayTls),
-  Services: shown(list(ingressService)),
+  Services: emitEmpty(list(ingressService)),
 });
 const linkedService = struct({
   Name: text,
@@ -178,15 +178,15 @@ const linkedService = struct({
 // ---- The mesh, and who may call whom
 
 const requestNormalization = optional({
-  InsecureDisablePathNormalization: shown(flag),
-  MergeSlashes: shown(flag),
-  PathWithEscapedSlashesAction: shown(
+  InsecureDisablePathNormalization: emitEmpty(flag),
+  MergeSlashes: emitEmpty(flag),
+  PathWithEscapedSlashesAction: emitEmpty(
     choice("IMPLEMENTATION_SPECIFIC_DEFAULT KEEP_UNCHANGED REJECT_REQUEST UNESCAPE_AND_REDIRECT UNESCAPE_AND_FORWARD"),
   ),
-  HeadersWithUnderscoresAction: shown(choice("ALLOW REJECT_REQUEST DROP_HEADER")),
+  HeadersWithUnderscoresAction: emitEmpty(choice("ALLOW REJECT_REQUEST DROP_HEADER")),
 });
 
-const trustedCa = either({
+const trustedCa = oneOf({
   Filename: text,
   EnvironmentVariable: text,
   InlineString: text,
@@ -195,15 +195,15 @@ const trustedCa = either({
 const keySetCluster = optional({
   DiscoveryType: choice("STRICT_DNS STATIC LOGICAL_DNS EDS ORIGINAL_DST"),
   TLSCertificates: pointer(
-    either({
+    oneOf({
       CaCertificateProviderInstance: optional({ InstanceName: text, CertificateName: text }),
       TrustedCA: pointer(trustedCa),
     }),
   ),
   ConnectTimeout: nanoseconds,
 });
-const keySet = either({
-  Local: pointer(either({ JWKS: text, Filename: text })),
+const keySet = oneOf({
+  Local: pointer(oneOf({ JWKS: text, Filename: text })),
   Remote: optional({
     URI: needed,
     RequestTimeoutMs: int,
@@ -217,7 +217,7 @@ const keySet = either({
     JWKSCluster: keySetCluster,
   }),
 });
-const tokenLocation = either({
+const tokenLocation = oneOf({
   Header: optional({ Name: needed, ValuePrefix: text, Forward: flag }),
   QueryParam: optional({ Name: needed }),
   Cookie: optional({ Name: needed }),
@@ -225,7 +225,7 @@ const tokenLocation = either({
 
 const action = choice("allow deny");
 const jwt = optional({ Providers: list(struct({ Name: needed, VerifyClaims: list(struct({ Path: texts, Value: text })) })) });
-const headerRule = either({ ...valueTests, Contains: text }, { Name: shown(needed), Invert: flag, IgnoreCase: flag });
+const headerRule = oneOf({ ...valueTests, Contains: text }, { Name: emitEmpty(needed), Invert: flag, IgnoreCase: flag });
 const requestRule = optional({ ...paths, Header: list(headerRule), Methods: methods });
 const permissions = list(struct({ Action: required(action), HTTP: required(requestRule), JWT: jwt }));
 
@@ -238,7 +238,7 @@ const intentionSource = struct({
   Partition: enterprise(text),
   Action: action,
   Permissions: permissions,
-  Precedence: count,
+  Precedence: uint32,
   LegacyID: text,
   Type: choice("consul"),
   Description: text,
@@ -253,20 +253,20 @@ const intentionSource = struct({
 export const entryShapes: Readonly<Record<EntryKind, StructShape>> = {
   mesh: struct({
     Kind: head.Kind,
-    TransparentProxy: shown(struct({ MeshDestinationsOnly: shown(flag) })),
+    TransparentProxy: emitEmpty(struct({ MeshDestinationsOnly: emitEmpty(flag) })),
     AllowEnablingPermissiveMutualTLS: flag,
     ValidateClusters: flag,
     TLS: optional({ Incoming: optional(tlsVersions), Outgoing: optional(tlsVersions) }),
     HTTP: optional({
-      SanitizeXForwardedClientCert: shown(flag),
+      SanitizeXForwardedClientCert: emitEmpty(flag),
       Incoming: optional({ RequestNormalization: requestNormalization }),
     }),
-    Peering: optional({ PeerThroughMeshGateways: shown(flag) }),
+    Peering: optional({ PeerThroughMeshGateways: emitEmpty(flag) }),
     ...meta,
   }),
   "proxy-defaults": struct({
     ...head,
-    Config: shown(freeForm),
+    Config: emitEmpty(freeForm),
     ...defaults,
     AccessLogs: accessLogs,
     EnvoyExtensions: envoyExtensions,
@@ -276,7 +276,7 @@ export const entryShapes: Readonly<Record<EntryKind, StructShape>> = {
   }),
   "service-defaults": struct({
     ...head,
-    Protocol: shown(text),
+    Protocol: emitEmpty(text),
     ...defaults,
     ExternalSNI: text,
     UpstreamConfig: optional({ Overrides: list(upstreamShape), Defaults: pointer(upstreamShape) }),
@@ -301,16 +301,16 @@ export const entryShapes: Readonly<Record<EntryKind, StructShape>> = {
     LoadBalancer: loadBalancer,
     ...meta,
   }),
-  "service-splitter": struct({ ...head, Splits: shown(list(splitShape)), ...meta }),
-  "service-router": struct({ ...head, Routes: shown(list(routeShape)), ...meta }),
+  "service-splitter": struct({ ...head, Splits: emitEmpty(list(splitShape)), ...meta }),
+  "service-router": struct({ ...head, Routes: emitEmpty(list(routeShape)), ...meta }),
   "ingress-gateway": struct({
     ...head,
-    TLS: shown(gatewayTls),
-    Listeners: shown(list(listener)),
-    Defaults: optional(ingressLimits(shown(count))),
+    TLS: emitEmpty(gatewayTls),
+    Listeners: emitEmpty(list(listener)),
+    Defaults: optional(ingressLimits(emitEmpty(uint32))),
     ...meta,
   }),
-  "terminating-gateway": struct({ ...head, Services: shown(list(linkedService)), ...meta }),
+  "terminating-gateway": struct({ ...head, Services: emitEmpty(list(linkedService)), ...meta }),
   "jwt-provider": struct({
     ...head,
     JSONWebKeySet: required(pointer(keySet)),

@@ -1,5 +1,5 @@
 /** The fields of Consul's Proxy object, in its order. Records leave out the empty ones. */
-import { anything, flag, int, list, map, shown, struct, type StructShape, text, unfiltered } from "../schema/schema.ts";
+import { anything, flag, int, list, map, emitEmpty, struct, type StructShape, text, unfiltered } from "../schema/schema.ts";
 import { mapFields, variant } from "../schema/table.ts";
 
 /** The wire leaves out the empty fields too, and Go reads them as zero. */
@@ -7,15 +7,15 @@ const compact = (fields: StructShape["fields"]) =>
   struct(mapFields(struct(fields), (shape) => ({ ...shape, isSentOnlyIfSet: true })));
 
 const freeForm = unfiltered(map(anything));
-const meshGateway = shown(compact({ Mode: text }));
+const meshGateway = emitEmpty(compact({ Mode: text }));
 
 const upstream = compact({
-  DestinationType: shown(text),
+  DestinationType: emitEmpty(text),
   DestinationNamespace: text,
   DestinationPartition: text,
   DestinationPeer: text,
-  DestinationName: shown(text),
-  Datacenter: shown(text),
+  DestinationName: emitEmpty(text),
+  Datacenter: emitEmpty(text),
   LocalBindAddress: text,
   LocalBindPort: int,
   LocalBindSocketPath: text,
@@ -25,20 +25,26 @@ const upstream = compact({
   CentrallyConfigured: flag,
 });
 const extension = struct({ Name: text, Required: flag, Arguments: freeForm, ConsulVersion: text, EnvoyVersion: text });
-const exposedPath = compact({ ListenerPort: int, Path: text, LocalPathPort: int, Protocol: text, ParsedFromCheck: shown(flag) });
+const exposedPath = compact({
+  ListenerPort: int,
+  Path: text,
+  LocalPathPort: int,
+  Protocol: text,
+  ParsedFromCheck: emitEmpty(flag),
+});
 
 export const proxyShape = compact({
-  EnvoyExtensions: list(compact(mapFields(extension, shown))),
+  EnvoyExtensions: list(compact(mapFields(extension, emitEmpty))),
   DestinationServiceName: text,
   DestinationServiceID: text,
   LocalServiceAddress: text,
   LocalServicePort: int,
   LocalServiceSocketPath: text,
-  Mode: shown(text),
+  Mode: emitEmpty(text),
   Config: freeForm,
   Upstreams: list(upstream),
   MeshGateway: meshGateway,
-  Expose: shown(compact({ Checks: flag, Paths: list(exposedPath) })),
+  Expose: emitEmpty(compact({ Checks: flag, Paths: list(exposedPath) })),
   TransparentProxy: compact({ OutboundListenerPort: int, DialedDirectly: flag }),
   MutualTLSMode: text,
   AccessLogs: compact({ Enabled: flag, DisableListenerLogs: flag, Type: text, Path: text, JSONFormat: text, TextFormat: text }),

@@ -72,7 +72,7 @@ export const uint: Shape = { kind: "uint" };
 export const millis: Shape = { kind: "millis" };
 export const time: Shape = { kind: "time" };
 export const anything: Shape = { kind: "any" };
-export const count: Shape = { kind: "uint32" };
+export const uint32: Shape = { kind: "uint32" };
 export const duration: Shape = { kind: "duration" };
 export const nanoseconds: Shape = { ...duration, shownAs: "nanoseconds" };
 export const list = (of: Shape): Shape => ({ kind: "list", of });
@@ -80,17 +80,17 @@ export const map = (of: Shape): Shape => ({ kind: "map", of });
 export const struct = (fields: Fields): StructShape => ({ kind: "struct", fields });
 export const pointer = (shape: Shape): Shape => ({ ...shape, isOptional: true });
 export const optional = (fields: Fields): Shape => pointer(struct(fields));
-export const shown = (shape: Shape): Shape => ({ ...shape, isAlwaysShown: true });
+export const emitEmpty = (shape: Shape): Shape => ({ ...shape, isAlwaysShown: true });
 export const sparse = (shape: Shape): Shape => ({ ...shape, isSparse: true });
 /** A field that Consul 1.8 does not have. Records and the wire have it only if it is set. */
-export const newer = (shape: Shape): Shape => ({ ...sparse(shape), isSentOnlyIfSet: true, isRare: true });
+export const addedField = (shape: Shape): Shape => ({ ...sparse(shape), isSentOnlyIfSet: true, isRare: true });
 export const unfiltered = (shape: Shape): Shape => ({ ...shape, isUnfiltered: true });
 export const required = (shape: Shape): Shape => ({ ...shape, demand: "required" });
 export const enterprise = (shape: Shape): Shape => ({ ...shape, demand: "enterprise" });
 export const unsigned = (shape: Shape, max = 2 ** 32): Shape => ({ ...shape, max });
 /** `choices` are separated by spaces. */
 export const choice = (choices: string): Shape => ({ ...text, choices: choices.split(/\s+/) });
-export const either = (alternatives: Fields, others: Fields = {}): StructShape => ({
+export const oneOf = (alternatives: Fields, others: Fields = {}): StructShape => ({
   ...struct({ ...alternatives, ...others }),
   alternatives: Object.keys(alternatives),
 });

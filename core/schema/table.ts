@@ -55,7 +55,7 @@ export function variant<Row>(
   return { ...base, fields };
 }
 
-export function renamed<Row>(base: RecordShape<Row>, rename: (name: string) => string): RecordShape<Row> {
+export function renameFields<Row>(base: RecordShape<Row>, rename: (name: string) => string): RecordShape<Row> {
   return { ...base, fields: Object.fromEntries(Object.entries(base.fields).map(([name, shape]) => [rename(name), shape])) };
 }
 
@@ -68,7 +68,7 @@ export function mapFields<Result>(
 }
 
 /** Returns the function that takes the value of a field from its record. */
-export function getter({ get, key }: Shape, name: string): (row: AnyRecord) => unknown {
+export function fieldGetter({ get, key }: Shape, name: string): (row: AnyRecord) => unknown {
   const property = key ?? name;
   return (get as ((row: AnyRecord) => unknown) | undefined) ?? ((row) => row[property]);
 }
@@ -87,6 +87,6 @@ export function equality<Row, Ignored extends keyof Row = never>(shape: RecordSh
   };
 }
 
-export function without<Whole extends object, Key extends keyof Whole>(whole: Whole, ...keys: readonly Key[]): Omit<Whole, Key> {
+export function omit<Whole extends object, Key extends keyof Whole>(whole: Whole, ...keys: readonly Key[]): Omit<Whole, Key> {
   return Object.fromEntries(Object.entries(whole).filter(([key]) => !keys.includes(key as Key))) as Omit<Whole, Key>;
 }

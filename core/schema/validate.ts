@@ -1,6 +1,6 @@
 /** Checks the types in a record that comes from outside, such as a row of a snapshot. */
 import { unreachable } from "../types/errors.ts";
-import type { Shape, StructShape } from "./schema.ts";
+import { type Shape, snakeCase, type StructShape } from "./schema.ts";
 import type { AnyRecord } from "./table.ts";
 
 /** The last millisecond of the year 9999, where RFC 3339 ends. */
@@ -14,6 +14,22 @@ export function isRecord(value: unknown): value is AnyRecord {
 export function invalidProperty({ fields, properties = fields }: StructShape, row: AnyRecord): string | undefined {
   for (const key in properties) if (!isValid(properties[key] as Shape, row[key])) return key;
   return undefined;
+}
+
+/** Returns the first field that `jsonReader` would read with a wrong type, at any depth. */
+export function invalidJsonField({ fields }: StructShape, json: AnyRecord): string | undefined {
+  for (const [name, shape] of Object.entries(fields))
+    if (!isValidJson(shape, json[name]) || !isValidJson(shape, json[snakeCase(name)])) return name;
+  return undefined;
+}
+
+function isValidJson(shape: Shape, value: unknown): boolean {
+  if (value === undefined || value === null) return true;
+  if (shape.kind === "struct") return isRecord(value) && invalidJsonField(shape, value) === undefined;
+  if (shape.kind === "list") return Array.isArray(value) && value.every((item) => isValidJson(shape.of, item));
+  if (shape.kind === "map") return isRecord(value) && Object.values(value).every((item) => isValidJson(shape.of, item));
+  if (shape.kind !== "int" && shape.kind !== "uint") return isValid(shape, value);
+  return (typeof value === "bigint" || Number.isInteger(value)) && (shape.kind === "int" || Number(value) >= 0);
 }
 
 export function isValid(shape: Shape, value: unknown): boolean {

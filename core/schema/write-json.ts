@@ -2,7 +2,7 @@
 import { jsonArray, jsonMap, jsonStrings, jsonValue } from "../go/json-write.ts";
 import { isEmpty, isObject, type Json } from "../types/json.ts";
 import { type Shape, zeroOf } from "./schema.ts";
-import { type AnyRecord, getter, type RecordShape } from "./table.ts";
+import { type AnyRecord, fieldGetter, type RecordShape } from "./table.ts";
 
 /** Call this once, and keep the function. Some of Consul's replies have null for an empty list. */
 export function jsonWriter<Row>(struct: RecordShape<Row>, emptyList: "[]" | "null" = "[]"): (row: Row) => string {
@@ -12,7 +12,7 @@ export function jsonWriter<Row>(struct: RecordShape<Row>, emptyList: "[]" | "nul
     return {
       first: `{"${name}":`,
       next: `,"${name}":`,
-      get: getter(shape, name),
+      get: fieldGetter(shape, name),
       write,
       absent: zero === null ? "null" : write(zero),
       omitsEmpty: !shape.isAlwaysShown,

@@ -8,7 +8,7 @@ import { isEmpty, type Json, type JsonObject, withoutEmpty } from "../../core/ty
 import { checkDefinitionTable, serviceDefinitionTable } from "../../core/config/definitions/tables.ts";
 import { portTable } from "../../core/catalog/model/record-tables.ts";
 import { list } from "../../core/schema/schema.ts";
-import { mapFields, renamed, variant } from "../../core/schema/table.ts";
+import { mapFields, renameFields, variant } from "../../core/schema/table.ts";
 import { jsonWriter } from "../../core/schema/write-json.ts";
 
 // Consul's own command drops the token of a definition. If ACLs require a token, the agent then
@@ -31,7 +31,7 @@ export function registrationBody(service: ServiceDefinition): JsonObject {
   });
 }
 
-const serviceCheck = renamed(
+const serviceCheck = renameFields(
   variant(checkDefinitionTable, { ServiceID: null, Token: null }),
   (name) => ({ ID: "CheckID", ScriptArgs: "Args" })[name] ?? name,
 );

@@ -1,14 +1,6 @@
 /** Turns the origin's changes into the operations that give this server's catalog the same rows. */
 import { type CatalogReader, caseInsensitiveKey, foldCase, recordFromJson } from "../../core/agent/extension.ts";
-import {
-  type Change,
-  emptyBytes,
-  fromBase64,
-  type ServiceFields,
-  type Steps,
-  deepEqual,
-  type TxnOp,
-} from "../../core/plugin/mod.ts";
+import { type Change, emptyBytes, fromBase64, type Steps, deepEqual, type TxnOp } from "../../core/plugin/mod.ts";
 import type { FollowSettings } from "./settings.ts";
 
 /** Rows with a cursor of their own: the keys below `prefix`, or else the catalog. */
@@ -139,7 +131,7 @@ function settingOf(kind: string, wire: Wire, { kvPrefixes, services }: FollowSet
   if (kind === "key") return kvPrefixes.some((prefix) => wire.Key.startsWith(prefix)) ? keyOf(wire) : undefined;
   if (kind === "node") return nodeOf(wire);
   if (kind === "service" && isSelected(wire.Service))
-    return { on: "service", verb: "set", node: wire.Node, service: { ...serviceOf(wire), modifyIndex: 0 } };
+    return { on: "service", verb: "set", node: wire.Node, service: { ...recordFromJson.service(wire), modifyIndex: 0 } };
   if (kind !== "check" && kind !== "output") return undefined;
   return wire.ServiceID === "" || isSelected(wire.ServiceName) || !held || hasServiceOf(held, wire) ? checkOf(wire) : undefined;
 }
@@ -153,14 +145,6 @@ function keyOf({ Key: key, Value: value, Flags: flags }: Wire): TxnOp {
 function nodeOf(wire: Wire): TxnOp {
   const { createIndex: _create, ...node } = recordFromJson.node(wire);
   return { on: "node", verb: "set", node: { ...node, modifyIndex: 0 } };
-}
-
-function serviceOf(wire: Wire): ServiceFields {
-  const service = recordFromJson.service(wire);
-  // The catalog would store a fraction, which no client can read back.
-  if (![service.port, service.weights.passing, service.weights.warning].every(Number.isInteger))
-    throw new Error("the port or the weights of a service have a wrong type");
-  return service;
 }
 
 function checkOf(wire: Wire): TxnOp {

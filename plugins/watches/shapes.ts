@@ -4,12 +4,23 @@
  * dropped, and missing fields appear with their zero value. This file does the same.
  */
 import { type ExactJson, isEmpty, isObject, type Json } from "../../core/types/json.ts";
-import { anything, int, list, map, type Shape, shown, struct, type StructShape, text, zeroOf } from "../../core/schema/schema.ts";
+import {
+  anything,
+  int,
+  list,
+  map,
+  type Shape,
+  emitEmpty,
+  struct,
+  type StructShape,
+  text,
+  zeroOf,
+} from "../../core/schema/schema.ts";
 import { mapFields, variant } from "../../core/schema/table.ts";
 import { nodeTable } from "../../core/catalog/model/record-tables.ts";
 import { agentService, clientCheck } from "../../core/catalog/model/record-variants.ts";
 
-const allShown = (fields: StructShape["fields"]) => struct(mapFields(struct(fields), shown));
+const allShown = (fields: StructShape["fields"]) => struct(mapFields(struct(fields), emitEmpty));
 
 const pair = allShown({
   Key: text,
@@ -34,7 +45,7 @@ const event = allShown({
 const localService = variant(agentService, { Proxy: anything, Connect: anything, Datacenter: null });
 const service = variant(
   localService,
-  { CreateIndex: shown(int), ModifyIndex: shown(int) },
+  { CreateIndex: emitEmpty(int), ModifyIndex: emitEmpty(int) },
   "... ContentHash Proxy Connect Locality",
 );
 const node = variant(nodeTable, {}, "... Locality");

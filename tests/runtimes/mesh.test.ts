@@ -3,7 +3,7 @@ import { after, before } from "node:test";
 import { connect, createClient, type Handler, serve } from "../../adapters/client/mesh/mesh.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createTls } from "../../adapters/node-api/tls.ts";
-import { ByteReader } from "../../adapters/shared/byte-reader.ts";
+import { ByteReader } from "../../core/codec/byte-reader.ts";
 import { certificates } from "../../adapters/shared/certificates.ts";
 import { readResponseHead } from "../../adapters/shared/http-message.ts";
 import { leafNames } from "../../plugins/connect/ca/names.ts";

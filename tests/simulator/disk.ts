@@ -4,7 +4,7 @@ import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { WalRaftStore } from "../../adapters/shared/raft-store.ts";
 import { SnapshotFiles } from "../../adapters/shared/snapshot-files.ts";
-import type { Machine } from "../../adapters/memory-network/context.ts";
+import type { Machine } from "../../adapters/memory-network/machine.ts";
 import { type DiskPace, SimDirectory } from "./directory.ts";
 import { SimFileStore } from "./file-store.ts";
 import { SimFiles, sectorBytes } from "./files.ts";

@@ -14,7 +14,8 @@ import { createFileWatch } from "../../adapters/shared/file-watch.ts";
 import { createHttpClient } from "../../adapters/shared/http-client.ts";
 import { createTelemetry, type LogSink, type MetricsReader, type RootLogger } from "../../adapters/shared/telemetry.ts";
 import { SimDisk } from "./disk.ts";
-import type { SimContext, Machine } from "../../adapters/memory-network/context.ts";
+import type { Machine } from "../../adapters/memory-network/machine.ts";
+import type { SimContext } from "./event-queue.ts";
 import type { Network } from "../../adapters/memory-network/network.ts";
 import { createSimCrypto } from "./crypto.ts";
 

@@ -12,9 +12,9 @@
 import type { Millis } from "../../core/types/ids.ts";
 import type { Random } from "../../core/ports/random.ts";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
-import { type Event, EventQueue } from "../../adapters/memory-network/event-queue.ts";
+import { type Event, EventQueue } from "./event-queue.ts";
 import { type HostOptions, SimHost } from "./host.ts";
-import type { SimContext } from "../../adapters/memory-network/context.ts";
+import type { SimContext } from "./event-queue.ts";
 import { Network } from "../../adapters/memory-network/network.ts";
 import { takeTurns } from "./turns.ts";
 

@@ -2,7 +2,7 @@
  * The rows of docs/internals/threat-model.md about gossip. Its effects take minutes to show, so
  * three servers and a client run in the simulator.
  */
-import { parseService } from "../../adapters/compose/given-definitions.ts";
+import { parseService } from "../../core/config/definitions-from-code.ts";
 import { World } from "../simulator/world.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";

@@ -7,7 +7,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { memoryStorage } from "../../shared/memory.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent, type Preset } from "../embed.ts";
-import { refuseUnknownOptions } from "../known-options.ts";
+import { refuseUnknownOptions } from "../../../core/config/known-options.ts";
 import { type Override, override, tokens } from "../tokens.ts";
 import { MemoryNetwork, memoryPorts } from "./network.ts";
 

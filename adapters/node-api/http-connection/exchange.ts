@@ -9,7 +9,7 @@ import type { Http2Headers, Http2ServerStream } from "../../../core/ports/http2.
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { unlessCancelled } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { isBodiless } from "../../shared/http-status.ts";
+import { isBodiless } from "../../../core/go/http-status.ts";
 import { type BodySource, type Framing, RequestBody } from "./body.ts";
 import type { AdmittedClient } from "./clients.ts";
 import type { FetchResponse, BodyStreamReader } from "./fetch.ts";

@@ -13,7 +13,7 @@
  * Go's texts are used for all refusals.
  */
 import type { Bytes } from "../../../core/types/bytes.ts";
-import { reasonOf } from "../../shared/http-status.ts";
+import { reasonOf } from "../../../core/go/http-status.ts";
 import { type RequestHead, trimmedSlice } from "./head.ts";
 
 /** Why a request is not handled at all. The connection ends after this answer. */

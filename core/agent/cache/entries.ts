@@ -8,7 +8,7 @@ const sweepInterval: Millis = 3_600_000;
 /** An entry goes after three days without use, as in Consul. */
 const idleSweepsMax = 72;
 
-export interface Named {
+export interface CacheKey {
   readonly secret: string;
   readonly key: string;
 }
@@ -18,7 +18,7 @@ interface Slot<Entry> {
   idleSweeps: number;
 }
 
-export class CacheEntries<Entry extends Named> {
+export class CacheEntries<Entry extends CacheKey> {
   readonly #clock: Clock;
   readonly #onEvicted: (entry: Entry) => void;
   /** Two levels, so that a hit need not join and hash a new string. */

@@ -5,9 +5,9 @@ import type { Clock } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { hasErrorCode } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { type Named, CacheEntries } from "./entries.ts";
+import { type CacheKey, CacheEntries } from "./entries.ts";
 
-interface Entry extends Named {
+interface Entry extends CacheKey {
   loaded: { readonly value: unknown; readonly at: Millis } | undefined;
   loading: Promise<unknown> | undefined;
   /** When the first load began that has not succeeded since. */

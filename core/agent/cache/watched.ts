@@ -12,7 +12,7 @@ import { CancelSource } from "../../time/cancel-source.ts";
 import { type WaitOptions, type Waiter, Waiters } from "../../time/waiters.ts";
 import { hasErrorCode, shuttingDown } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { type Named, CacheEntries } from "./entries.ts";
+import { type CacheKey, CacheEntries } from "./entries.ts";
 import { watch, type CacheWatchOptions } from "./watch.ts";
 
 type Sized = { readonly bytes: number };
@@ -22,7 +22,7 @@ export interface WatchedReadsOptions extends CacheWatchOptions {
   readonly acl: Pick<AclApi, "resolve">;
 }
 
-interface Entry extends Named {
+interface Entry extends CacheKey {
   readonly request: SizedRead;
   readonly waiters: Set<Waiter<Entry, WaitOptions, CachedResult<Sized>>>;
   readonly cancel: CancelSource;

@@ -20,6 +20,7 @@ import { serfHealth } from "../../catalog/model/check-ids.ts";
 import type { CheckFields, CheckStatus, NodeRecord, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
+import { omit } from "../../schema/table.ts";
 import { Turns } from "../../time/turns.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
@@ -323,6 +324,7 @@ export class Reconciliation {
   async #register(member: Member, service: ServiceFields | undefined, check: CheckFields, before?: NodeRecord): Promise<void> {
     const { raft, config, clock, logger } = this.#options;
     const result = await raft.write({
+      ...(before && omit(before, "meta", "createIndex", "modifyIndex")),
       kind: "register",
       node: member.name,
       id: idOf(member),
@@ -330,7 +332,6 @@ export class Reconciliation {
       datacenter: config.datacenter,
       taggedAddresses: before?.taggedAddresses,
       nodeMeta: this.#metaFor(member, before),
-      ...(before?.locality && { locality: before.locality }),
       skipNodeUpdate: before === undefined,
       service,
       checks: [check],

@@ -40,7 +40,7 @@ import { RowOwners } from "./row-owners.ts";
 import { SyncWaiters } from "./sync-waiters.ts";
 import { NameMap, sameName } from "../../types/names.ts";
 import { equality, keysOf } from "../../schema/table.ts";
-import { serviceFieldsTable } from "../../catalog/model/record-tables.ts";
+import { checkFieldsTable, nodeTable, serviceFieldsTable } from "../../catalog/model/record-tables.ts";
 
 const fullSyncInterval: Millis = 60_000;
 const retryInterval: Millis = 15_000;
@@ -608,10 +608,20 @@ function scale(nodes: number): number {
   return factor;
 }
 
+const sameNodeFields = equality(
+  nodeTable,
+  "node",
+  "datacenter",
+  "locality",
+  "taggedAddresses",
+  "meta",
+  "createIndex",
+  "modifyIndex",
+);
+
 function sameNode(theirs: NodeRecord, ours: NodeInfo, wasAccepted: boolean): boolean {
   return (
-    theirs.id === ours.id &&
-    theirs.address === ours.address &&
+    sameNodeFields(theirs, ours) &&
     (wasAccepted ? isPartOf : deepEqual)(theirs.locality, ours.locality) &&
     deepEqual(theirs.taggedAddresses ?? {}, ours.taggedAddresses) &&
     deepEqual(theirs.meta ?? {}, ours.meta)
@@ -643,15 +653,13 @@ function isPartOf(part: unknown, whole: unknown): boolean {
   return Object.entries(part).every(([name, value]) => isPartOf(value, Object(whole)[name]));
 }
 
+/** Only the catalog API sets `definition` and `exposedPort`. */
+const sameCheckFields = equality(checkFieldsTable, "interval", "timeout", "output", "definition", "exposedPort");
+
 function sameCheck(theirs: CheckRecord, ours: LocalCheck, outputMayDiffer: boolean): boolean {
   const { check } = ours;
   return (
-    theirs.checkId === check.checkId &&
-    theirs.name === check.name &&
-    theirs.status === check.status &&
-    theirs.notes === check.notes &&
-    theirs.serviceId === check.serviceId &&
-    theirs.type === check.type &&
+    sameCheckFields(theirs, check) &&
     // Servers of Consul 1.8 do not store the interval. Without this exception, an agent would send
     // it again and again.
     (theirs.interval === undefined || theirs.interval === check.interval) &&

@@ -12,12 +12,12 @@ import { type AgentError, rejected } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
 import type { LocalService } from "../../api/local.ts";
 import { sameName } from "../../types/names.ts";
-import { without } from "../../schema/table.ts";
+import { omit } from "../../schema/table.ts";
 import { serviceColumns } from "../../catalog/model/record-tables.ts";
 
 /** The properties that a record takes from its definition. The token is not among them. */
 type SharedKey = Exclude<keyof ServiceFields, "service" | "ports">;
-const sharedProperties = Object.entries(without(serviceColumns, "service", "ports")).map(
+const sharedProperties = Object.entries(omit(serviceColumns, "service", "ports")).map(
   ([key, [, shape]]) => [key as SharedKey, shape] as const,
 );
 

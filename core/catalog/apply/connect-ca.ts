@@ -1,3 +1,4 @@
+/** The servers' own certificate authority: one record, whose key no query can read. */
 import { trustDomainFor } from "../../connect/spiffe.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { CaFields, CaRecord } from "../model/ca-records.ts";

@@ -15,7 +15,7 @@ import { type AgentError, rejected, unreachable } from "../../types/errors.ts";
 import { type Expression, type Operator, parseFilter } from "./filter-parser.ts";
 import { parseBool, parseInt64 } from "../../go/numbers.ts";
 import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
-import { getter, type RecordShape } from "../../schema/table.ts";
+import { fieldGetter, type RecordShape } from "../../schema/table.ts";
 
 export type Predicate<Row> = (row: Row) => boolean;
 type Match = Extract<Expression, { readonly kind: "match" }>;
@@ -119,7 +119,7 @@ function follow(path: readonly Shape[], match: Match, test: Test): Test {
     const passesList = shape.kind === "list" && at < path.length - 1;
     const read = (value: unknown) => (passesList ? (convert(value) as never[]).some(next) : next(convert(value) as never));
     if (above?.kind === "map") return throughKey(name, read, missing(match.operator, above));
-    const get = getter(shape, name);
+    const get = fieldGetter(shape, name);
     return (parent) => read(get(parent ?? {}));
   }, test);
 }

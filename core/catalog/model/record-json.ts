@@ -1,7 +1,7 @@
 /** Reads nodes, services and checks from the JSON of the HTTP API. */
 import { jsonReader } from "../../schema/read.ts";
 import { type AnyRecord, keysOf, type RecordShape } from "../../schema/table.ts";
-import { invalidProperty } from "../../schema/validate.ts";
+import { invalidJsonField } from "../../schema/validate.ts";
 import { checkFieldsTable, nodeTable, serviceFieldsTable } from "./record-tables.ts";
 import type { CheckFields, NodeRecord, ServiceFields } from "./records.ts";
 
@@ -19,9 +19,8 @@ function checkedReader<Row>(shape: RecordShape<Row>): (json: object) => Row {
   const read = jsonReader(shape);
   const unset = Object.fromEntries(keysOf(shape).map((key) => [key, undefined]));
   return (json) => {
-    const row = { ...unset, ...read(json) };
-    const key = invalidProperty(shape, row as AnyRecord);
-    if (key !== undefined) throw new Error(`the field ${key} of a record has a wrong type`);
-    return row;
+    const name = invalidJsonField(shape, json as AnyRecord);
+    if (name !== undefined) throw new Error(`the field ${name} of a record has a wrong type`);
+    return { ...unset, ...read(json) };
   };
 }

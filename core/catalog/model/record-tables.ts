@@ -13,7 +13,7 @@ import {
   list,
   map,
   millis,
-  newer,
+  addedField,
   pointer,
   type Shape,
   sparse,
@@ -23,7 +23,7 @@ import {
   uint,
   unfiltered,
 } from "../../schema/schema.ts";
-import { type Columns, field, internal, omitEmpty, table, without } from "../../schema/table.ts";
+import { type Columns, field, internal, omitEmpty, table, omit } from "../../schema/table.ts";
 import { isRecord } from "../../schema/validate.ts";
 import type { JsonObject } from "../../types/json.ts";
 import type {
@@ -51,7 +51,7 @@ const texts = list(text);
 const textMap = pointer(map(text));
 
 export const localityTable = table<Locality>("structs.Locality", { region: field("Region", text), zone: field("Zone", text) });
-const locality = omitEmpty("Locality", newer(unfiltered(pointer(localityTable))));
+const locality = omitEmpty("Locality", addedField(unfiltered(pointer(localityTable))));
 
 export const nodeTable = table<NodeRecord>("api.Node", {
   id: field("ID", text),
@@ -95,8 +95,8 @@ export const serviceColumns: Columns<ServiceFields> = {
   taggedAddresses: omitEmpty("TaggedAddresses", pointer(map(addressTable))),
   meta: field("Meta", textMap),
   port: omitEmpty("Port", int),
-  ports: omitEmpty("Ports", common(newer(list(portTable)))),
-  socketPath: omitEmpty("SocketPath", newer(text)),
+  ports: omitEmpty("Ports", common(addedField(list(portTable)))),
+  socketPath: omitEmpty("SocketPath", addedField(text)),
   weights: field("Weights", { ...weightsTable, finish: validWeights }),
   enableTagOverride: field("EnableTagOverride", flag),
   locality,
@@ -132,14 +132,14 @@ export const healthDefinitionShape = struct({
   AliasService: text,
   // Consul's JSON has this duration in nanoseconds. It must stay within Go's 64 bits.
   TTL: { ...int, finish: (given: number) => Math.round(millisOfNanoseconds(given) * 1e6) },
-  TLSServerName: newer(text),
-  DisableRedirects: newer(flag),
-  TCPUseTLS: newer(flag),
-  UDP: newer(text),
-  H2PING: newer(text),
-  H2PingUseTLS: newer(flag),
-  OSService: newer(text),
-  SessionName: newer(text),
+  TLSServerName: addedField(text),
+  DisableRedirects: addedField(flag),
+  TCPUseTLS: addedField(flag),
+  UDP: addedField(text),
+  H2PING: addedField(text),
+  H2PingUseTLS: addedField(flag),
+  OSService: addedField(text),
+  SessionName: addedField(text),
 });
 
 const checkColumns: Columns<CheckRecord> = {
@@ -153,9 +153,9 @@ const checkColumns: Columns<CheckRecord> = {
   serviceName: field("ServiceName", text),
   serviceTags: field("ServiceTags", texts),
   type: field("Type", text),
-  interval: field("Interval", common(newer(text))),
-  timeout: field("Timeout", common(newer(text))),
-  exposedPort: field("ExposedPort", common(newer(int))),
+  interval: field("Interval", common(addedField(text))),
+  timeout: field("Timeout", common(addedField(text))),
+  exposedPort: field("ExposedPort", common(addedField(int))),
   definition: field("Definition", unfiltered({ ...healthDefinitionShape, test: isRecord })),
   since: internal(sparse(time)),
   ...indexColumns,
@@ -164,7 +164,7 @@ const checkColumns: Columns<CheckRecord> = {
 export const checkTable = table<CheckRecord>("structs.HealthCheck", checkColumns);
 export const checkFieldsTable = table<CheckFields>(
   "structs.HealthCheck",
-  without(checkColumns, "node", "serviceName", "serviceTags", "since", "createIndex", "modifyIndex"),
+  omit(checkColumns, "node", "serviceName", "serviceTags", "since", "createIndex", "modifyIndex"),
 );
 
 type ServiceCheck = NonNullable<SessionRecord["serviceChecks"]>[number];

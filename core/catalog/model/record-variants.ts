@@ -1,7 +1,7 @@
 /** The other structs in which Consul has the records of record-tables.ts. */
 import { agentProxyShape } from "../../connect/proxy-shape.ts";
-import { shown, struct, text } from "../../schema/schema.ts";
-import { type AnyRecord, getter, mapFields, type RecordShape, renamed, variant } from "../../schema/table.ts";
+import { emitEmpty, struct, text } from "../../schema/schema.ts";
+import { type AnyRecord, fieldGetter, mapFields, type RecordShape, renameFields, variant } from "../../schema/table.ts";
 import { checkTable, healthDefinitionShape, nodeTable, serviceFieldsTable, serviceTable } from "./record-tables.ts";
 import type { NodeInfo, ServiceFields, ServiceInstance } from "./records.ts";
 
@@ -10,7 +10,7 @@ const ifSet = { isAlwaysShown: false };
 const metaOrEmpty = { isOptional: false, get: (service: ServiceFields) => service.meta ?? {} };
 
 /** A service in the replies of the catalog. `PeerName` is always empty. */
-export const catalogService = variant(serviceTable, { PeerName: shown(text) }, "... CreateIndex ModifyIndex");
+export const catalogService = variant(serviceTable, { PeerName: emitEmpty(text) }, "... CreateIndex ModifyIndex");
 
 /** api.AgentService: a service as its own agent shows it. */
 export const agentService = variant<ServiceFields & { readonly ContentHash: string; readonly Datacenter: string }>(
@@ -50,8 +50,8 @@ const withPrefix = (name: string) =>
   name === "Service" ? "ServiceName" : /^(Create|Modify)Index$/.test(name) ? name : `Service${name}`;
 
 /** The two parts of structs.ServiceNode, for reading it. */
-export const instanceNode = renamed(bareNode, (name) => (name === "Meta" ? "NodeMeta" : name));
-export const instanceService = renamed(serviceTable, withPrefix);
+export const instanceNode = renameFields(bareNode, (name) => (name === "Meta" ? "NodeMeta" : name));
+export const instanceService = renameFields(serviceTable, withPrefix);
 
 const writtenService = variant(
   serviceTable,
@@ -73,13 +73,13 @@ const writtenService = variant(
 /** structs.ServiceNode: an instance with its node's fields beside its own. */
 export const serviceNode: RecordShape<ServiceInstance> = struct({
   ...fieldsOfPart("node", instanceNode),
-  ...fieldsOfPart("service", renamed(writtenService, withPrefix)),
+  ...fieldsOfPart("service", renameFields(writtenService, withPrefix)),
 });
 
 /** The fields of the record in the property `part`, as fields of the object that has it. */
 export function fieldsOfPart<Part>(part: string, shape: RecordShape<Part>) {
   return mapFields(shape, (field, name) => {
-    const get = getter(field, name);
+    const get = fieldGetter(field, name);
     return { ...field, get: (whole: AnyRecord) => get(whole[part] as AnyRecord) };
   });
 }

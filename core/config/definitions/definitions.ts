@@ -3,7 +3,7 @@
  * /v1/agent/service/register or /v1/agent/check/register.
  *
  *   JSON body           ── plugins/http ────────────────┐
- *   configuration file  ── core/config/definitions.ts ──┴─▶ definition ── validate.ts ──▶ registered by core/agent/local
+ *   configuration file  ── core/config/definitions-from-file.ts ──┴─▶ definition ── validate.ts ──▶ registered by core/agent/local
  *
  * Durations are in milliseconds. Defaults that depend on the agent are not filled in yet.
  */

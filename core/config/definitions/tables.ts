@@ -5,7 +5,7 @@
 import { portTable, serviceColumns, weightsTable } from "../../catalog/model/record-tables.ts";
 import { jsonReader } from "../../schema/read.ts";
 import { anything, flag, int, list, map, millis, pointer, snakeCase, text } from "../../schema/schema.ts";
-import { field, internal, type RecordShape, table, without } from "../../schema/table.ts";
+import { field, internal, type RecordShape, table, omit } from "../../schema/table.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 
 export const checkDefinitionTable = table<CheckDefinition>("structs.CheckDefinition", {
@@ -47,7 +47,7 @@ export const checkDefinitionTable = table<CheckDefinition>("structs.CheckDefinit
 
 export const serviceDefinitionTable = table<ServiceDefinition>("structs.ServiceDefinition", {
   name: field("Name", text),
-  ...without(serviceColumns, "service"),
+  ...omit(serviceColumns, "service"),
   ports: field("Ports", list(portTable)),
   weights: field("Weights", pointer(weightsTable)),
   token: field("Token", text),

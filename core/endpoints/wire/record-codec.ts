@@ -4,7 +4,8 @@ import type { Encodable } from "../../codec/msgpack.ts";
 import { formatDuration, parseDuration } from "../../go/duration.ts";
 import { recordReader } from "../../schema/read.ts";
 import type { Shape } from "../../schema/schema.ts";
-import { type AnyRecord, getter, type RecordShape } from "../../schema/table.ts";
+import { type AnyRecord, fieldGetter, type RecordShape } from "../../schema/table.ts";
+import { assert } from "../../types/errors.ts";
 import { isEmpty, isObject, type Json } from "../../types/json.ts";
 import { decodeJson, encodeJson, millisField, nanoseconds, type Struct, structsField } from "./values.ts";
 
@@ -14,7 +15,7 @@ export function wireWriter<Row>({ fields }: RecordShape<Row>): (row: Row) => Str
     .sort(([left], [right]) => (left < right ? -1 : 1))
     .map(([name, shape]) => ({
       name,
-      get: getter(shape, name),
+      get: fieldGetter(shape, name),
       write: valueWriter(shape),
       omitsEmpty: shape.isSentOnlyIfSet === true,
     }));
@@ -89,7 +90,8 @@ function presentReader(shape: Shape): ValueReader {
       };
     }
     case "list": {
-      if (shape.of.kind !== "struct") return (fields, name) => fields.texts(name);
+      if (shape.of.kind === "string") return (fields, name) => fields.texts(name);
+      assert(shape.of.kind === "struct", "a list in a record has strings or structs");
       const read = wireReader(shape.of);
       return (fields, name) => structsField(fields, name).map(read);
     }

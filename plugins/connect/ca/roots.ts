@@ -81,7 +81,8 @@ export function pruneRoots(ca: CaRecord, now: EpochMillis): CaRecord {
 export async function leafValidity({ certificates, clock }: CaDependencies, ca: CaFields): Promise<Validity> {
   const now = clock.wall();
   const { notBefore, notAfter } = validityForTtl(now, settingsOf(ca.configuration).leafTtl);
-  const rootEnd = ca.root.notAfter;
+  // A root from a snapshot of Consul may lack the time.
+  const rootEnd = ca.root.notAfter || (await certificates.describe(ca.root.cert)).notAfter;
   if (rootEnd <= now) throw csrError("The CA's root has expired. Set a new one with: consul connect ca set-config");
   const signerEnd = ca.intermediate === "" ? rootEnd : (await certificates.describe(ca.intermediate)).notAfter;
   if (signerEnd <= now)

@@ -16,7 +16,7 @@ import {
   string,
   struct,
 } from "../../../core/go/json-decode.ts";
-import { goFields, inBothCases, proxyType } from "./go-types.ts";
+import { goFields, withSnakeCaseAliases, proxyType } from "./go-types.ts";
 import { checkDefinitionTable, serviceDefinitionTable } from "../../../core/config/definitions/tables.ts";
 import { portTable } from "../../../core/catalog/model/record-tables.ts";
 import { variant } from "../../../core/schema/table.ts";
@@ -26,7 +26,7 @@ const anonymous = "struct { *structs.Alias }";
 
 const onlyInCamelCase = ["AliasNode", "AliasService", "SuccessBeforePassing", "FailuresBeforeCritical", "OutputMaxSize"];
 const commonCheckFields = {
-  ...inBothCases(goFields(variant(checkDefinitionTable, { ID: null, Token: null }), { int }), onlyInCamelCase),
+  ...withSnakeCaseAliases(goFields(variant(checkDefinitionTable, { ID: null, Token: null }), { int }), onlyInCamelCase),
   args: slice(string),
 };
 
@@ -45,7 +45,7 @@ export const serviceDefinitionType: GoType = strict(
   struct(
     anonymous,
     {
-      ...inBothCases(goFields(serviceDefinitionTable, { int })),
+      ...withSnakeCaseAliases(goFields(serviceDefinitionTable, { int })),
       Kind: { kind: "string", goName: "structs.ServiceKind" },
       Ports: slice(struct("structs.ServicePort", goFields(portTable, { int })), "structs.ServicePorts"),
       Check: checkType,

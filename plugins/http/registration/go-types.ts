@@ -14,7 +14,7 @@ export function goFields(struct: StructShape, scalars: Scalars = {}): go.GoField
 }
 
 /** Adds the snake_case spelling of each field, as a field of its own. */
-export function inBothCases(fields: go.GoFields, except: readonly string[] = []): go.GoFields {
+export function withSnakeCaseAliases(fields: go.GoFields, except: readonly string[] = []): go.GoFields {
   const spelled = Object.entries(fields).filter(([name]) => snakeCase(name).includes("_") && !except.includes(name));
   return { ...fields, ...Object.fromEntries(spelled.map(([name, type]) => [snakeCase(name), type])) };
 }
@@ -32,7 +32,7 @@ function goType(shape: Shape, name: string, scalars: Scalars): go.GoType {
   if (shape.goName) return go.struct(shape.goName, goFields(shape, scalars));
   return go.struct(
     `structs.${name}`,
-    inBothCases(goFields(shape, scalars)),
+    withSnakeCaseAliases(goFields(shape, scalars)),
     name === "Upstream" ? unsupportedUpstreamFields : {},
   );
 }

@@ -1,3 +1,4 @@
+/** Turns the bodies of /v1/agent/service/register and /v1/agent/check/register into definitions. */
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../../core/config/definitions/definitions.ts";

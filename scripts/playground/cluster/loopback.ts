@@ -3,7 +3,7 @@ import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../..
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { reasonOf } from "../../../adapters/shared/http-status.ts";
+import { reasonOf } from "../../../core/go/http-status.ts";
 import { type Cluster, ports } from "./cluster.ts";
 
 /** As with a browser's `fetch`, an abort or the agent's end fails the request and its body. */

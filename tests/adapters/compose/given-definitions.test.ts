@@ -1,4 +1,4 @@
-import { type ServiceDefinitionInput, parseCheck, parseService } from "../../../adapters/compose/given-definitions.ts";
+import { type ServiceDefinitionInput, parseCheck, parseService } from "../../../core/config/definitions-from-code.ts";
 import { checkDefinition } from "../../../core/config/definitions/defaults.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

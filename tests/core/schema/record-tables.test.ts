@@ -15,6 +15,7 @@ import type { ServiceFields } from "../../../core/catalog/model/records.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { checkDefinitionTable, serviceDefinitionTable } from "../../../core/config/definitions/tables.ts";
+import { decodeRegister, registerCall } from "../../../core/endpoints/catalog.ts";
 import {
   decodeCheckServiceNode,
   decodeInstance,
@@ -27,7 +28,7 @@ import type { Struct } from "../../../core/endpoints/wire/values.ts";
 import { readJson } from "../../../core/go/json.ts";
 import { jsonReader } from "../../../core/schema/read.ts";
 import { type Shape, text } from "../../../core/schema/schema.ts";
-import { field, keysOf, mapFields, type RecordShape, table, variant, without } from "../../../core/schema/table.ts";
+import { field, keysOf, mapFields, type RecordShape, table, variant, omit } from "../../../core/schema/table.ts";
 import { invalidProperty } from "../../../core/schema/validate.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { registrationBody } from "../../../plugins/cli/service-registration.ts";
@@ -78,7 +79,7 @@ describe("record tables", () => {
   it("the protobuf messages have a number for every field except Proxy.MutualTLSMode", () => {
     const bytes = encodeMessage(serviceHealth, { CheckServiceNode: encodeCheckServiceNode(instance) });
     const decoded = decodeCheckServiceNode(decodeMessage(serviceHealth, bytes).fields("CheckServiceNode"));
-    assert.deepEqual(decoded, { ...instance, service: { ...service, proxy: without(service.proxy ?? {}, "MutualTLSMode") } });
+    assert.deepEqual(decoded, { ...instance, service: { ...service, proxy: omit(service.proxy ?? {}, "MutualTLSMode") } });
   });
 
   it("a registration in the catalog stores every field of its node, service and check", () => {
@@ -108,15 +109,28 @@ describe("record tables", () => {
     assert.deepEqual(recordFromJson.service(reply.Service), fields);
     assert.deepEqual(
       recordFromJson.check(reply.Checks[0]),
-      without(check, "node", "serviceName", "serviceTags", "createIndex", "modifyIndex"),
+      omit(check, "node", "serviceName", "serviceTags", "createIndex", "modifyIndex"),
     );
-    assert.throws(() => recordFromJson.service({ ...reply.Service, Port: "80" }), /port/);
+    assert.throws(() => recordFromJson.service({ ...reply.Service, Port: "80" }), /Port/);
+  });
+
+  it("recordFromJson rejects wrong types in nested fields, which later reads could not encode", () => {
+    for (const Definition of [{ TTL: "10s" }, { OutputMaxSize: -1 }, { Header: { a: "b" } }, { output_max_size: "1" }])
+      assert.throws(() => recordFromJson.check({ Definition }), /Definition/);
+    for (const wrong of [{ Port: 1.5 }, { Ports: [{ Port: 0.5 }] }, { Proxy: { Upstreams: [{ LocalBindPort: "1" }] } }])
+      assert.throws(() => recordFromJson.service(wrong), /wrong type/);
+  });
+
+  it("the RPC Catalog.Register carries every field of a node", () => {
+    const host = { ...omit(node, "meta", "createIndex", "modifyIndex"), nodeMeta: node.meta };
+    const command = { ...host, kind: "register", skipNodeUpdate: false, service: fields, checks: [], now: 5 } as const;
+    assert.deepEqual(decodeRegister(received({ ...registerCall(command).args, Datacenter: node.datacenter }), 5), command);
   });
 
   it("a watch passes on SocketPath and every other field of a service and its node", () => {
-    const Checks = [without(reply.Checks[0], "Interval", "Timeout")];
+    const Checks = [omit(reply.Checks[0], "Interval", "Timeout")];
     assert.equal(reply.Service.SocketPath, "SocketPath");
-    assert.deepEqual(watchShapes.instances([reply]), [{ Node: reply.Node, Service: without(reply.Service, "PeerName"), Checks }]);
+    assert.deepEqual(watchShapes.instances([reply]), [{ Node: reply.Node, Service: omit(reply.Service, "PeerName"), Checks }]);
     const local = JSON.parse(agentServiceJson(fields));
     assert.deepEqual(watchShapes.service(local), local);
   });

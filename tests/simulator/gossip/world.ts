@@ -26,7 +26,7 @@ import { encodeTags } from "../../../core/serf/wire.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { EventQueue } from "../../../adapters/memory-network/event-queue.ts";
+import { EventQueue } from "../event-queue.ts";
 import { type GossipChecks, noChecks } from "./checks.ts";
 import {
   addressOf,

@@ -13,7 +13,7 @@ import { WalContents } from "../../../adapters/shared/wal-batch.ts";
 import { WalLog } from "../../../adapters/shared/wal-log.ts";
 import { SimDisk } from "../disk.ts";
 import { sectorBytes } from "../files.ts";
-import type { Machine } from "../../../adapters/memory-network/context.ts";
+import type { Machine } from "../../../adapters/memory-network/machine.ts";
 import { check } from "../checkers/violation.ts";
 import type { Damage } from "./damage.ts";
 import type { Faults, Pace } from "./faults.ts";

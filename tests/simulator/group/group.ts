@@ -13,7 +13,7 @@ import { majority } from "../../../core/raft/quorum.ts";
 import type { Millis, NodeId, Term } from "../../../core/types/ids.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { type Damage, DamageMap, damages } from "./damage.ts";
-import { type Event, EventQueue } from "../../../adapters/memory-network/event-queue.ts";
+import { type Event, EventQueue } from "../event-queue.ts";
 import type { Faults, Pace } from "./faults.ts";
 import { describeConfiguration } from "./replica.ts";
 import { GroupServer } from "./server.ts";

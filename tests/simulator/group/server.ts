@@ -14,7 +14,7 @@ import type { Configuration, RaftMessage } from "../../../core/raft/messages.ts"
 import type { RaftMachine } from "../../../core/raft/raft.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { EpochMillis, Millis, NodeId, Term } from "../../../core/types/ids.ts";
-import type { Machine } from "../../../adapters/memory-network/context.ts";
+import type { Machine } from "../../../adapters/memory-network/machine.ts";
 import { check } from "../checkers/violation.ts";
 import { GroupDisk } from "./disk.ts";
 import type { Pace } from "./faults.ts";

@@ -5,8 +5,9 @@ import type { RaftServer } from "../../../raft/messages.ts";
 import { dataFormat } from "../../../version.ts";
 
 /**
- * The data format that a server needs to apply each command. A command whose fields or effect
- * change needs a new kind, because existing logs must replay as they did.
+ * The data format that a server needs to apply each command. A command whose effect changes needs
+ * a new kind, because existing logs must replay as they did. A new field needs a test of the
+ * command's content below, because older servers would drop it.
  */
 const requiredFormats: Readonly<Record<Command["kind"], number>> = {
   kv: 1,

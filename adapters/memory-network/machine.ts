@@ -1,15 +1,5 @@
 import type { Timer } from "../../core/ports/clock.ts";
-import type { Random } from "../../core/ports/random.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { Event } from "./event-queue.ts";
-
-/** The world, as its parts see it. */
-export interface SimContext {
-  readonly now: Millis;
-  readonly random: Random;
-  readonly hosts: readonly Machine[];
-  at(delay: Millis, act: () => void): Event;
-}
 
 /** A host, as network and disk see it. */
 export interface Machine {

@@ -2,12 +2,12 @@
  * Services and checks as a program gives them. The decoder of configuration files reads them,
  * because no compiler checks a caller in JavaScript.
  */
-import { decodeDefinition, type Settings } from "../../core/config/schema/decode.ts";
-import { checkFromFile, serviceFromFile } from "../../core/config/definitions.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../core/config/definitions/definitions.ts";
-import { AgentError } from "../../core/types/errors.ts";
-import type { Millis } from "../../core/types/ids.ts";
-import { isObject, type Json } from "../../core/types/json.ts";
+import { decodeDefinition, type Settings } from "./schema/decode.ts";
+import { checkFromFile, serviceFromFile } from "./definitions-from-file.ts";
+import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
+import { AgentError } from "../types/errors.ts";
+import type { Millis } from "../types/ids.ts";
+import { isObject, type Json } from "../types/json.ts";
 import { exactJson } from "./known-options.ts";
 
 /** "tlsSkipVerify" becomes "tls_skip_verify". */

@@ -1,5 +1,5 @@
 /** Checks the names and values of options, for callers whom no compiler checks. */
-import { AgentError } from "../../core/types/errors.ts";
+import { AgentError } from "../types/errors.ts";
 
 /** Throws `config-invalid` if the function `taker` was given an option that is not `known`. */
 export function refuseUnknownOptions<Options extends object>(

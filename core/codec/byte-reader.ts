@@ -1,18 +1,18 @@
-import type { ByteStream } from "../../core/ports/streams.ts";
-import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
+import { AgentError } from "../types/errors.ts";
+import type { ByteSource } from "./value-stream.ts";
 
 /**
  * Reads lines, and pieces of known length, from a stream. Every method has a limit, so that a peer
  * cannot fill the memory.
  */
 export class ByteReader {
-  readonly #stream: Pick<ByteStream, "read">;
+  readonly #stream: ByteSource;
   #unread: Bytes = emptyBytes;
   /** Number of bytes that were read from the peer so far. */
   bytesRead = 0;
 
-  constructor(stream: Pick<ByteStream, "read">) {
+  constructor(stream: ByteSource) {
     this.#stream = stream;
   }
 

@@ -1,4 +1,11 @@
 import type { Millis } from "../../core/types/ids.ts";
+import type { NetworkContext } from "../../adapters/memory-network/network.ts";
+
+/** The world, as its parts see it. */
+export interface SimContext extends NetworkContext {
+  readonly now: Millis;
+  at(delay: Millis, act: () => void): Event;
+}
 
 export interface Event {
   readonly at: Millis;
