@@ -2,14 +2,14 @@ import { type Bytes, concat } from "../../core/types/bytes.ts";
 import type { KeyValueStore } from "../web/key-value-store.ts";
 import type { SqlStorage } from "./platform.ts";
 
-/** The platform refuses rows of more than 2 MB, so a large cell takes several. */
+/** The platform refuses rows of more than 2 MB, so a large value takes several. */
 const rowBytesMax = 1024 * 1024;
 /** Sorts after every other character. */
 const lastCharacter = "\u{10ffff}";
 
 /**
- * Cells in a Durable Object's SQLite. `change` does not wait for the disk: the platform lets
- * nothing leave the object before that, and discards the object if the write fails.
+ * A key-value store in a Durable Object's SQLite. `change` does not wait for the disk: the platform
+ * lets nothing leave the object before that, and discards the object if the write fails.
  */
 export function createSqlStore(storage: SqlStorage): KeyValueStore {
   const { sql } = storage;

@@ -6,12 +6,12 @@ export interface Machine {
   readonly name: string;
   readonly address: string;
   readonly up: boolean;
-  /** The number of this life. Events that were planned in an earlier one do not happen. */
+  /** Identifies this boot. Events that were planned during an earlier one do not happen. */
   readonly bootId: number;
   readonly now: Millis;
   /** On its own clock. */
   monotonic(): Millis;
-  /** Plans something in this life. */
+  /** Plans an action, which a restart cancels. */
   plan(delay: Millis, act: () => void): Timer;
   /** Does it as soon as its process runs: at once, unless the process is paused. */
   deliver(act: () => void): void;

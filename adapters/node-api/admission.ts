@@ -26,7 +26,7 @@ export class ConnectionAdmission {
   }
 
   /**
-   * Takes a place for a connection of this client. False: the connection must be closed at once.
+   * Takes a slot for a connection of this client. False: the connection must be closed at once.
    * Otherwise `leave` must follow when it has ended.
    */
   take(client: string): boolean {

@@ -2,7 +2,7 @@
  * Standard output and standard error of a process that must go on, whatever the readers do: a
  * terminal after Ctrl-S, a stuck log driver, a full disk.
  *
- *   text ──► LineQueue (bounded) ──► as much as the outlet takes now ──► try again a little later
+ *   text ──► LineQueue (bounded) ──► as much as the sink takes now ──► try again a little later
  */
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import { RateLimit } from "../../core/time/rate-limit.ts";
@@ -42,7 +42,7 @@ export class BackgroundOutput {
   readonly #waiting: LineQueue;
   readonly #atOnce: RateLimit;
   #gathering: Timer | undefined;
-  /** The text that is being written, and its bytes that the outlet has not taken yet. */
+  /** The text that is being written, and its bytes that the sink has not taken yet. */
   #current: DequeuedLines | undefined;
   #rest: Bytes = emptyBytes;
   #retryDelay = retryDelays.first;
@@ -60,7 +60,7 @@ export class BackgroundOutput {
 
   /** Takes whole lines, with their line breaks. Returns at once. Never throws. */
   write(text: string): void {
-    // The outlet would take 0 bytes of it, which looks like a reader that is behind.
+    // The sink would take 0 bytes of it, which looks like a reader that is behind.
     if (text === "") return;
     this.#waiting.add(text);
     if (this.#current !== undefined || this.#gathering !== undefined) return;
@@ -92,7 +92,7 @@ export class BackgroundOutput {
     return this.#isStuck && this.#inThread;
   }
 
-  /** Writes what the outlet takes at once: the last moment of a process that ends unexpectedly. */
+  /** Writes what the sink takes at once: the last moment of a process that ends unexpectedly. */
   flushNow(): void {
     if (!this.#inThread) this.#drain();
   }
@@ -103,7 +103,7 @@ export class BackgroundOutput {
     while (this.#writeSome());
   }
 
-  /** Returns whether the outlet may take more at once. */
+  /** Returns whether the sink may take more at once. */
   #writeSome(): boolean {
     if (this.#current === undefined && !this.#next()) {
       this.#idle();

@@ -89,7 +89,7 @@ class PacketSender implements Address {
     this.#via = via;
   }
 
-  /** Undefined if this is no asker, or if its packet went to an address without a socket. */
+  /** Undefined if this is no known sender, or if its packet went to an address without a socket. */
   static socketFor(to: Address): DatagramSocket | undefined {
     return #via in to ? to.#via : undefined;
   }

@@ -9,9 +9,9 @@ const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
 const firstPause: Millis = 10;
 const longestPause: Millis = 500;
-/** Most time that something waits for a shortage to pass. */
+/** Most time that something waits for resource exhaustion to pass. */
 const retryTimeout: Millis = 60_000;
-/** At most this often, the same kind of shortage is logged. */
+/** At most this often, the same kind of exhaustion is logged. */
 const logInterval: Millis = 60_000;
 
 /** Whether this process can open no further file at the moment. */
@@ -24,7 +24,7 @@ export function lacksDescriptor(): boolean {
   }
 }
 
-/** Waits for shortages to pass. */
+/** Waits for resource exhaustion to pass. */
 export class ResourceExhaustion {
   readonly #clock: Clock;
   readonly #logger: Pick<Logger, "log">;
@@ -37,8 +37,8 @@ export class ResourceExhaustion {
   }
 
   /**
-   * Does `act`, and repeats it while it fails for a shortage, for up to `timeout` or a minute.
-   * `act` receives what is left of `timeout`. Rejects with its last error.
+   * Does `act`, and repeats it while it fails for lack of resources, for up to `timeout` or a
+   * minute. `act` receives what is left of `timeout`. Rejects with its last error.
    */
   async outlast<Result>(act: (left: Millis) => Promise<Result>, timeout: Millis = retryTimeout): Promise<Result> {
     const began = this.#clock.monotonic();

@@ -45,7 +45,7 @@ import { SocketStream } from "./socket-stream.ts";
 import { connectSocket, createStreams } from "./streams.ts";
 import { createTls } from "./tls.ts";
 
-/** How long a shortage may delay a datagram socket. DNS clients soon ask again. */
+/** How long resource exhaustion may delay a datagram socket. DNS clients soon ask again. */
 const bindTimeout: Millis = 1_000;
 
 export interface RuntimeOptions {

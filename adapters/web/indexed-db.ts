@@ -1,4 +1,7 @@
-/** Cells in a browser. A Web Lock keeps other tabs out, and ends with the tab that holds it. */
+/**
+ * A key-value store in a browser. A Web Lock keeps other tabs out, and ends with the tab that holds
+ * it.
+ */
 import { createStore, get, promisifyRequest, type UseStore } from "idb-keyval";
 import { directoryInUse } from "../../core/ports/storage.ts";
 import { AgentError } from "../../core/types/errors.ts";

@@ -3,13 +3,15 @@ import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
 import { checkedFileName } from "../shared/file-name.ts";
 import type { KeyValueStore } from "./key-value-store.ts";
 
-/** Small files, one in each cell. Calls run one by one, because `append` reads before it writes. */
+/**
+ * Small files, one under each key. Calls run one by one, because `append` reads before it writes.
+ */
 export class KeyValueFileStore implements FileStore {
   readonly #store: KeyValueStore;
   readonly #folder: string;
   #latest: Promise<unknown> = Promise.resolve();
 
-  /** The names of all its cells begin with `folder`. */
+  /** All its keys begin with `folder`. */
   constructor(store: KeyValueStore, folder: string) {
     this.#folder = folder;
     this.#store = store;

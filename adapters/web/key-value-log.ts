@@ -4,7 +4,7 @@ import { AgentError, assert } from "../../core/types/errors.ts";
 import type { LogIndex } from "../../core/types/ids.ts";
 import { type KeyValueStore, sortableNumber } from "./key-value-store.ts";
 
-/** Where the fields of an entry begin in its cell. */
+/** Where the fields of an entry begin in its stored value. */
 const offsets = { index: 0, term: 8, type: 16, data: 17 } as const;
 
 const nameOf = (index: LogIndex): string => `log/${sortableNumber(index)}`;

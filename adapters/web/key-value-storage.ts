@@ -1,5 +1,5 @@
 /**
- * The agent's three stores in cells.
+ * The agent's three stores on top of a key-value store.
  *
  *   format/…          see shared/data-format.ts       snapshot/ID    a snapshot's description
  *   vote              the term and the vote           piece/ID/N     a piece of its content
@@ -13,7 +13,9 @@ import { KeyValueRaftStore } from "./key-value-log.ts";
 import { KeyValueSnapshotStore } from "./key-value-snapshots.ts";
 import type { KeyValueStore } from "./key-value-store.ts";
 
-/** Closes the cells with the storage, or if it rejects. A failure of theirs is `storage-failed`. */
+/**
+ * Closes the key-value store with the storage, or if it rejects. Its failures are `storage-failed`.
+ */
 export async function openKeyValueStorage(given: KeyValueStore, dataDir: string): Promise<Storage> {
   const store = withAgentErrors(given);
   try {

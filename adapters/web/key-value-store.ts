@@ -2,16 +2,16 @@ import type { Bytes } from "../../core/types/bytes.ts";
 
 /**
  * Bytes by name, with transactions: the least that an agent needs of a database. Calls take effect
- * in the order in which they were made. Only one agent may have the same cells open.
+ * in the order in which they were made. Only one agent may have the same store open.
  */
 export interface KeyValueStore {
   get(name: string): Promise<Bytes | undefined>;
   /** The names that start with `prefix`, sorted. */
   names(prefix: string): Promise<readonly string[]>;
-  /** The contents of the cells whose names start with `prefix`, in the order of the names. */
+  /** The values whose keys start with `prefix`, in the order of the keys. */
   contents(prefix: string): Promise<readonly Bytes[]>;
   /**
-   * Stores all changes or none, and resolves when they are durable. `undefined` removes a cell.
+   * Stores all changes or none, and resolves when they are durable. `undefined` removes a key.
    * Each content has a buffer of its own, which the caller does not touch again.
    */
   change(changes: KeyValueChanges): Promise<void>;
@@ -20,7 +20,7 @@ export interface KeyValueStore {
 
 export type KeyValueChanges = ReadonlyMap<string, Bytes | undefined>;
 
-/** Opens the cells that a `dataDir` names. */
+/** Opens the store that a `dataDir` names. */
 export type OpenKeyValueStore = (dataDir: string) => Promise<KeyValueStore>;
 
 /** Writes a number so that names sort as their numbers do. */
@@ -28,7 +28,7 @@ export function sortableNumber(number: number): string {
   return String(number).padStart(16, "0");
 }
 
-/** The changes that remove these cells. */
+/** The changes that remove these keys. */
 export function removalOf(names: readonly string[]): KeyValueChanges {
   return new Map(names.map((name) => [name, undefined]));
 }

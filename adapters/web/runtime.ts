@@ -2,9 +2,9 @@
  * The ports over the standards of the web, for browsers and workerd. There are no sockets, files or
  * processes, so an agent here is a server by itself, and is asked through `fetch`.
  *
- *   Storage ─► key-value-storage.ts ─► key-value-log.ts, key-value-snapshots.ts, key-value-files.ts ─► Cells (key-value-store.ts)
- *                                                                 ├─► IndexedDB
- *                                                                 └─► a Durable Object's SQLite
+ *   Storage ─► key-value-storage.ts ─► key-value-{log,snapshots,files}.ts ─► KeyValueStore
+ *                                                                            ├─► IndexedDB
+ *                                                                            └─► a Durable Object's SQLite
  *
  * No file here imports a `node:` module. clock.ts, crypto.ts and host.ts are the other ports, and
  * embed.ts is the library.

@@ -53,13 +53,16 @@ export interface CacheApi {
     blocking?: BlockingOptions,
   ): Promise<ReadResult<Kind> & CacheMeta>;
 
-  /** Like `read`, but keeps a rendering. `bytes` is the memory that the rendering takes. */
+  /**
+   * Like `read`, but keeps an encoded response. `bytes` is the memory that the encoded response
+   * takes.
+   */
   readShared<Kind extends QueryKind, Rendered extends { readonly bytes: number }>(
     request: SharedRead<Kind, Rendered>,
     blocking?: BlockingOptions,
   ): Promise<AgentCacheResult<Rendered>>;
 
-  /** Returns the rendering that `readShared` keeps under this key, if there is one. */
+  /** Returns the encoded response that `readShared` keeps under this key, if there is one. */
   sharedNow<Rendered extends object>(key: string, token?: string): AgentCacheResult<Rendered> | undefined;
 
   /**

@@ -95,8 +95,8 @@ function readBatch<Rendered extends object>(
 }
 
 /**
- * Waits for the answer after `cursor`, and tries again while the cluster has trouble. Undefined if
- * the reader was cancelled or the agent has stopped.
+ * Waits for the answer after `cursor`, and tries again while the cluster is unavailable. Undefined
+ * if the reader was cancelled or the agent has stopped.
  */
 export async function nextChanges<Rendered extends object>(
   reader: ChangeReader<Rendered>,

@@ -33,7 +33,7 @@ export interface DatacenterMap {
 export interface ClusterApi {
   members(pool: "lan" | "wan"): readonly Member[];
   /**
-   * Reports which members said that another had failed, and on what grounds. With `node`, reports
+   * Reports which members said that another had failed, and why. With `node`, reports
    * on that member alone. Absent without gossip.
    */
   evidence?(pool: "lan" | "wan", node?: string): Evidence;

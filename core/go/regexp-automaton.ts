@@ -3,7 +3,7 @@
  *
  *   text ──next character──► its class ──┐
  *                                        ├──► next state: from the table, or computed once
- *   state: the places in the program ────┘
+ *   state: the program counters ─────────┘
  *          that some way has reached
  *
  * From the second time on, a character costs two lookups, however long the program is. RE2 does
@@ -130,8 +130,8 @@ export class Automaton {
   }
 
   /**
-   * The places that need a character, from those of `state` and from the beginning. Undefined on a
-   * match.
+   * The instructions that need a character, from those of `state` and from the beginning. Undefined
+   * on a match.
    */
   #follow({ pcs, before }: State, after: CharacterKind, budget: Budget | undefined): number[] | undefined {
     const step = ++this.#step;

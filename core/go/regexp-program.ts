@@ -12,7 +12,10 @@ const instructionsMax = 4000;
 export type Instruction =
   | { readonly kind: "set"; readonly set: CodeSet }
   | { readonly kind: "assert"; readonly at: Assertion }
-  /** Goes on at both places. Groups prefer `a` unless `isLazy`, and note the position in `slot`. */
+  /**
+   * Goes on at both instructions. Groups prefer `a` unless `isLazy`, and note the position in
+   * `slot`.
+   */
   | { readonly kind: "fork"; a: number; b: number; readonly isLazy?: boolean; readonly slot?: number }
   | { readonly kind: "match" };
 

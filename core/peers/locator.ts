@@ -1,7 +1,7 @@
 /**
  * Decides at which address the link to one server ends.
  *
- *   the configuration's address ──┬─► probe: connect and greet ──► refusal? ──no──► the link moves
+ *   the configuration's address ──┬─► probe: connect and greet ──► rejected? ──no──► the link moves
  *   addresses that gossip claims ─┘
  *
  * Every holder of the gossip key can claim an address, and a cloned machine has the ID and the
@@ -35,7 +35,9 @@ const claimsProbedMax = 4;
 
 /** The second processes that are remembered. */
 const duplicateProcessesMax = 16;
-/** The first report after a rival was seen may have been sent before that one started. */
+/**
+ * The first report after a duplicate process was seen may have been sent before that one started.
+ */
 const reportsOfOverlap = 2;
 
 /** Where a server may be. At least one address must be given. */

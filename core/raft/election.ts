@@ -91,8 +91,8 @@ export function onPreVote(raft: RaftState, request: PreVote): void {
  * Two servers ask for pre-votes in the same term, as busy ones do in spite of their turns.
  *
  * With equal logs, both would become candidates and split the vote, so the one with the higher ID
- * gives up this round. If the rival's log is shorter, this server asks again after a turn, because
- * the rival may have refused it before noticing the leader's loss.
+ * gives up this round. If the other's log is shorter, this server asks again after a turn, because
+ * the other may have refused it before noticing the leader's loss.
  *
  * Both hold for the first round only. Later rounds must begin at random times, or a server that is
  * cut off from too many others could spoil each round of one that can win.

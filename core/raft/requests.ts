@@ -1,10 +1,10 @@
 /**
  * The requests to a Raft driver that are not answered yet.
  *
- *   propose ────► gathered ──submit──► asked ──accepted──► in the log ──applied──► result of applying it
- *   change  ───────────────────────────►  └───dropped────► error
- *   readIndex ──► gathered ──submit──► asked ──readReady─► ready ───────applied──► an index
- *   whenApplied ─────────────────────────────────────────► behind ──────applied──► nothing
+ *   propose ────► gathered ──submit──► submitted ──accepted──► in the log ──applied──► result of applying it
+ *   change  ───────────────────────────►  └───────dropped────► error
+ *   readIndex ──► gathered ──submit──► submitted ──readReady─► ready ───────applied──► an index
+ *   whenApplied ─────────────────────────────────────────────► behind ──────applied──► nothing
  *
  * All requests gathered within a turn go to the machine as one, and get one answer. Indexes and
  * deadlines rise along each queue. Requests that wait for the log have a deadline. The machine
@@ -35,7 +35,7 @@ export class Requests {
   #proposers: Waiter<AppliedProposal>[] = [];
   #readers: Waiter<LogIndex>[] = [];
   /**
-   * Given to the machine, and waiting for `accepted` or `proposalDroppedError`, `readReady` or
+   * Given to the machine, and waiting for `accepted` or `dropped`, `readReady` or
    * `readDropped`.
    */
   readonly #submittedProposals = new Map<number, readonly Waiter<AppliedProposal>[]>();

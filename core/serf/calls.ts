@@ -5,7 +5,7 @@
  *   caller ── no ticket yet ──────────────────► callee
  *          ◄─ a ticket ────────────────────────
  *          ── ticket, a piece of the request ─►          with the last piece, the work begins
- *          ◄─ ticket, a piece of the answer ───          or none, while the work lasts
+ *          ◄─ ticket, a piece of the response ─          or none, while the work lasts
  *
  * Each fragment says how much its sender has received, and the caller repeats its own until the
  * callee has moved on. So fragments may be lost, duplicated and reordered.

@@ -1,5 +1,5 @@
 /**
- * Why members of a gossip pool were accused of having failed, as far as this agent knows; see
+ * Why members of a gossip pool were suspected of having failed, as far as this agent knows; see
  * core/swim/evidence.ts.
  */
 import type { SuspicionRecord } from "../swim/evidence.ts";
@@ -9,7 +9,7 @@ import type { EpochMillis, Millis } from "../types/ids.ts";
 export interface Evidence {
   /** This agent's own health score: 0 is healthy. */
   readonly health: number;
-  /** The latest few hundred accusations, oldest first. */
+  /** The latest few hundred suspicions, oldest first. */
   readonly suspicions: readonly SuspicionReport[];
   /** When this agent's process was paused, and how late it then was. */
   readonly stalls: readonly { readonly at: EpochMillis; readonly lag: Millis }[];
@@ -21,7 +21,7 @@ export interface SuspicionReport {
   readonly at: EpochMillis;
   readonly by: string;
   readonly cause: SuspicionReportCause;
-  /** Other members that accused it, too. Each of them shortened its time to refute. */
+  /** Other members that suspected it, too. Each of them shortened its time to refute. */
   readonly confirmations: readonly { readonly by: string; readonly at: EpochMillis }[];
   readonly outcome: "open" | "refuted" | "dead" | "left";
   readonly settledAt: EpochMillis | undefined;
@@ -43,7 +43,7 @@ export type SuspicionReportCause =
       readonly health: number;
     }
   /**
-   * The accuser's message arrived by gossip, or another member's state said so in a push-pull
+   * The reporter's message arrived by gossip, or another member's state said so in a push-pull
    * exchange.
    */
   | { readonly kind: "gossip" | "exchange" };

@@ -1,5 +1,5 @@
 /**
- * Changing the keys of a whole pool: how each member handles a request, and how the asker combines
+ * Changing the keys of a whole pool: how each member handles a request, and how the caller combines
  * the answers.
  */
 import { Fields } from "../codec/fields.ts";

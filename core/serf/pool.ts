@@ -126,8 +126,8 @@ export interface Pool {
   ownKeys(): readonly string[];
   coordinate(): Coordinate;
   /**
-   * The accusations of having failed: by whom, and on what evidence. If `node` is given, only
-   * accusations against that member.
+   * The suspicions that members have failed: who reported them, and on what evidence. If `node` is
+   * given, only suspicions about that member.
    */
   evidence(node?: string): Evidence;
   /**

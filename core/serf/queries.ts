@@ -1,7 +1,7 @@
 /**
- * Queries: questions to all members, which answer directly to the asker.
+ * Queries: questions to all members, which answer directly to the caller.
  *
- *   asker ──gossip──► all ──ack, answer──► asker          by datagram, perhaps also through relays
+ *   caller ──gossip──► all ──ack, answer──► caller          by datagram, perhaps also through relays
  *
  * A query is identified by its Lamport time and a random number. Every member passes it on once,
  * even if the query's filters exclude that member.
@@ -67,7 +67,7 @@ export interface QueriesOptions {
 export class Queries {
   readonly #options: QueriesOptions;
   readonly #ring = new QueryRing();
-  /** The token that the asker gave, for each query. */
+  /** The token that the caller gave, for each query. */
   readonly #tokens = new Map<string, number>();
   /**
    * Answers about key changes that wait until the keyring is on disk. A member that has agreed to a

@@ -2,8 +2,8 @@
  * Rows of three numbers and some bytes each, packed into a few large buffers instead of four
  * objects per row.
  *
- *   slab     id │ length │ first │ second │ third │ bytes, padded to 8 ┃ id │ length │ …    written once, front to back
- *   #places  id → where its row is now
+ *   slab        id │ length │ first │ second │ third │ bytes, padded to 8 ┃ id │ length │ …    written once, front to back
+ *   #locations  id → where its row is now
  *
  *   insert, replace   O(length): a copy to the end of the open slab; the old row stays where it is and counts as dead
  *   remove, read      O(1)
@@ -16,8 +16,8 @@
  * holds it (it keeps its slab in memory). For the same reason, the last live rows of a slab can be
  * moved elsewhere without anybody noticing.
  *
- * Invariants: places[id] is the place of the only row of `id` that is not marked dead · live ≤ used
- * ≤ capacity, in each slab · allocated = Σ capacity, live = Σ live.
+ * Invariants: locations[id] is the location of the only row of `id` that is not marked dead · live
+ * ≤ used ≤ capacity, in each slab · allocated = Σ capacity, live = Σ live.
  */
 import type { Bytes } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
@@ -31,7 +31,7 @@ const wordBytes = 8;
 const headWords = 4;
 /**
  * The maximum number of words in a slab: 256 KiB, so that emptying one takes less than a
- * millisecond. It is a power of two, so that a place can be split into the slab's number and an
+ * millisecond. It is a power of two, so that a location can be split into the slab's number and an
  * offset.
  */
 const slabWordsMax = 32_768;
@@ -41,7 +41,7 @@ const offsetMask = slabWordsMax - 1;
 const slabWordsMin = 512;
 /** A longer row gets a slab of its own, which is released together with it. */
 const sharedRowWordsMax = slabWordsMax / 4;
-/** The maximum number of slabs, because a place has 32 bits. */
+/** The maximum number of slabs, because a location has 32 bits. */
 const slabsMax = 2 ** 32 / slabWordsMax;
 /** Dead words that are always allowed. */
 const deadWordsFree = 2 * slabWordsMax;
@@ -101,7 +101,7 @@ export class PackedRows {
 
   replace(id: RowId, first: number, second: number, third: number, bytes: Bytes): void {
     // Write the new row before releasing the old one, because `bytes` may belong to the old one.
-    // Writing can move the old row, so its place is read afterwards.
+    // Writing can move the old row, so its location is read afterwards.
     const location = this.#write(id, first, second, third, bytes);
     this.#markDead(id, this.#locations[id] as number);
     this.#locations[id] = location;
@@ -170,7 +170,7 @@ export class PackedRows {
     return this.#slabs[location >>> slabBits] as Slab;
   }
 
-  /** Writes a row and returns its place. */
+  /** Writes a row and returns its location. */
   #write(id: RowId, first: number, second: number, third: number, bytes: Bytes): number {
     const words = wordsOf(bytes.length);
     const slab = words > sharedRowWordsMax ? this.#add(words) : this.#room(words);

@@ -2,7 +2,7 @@ import type { Millis } from "../types/ids.ts";
 
 /**
  * This member's own health (Lifeguard, section IV-A): 0 is healthy, `max − 1` is the worst score. A
- * member that misses answers may itself be the slow one, so it waits longer before it accuses
+ * member that misses answers may itself be the slow one, so it waits longer before it suspects
  * others.
  */
 export class Awareness {

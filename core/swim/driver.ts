@@ -78,7 +78,7 @@ export class GossipDriver {
   #turnQueued = false;
   #closed = false;
   #now: Millis = 0;
-  /** Streams that others opened, until both ends are closed, and how each gives its place back. */
+  /** Streams that others opened, until both ends are closed, and how each gives its slot back. */
   readonly #inbound = new Map<ByteStream, () => void>();
   readonly #unproven = new UnauthenticatedSlots(unprovenStreamsMax);
   readonly #semaphore = new FairSemaphore(inboundStreamsMax);
@@ -258,7 +258,7 @@ export class GossipDriver {
     }
   }
 
-  /** Gives a new stream a place and memory, if need be those of others that have proved nothing. */
+  /** Gives a new stream a slot and memory, if need be those of others that have proved nothing. */
   #admit(stream: ByteStream): MeteredSource {
     let isEvicted = false;
     const source = new MeteredSource(stream, {

@@ -1,11 +1,11 @@
 /**
- * Records who accused whom, and on what evidence. It answers an operator's question: "Why was this
- * member declared failed?"
+ * Records who suspected whom, and on what evidence. It answers an operator's question: "Why was
+ * this member declared failed?"
  *
- *   accused ──► confirmed by others ──► refuted by the member itself
- *                                  └──► dead, perhaps returned later          └──► left
+ *   suspected ──► confirmed by others ──► refuted by the member itself
+ *                                    └──► dead, perhaps returned later          └──► left
  *
- * The number of accusations is bounded; the oldest are forgotten first. The record influences no
+ * The number of suspicions is bounded; the oldest are forgotten first. The record influences no
  * decision.
  */
 import type { Incarnation, Millis } from "../types/ids.ts";
@@ -17,7 +17,7 @@ export interface IndirectProbeResult {
   readonly result: "nack" | "silence" | "unasked";
 }
 
-/** The evidence for an accusation. */
+/** The evidence for a suspicion. */
 export type SuspicionCause =
   /**
    * This member's own probe got no answer: not to the direct ping, not through helpers, and not
@@ -34,11 +34,11 @@ export type SuspicionCause =
       /** This member's health score when the probe failed: 0 is healthy. */
       readonly health: number;
     }
-  /** A message of the accuser arrived by gossip. */
+  /** A message of the reporter arrived by gossip. */
   | { readonly kind: "gossip" }
   /**
-   * Another member's state said so in a push-pull exchange. The protocol does not tell who accused
-   * first.
+   * Another member's state said so in a push-pull exchange. The protocol does not tell who
+   * suspected first.
    */
   | { readonly kind: "exchange" };
 
@@ -48,10 +48,10 @@ export interface SuspicionRecord {
   readonly node: string;
   readonly incarnation: Incarnation;
   readonly at: Millis;
-  /** The accuser. After a push-pull exchange this is the local member itself, as in memberlist. */
+  /** The reporter. After a push-pull exchange this is the local member itself, as in memberlist. */
   readonly by: string;
   readonly cause: SuspicionCause;
-  /** Independent accusers that shortened the time to refute, in order. */
+  /** Independent reporters that shortened the time to refute, in order. */
   readonly confirmations: readonly { readonly by: string; readonly at: Millis }[];
   readonly outcome: SuspicionOutcome;
   /** When the outcome was reached. */
@@ -75,17 +75,17 @@ type MutableSuspicionRecord = { -readonly [Field in keyof SuspicionRecord]: Susp
 const suspicionsMax = 512;
 const stallsMax = 64;
 /**
- * The maximum number of confirmations kept for one accusation. No suspicion waits for that many.
+ * The maximum number of confirmations kept for one suspicion. No suspicion waits for that many.
  */
 const confirmationsMax = 16;
 
 export class EvidenceLog {
   #suspicions: MutableSuspicionRecord[] = [];
   #stalls: Stall[] = [];
-  /** The latest accusation against each member in the record. */
+  /** The latest suspicion about each member in the record. */
   readonly #latest = new Map<string, MutableSuspicionRecord>();
 
-  /** Oldest first. If `node` is given, only accusations against that member. */
+  /** Oldest first. If `node` is given, only suspicions about that member. */
   suspicions(node?: string): readonly SuspicionRecord[] {
     return this.#suspicions.filter((suspicion) => node === undefined || suspicion.node === node);
   }

@@ -32,7 +32,7 @@ import { encodeMessage } from "./wire.ts";
 
 /**
  * Incarnations have 32 bits on the wire. Above this value little room is left to refute
- * accusations, so a higher incarnation is accepted only if it is at most `incarnationStepMax` more
+ * suspicions, so a higher incarnation is accepted only if it is at most `incarnationStepMax` more
  * than what is known. A forged message can therefore not use up the last incarnations of a member.
  */
 const incarnationMax = 0xffff0000;
@@ -340,19 +340,19 @@ export class Membership {
   #refute(self: MemberState, suspected: Incarnation): void {
     this.#incarnation = Math.max(this.#incarnation, suspected) + 1;
     this.#table.put({ ...self, incarnation: this.#incarnation });
-    // Others accused this member wrongly, which suggests that it was slow.
+    // Others suspected this member wrongly, which suggests that it was slow.
     this.#awareness.apply(1);
-    // The key differs from the member's name, so that this message does not replace an accusation
+    // The key differs from the member's name, so that this message does not replace a suspicion
     // in the queue. Both continue to spread.
     this.#say(self, this.#incarnation, `refutation of ${self.host}`);
     // Above `incarnationMax`, others accept only small steps. Those that have not heard the
-    // accusation need this message first, and accept the refutation afterwards.
+    // suspicion need this message first, and accept the refutation afterwards.
     if (suspected > incarnationMax) this.#say(self, suspected, `step to the refutation of ${self.host}`);
   }
 
   /**
-   * How far the incarnation in an accusation may exceed the known one. It may be higher only for
-   * this member itself, because others may remember an earlier run of it.
+   * How far the incarnation in a suspect or dead message may exceed the known one. It may be higher
+   * only for this member itself, because others may remember an earlier run of it.
    */
   #room(suspected: MemberState): number {
     return suspected.name === this.#config.name ? incarnationStepMax : 0;

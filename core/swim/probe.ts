@@ -209,7 +209,7 @@ export class Probe {
     const target = urgent ?? table.nextToProbe(now - config.gossipToTheDead, (member) => this.#mayBeProbed(member));
     this.#nextAt = now + config.probeInterval;
     if (target === undefined) {
-      // A member that is alone can accuse nobody wrongly, so it counts as healthy again after a
+      // A member that is alone can suspect nobody wrongly, so it counts as healthy again after a
       // while.
       awareness.apply(-1);
       return;
@@ -225,7 +225,7 @@ export class Probe {
       target,
       ping,
       sentAt: now,
-      // In doubt, all ways are tried at once. Otherwise the nacks come just after the deadline.
+      // An urgent probe tries all ways at once. Otherwise the nacks come just after the deadline.
       timeoutAt: isUrgent ? now : now + config.probeTimeout,
       deadline: now + awareness.scale(config.probeInterval),
       helpers: [],
@@ -299,7 +299,7 @@ export class Probe {
 
   #fail(now: Millis, running: Running): void {
     const { config, table, awareness, delegate, suspect } = this.#options;
-    // The target may have left, or refuted an accusation, since it was pinged. Its silence then
+    // The target may have left, or refuted a suspicion, since it was pinged. Its silence then
     // means nothing.
     const target = table.get(running.target.name);
     if (running.stream === "reached") {

@@ -7,9 +7,9 @@
  *         answers wait in the socket          └─ from here on silence counts again
  *
  * After a stall, timers fire before the packets that arrived meanwhile are read. The member would
- * then accuse the one whose answer it was waiting for, although that answer lies in its own socket.
- * Lifeguard cannot detect this: it learns of its own slowness from missed answers, one probe later.
- * Here, the delay of a timer shows the stall.
+ * then suspect the one whose answer it was waiting for, although that answer lies in its own
+ * socket. Lifeguard cannot detect this: it learns of its own slowness from missed answers, one
+ * probe later. Here, the delay of a timer shows the stall.
  *
  * All deadlines that depend on silence are extended by the lost time, and by a grace period in
  * which the waiting packets are read. The member's own health score gets worse by one, and by one
@@ -28,7 +28,7 @@ export interface StallAdjustment {
   readonly lag: Millis;
   /** Added to the health score; a positive number makes it worse. */
   readonly awareness: number;
-  /** Added to every deadline after which this member would accuse somebody. */
+  /** Added to every deadline after which this member would suspect somebody. */
   readonly postpone: Millis;
 }
 

@@ -1,7 +1,7 @@
 /**
  * How long a suspected member has to refute the suspicion (Lifeguard, section IV-B). That time is
- * long after the first accusation, and each independent confirmation shortens it towards the
- * minimum. So it stays long only when nobody else confirms, for example because the accuser itself
+ * long after the first report, and each independent confirmation shortens it towards the
+ * minimum. So it stays long only when nobody else confirms, for example because the reporter itself
  * is slow.
  *
  *   after c confirmations of k   max − log(c + 1) / log(k + 1) × (max − min)
@@ -26,8 +26,8 @@ export class Suspicion {
    */
   readonly #expected: number;
   /**
-   * All members that have accused, at most a handful. The first one does not count as a
-   * confirmation, and cannot confirm its own accusation.
+   * All members that have reported the suspicion, at most a handful. The first one does not count
+   * as a confirmation, and cannot confirm its own report.
    */
   readonly #reporters: string[];
   #deadline: Millis;
@@ -65,8 +65,8 @@ export class Suspicion {
   }
 
   /**
-   * Adds a confirmation. False when it changes nothing, because `reporter` has accused before or
-   * enough members have confirmed.
+   * Adds a confirmation. False when it changes nothing, because `reporter` has reported it before
+   * or enough members have confirmed.
    */
   confirm(reporter: string): boolean {
     if (this.isConfirmed || this.#reporters.includes(reporter)) return false;

@@ -10,7 +10,7 @@
  *                        └─────────────────────────────────────────────┘
  *
  * A member is alive, then suspected, then dead; or it has left, if it said so itself. Only the
- * member itself can refute an accusation, by announcing a higher incarnation. In every period, each
+ * member itself can refute a suspicion, by announcing a higher incarnation. In every period, each
  * member probes one other and gossips with a few. Now and then it exchanges its whole state with
  * one of them over a stream.
  *
@@ -157,7 +157,7 @@ export class SwimMachine implements GossipMachine {
       awareness: this.#awareness,
       delegate,
       challenge: (member, dead) => {
-        // No probe has the sequence number 0, so only what rides on the answer counts.
+        // No probe has the sequence number 0, so only what is piggybacked on the answer counts.
         const ping: Ping = { kind: "ping", sequence: 0, node: member.name, origin: undefined };
         this.#post(addressOf(member, config.port), [dead, ping].map(encodeMessage), false, false);
       },
@@ -193,7 +193,7 @@ export class SwimMachine implements GossipMachine {
     return this.#awareness.score;
   }
 
-  /** Records who accused whom, and on what evidence. */
+  /** Records who suspected whom, and on what evidence. */
   get evidence(): EvidenceLog {
     return this.#membership.evidence;
   }

@@ -3,11 +3,11 @@
  *
  * This folder has what waiting needs besides a clock:
  *
- *   waiters.ts                         many callers that wait for an answer, each with a deadline
- *   with-timeout.ts                    a bound on the wait for a promise
+ *   waiters.ts                            many callers that wait for an answer, each with a deadline
+ *   with-timeout.ts                       a bound on the wait for a promise
  *   cancel-source.ts, delayed-cancel.ts   ending work that nobody wants any more
- *   turns.ts, map-concurrently.ts      long work in short turns, or several pieces at a time
- *   rate-limit.ts                      how often something may happen
+ *   turns.ts, map-concurrently.ts         long work in short turns, or several pieces at a time
+ *   rate-limit.ts                         how often something may happen
  */
 import type { Clock, Timer } from "../ports/clock.ts";
 import { Heap } from "../structures/heap.ts";

@@ -2,9 +2,9 @@
  * Keeps many waiting callers. Each waits for an answer about an entry until the answer arrives, its
  * deadline passes, or it is cancelled, whichever comes first.
  *
- *   add(entry, terms) ──► promise ◄── resolve(waiter, result)
- *        │                        ◄── rejectAll(entry, error)
- *        │                        ◄── terms.cancel
+ *   add(entry, options) ──► promise ◄── resolve(waiter, result)
+ *        │                          ◄── rejectAll(entry, error)
+ *        │                          ◄── options.cancel
  *        └─ the waiter is in entry.waiters and in the heap of deadlines: always in both or in neither
  *
  * The owner of the entries decides when an entry has an answer, and how waiters end whose deadline

@@ -19,13 +19,13 @@ export class FairSemaphore {
     this.#perClientMax = typeof perClientMax === "number" ? () => perClientMax : perClientMax;
   }
 
-  /** Whether the client could take a place. */
+  /** Whether the client could take a slot. */
   hasRoom(client: string): boolean {
     const taken = this.#taken.get(client) ?? 0;
     return taken < this.#perClientMax() && taken < this.#slotsMax - this.#takenByAll;
   }
 
-  /** Takes a place, unless the client has too many. If this returns true, `leave` must follow. */
+  /** Takes a slot, unless the client has too many. If this returns true, `leave` must follow. */
   take(client: string): boolean {
     if (!this.hasRoom(client)) return false;
     this.#taken.set(client, (this.#taken.get(client) ?? 0) + 1);

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 /** The code under test. */
 const countVisit = (consul) => consul.kv.update("visits", (entry) => Number(entry?.text ?? 0) + 1);
 
-test("visits are still counted after the leader is lost", { timeout: 60_000 }, async () => {
+test("the visit counter keeps counting after the leader is lost", { timeout: 60_000 }, async () => {
   const cluster = await createCluster({ servers: 3 });
   onTestFinished(() => cluster.stop());
 

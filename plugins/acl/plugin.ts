@@ -4,10 +4,10 @@
  *
  *   routes/ ──► on a server: admin/ ──► log          on a client: rpc/ ──► a server's admin/
  *
- *   requests.ts   what can be asked       records.ts        lookups and built-in records
- *   login/        verifies credentials    leader/           built-in records, expiry, replication
- *   explain.ts    explain and suggest     permission-queries.ts      their shapes
- *   legacy.ts     tokens of Consul 1.3    server-token.ts   a server's own agent token
+ *   requests.ts   what can be asked       records.ts              lookups and built-in records
+ *   login/        verifies credentials    leader/                 built-in records, expiry, replication
+ *   explain.ts    explain and suggest     permission-queries.ts   their shapes
+ *   legacy.ts     tokens of Consul 1.3    server-token.ts         a server's own agent token
  */
 import { leaderRoutines, type Rpc, rpcMethods, type ServerContext } from "../../core/agent/internal.ts";
 import type { AgentTokensApi, Lifecycle, Plugin, PluginContext } from "../../core/plugin/mod.ts";

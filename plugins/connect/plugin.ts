@@ -6,7 +6,7 @@
  *   leaf-certificates.ts   an agent makes keys for its services, and renews their certificates
  *   auto-encrypt.ts        a client agent gets its own certificate
  *   config-entries.ts      the leader bootstraps and replicates config entries and intentions
- *   supported-kinds.ts         tells servers of Consul 1.8 from later ones
+ *   supported-kinds.ts     tells servers of Consul 1.8 from later ones
  *   table-copy.ts          copies a table from the primary datacenter
  *   routes/                the HTTP API
  *

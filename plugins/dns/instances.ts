@@ -3,7 +3,7 @@
  * shared by all questions. The records of unchanged instances are not made again.
  *
  *   ServiceRecords ── entries(SRV) ──► per instance: one SRV record, its address, and the metadata of its node
- *              └── entries(A)   ──► per instance: one address, or a host name that must be resolved
+ *                 └── entries(A)   ──► per instance: one address, or a host name that must be resolved
  */
 import type { CheckServiceNode, NodeRecord, ServiceFields } from "../../core/catalog/model/records.ts";
 import type { Clock } from "../../core/ports/mod.ts";

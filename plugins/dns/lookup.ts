@@ -3,7 +3,7 @@
  *
  *   labels ─► Target (names.ts) ─► one catalog read ─► records ─► Outcome
  *                                       │                  └── host names: look them up in the same way, or ask the recursors
- *                                       └── the instances of a service are kept as a ServiceRecords until the catalog changes
+ *                                       └── the instances of a service are kept as ServiceRecords until the catalog changes
  */
 import type { QueryExecutor } from "../../core/api/prepared-queries.ts";
 import type { NodeRecord } from "../../core/catalog/model/records.ts";

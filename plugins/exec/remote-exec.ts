@@ -6,7 +6,7 @@
  *   event _rexec {Prefix, Session}
  *     └► read PREFIX/SESSION/job ─► write …/NODE/ack ─► run ─► …/NODE/out/00000, 00001… ─► …/NODE/exit
  *
- * The asker's session holds all keys. When it ends, the keys go, and this agent can write no more.
+ * The caller's session holds all keys. When it ends, the keys go, and this agent can write no more.
  * The program's output is read only as fast as it can be written. (Consul 1.8, remote_exec.go.)
  */
 import {
@@ -49,7 +49,7 @@ const outputPause: Millis = 500;
 /** How many jobs run at a time. */
 const jobsMax = 64;
 /**
- * The shortest interval at which a job without output says that it is alive. Askers want a second
+ * The shortest interval at which a job without output says that it is alive. Callers want a second
  * or two.
  */
 const heartbeatMin: Millis = 100;
@@ -61,7 +61,7 @@ interface Job {
   readonly command: string;
   readonly args: readonly string[];
   readonly script: Bytes;
-  /** How long the asker waits for a heartbeat. */
+  /** How long the caller waits for a heartbeat. */
   readonly wait: Millis;
 }
 
@@ -73,7 +73,9 @@ export class RemoteExec {
     this.#options = options;
   }
 
-  /** Starts the job in the background. Errors are logged, and written for the asker if possible. */
+  /**
+   * Starts the job in the background. Errors are logged, and written for the caller if possible.
+   */
   handle(event: UserEvent): void {
     const { logger } = this.#options;
     logger.log("debug", "received remote exec event", { id: event.id });
@@ -164,7 +166,7 @@ class Results {
     return this.write(`out/${(this.#pieces++).toString(16).padStart(5, "0")}`, piece);
   }
 
-  /** Returns false if the asker or the servers are gone. */
+  /** Returns false if the caller or the servers are gone. */
   async write(name: string, value: Bytes): Promise<boolean> {
     const { store, logger, tokens } = this.#options;
     const key = `${this.#folder}/${name}`;

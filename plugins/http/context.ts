@@ -98,7 +98,7 @@ interface SharedFields<Kind extends QueryKind> {
   readonly staleWithoutLeader?: boolean;
   /**
    * Lets the next GET of the same target skip the route, whatever its token. So the route must not
-   * check permissions, read anything else or word errors, and neither query nor rendering may
+   * check permissions, read anything else or word errors, and neither query nor encoding may
    * depend on the caller. It has no effect with `staleWithoutLeader`.
    */
   readonly dependsOnlyOnTarget?: boolean;

@@ -11,8 +11,8 @@ import type { HttpReply } from "./route.ts";
 export interface SharedBody {
   readonly body: Bytes;
   /**
-   * The compressed body, or undefined until a client needs it. No other field of a rendering
-   * changes.
+   * The compressed body, or undefined until a client needs it. No other field of an encoded
+   * response changes.
    */
   gzip: Bytes | Promise<Bytes> | undefined;
 }

@@ -12,7 +12,7 @@
  *
  * Limits: bodies (`jsonBodyBytesMax`, `kv_max_value_size`, `txn_max_req_len`), headers
  * (`headerBytesMax`), connections per client (`http_max_conns_per_client`) and remembered targets
- * (`hotTargetsMax`). The core limits waiting requests and renderings.
+ * (`hotTargetsMax`). The core limits waiting requests and encoded responses.
  */
 import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";

@@ -198,7 +198,7 @@ function withCurrentMeta({ meta, rendered }: CachedResult<RenderedBody>): readon
   return [...rendered.ownHeaders, ...metaHeaders(meta)];
 }
 
-/** Compares what can change during the lifetime of a rendering. */
+/** Compares what can change during the lifetime of an encoded response. */
 function isSameMeta(left: ReadMeta, right: ReadMeta): boolean {
   if (left === right) return true;
   return left.index === right.index && left.knownLeader === right.knownLeader && left.lastContact === right.lastContact;

@@ -57,7 +57,7 @@ export class ServerIssuer {
     this.#options = options;
   }
 
-  /** Rejects with `bad-request` for terms that are out of range. */
+  /** Rejects with `bad-request` for limits that are out of range. */
   async create(options: JoinCodeLimits, token: string): Promise<CreatedJoinCode> {
     const { agent, crypto, logger, acl } = this.#options;
     const { store, members } = this.#options.server;

@@ -66,7 +66,7 @@ export function executionMethods(queries: ExecutionHandler, clock: Clock): reado
   ];
 }
 
-/** `datacenter` is the one that is asked; "" for the asker's. */
+/** `datacenter` is the one that is asked; "" for the caller's. */
 export function executeCall(execution: ExecuteRequest, source: QuerySource, datacenter = ""): ExecutionCall {
   const { idOrName, near = "", sourceIp = "" } = execution;
   return executionCall("PreparedQuery.Execute", execution, {

@@ -79,7 +79,7 @@ describe("a data directory", () => {
     });
   }
 
-  it("with a Raft log but no version file is refused, and gets no version", async () => {
+  it("a data directory with a Raft log but no version file is refused, and gets no version", async () => {
     const folder = await unpackSample(dataFormat);
     rmSync(join(folder, dataFormatFile));
     const { code, stdout } = await startOnce(folder);

@@ -212,7 +212,7 @@ createAgent().then(async (agent) => {
 });`;
   const bundling = { bundle: true, absWorkingDir: app, logLevel: "silent" } as const;
 
-  it("exports openDiskStorage from proconsul/rendezvous", async () => {
+  it("the npm package exports openDiskStorage from proconsul/rendezvous", async () => {
     const source = `import { createRendezvous, openDiskStorage } from "proconsul/rendezvous";
 const storage = await openDiskStorage(${JSON.stringify(temporaryFolder())});
 await storage.close();

@@ -14,7 +14,7 @@ const unlimitedTrees: Mutation = {
 };
 
 describe("bounds on the effect of an FSM command", () => {
-  for (const kind of kinds) it(kind, () => assert.equal(excessOf(kind), undefined));
+  for (const kind of kinds) it(`an FSM command has a bounded effect: ${kind}`, () => assert.equal(excessOf(kind), undefined));
 
   it(`the check of FSM command effects detects the mutation: ${unlimitedTrees.name}`, async () => {
     mkdirSync(directory, { recursive: true });

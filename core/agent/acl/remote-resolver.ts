@@ -42,7 +42,7 @@ interface Entry {
   readonly caller: Caller;
   readonly ttl: Millis;
   freshUntil: Millis;
-  /** True if a shortage kept the last lookup from an answer. */
+  /** True if resource exhaustion kept the last lookup from an answer. */
   wasCrowdedOut?: boolean;
 }
 
@@ -151,8 +151,8 @@ export class RemoteResolver implements Resolver {
     const code = cause instanceof AgentError ? cause.code : undefined;
     const isOutage = code !== undefined && code !== "permission-denied";
     const entry = this.#known.get(secret);
-    // Callers can cause a shortage themselves. It gives them no permissions, and prolongs theirs
-    // only once.
+    // Callers can cause resource exhaustion themselves. It gives them no permissions, and prolongs
+    // theirs only once.
     const isOverloaded = code === "rate-limited" || code === "exhausted";
     const isExtending = downPolicy === "extend-cache" || downPolicy === "async-cache";
     if (isOutage && isExtending && entry !== undefined && !(isOverloaded && entry.wasCrowdedOut)) {

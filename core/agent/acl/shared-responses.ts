@@ -1,6 +1,6 @@
 /**
- * Lets readers with different permissions share a rendering, if their filters have left the same
- * rows under the same index. That is the usual case for the watchers of a service.
+ * Lets readers with different permissions share an encoded response, if their filters have left the
+ * same rows under the same index. That is the usual case for the watchers of a service.
  *
  * Each reader's own answer is compared with the rendered one, row by row. So a reader gets exactly
  * what it would have rendered itself.
@@ -58,7 +58,7 @@ export class SharedResponses {
     };
   }
 
-  /** The store keeps the other metadata of a rendering up to date. */
+  /** The store keeps the other metadata of an encoded response up to date. */
   #find(key: string, rows: readonly unknown[], { index, isFiltered }: ReadMeta): object | undefined {
     const known = this.#latest.get(key);
     if (known?.meta.index !== index || known.meta.isFiltered !== isFiltered) return undefined;

@@ -8,7 +8,7 @@
  * Invariants
  * - An answer is delivered only if the caller's permissions are the same after it was made.
  * - Readers share an answer only if they see all of it, or have the same permissions. Others
- *   share the rows before their filters, and a rendering if their filtered answers are equal.
+ *   share the rows before their filters, and an encoded response if the filtered ones are equal.
  * - A command takes effect only on rows with the names that it was allowed for.
  * - A denial is never shared, because it names the token.
  *
@@ -18,7 +18,7 @@
  *   writes.ts                   the checks of commands
  *   gets.ts                     hidden rows in transactions
  *   last-removal.ts             the index of a filtered answer
- *   shared-responses.ts        one rendering for equal filtered answers
+ *   shared-responses.ts         one encoded response for equal filtered answers
  *   acl.ts                      the agent's own tokens
  */
 import type { Caller } from "../../acl/acl.ts";

@@ -133,7 +133,7 @@ export class AgentCache implements CacheApi {
   }
 }
 
-/** A shared read whose rendering is the answer itself. It outlives its first caller's `cancel`. */
+/** A shared read that keeps its result unencoded. It outlives its first caller's `cancel`. */
 function plainRead<Kind extends QueryKind>(
   query: QueryOf<Kind>,
   { cancel: _, ...options }: ReadOptions,

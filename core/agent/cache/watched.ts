@@ -1,5 +1,6 @@
 /**
- * Renderings that watches keep fresh. Blocking reads wait here, and cost the servers nothing.
+ * Encoded responses that watches keep fresh. Blocking reads wait here, and cost the servers
+ * nothing.
  *
  *   first read ──► empty ──answer──► fresh ──error──► ageing ──answer──► fresh
  *                    └─ error, or nobody waits ──► gone ◄── a denial or an eviction, in any state

@@ -74,10 +74,13 @@ export interface HealthViewsOptions extends Pick<StaleViewsOptions, "probe" | "g
 
 /**
  * The limits for all views together. Each view takes one of the 4,096 streams of a connection, and
- * calls need the others. The bytes include the renderings.
+ * calls need the others. The bytes include the encoded responses.
  */
 const limitsDefault = { viewsMax: 2048, bytesMax: 256 * 1024 * 1024 };
-/** How many renderings of one view are kept. Queries with other tags or filters have their own. */
+/**
+ * How many encoded responses of one view are kept. Queries with other tags or filters have their
+ * own.
+ */
 const encodedResponsesMax = 64;
 /** A list of up to this many instances is encoded in one turn. */
 const shortListMax = 128;
@@ -112,7 +115,7 @@ interface Entry {
   /** Aborted with the `CloseReason`. */
   readonly ended: CancelSource;
   readonly waiters: Set<Waiter<Entry, WaitOptions, void>>;
-  /** The keys of its renderings. */
+  /** The keys of its encoded responses. */
   readonly rendered: Set<string>;
   readonly expiresAt: Millis;
   /** The name of the server. */
@@ -136,14 +139,14 @@ export class HealthViews {
   readonly #groups = new Map<string, ViewGroup>();
   /** By the token and the key of the request. They end with the next change of their view. */
   readonly #encodedResponses = new Map<string, EncodedResponse>();
-  /** The last rendering under way, by the key of its request alone. */
+  /** The last encoding in progress, by the key of its request alone. */
   readonly #pending = new Map<string, Promise<unknown>>();
   readonly #sharedResponses = new SharedResponses();
   readonly #waiters: Waiters<Entry, WaitOptions, void>;
   readonly #indexes: CoalescedReads<ServiceIndex>;
   readonly #turns: SharedTurns;
   readonly #memory: ViewMemory = { bytes: 0 };
-  /** The renderings whose memory a view has counted. Other views of its group skip them. */
+  /** The encoded responses whose memory a view has counted. Other views of its group skip them. */
   readonly #counted = new WeakSet<object>();
   #retryAt: Millis = 0;
   #sweep: Timer | undefined;
@@ -174,7 +177,9 @@ export class HealthViews {
     return { views: this.#entries.size, bytes: this.#memory.bytes, waiters: this.#waiters.size };
   }
 
-  /** Returns the rendering of an earlier read with `keepsView`, unless the view has changed. */
+  /**
+   * Returns the encoded response of an earlier read with `keepsView`, unless the view has changed.
+   */
   now(key: string, token: string | undefined): CachedResult<object> | undefined {
     const encodedResponse = this.#encodedResponses.get(keyForToken(key, token));
     if (encodedResponse !== undefined) this.#touch(encodedResponse.entry);

@@ -19,7 +19,7 @@ import { markStable } from "../../catalog/model/memoize-by-row.ts";
 /** The record and the JSON of an instance take about this many times its bytes on the wire. */
 const decodedWeight = 4;
 const rowOverheadBytes = 256;
-/** For a rendering that does not tell its size, such as DNS records. */
+/** For an encoded response that does not tell its size, such as DNS records. */
 export const estimatedBytesPerInstance = 1024;
 /** The size of a list is estimated from so many of its instances. */
 const samplesMax = 32;

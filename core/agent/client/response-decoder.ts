@@ -5,7 +5,7 @@
  *   reply ──short──► decoded ──► rendered
  *         └─long───► item, item, … ──► rendered as they come     or kept, where all of them are needed at once
  *
- * If a list is rendered while it arrives, only the rendering is kept in memory.
+ * If a list is rendered while it arrives, only the encoded response is kept in memory.
  */
 import type { QueryResults, Query, QueryKind } from "../../catalog/model/queries.ts";
 import { ByteBudget, ByteReservation } from "../../codec/byte-budget.ts";
@@ -22,7 +22,7 @@ import type { ListField, ReadMethod } from "../../endpoints/dispatch/read-method
 import { AgentError, assert } from "../../types/errors.ts";
 import { inTurns, Turns } from "../../time/turns.ts";
 
-/** Answers up to this size are short. Decoding and rendering them takes a few milliseconds. */
+/** Answers up to this size are short. Decoding and encoding them takes a few milliseconds. */
 const shortBytesMax = 256 * 1024;
 /**
  * The limit for all long answers that are arriving, in bytes on the wire. The decoded values have
@@ -136,7 +136,7 @@ export class ResponseDecoder {
       while (!ended) {
         const item = arrived;
         arrived = undefined;
-        // There is no further item yet. The rendering stops here until one comes.
+        // There is no further item yet. Encoding stops here until one comes.
         yield item;
       }
     })();

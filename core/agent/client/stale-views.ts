@@ -67,7 +67,7 @@ interface StaleView {
   /** The tags by which a server has selected the instances. "" for a whole service. */
   readonly tags: string;
   readonly view: MaterializedView;
-  /** The keys of its renderings. */
+  /** The keys of its encoded responses. */
   readonly rendered: Set<string>;
   renderedBytes: number;
   /** The last contact with a server that had this state. */
@@ -142,7 +142,7 @@ export class StaleViews {
     });
   }
 
-  /** Returns the rendering of an earlier stale answer, if the outage goes on. */
+  /** Returns the encoded response of an earlier stale answer, if the outage goes on. */
   now(key: string, token: string | undefined): CachedResult<object> | undefined {
     const encodedResponse = this.#servers === "responding" ? undefined : this.#encodedResponses.get(keyForToken(key, token));
     const meta = encodedResponse && this.#metaOf(encodedResponse.from);
@@ -313,7 +313,7 @@ export class StaleViews {
   #add(token: string, datacenter: string, query: HealthQuery, view: MaterializedView, lastContact: Millis): void {
     const [key, tags, contactAt] = [keyOf(token, datacenter, query), tagsOf(query), this.#options.clock.monotonic()];
     const stale = { token, datacenter, key, tags, view, rendered: new Set<string>(), renderedBytes: 0, contactAt, lastContact };
-    // The renderings of the whole service are older for these tags.
+    // The encoded responses of the whole service are older for these tags.
     const whole = this.#byService.get(key)?.get("");
     if (whole !== undefined) this.#dropEncodedResponses(whole);
     this.#byService.set(key, (this.#byService.get(key) ?? new Map()).set(tags, stale));

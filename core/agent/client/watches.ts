@@ -1,15 +1,15 @@
 /**
  * Merges equal blocking queries of many waiters into one call to a server.
  *
- *   waiters of one key ──► flight: one blocking call, for the smallest index seen and the longest wait
- *                            ├─ index moved      answers all who had not seen it; flies again for the rest
+ *   waiters of one key ──► PendingCall: one blocking call, for the smallest index seen and the longest wait
+ *                            ├─ index moved      answers all who had not seen it; is sent again for the rest
  *                            ├─ wait over        answers all whose wait is over
  *                            ├─ back too early   the server's state was replaced: answers all
  *                            └─ failed           rejects all
  *
- * A waiter whose index is lower than the flight's has missed something, so it asks alone. If a
- * waiter's time ends before the flight's, a separate read answers it. When the last waiter has
- * gone, the flight ends.
+ * A waiter whose index is lower than the pending call's has missed something, so it asks alone. If
+ * a waiter's time ends before the pending call's, a separate read answers it. When the last waiter
+ * has gone, the pending call ends.
  *
  * A waiter always gets something newer than what it has seen. The answer may have been under way
  * before it asked. Consul's agents do not share calls like this.
@@ -35,7 +35,9 @@ export interface RemoteWatchesOptions {
   readonly send: (request: Request, blocking: BlockingOptions | undefined) => Promise<CachedResult<object>>;
 }
 
-/** How much longer than its time a waiter waits for the flight. The answer may be under way. */
+/**
+ * How much longer than its time a waiter waits for the pending call. The answer may be under way.
+ */
 const grace: Millis = 1000;
 
 /** At its deadline, a waiter stops waiting for the shared call and sends a request of its own. */

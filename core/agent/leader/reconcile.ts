@@ -11,8 +11,8 @@
  *
  * The leader writes without ACLs, and any holder of the gossip key can claim any name, address and
  * tag. So it leaves external nodes alone, moves no services to another address, and believes the
- * role of a server only from that server's connection. News to which this file or identities.ts
- * objects waits until the objection ends, or newer news replaces it.
+ * role of a server only from that server's connection. News that this file or identities.ts
+ * rejects waits until the reason is gone, or newer news replaces it.
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
@@ -235,7 +235,7 @@ export class Reconciliation {
     return undefined;
   }
 
-  /** Looks at the news again later if there is an objection. */
+  /** Looks at the news again later if there is a reason to reject it now. */
   #postpone(news: News, rejectReason: string | undefined): void {
     const { clock, logger } = this.#options;
     const { name, address, status } = news.member;

@@ -1,16 +1,16 @@
 /**
  * Serves blocking queries, and caches query results for all clients. Each change causes one
- * evaluation and one rendering, however many clients ask or wait.
+ * evaluation and one encoded response, however many clients ask or wait.
  *
- *   read(key) ──► entry: evaluation, rendering ◄── now(key): a Map lookup and a freshness check
+ *   read(key) ──► entry: evaluation, encoded response ◄── now(key): a Map lookup and a freshness check
  *                  │  ▲
  *         waiters ─┘  └─ watches: a change of its rows
  *                           ├─ somebody waits: evaluate once, render once, answer all whose index is passed
  *                           └─ nobody waits:   forget the entry
  *
- * An entry lives while somebody waits on it, or while it has a rendering. The number of renderings
- * is limited. The least recently used ones go first. A waiter's memory is freed as soon as it is
- * answered, timed out or cancelled.
+ * An entry lives while somebody waits on it, or while it has an encoded response. The number of
+ * encoded responses is limited. The least recently used ones go first. A waiter's memory is freed
+ * as soon as it is answered, timed out or cancelled.
  *
  * long-reads.ts makes the answers that take long. They are kept here like the others.
  *
@@ -28,7 +28,7 @@ import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/w
 import { LongReads, type RenderedResult } from "./long-reads.ts";
 import { LruCache } from "../../structures/lru-cache.ts";
 
-/** How many renderings are kept, and how many bytes they may have together. */
+/** How many encoded responses are kept, and how many bytes they may have together. */
 const renderedMaxDefault = 20_000;
 const renderedBytesMaxDefault = 64 * 1024 * 1024;
 /** How many of them may be negative (see {@link SharedRead.isNegative}). */
@@ -38,7 +38,7 @@ const negativeMax = 256;
  * the answer to the writer.
  */
 const wokenAtOnceMax = 128;
-/** The size of a rendering that does not report its own. */
+/** The size of an encoded response that does not report its own. */
 const defaultResponseBytes = 1024;
 
 export interface QueryCacheOptions {
@@ -81,7 +81,7 @@ export class QueryCache {
   readonly #renderedMax: number;
   readonly #renderedBytesMax: number;
   readonly #entries = new Map<string, Entry>();
-  /** The entries with a rendering. */
+  /** The entries with an encoded response. */
   readonly #rendered = new LruCache<Entry>((entry) => this.#evict(entry));
   /** The negative ones among them, in the order of their creation. */
   readonly #negative = new LruCache<Entry>((entry) => this.#evict(entry));
@@ -244,8 +244,8 @@ export class QueryCache {
   }
 
   /**
-   * Evaluates an entry again, and drops its rendering. If that throws, forgets the entry and throws
-   * the same error.
+   * Evaluates an entry again, and drops its encoded response. If that throws, forgets the entry and
+   * throws the same error.
    */
   #evaluate(entry: Entry): { readonly value: unknown } {
     this.#discard(entry);
@@ -297,7 +297,7 @@ export class QueryCache {
       const result = this.#evaluate(entry);
       this.#respondToWaiters(entry, result, this.#waiters.wokenBy(entry, entry.index, abandoned));
     } catch (error) {
-      // The query or its rendering fails. Only its own waiters get the error, and everybody else
+      // The query or its encoding fails. Only its own waiters get the error, and everybody else
       // goes on.
       this.#waiters.rejectAll(entry, error);
       this.#drop(entry);
@@ -318,7 +318,7 @@ export class QueryCache {
     if (woken.length > wokenAtOnceMax) runSoon(this.#options.clock, () => this.#resolve(woken.slice(wokenAtOnceMax), cached));
   }
 
-  /** Returns the rendering, and makes it if there is none. */
+  /** Returns the encoded response, and makes it if there is none. */
   #cachedResult(entry: Entry, result: { readonly value: unknown } | undefined): CachedResult<object> {
     this.#rendered.touch(entry);
     if (entry.cached !== undefined) return this.#withMeta(entry, entry.cached);

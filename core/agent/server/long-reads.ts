@@ -91,7 +91,7 @@ export class LongReads {
   /**
    * Makes an answer. A pause may come first, but it ends at `latest`. For readers that do not wait
    * for a change, that time has passed already. Rejects with the error of the evaluation or
-   * rendering, or with `cancelled`, `rate-limited` or `closed`.
+   * encoded response, or with `cancelled`, `rate-limited` or `closed`.
    */
   make(request: SharedRead<QueryKind, object>, cancel: Cancel | undefined, latest: Millis): Promise<RenderedResult> {
     return new Promise((resolve, reject) => {

@@ -60,7 +60,7 @@ const limitsMax: JoinCodeLimits = { ttl: 720 * 3_600_000, usesMax: 1000 };
 export const joinCodesMax = 256;
 export const tooManyJoinCodes = `${joinCodesMax} join codes have not expired yet, which is the limit. Revoke some of them`;
 
-/** Says what is wrong with the terms, if anything. */
+/** Says what is wrong with the limits, if anything. */
 export function validateJoinCodeLimits({ ttl, usesMax }: JoinCodeLimits): string | undefined {
   if (!(ttl > 0 && ttl <= limitsMax.ttl))
     return `The TTL of a join code must be above 0 and at most ${limitsMax.ttl / 3_600_000}h`;

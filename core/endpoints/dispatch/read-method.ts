@@ -1,8 +1,8 @@
 /**
  * Methods that read. Each answers one kind of query, and defines how both sides write it.
  *
- *   client   query ──encode──► request          reply ──decodeResult──► answer
- *   server   request ──decode──► query          answer ──encodeResult──► reply (beside the meta)
+ *   client   query ──encode──► request          reply ──decodeResult──► result
+ *   server   request ──decode──► query          result ──encodeResult──► reply (beside the meta)
  *
  * `Datacenter` and the options are the same for all methods, so they are written elsewhere.
  */

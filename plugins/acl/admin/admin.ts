@@ -6,10 +6,12 @@
  * Any server checks and proposes. The command names the index of the record that was checked, so it
  * has no effect if another write came between; the server then begins again.
  *
- *   drafts.ts   checks of all records     tokens.ts   those of tokens     sources.ts   links, identities
- *   login-token.ts   the token of a login
- *   permission-queries.ts     authorize, explain and suggest
- *   legacy.ts        tokens with rules of their own, as before Consul 1.4
+ *   drafts.ts               checks of all records
+ *   tokens.ts               those of tokens
+ *   sources.ts              links, identities
+ *   login-token.ts          the token of a login
+ *   permission-queries.ts   authorize, explain and suggest
+ *   legacy.ts               tokens with rules of their own, as before Consul 1.4
  */
 import {
   type AclApi,

@@ -1,6 +1,6 @@
 /**
- * /v1/agent/evidence: why a member was declared failed. Shows which members accused it, on what
- * grounds, which members confirmed that, and the result. Consul does not have this endpoint.
+ * /v1/agent/evidence: why a member was declared failed. Shows which members suspected it, for what
+ * cause, which members confirmed that, and the result. Consul does not have this endpoint.
  */
 import type { Authorizer } from "../../../core/acl/authorizer.ts";
 import type { SuspicionReport, SuspicionReportCause, Evidence } from "../../../core/api/cluster.ts";
@@ -28,7 +28,9 @@ async function evidence({ agent }: ApiContext, request: HttpRequest): Promise<Ht
   return jsonReply(evidenceJson(found, discovered), isPretty(request, agent));
 }
 
-/** Keeps the accusations of members that the caller may read, and hides the names of all others. */
+/**
+ * Keeps the suspicions about members that the caller may read, and hides the names of all others.
+ */
 function narrowed(found: Evidence, authorizer: Authorizer): Evidence {
   const shown = (name: string): string => (authorizer.allows("node", "read", name) ? name : "<hidden>");
   const suspicions = found.suspicions

@@ -35,7 +35,7 @@ async function translated(state: Bytes): Promise<Bytes> {
 }
 
 describe("Consul snapshot import", () => {
-  it("is rejected unless it begins with Consul's header", async () => {
+  it("a snapshot's state is rejected unless it begins with Consul's header", async () => {
     const catalogSnapshot = concat([...new Catalog().snapshot("operator")]);
     for (const state of [new Uint8Array(0), encode({}), catalogSnapshot])
       await assert.rejects(scanState(sourceOf(state)), /Cannot restore the snapshot because of its header/);

@@ -14,7 +14,7 @@ for (const file of readdirSync(folder).sort()) {
   if (process.env["UPDATE_CASES"] === "1") writeFileSync(path, updated(readFileSync(path, "utf8")));
   describe(`catalog: ${file.replace(".txt", "")}`, () => {
     for (const scenario of parseCases(readFileSync(path, "utf8"))) {
-      it(scenario.title, () => {
+      it(`catalog scenario: ${scenario.title}`, () => {
         const actual = trapAmbient(() => runCase(scenario));
         assert.ok(scenario.steps.length > 0, "a case has steps");
         scenario.steps.forEach(({ line, expected }, at) => {

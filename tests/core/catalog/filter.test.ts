@@ -57,7 +57,8 @@ describe("filter expressions", () => {
     .slice(2);
   for (let at = 0; at + 1 < lines.length; at += 2) {
     const expression = (lines[at] as string).replaceAll("\\n", "\n");
-    it(JSON.stringify(expression), () => assert.equal(`  ${outcome(expression)}`, lines[at + 1]));
+    it(`a filter expression gives its recorded result: ${JSON.stringify(expression)}`, () =>
+      assert.equal(`  ${outcome(expression)}`, lines[at + 1]));
   }
 
   it("a filter on a list matches if any element matches, also for !=", () => {

@@ -58,7 +58,7 @@ describe("cbor", () => {
     );
   });
 
-  it("reads heads that are wider than their value needs", () => {
+  it("the CBOR decoder reads heads that are wider than their value needs", () => {
     assert.deepEqual(decodeZeroCopy(bytes(0x82, 0x78, 1, 0x61, 0x59, 0, 1, 255)), ["a", bytes(255)]);
   });
 

@@ -237,7 +237,7 @@ const at = (host: string): Address => ({ host, port: 1 });
 const located = (host: string, ...claimed: string[]) => ({ configured: at(host), needsLog: true, claimed: claimed.map(at) });
 
 describe("the peer transport between two servers", () => {
-  it("learn each other's data format from the handshake", async () => {
+  it("two peer servers learn each other's data format from the handshake", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     await side(world, "b", "10.0.0.2");
@@ -480,7 +480,7 @@ describe("untrusted peer connections", () => {
 });
 
 describe("a write whose leader was lost", () => {
-  it("keeps the error code leadership-lost between servers", () => {
+  it("the peer transport keeps the error code leadership-lost between servers", () => {
     const message = `rpc error making call: ${leadershipLost}`;
     const sent = encodeFailure(new AgentError("leadership-lost", { message }));
     assert.equal(decodeFailure(sent).code, "leadership-lost");

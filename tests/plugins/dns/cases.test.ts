@@ -11,7 +11,7 @@ const folder = join(process.env.TEST_ROOT as string, "tests/cases/dns");
 
 describe("DNS answers", () => {
   for (const file of readdirSync(folder).filter((name) => name.endsWith(".txt"))) {
-    it(file.replace(".txt", "").replaceAll("-", " "), async () => {
+    it(`DNS responses match the case file: ${file.replace(".txt", "").replaceAll("-", " ")}`, async () => {
       const path = join(folder, file);
       const original = readFileSync(path, "utf8");
       const rewritten: string[] = [];

@@ -26,7 +26,7 @@ const gaps: Partial<Record<Capability, string>> = {
   fileWatch: "there are no files",
 };
 
-/** `openStore` may give the same cells for every name, because each test empties them. */
+/** `openStore` may give the same store for every name, because each test empties it. */
 export function runWebContracts(name: string, openStore: OpenKeyValueStore): Promise<readonly Outcome[]> {
   const runtime = createRuntime({ logSink() {}, logLevel: "error" });
   const subject = { name, runtime, address: "", port: async () => 0, run: (body: () => Promise<void>) => body() };

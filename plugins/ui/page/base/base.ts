@@ -2,13 +2,13 @@
  * The base layer of all pages. State lives in signals: a component that reads one is drawn again
  * when it changes.
  *
- *   settings.ts  messages.ts  time.ts  the user's choices, and text in their language
- *   router.ts                        the address bar
- *   api.ts  agent.ts                 single requests, and the agent that answers them
- *   denial.ts                        the rule that a refused request lacks
- *   live.ts  connections.ts          blocking queries, within the browser's six connections
- *   turns.ts  json-list.ts           long work, and long answers, between frames
- *   keyboard.ts  commands.ts         keys and palette entries, offered by mounted components
+ *   settings.ts  messages.ts  time.ts   the user's choices, and text in their language
+ *   router.ts                           the address bar
+ *   api.ts  agent.ts                    single requests, and the agent that answers them
+ *   denial.ts                           the rule that a refused request lacks
+ *   live.ts  connections.ts             blocking queries, within the browser's six connections
+ *   turns.ts  json-list.ts              long work, and long answers, between frames
+ *   keyboard.ts  commands.ts            keys and palette entries, offered by mounted components
  *
  * This file knows where the page has come from.
  */

@@ -2,14 +2,14 @@
  * Nodes, services and their health. One blocking query reads all of them, so the side bar, the
  * palette and the page always agree, and share one connection.
  *
- *   model.ts                     the answer as linked records
- *   spans.ts  history.ts            since when, and the last 24 hours
- *   members.ts                   the servers, roles, versions and round trips
- *   servers.ts                   the health of the servers in words
- *   owner.ts  repairs.tsx        maintenance, removal, running a check
- *   search.ts  listing.tsx       the lists of services and of nodes
- *   detail.tsx                   the frame of one service or node
- *   health.tsx  instances.tsx    marks, pulses, and a table of instances
+ *   model.ts                    the answer as linked records
+ *   spans.ts  history.ts        since when, and the last 24 hours
+ *   members.ts                  the servers, roles, versions and round trips
+ *   servers.ts                  the health of the servers in words
+ *   owner.ts  repairs.tsx       maintenance, removal, running a check
+ *   search.ts  listing.tsx      the lists of services and of nodes
+ *   detail.tsx                  the frame of one service or node
+ *   health.tsx  instances.tsx   marks, pulses, and a table of instances
  */
 import { awaitsResult, startingTimeMax } from "../../rules/health.ts";
 import { parseList } from "../base/json-list.ts";

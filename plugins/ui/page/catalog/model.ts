@@ -166,7 +166,9 @@ export function groupBy<Item>(
 
 export const aggregateHealth = (checks: readonly Check[]): Health => instanceState(checks.map(healthOf));
 
-/** Comparing names costs more than all else, so the known places serve until a new name appears. */
+/**
+ * Comparing names costs more than all else, so the known positions serve until a new name appears.
+ */
 function* ranksOf(records: readonly NodeRecord[], known: Catalog["ranks"] = new Map()): Steps<Catalog["ranks"]> {
   if (records.every(({ Services }) => (Services ?? []).every(({ Service }) => known.has(Service)))) return known;
   const names = new Set(records.flatMap(({ Services }) => (Services ?? []).map(({ Service }) => Service)));

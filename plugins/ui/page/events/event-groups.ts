@@ -1,7 +1,7 @@
 /**
- * Turns changes into stories. One entry of the log may change many records: a node goes with its
- * services, a failed check ends a session and frees its locks. Such changes become the consequences
- * of their cause, or a silent part of it.
+ * Turns changes into event groups. One entry of the log may change many records: a node goes with
+ * its services, a failed check ends a session and frees its locks. Such changes become the
+ * consequences of their cause, or a silent part of it.
  */
 import { awaitsResult, checkState } from "../../rules/health.ts";
 import { type Check, gossipCheck, groupBy, nodeScopedKey } from "../catalog/model.ts";
@@ -64,7 +64,7 @@ type Failing = Map<string, { readonly since: number; readonly isNew: boolean }>;
 /** A cause is told before anything that it can cause. */
 const causesFirst = ["node", "service", "check", "session", "key"];
 
-/** Takes changes oldest first, and returns stories newest first. */
+/** Takes changes oldest first, and returns event groups newest first. */
 export function eventGroupsOf(changes: readonly Change[]): EventGroup[] {
   const groups: EventGroup[] = [];
   const failingSince: Failing = new Map();

@@ -1,4 +1,6 @@
-/** The list of stories. Its rows differ in height, so it is leafed through and not scrolled. */
+/**
+ * The list of event groups. Its rows differ in height, so it is leafed through and not scrolled.
+ */
 import { Fragment } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { useKeys } from "../base/keyboard.ts";
@@ -18,7 +20,7 @@ export function Feed({ groups, all, catalog }: { groups: readonly EventGroup[]; 
   const list = useRef<HTMLUListElement>(null);
   const [{ first }, setPosition] = useState({ first: 0 });
   const [newestAtFirst] = useState(groups[0]?.at ?? 0);
-  // New stories wait while they would push a row away from under a hand or an eye.
+  // New event groups wait while they would push a row away from under a hand or an eye.
   const held = useRef(groups);
   if (first === 0 && !isHoveredOrFocused(list.current)) held.current = groups;
   const rows = held.current.slice(first, first + rowsMax);

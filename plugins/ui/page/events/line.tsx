@@ -1,4 +1,4 @@
-/** One story as a row: time, before and after, the sentence, and its consequences. */
+/** One event group as a row: time, before and after, the sentence, and its consequences. */
 import { href } from "../base/router.ts";
 import { durationText, hoursText, timeText } from "../base/time.ts";
 import { displayName } from "../base/messages.ts";
@@ -18,7 +18,7 @@ interface LineProps {
   readonly isNew?: boolean;
   /** Replaces the note at the end of the row. */
   readonly end?: string | undefined;
-  /** Set if the story tells of a lost node that has not returned. */
+  /** Set if the group is about a lost node that has not returned. */
   readonly loss?: { readonly node: Node; readonly catalog: Catalog } | undefined;
 }
 

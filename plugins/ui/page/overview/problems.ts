@@ -1,4 +1,4 @@
-/** Finds the things to do. A failing machine is one trouble, however many services it has. */
+/** Finds the things to do. A failing machine is one problem, however many services it has. */
 import {
   type Catalog,
   type Check,
@@ -16,7 +16,7 @@ import type { Health } from "../parts/parts.ts";
 export interface Problem {
   readonly key: string;
   readonly health: Health;
-  /** Gives the trouble its name. */
+  /** Gives the problem its name. */
   readonly subject: Service | Node;
   /** The node, if a check of the machine is the cause. */
   readonly machine?: Node;

@@ -1,4 +1,4 @@
-/** Chooses the lanes of the timeline and the length of its axis, and says how a trouble ended. */
+/** Chooses the lanes of the timeline and the length of its axis, and says how a problem ended. */
 import {
   type Catalog,
   groupBy,
@@ -26,7 +26,7 @@ export interface Lane {
 /** Passing services fill the timeline up to this many lanes. */
 const lanesMin = 5;
 
-/** Present troubles come first, then past ones, and mere starts last. */
+/** Present problems come first, then past ones, and mere starts last. */
 export function lanesOf({ services, nodes }: Catalog, spans: readonly FailureSpan[], start: number): Lane[] {
   const newestFirst = spans.filter(({ to }) => to > start).sort((a, b) => b.from - a.from);
   const byName = groupBy(newestFirst, ({ check }) => (check.ServiceName ? `service ${check.ServiceName}` : `node ${check.Node}`));
@@ -68,11 +68,11 @@ export function fittingRange(lanes: readonly Lane[], knownFrom: number, now: num
 export interface Outcome extends HealthPeriod {
   /** "recovered" needs a check that passes again. The removal of a failing one is no recovery. */
   readonly kind: "lasts" | "recovered" | "removed" | "started" | "ended";
-  /** The number of separate times that it was in trouble. */
+  /** The number of separate times that it had a problem. */
   readonly failures: number;
 }
 
-/** Tells the present state if it does not pass, or else the end of the latest trouble. */
+/** Tells the present state if it does not pass, or else the end of the latest problem. */
 export function outcomeOf(periods: readonly HealthPeriod[], spans: readonly FailureSpan[]): Outcome | undefined {
   const last = periods.at(-1);
   if (last === undefined) return undefined;
@@ -90,7 +90,7 @@ export function outcomeOf(periods: readonly HealthPeriod[], spans: readonly Fail
   }
   const health = worstHealth(troubled.filter(({ from }) => from >= problem.from).map(({ health }) => health));
   const isRemoved = last.to < Infinity || spans.some((span) => span.isRemoved && span.to === problem.to);
-  // Maintenance, or the removal of a failed node, also ends a trouble without a passing check.
+  // Maintenance, or the removal of a failed node, also ends a problem without a passing check.
   const hasPassed = spans.some((span) => !span.isRemoved && span.to === problem.to);
   return { ...problem, health, failures, kind: isRemoved ? "removed" : hasPassed ? "recovered" : "ended" };
 }

@@ -86,7 +86,7 @@ function extentOf({ subject, health, instances, carried = [] }: Problem): string
   return names.length === 0 ? "" : t.carries(common.list(names, carried.length - carriedMax));
 }
 
-/** The subject whose state dates a trouble, or the checks that do. */
+/** The subject whose state dates a problem, or the checks that do. */
 export const startTimeSourceOf = ({ subject, health, causes }: Problem) => (health === "down" ? subject : causes);
 
 function outputOf({ causes: [check] }: Problem): string {
@@ -158,7 +158,7 @@ function Item({ problem }: { problem: Problem }) {
   );
 }
 
-/** Without the change history, the page knows only when it first saw the trouble. */
+/** Without the change history, the page knows only when it first saw the problem. */
 function Age({ problem }: { problem: Problem }) {
   const since = useStateSince()(startTimeSourceOf(problem));
   const [seenAt] = useState(Date.now);

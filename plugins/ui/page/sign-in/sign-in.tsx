@@ -131,7 +131,7 @@ function WithoutToken() {
   );
 }
 
-/** Only a doubt, because a token from a configuration file may have any length. */
+/** Only a warning, because a token from a configuration file may have any length. */
 function lengthWarning({ length }: string): string {
   return length === 0 || length === tokenLength ? "" : t.length(length) + (length < tokenLength ? t.cutOff : "");
 }
