@@ -1,4 +1,5 @@
 /** Blocking queries for the routes of plugins, without the options that only our routes need. */
+import { requireVisible } from "../../core/catalog/model/connect-records.ts";
 import type { QueryResults, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
 import type { PluginContext } from "../../core/plugin/plugin.ts";
 import { apiContext, serveShared } from "./context.ts";
@@ -12,15 +13,16 @@ import { rendered } from "./shared.ts";
  * `?pretty`, and its `X-Consul-…` headers. The store applies the ACLs of the request's token, so
  * the route `needs: "store"`. A failed read becomes a reply with Consul's status.
  *
- * The reply is cached, and sent to all callers of this route with the same query and result.
+ * The reply is cached, and sent to all callers with the same method, path, query and result. It is
+ * encoded in one turn, so the query should have a small result.
  */
 export async function serveQuery<Kind extends QueryKind>(
   context: Pick<PluginContext<unknown>, "agent" | "runtime">,
   request: HttpRequest,
   options: {
     readonly query: { readonly kind: Kind } & QueryOf<Kind>;
-    /** Returns the value for `JSON.stringify`. */
-    readonly toJson: (result: QueryResults[Kind]) => unknown;
+    /** Returns the value for `JSON.stringify`: no promise, and no `bigint`. */
+    readonly toJson: (result: Exclude<QueryResults[Kind], "hidden">) => unknown;
     /** Must contain everything else that `toJson` depends on, such as a request's parameter. */
     readonly cacheKey?: string;
   },
@@ -28,9 +30,10 @@ export async function serveQuery<Kind extends QueryKind>(
   const { query, toJson, cacheKey = "" } = options;
   return serveShared<Kind>(apiContext(context), request, {
     query,
-    layout: cacheKey,
+    layout: JSON.stringify([request.method, request.rest, cacheKey]),
     parameters: readParameters(request, context.agent),
-    render: (result, meta, pretty) => rendered(200, jsonBody(JSON.stringify(toJson(result) ?? null), pretty), meta, undefined),
+    render: (result, meta, pretty) =>
+      rendered(200, jsonBody(JSON.stringify(toJson(requireVisible(result) as never) ?? null), pretty), meta, undefined),
     showConsistency: false,
     errorsCarryIndex: true,
   });
