@@ -78,6 +78,7 @@ export class ServerStream implements Http2ServerStream {
   readonly #stream: ServerHttp2Stream;
   readonly #incoming: NodeStream;
   #follows: Parameters<Http2ServerStream["respond"]>[1] | undefined;
+  #written: Promise<unknown> | undefined;
 
   constructor(stream: ServerHttp2Stream, headers: string[], hasBody: boolean) {
     this.hasBody = hasBody;
@@ -107,7 +108,7 @@ export class ServerStream implements Http2ServerStream {
     this.#incoming.lost();
   }
 
-  sayContinue(): void {
+  sendContinue(): void {
     if (this.#isOpen && this.#follows === undefined) this.#stream.additionalHeaders({ ":status": 100 });
   }
 
@@ -120,12 +121,18 @@ export class ServerStream implements Http2ServerStream {
   async write(bytes: Bytes): Promise<void> {
     for (let at = 0; at < bytes.length; at += pieceBytesMax) {
       this.#demandOpen();
-      if (!this.#stream.write(bytes.subarray(at, at + pieceBytesMax))) await this.#next("drain");
+      let hasRoom = true;
+      this.#written = new Promise((resolve) => {
+        hasRoom = this.#stream.write(bytes.subarray(at, at + pieceBytesMax), resolve);
+      });
+      if (!hasRoom) await this.#next("drain");
     }
   }
 
   async end(trailers: Http2Headers = []): Promise<void> {
     const stream = this.#stream;
+    // Deno 2.9 never frees a stream that is ended while its data waits, if the client then leaves.
+    if (this.#written !== undefined) await unlessCancelled(this.#written, this.cancel);
     // Headers without a body may have closed the stream already.
     if (this.#follows !== "nothing") this.#demandOpen();
     if (this.#follows === "trailers")
