@@ -93,30 +93,13 @@ class ClientSession implements Http2Client {
     this.#link = new Link(connection, { clock, turns }, (duplex) =>
       http2().connect("http://localhost", { createConnection: () => duplex, settings: { enablePush: false } }),
     );
-    this.#link.session.on("goaway", (code: number) => {
-      if (code !== 0) this.#link.fail(`the server closed the connection with code ${code}`);
-    });
     this.closed = this.#link.closed;
-  }
-
-  ping(): Promise<void> {
-    const { session } = this.#link;
-    return new Promise((resolve, reject) => {
-      const fail = (): void => reject(sessionEnded());
-      const send = (): void => {
-        if (session.closed || session.destroyed) fail();
-        else session.ping((error) => (error ? fail() : resolve()));
-      };
-      // The runtimes cancel a ping that precedes the preface.
-      if (session.connecting) session.once("connect", send);
-      else send();
-      void this.closed.then(fail);
-    });
   }
 
   request(headers: readonly string[], body: Bytes): NodeStream {
     const { session } = this.#link;
-    if (session.closed || session.destroyed) throw sessionEnded();
+    if (session.closed || session.destroyed)
+      throw new AgentError("connection-closed", { message: "http2: the session has ended" });
     const sent = session.request(headersObject(headers), { endStream: false });
     const stream = new NodeStream(sent, []);
     for (const event of ["response", "trailers"])
@@ -231,10 +214,6 @@ class Link<Session extends NodeSession> {
 function deferDestroy(session: NodeSession): void {
   const destroy = session.destroy.bind(session);
   session.destroy = (...args) => queueMicrotask(() => destroy(...args));
-}
-
-function sessionEnded(): AgentError {
-  return new AgentError("connection-closed", { message: "http2: the session has ended" });
 }
 
 function closed(): AgentError {

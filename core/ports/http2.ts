@@ -28,9 +28,7 @@ export interface Http2ServeOptions {
 }
 
 export interface Http2Session {
-  /**
-   * Resolves when the connection has ended: with the reason, if the peer broke a rule or gave one.
-   */
+  /** Resolves when the connection has ended: with the reason, if the peer broke a rule. */
   readonly closed: Promise<Error | undefined>;
   /** Accepts no further streams, and ends the connection after the last one. */
   close(): void;
@@ -39,8 +37,6 @@ export interface Http2Session {
 export interface Http2Client extends Http2Session {
   /** Throws `connection-closed` if the session has ended. */
   request(headers: Http2Headers, body: Bytes): Http2Stream;
-  /** Resolves when the peer has acknowledged. Rejects with `connection-closed`. */
-  ping(): Promise<void>;
 }
 
 export interface Http2Stream {
@@ -61,7 +57,7 @@ export interface Http2ServerStream extends Http2Stream {
   /** False if the request has ended with its headers. */
   readonly hasBody: boolean;
   /** Sends the status 100, which asks for the body. */
-  sayContinue(): void;
+  sendContinue(): void;
   /** Sends the headers, and says what follows them. `end` must be called in each case. */
   respond(headers: Http2Headers, follows: "nothing" | "body" | "trailers"): void;
   /** Resolves when the client has room for more. `bytes` are not copied, and must not change. */

@@ -1,5 +1,5 @@
 /**
- * gRPC, H2PING and TLS checks, with the runtime's HTTP/2 client and real sockets. The servers play
+ * gRPC, H2PING and TLS checks, over real sockets. The servers play
  * back what an HTTP/2 server of Node.js sent.
  */
 import { runGrpc, runHttp2Ping, runSecureTcp } from "../../core/agent/checks/connections.ts";
@@ -52,7 +52,6 @@ async function runAgainst(server: Server, run: typeof runGrpc, fields: Partial<C
   const { status, output } = await run(
     {
       clock,
-      http2,
       streams: {
         listen: streams.listen,
         connect: ({ host, port }, options) => {
@@ -115,7 +114,7 @@ describe("gRPC checks", () => {
     [
       "is critical after RST_STREAM",
       playBack(`${settings}00000403000000000100000007`),
-      failed("Unavailable", "http2: the stream has ended"),
+      failed("Unavailable", "http2: the server refused the request with code 7"),
     ],
     ["is critical when the server speaks HTTP/1", http1, failed("Unavailable", "http2: the server does not speak HTTP/2")],
     ["is critical after GOAWAY", goAway, failed("Unavailable", "http2: the server closed the connection with code 11")],
@@ -151,6 +150,11 @@ describe("H2PING checks", () => {
     ["after its timeout", playBack(settings, "time out"), "context deadline exceeded"],
     ["when the connection ends", playBack(settings, "close"), "http2: unexpected EOF"],
     ["when the server speaks HTTP/1", http1, "http2: the server does not speak HTTP/2"],
+    [
+      "after HEADERS on stream 2 and GOAWAY",
+      playBack(`${settings}00000101040000000288000008070000000000${"00".repeat(8)}`),
+      "http2: the server closed the connection with code 0",
+    ],
     ["after GOAWAY", goAway, "http2: the server closed the connection with code 11"],
     [
       "when the server floods it with frames",
@@ -165,8 +169,10 @@ describe("H2PING checks", () => {
 
   it("an H2PING check is critical when the server floods it with pings", async () => {
     const pings = playBack(settings + `00000806${"00".repeat(13)}`.repeat(10_000));
-    // A runtime may end the session by a limit of its own, with its own message.
-    assert.match((await runAgainst(pings, runHttp2Ping, fields)).result, /^critical HTTP2 ping failed: http2: /);
+    assert.match(
+      (await runAgainst(pings, runHttp2Ping, fields)).result,
+      /^critical HTTP2 ping failed: http2: the server sends too much/,
+    );
   });
 });
 

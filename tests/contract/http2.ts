@@ -252,16 +252,15 @@ function fatalFrames(subject: Http2Subject): void {
     }
   });
 
-  claim(subject, "an HTTP/2 client survives frames that follow GOAWAY, and rejects later pings", async () => {
+  claim(subject, "an HTTP/2 client survives frames that follow GOAWAY, and rejects later requests", async () => {
     for (const sequence of sequences) {
       const { near, far, listener } = await pair(subject);
       const client = subject.runtime.http2.connect(near);
-      const pinged = client.ping().catch(() => {});
       await far.read();
       far.write(sequence);
       await far.closeWrite();
-      await Promise.all([pinged, client.closed]);
-      await assert.rejects(client.ping(), { code: "connection-closed" });
+      await client.closed;
+      assert.throws(() => client.request([":path", "/"], utf8("")), { code: "connection-closed" });
       far.abort(new Error("the test is done"));
       await listener.close();
     }

@@ -1,6 +1,6 @@
 /** A client of HTTP/2 that sends whatever frames a test wants, and keeps those that it gets. */
 import { Buffer } from "node:buffer";
-import { decodeHeaders, encodeHeaders, type Header } from "./hpack.ts";
+import { decodeHeaders, encodeHeaders, type Header } from "../../core/codec/hpack.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { waitLimit } from "./wait-limit.ts";
 

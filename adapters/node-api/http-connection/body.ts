@@ -24,7 +24,7 @@ export interface BodySource {
   /** Called when the body wants more bytes, or no more for now, so the client must wait. */
   flowChanged(): void;
   /** Tells the client to send the body, for which it has waited. */
-  sayContinue(): void;
+  sendContinue(): void;
 }
 
 /** Finds the data in the bytes of a body, and its end. */
@@ -100,7 +100,7 @@ export class RequestBody {
     this.#bytesMax = bytesMax;
     if (this.#awaitsContinue) {
       this.#awaitsContinue = false;
-      this.#source.sayContinue();
+      this.#source.sendContinue();
     }
     if (this.ended) return Promise.resolve(this.#content());
     if (bytesMax > ordinaryBytesMax) this.#countNoLonger();

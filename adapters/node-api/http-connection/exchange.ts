@@ -59,8 +59,8 @@ export class Exchange implements BodySource, TimeoutTarget {
     this.#stream.reset();
   }
 
-  sayContinue(): void {
-    this.#stream.sayContinue();
+  sendContinue(): void {
+    this.#stream.sendContinue();
   }
 
   flowChanged(): void {

@@ -438,7 +438,7 @@ export class HttpConnection implements BodySource, BatchMember, TimeoutTarget {
     this.#respond(request, internalError);
   }
 
-  sayContinue(): void {
+  sendContinue(): void {
     // Within a stream, the client would take this line for a part of it.
     if (!this.#isStreaming) this.#socket.write(continueLine);
   }

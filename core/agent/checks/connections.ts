@@ -3,13 +3,13 @@
  * and UDP. Each function returns the result in Consul's words, and never rejects.
  */
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
-import type { Http2Client, Http2Headers, Http2Stream } from "../../ports/http2.ts";
 import type { ByteStream } from "../../ports/streams.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../types/bytes.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { CheckOutcome } from "./checks.ts";
+import { Http2Connection, type Http2Response } from "./http2.ts";
 import { parseDialAddress, failureOutcome, type RunLimits, type RunDependencies, unsupportedOutcome } from "./runs.ts";
 
 /** Connects and ends a handshake of TLS. */
@@ -33,7 +33,7 @@ export async function runHttp2Ping(
 ): Promise<CheckOutcome> {
   const to = { address: definition.h2ping, secure: definition.h2pingUseTls, protocol: "h2" };
   try {
-    await connected(ports, to, definition, limits, (stream) => withHttp2(ports, stream, (client) => client.ping()));
+    await connected(ports, to, definition, limits, (stream) => new Http2Connection(stream).ping());
     return { status: "passing", output: "HTTP2 ping was successful", certain: false };
   } catch (error) {
     return failureOutcome(error, false, `HTTP2 ping failed: ${messageOf(error)}`);
@@ -49,7 +49,7 @@ export async function runGrpc(ports: RunDependencies, definition: CheckDefinitio
   const critical = (output: string): CheckOutcome => ({ status: "critical", output, certain: false });
   try {
     const response = await connected(ports, { address, secure, protocol: "h2" }, definition, limits, (stream) =>
-      withHttp2(ports, stream, (client) => readResponse(client.request(grpcHeaders(address, secure), healthRequest(service)))),
+      new Http2Connection(stream).request(grpcHeaders(address, secure), healthRequest(service)),
     );
     const failure = grpcFailure(response);
     if (failure !== undefined) return critical(failure);
@@ -62,71 +62,7 @@ export async function runGrpc(ports: RunDependencies, definition: CheckDefinitio
   }
 }
 
-/**
- * Without a bound, a server could keep the agent busy with settings and pings until the timeout.
- */
-const receivedBytesMax = 128 * 1024;
-
-/** Runs one exchange in an HTTP/2 session. Rejects with the first cause of a failure. */
-async function withHttp2<Result>(
-  { http2 }: RunDependencies,
-  connection: ByteStream,
-  exchange: (client: Http2Client) => Promise<Result>,
-): Promise<Result> {
-  if (http2 === undefined) throw new AgentError("not-supported", { message: "HTTP/2 is not supported on this runtime" });
-  let receivedBytes = 0;
-  let readError: unknown;
-  const read = async (): Promise<Bytes> => {
-    const chunk = await connection.read();
-    if (chunk === undefined) throw http2Error("unexpected EOF");
-    // A server begins with a short frame. Each runtime has another message for one that does not.
-    if (receivedBytes === 0 && chunk[0] !== 0) throw http2Error("the server does not speak HTTP/2");
-    receivedBytes += chunk.length;
-    if (receivedBytes > receivedBytesMax) throw http2Error("the server sends too much");
-    return chunk;
-  };
-  const client = http2.connect({
-    local: connection.local,
-    remote: connection.remote,
-    read: () =>
-      read().catch((error: unknown) => {
-        readError = error;
-        return undefined;
-      }),
-    write: (chunk) => connection.write(chunk),
-    drained: () => connection.drained(),
-    closeWrite: () => connection.closeWrite(),
-    abort: (reason) => connection.abort(reason),
-  });
-  try {
-    return await exchange(client);
-  } catch (error) {
-    const cause = readError ?? error;
-    connection.abort(error as Error);
-    throw (await client.closed) ?? cause;
-  }
-}
-
-function http2Error(message: string): AgentError {
-  return new AgentError("connection-closed", { message: `http2: ${message}` });
-}
-
-interface Http2Response {
-  /** Headers and trailers. */
-  readonly headers: ReadonlyMap<string, string>;
-  readonly body: Bytes;
-}
-
-async function readResponse(stream: Http2Stream): Promise<Http2Response> {
-  const chunks: Bytes[] = [];
-  for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) chunks.push(chunk);
-  const headers = new Map<string, string>();
-  for (let at = 0; at < stream.headers.length; at += 2)
-    headers.set(stream.headers[at] as string, stream.headers[at + 1] as string);
-  return { headers, body: concat(chunks) };
-}
-
-function grpcHeaders(authority: string, secure: boolean): Http2Headers {
+function grpcHeaders(authority: string, secure: boolean) {
   return [
     [":method", "POST"],
     [":scheme", secure ? "https" : "http"],
@@ -135,7 +71,7 @@ function grpcHeaders(authority: string, secure: boolean): Http2Headers {
     ["content-type", "application/grpc"],
     ["te", "trailers"],
     ["user-agent", "Consul Health Check"],
-  ].flat();
+  ] as const;
 }
 
 /** A message that is not compressed, with its length before it. The service is its only field. */

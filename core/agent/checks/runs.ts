@@ -3,7 +3,7 @@ import { redactUrl } from "../../go/http-url.ts";
 import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { Address } from "../../ports/net.ts";
-import type { Clock, Datagrams, Host, Http2, HttpClient, ProcessRunner, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
+import type { Clock, Datagrams, Host, HttpClient, ProcessRunner, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
 import { text, utf8 } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, badRequest, messageOf, unreachable } from "../../types/errors.ts";
@@ -15,7 +15,6 @@ import { splitHostPort } from "../../go/ip.ts";
 export interface RunDependencies {
   readonly clock: Clock;
   readonly httpClient?: HttpClient;
-  readonly http2?: Http2;
   readonly streams?: Streams;
   readonly tls?: Pick<Tls, "wrap">;
   /** The agent's own certificate and CAs, if checks use them. A check's keys win. */

@@ -7,11 +7,11 @@ describe("decideBootstrap", () => {
   const cases: readonly (readonly [string, string, Partial<{ self: string; hasData: boolean }>, string])[] = [
     ["one of three servers", "a:alive:expect=3", {}, "wait"],
     ["two of three servers", "a:alive:expect=3 b:alive:expect=3", {}, "wait"],
-    ["three servers, itself with the lowest ID", "c:alive:expect=3 a:alive:expect=3 b:alive:expect=3", {}, "ask a b c"],
+    ["three servers, itself with the lowest ID", "c:alive:expect=3 a:alive:expect=3 b:alive:expect=3", {}, "propose a b c"],
     ["three servers, another with the lowest ID", "a:alive:expect=3 b:alive:expect=3 c:alive:expect=3", { self: "b" }, "follow"],
-    ["more servers than expected", "a:alive:expect=3 b:alive:expect=3 c:alive:expect=3 d:alive:expect=3", {}, "ask a b c d"],
+    ["more servers than expected", "a:alive:expect=3 b:alive:expect=3 c:alive:expect=3 d:alive:expect=3", {}, "propose a b c d"],
     ["one of three servers failed", "a:alive:expect=3 b:alive:expect=3 c:failed:expect=3", {}, "wait"],
-    ["no bootstrap_expect on the lowest ID", "a b:alive:expect=3 c:alive:expect=3", { self: "b" }, "ask a b c"],
+    ["no bootstrap_expect on the lowest ID", "a b:alive:expect=3 c:alive:expect=3", { self: "b" }, "propose a b c"],
     ["two servers and a client", "a:alive:expect=3 b:alive:expect=3 c:alive:role=node", {}, "wait"],
     ["the third server in another datacenter", "a:alive:expect=3 b:alive:expect=3 c:alive:expect=3:dc=dc2", {}, "wait"],
     [

@@ -1,9 +1,9 @@
 /**
  * HPACK (RFC 7541): how HTTP/2 writes headers. The receiver decides about the dynamic table, and
- * Http2Peer allows none. So the static table and the Huffman code are all that is needed.
+ * ours allows none. So the static table and the Huffman code are all that is needed.
  */
-import { type Bytes, concat, text, utf8 } from "../../core/types/bytes.ts";
-import { Malformed } from "../../core/codec/msgpack.ts";
+import { type Bytes, concat, text, utf8 } from "../types/bytes.ts";
+import { Malformed } from "./msgpack.ts";
 
 export type Header = readonly [name: string, value: string];
 
