@@ -10,9 +10,10 @@ import { ample, deferred, pattern } from "../contract/subject.ts";
 import { assert, describe, itWithCleanup as it, type Cleanup } from "../support/harness.ts";
 import { flag, frame, frameType, Http2Peer, requestFrame, word } from "../support/http2-peer.ts";
 import { createRuntime } from "../support/this-runtime.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const errors: string[] = [];
-const { httpServer, streams, tls, http2 } = createRuntime({ logLevel: "error", logSink: (line) => errors.push(line) });
+const { httpServer, streams, tls, http2, memory } = createRuntime({ logLevel: "error", logSink: (line) => errors.push(line) });
 const put = { ":method": "PUT" };
 
 function plain(body: string | Uint8Array, status = 200): DirectResponse {
@@ -190,5 +191,38 @@ describe("a client beyond its limit of connections", () => {
     const { connect } = await serving(test, { tls: () => ({ ...tlsOptions("server"), timeout: 10 * ample }) }, 1);
     for (let silent = 0; silent < 1 + 64; silent++) await connect();
     assert.equal(await (await connect()).read().catch(() => undefined), undefined);
+  });
+});
+
+describe("memory of HTTP/2 streams", () => {
+  it("the HTTP/2 server frees a stream whose client disconnects while the response waits for a window", async (test) => {
+    const served: WeakRef<object>[] = [];
+    const listener = await streams.listen({ host: "127.0.0.1", port: 0 }, (connection) =>
+      http2.serve(connection, {
+        streamsMax: 1,
+        headerBytesMax: 4096,
+        headTimeout: ample,
+        async handleRequest(stream) {
+          served.push(new WeakRef(stream));
+          stream.respond([":status", "200"], "body");
+          await stream.write(utf8("more than one byte"));
+          await stream.end();
+        },
+      }),
+    );
+    test.after(() => listener.close());
+    const windowOfOneByte = frame(frameType.settings, 0, 0, Uint8Array.of(0, 4, 0, 0, 0, 1));
+    for (let count = 0; count < 20; count++) {
+      const peer = new Http2Peer(await streams.connect(listener.local, { timeout: ample }));
+      peer.send(windowOfOneByte, requestFrame(1));
+      await peer.until(() => peer.stream(1).body.length > 0);
+      peer.close();
+    }
+    const countAlive = async (): Promise<number> => {
+      memory?.collect();
+      return served.filter((stream) => stream.deref() !== undefined).length;
+    };
+    // A conservative collector may keep a few.
+    await waitFor(countAlive, (alive) => alive < 10);
   });
 });

@@ -363,7 +363,7 @@ interface SharingOptions extends Pick<ServerStoreOptions, "catalog" | "clock" | 
   readonly random: Random;
 }
 
-/** Makes the `cached` of {@link ServerStoreOptions}. */
+/** Makes the `queryCache` of {@link ServerStoreOptions}. */
 export function queryCacheOf({ catalog, clock, raft, metrics, config, random }: SharingOptions): QueryCache {
   return new QueryCache({
     catalog,

@@ -24,7 +24,7 @@ export interface HandlerContext {
 /** A request, and how to read its reply. */
 export interface Call<Reply> {
   readonly method: string;
-  /** The fields of this method alone. {@link argsOf} adds the common ones. */
+  /** The fields of this method alone. The agent adds the token and the datacenter. */
   readonly args: Struct;
   /**
    * "options" adds all options of a read (structs.QueryOptions). "token" adds only the token

@@ -13,7 +13,7 @@ import {
 } from "../../../core/plugin/mod.ts";
 
 export interface RendezvousCall extends Pick<HttpClientRequest, "method" | "tls" | "cancel" | "responseBytesMax"> {
-  /** As `endpointUrl` returns it. */
+  /** As `parseRendezvousUrl` returns it. */
   readonly endpoint: string;
   readonly path: string;
   readonly token: string;
