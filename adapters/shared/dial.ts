@@ -57,7 +57,7 @@ export async function dial<Connection>(
   } finally {
     options.cancel?.removeEventListener("abort", onCancel);
     // Ends the attempts that were slower.
-    stop.abort(new AgentError("cancelled", { message: "connected to another address first" }));
+    stop.abort(new AgentError("cancelled", { message: "dial attempt cancelled because dialing the host has ended" }));
   }
 }
 

@@ -124,10 +124,10 @@ async function sign(
 async function readRequest(pem: string): ReturnType<Certificates["readRequest"]> {
   const request = new library.Pkcs10CertificateRequest(firstPemBlock(pem, ["CERTIFICATE REQUEST"]).rawData);
   algorithmOf(request.publicKey);
-  if (!(await request.verify())) throw new Error("it is not signed by its own key");
+  if (!(await request.verify())) throw new Error("the CSR is not signed by its own key");
   const names = generalNames(request.extensions);
   if (names.some((name) => (name.dNSName ?? name.iPAddress ?? name.uniformResourceIdentifier) === undefined))
-    throw new Error("it may ask only for DNS names, IP addresses and URIs");
+    throw new Error("a CSR may ask only for DNS names, IP addresses and URIs");
   return { ...byKind(names), publicKey: toPem("PUBLIC KEY", request.publicKey.rawData) };
 }
 

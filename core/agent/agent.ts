@@ -387,7 +387,8 @@ export class Agent implements AgentApi {
 
   #openSource(entry: string, pool: "lan" | "wan"): AddressSource {
     const [open] = this.#plugins.extensions(addressSources);
-    if (open === undefined) throw new AgentError("not-supported", { message: 'Providers need the plugin "auto-join"' });
+    if (open === undefined)
+      throw new AgentError("not-supported", { message: 'Joining by provider= needs the plugin "auto-join"' });
     return open(entry, pool);
   }
 

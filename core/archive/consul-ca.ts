@@ -22,7 +22,7 @@ export class ConsulCa {
   /** Takes a record of a root, a key or the configuration. Throws `Malformed`. */
   add(type: number, value: Value): void {
     if (this.#records.push({ type, fields: new Fields(value) }) > recordsMax)
-      throw new Malformed(`its CA has more than ${recordsMax} records`);
+      throw new Malformed(`the snapshot's Connect CA has more than ${recordsMax} records`);
   }
 
   /** "foreign" stands for a CA that cannot sign here, such as Vault. Throws `Malformed`. */

@@ -74,7 +74,7 @@ export function decodeExtensionRows(record: Fields): readonly Row[] {
   const value = decodeSnapshotFrame(frame);
   const [table, rows] = Array.isArray(value) ? value : [];
   if (typeof table !== "string" || table in aclRecordType || !Array.isArray(rows))
-    throw new Malformed("expected additional rows");
+    throw new Malformed("a Proconsul-specific snapshot record has an invalid table name or row list");
   return rows.map((row) => [table, row]);
 }
 

@@ -157,7 +157,7 @@ function budget(bytesMax: number): <Kept>(kept: Kept) => Kept {
   let bytes = 0;
   return (kept) => {
     bytes += sizeOf(kept);
-    if (bytes > bytesMax) throw rejected(`its indexes, auth methods and CA exceed ${bytesMax} bytes`);
+    if (bytes > bytesMax) throw rejected(`the snapshot's indexes, auth methods and CA exceed ${bytesMax} bytes`);
     return kept;
   };
 }
@@ -289,7 +289,7 @@ class RecordReader {
     try {
       const header = new Fields((await this.#reader.value(recordBytesMax, recordLimits)) ?? null);
       // Otherwise an empty state would be restored as a cluster without any data.
-      if (![...header.names()].includes("LastIndex")) throw new Malformed("it has no LastIndex");
+      if (![...header.names()].includes("LastIndex")) throw new Malformed("the state header has no LastIndex");
       return header.unsigned("LastIndex");
     } catch (error) {
       throw explained("its header", error);
@@ -306,7 +306,7 @@ class RecordReader {
       // Other records are skipped, because they may have maps whose keys are not text.
       if (!decodedTypes.has(type)) return read(type, await this.#reader.encoded(recordBytesMax).then(() => null));
       value = await this.#reader.value(recordBytesMax, recordLimits);
-      if (value === undefined) throw new Malformed("the state ends too early");
+      if (value === undefined) throw new Malformed("the snapshot data is truncated");
       return read(type, value);
     } catch (error) {
       throw explained(`record ${this.#count} (type ${type}${namesIn(value)})`, error);

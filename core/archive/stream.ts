@@ -128,7 +128,7 @@ async function sendSaved(stream: ByteStream, saved: SavedSnapshot, give: (piece:
 
 /** Requests a snapshot over a new connection. Rejects with `rejected` and the server's text. */
 export async function fetchSnapshot(stream: ByteStream, request: SnapshotRequest): Promise<SavedSnapshot> {
-  const release = (): void => stream.abort(new AgentError("closed", { message: "the snapshot was released" }));
+  const release = (): void => stream.abort(new AgentError("closed", { message: "the snapshot download has ended" }));
   try {
     await send(stream, requestHead(operation.save, request));
     // A Consul server that is not the leader forwards everything it receives up to the end, and
@@ -154,7 +154,7 @@ export async function pushSnapshot(stream: ByteStream, request: SnapshotRequest,
     await stream.closeWrite();
     await readResponse(new ValueReader(stream));
   } finally {
-    stream.abort(new AgentError("closed", { message: "the snapshot is restored" }));
+    stream.abort(new AgentError("closed", { message: "connection closed because the snapshot restore request has ended" }));
   }
 }
 

@@ -112,7 +112,8 @@ export class TarReader {
       const rest = this.#chunk.subarray(this.#at);
       this.#at = this.#chunk.length;
       drained += rest.length;
-      if (drained > trailingBytesMax || rest.some((byte) => byte !== 0)) throw new TarError("data follows the archive");
+      if (drained > trailingBytesMax || rest.some((byte) => byte !== 0))
+        throw new TarError("unexpected data follows the archive");
     }
   }
 

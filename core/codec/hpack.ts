@@ -47,7 +47,7 @@ export function decodeHeaders(block: Bytes): readonly Header[] {
 
 function known(index: number): Header {
   const header = staticTable[index - 1];
-  if (header === undefined) throw new Malformed(`header ${index} is in no table`);
+  if (header === undefined) throw new Malformed(`HTTP/2 header index ${index} is not in the HPACK static table`);
   return header;
 }
 
@@ -68,7 +68,7 @@ class BlockReader {
 
   peek(): number {
     const byte = this.#block[this.#at];
-    if (byte === undefined) throw new Malformed("the headers end too early");
+    if (byte === undefined) throw new Malformed("the HTTP/2 header block is truncated");
     return byte;
   }
 
@@ -91,7 +91,7 @@ class BlockReader {
     const compressed = this.peek() >= 0x80;
     const length = this.integer(7);
     const end = this.#at + length;
-    if (end > this.#block.length) throw new Malformed("the headers end too early");
+    if (end > this.#block.length) throw new Malformed("the HTTP/2 header block is truncated");
     const bytes = this.#block.subarray(this.#at, end);
     this.#at = end;
     return text(compressed ? decodeHuffman(bytes) : bytes);
@@ -145,10 +145,10 @@ function decodeHuffman(bytes: Bytes): Bytes {
       out.push(byte);
       code = 0;
       length = 0;
-    } else if (length > codeLengthMax) throw new Malformed("a header has a code that does not exist");
+    } else if (length > codeLengthMax) throw new Malformed("an HTTP/2 header has an invalid Huffman code");
   }
   // The last byte is filled up with ones.
-  if (length > 7 || code !== 2 ** length - 1) throw new Malformed("a header ends within a code");
+  if (length > 7 || code !== 2 ** length - 1) throw new Malformed("an HTTP/2 header has invalid Huffman padding");
   return Uint8Array.from(out);
 }
 

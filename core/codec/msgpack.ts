@@ -191,7 +191,7 @@ export interface DecodeLimits {
  */
 export function decode(bytes: Bytes, limits?: DecodeLimits): Value {
   const { value, end } = decodeFirst(bytes, 0, limits);
-  if (end !== bytes.length) throw new Malformed(`${bytes.length - end} bytes follow the value`);
+  if (end !== bytes.length) throw new Malformed(`${bytes.length - end} bytes follow the msgpack value`);
   return value;
 }
 
@@ -251,7 +251,7 @@ class Writer {
   }
 
   value(value: Encodable, depth: number): void {
-    if (depth > depthMax) throw new Malformed("nested too deep");
+    if (depth > depthMax) throw new Malformed("msgpack value is nested too deep");
     if (typeof value === "string") this.#text(value);
     else if (value === null) this.#byte(0xc0);
     else if (typeof value === "boolean") this.#byte(value ? 0xc3 : 0xc2);
@@ -574,7 +574,7 @@ class Reader {
   }
 
   value(depth: number): Value {
-    if (depth > depthMax) throw new Malformed("nested too deep");
+    if (depth > depthMax) throw new Malformed("msgpack value is nested too deep");
     const length = this.#rawLength();
     if (length !== notRaw) return this.#raw(length);
     const code = this.#unsigned(1);
@@ -625,7 +625,7 @@ class Reader {
   #array(length: number, depth: number): Value {
     // Each item takes at least one byte. So a length beyond the input is false, and no memory is
     // allocated for it.
-    if (length > this.#bytes.length - this.at) throw new Malformed("array longer than its input");
+    if (length > this.#bytes.length - this.at) throw new Malformed("msgpack array length exceeds the remaining input");
     this.#expect(length);
     const items: Value[] = [];
     for (let index = 0; index < length; index++) items.push(this.value(depth + 1));
@@ -633,13 +633,13 @@ class Reader {
   }
 
   map(length: number, depth: number): Value {
-    if (length * 2 > this.#bytes.length - this.at) throw new Malformed("map longer than its input");
+    if (length * 2 > this.#bytes.length - this.at) throw new Malformed("msgpack map length exceeds the remaining input");
     this.#expect(length * 2);
-    if (length > 0 && depth >= depthMax) throw new Malformed("nested too deep");
+    if (length > 0 && depth >= depthMax) throw new Malformed("msgpack value is nested too deep");
     const slots: Value[] = new Array(length * entrySlots);
     for (let at = 0; at < slots.length; at += entrySlots) {
       const keyLength = this.#rawLength();
-      if (keyLength === notRaw) throw new Malformed("map key is not a string");
+      if (keyLength === notRaw) throw new Malformed("msgpack map key is not a string");
       slots[at] = this.#take(keyLength);
       slots[at + 1] = keyLength;
       const start = this.at;
@@ -708,7 +708,7 @@ class Reader {
 
   #expect(count: number): void {
     this.#valuesLeft -= count;
-    if (this.#valuesLeft < 0) throw new Malformed("too many values");
+    if (this.#valuesLeft < 0) throw new Malformed("msgpack message has too many values");
   }
 
   /** Consul uses no extensions. Their content is skipped, and they are read as nil. */
@@ -717,7 +717,7 @@ class Reader {
     else if (code === 0xc7) this.#take(this.#unsigned(1) + 1);
     else if (code === 0xc8) this.#take(this.#unsigned(2) + 1);
     else if (code === 0xc9) this.#take(this.#unsigned(4) + 1);
-    else throw new Malformed(`unknown type 0x${code.toString(16)}`);
+    else throw new Malformed(`msgpack value has unknown type 0x${code.toString(16)}`);
     return null;
   }
 
@@ -737,7 +737,7 @@ class Reader {
   /** Skips `length` bytes and returns where they start. */
   #take(length: number): number {
     const start = this.at;
-    if (length > this.#bytes.length - start) throw new Malformed("input ends within a value");
+    if (length > this.#bytes.length - start) throw new Malformed("msgpack input ends within a value");
     this.at = start + length;
     return start;
   }

@@ -178,7 +178,7 @@ export class ValueReader {
     const code = (await this.exactly(1))[0] as number;
     if (code === 0xc0) return { length: 0, isMap: false };
     if (code >= 0x80 && code < 0xa0) return { length: code & 15, isMap: code < 0x90 };
-    if (code < 0xdc || code > 0xdf) throw new Malformed("expected a list or a map");
+    if (code < 0xdc || code > 0xdf) throw new Malformed("expected a msgpack list or map");
     let length = 0;
     for (const byte of await this.exactly(code & 1 ? 4 : 2)) length = length * 256 + byte;
     return { length, isMap: code >= 0xde };
@@ -269,7 +269,7 @@ class Scan {
     const fixed = fixedLengths[code - 0xc0] as number;
     if (fixed > 0) return this.#skip(fixed, 0);
     const size = lengthSizes[code - 0xc0] as number;
-    if (size === 0) throw new Malformed(`unknown type 0x${code.toString(16)}`);
+    if (size === 0) throw new Malformed(`msgpack value has unknown type 0x${code.toString(16)}`);
     if (this.at + 1 + size > bytes.length) return false;
     let length = 0;
     for (let index = 1; index <= size; index++) length = length * 256 + (bytes[this.at + index] as number);

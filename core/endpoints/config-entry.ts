@@ -153,7 +153,7 @@ export const configEntries: ReadMethod<"configEntries"> = {
   },
   *unpack(values, { entryKinds }) {
     const count = values.next();
-    if (typeof count !== "number") throw new Malformed("the count of entries is not a number");
+    if (typeof count !== "number") throw new Malformed("malformed config entry list: the count of entries is not a number");
     const entries: Encoded[] = [];
     for (let at = 0; at < count; at++) {
       const [Kind, Entry] = [textOf(values.next(), "the kind"), values.next()];

@@ -78,7 +78,7 @@ export class FrameReader {
     const length = new DataView(head.buffer, head.byteOffset, 4).getUint32(0);
     const type = head[4] as number;
     if (length > bytesMax) throw badRequest(`a frame of ${length} bytes exceeds the limit of ${bytesMax}`);
-    if (!(await this.#fill(headBytes + length))) throw badRequest("a frame was cut short");
+    if (!(await this.#fill(headBytes + length))) throw badRequest("the server connection ended in the middle of a frame");
     const body = this.#bytes.subarray(headBytes, headBytes + length);
     this.#bytes = this.#bytes.subarray(headBytes + length);
     return { type, body };
@@ -95,7 +95,7 @@ export class FrameReader {
       const chunk = await this.#stream.read();
       if (chunk === undefined) {
         if (length === 0) return false;
-        throw badRequest("a frame was cut short");
+        throw badRequest("the server connection ended in the middle of a frame");
       }
       parts.push(chunk);
       length += chunk.length;

@@ -212,7 +212,7 @@ export class Link {
     try {
       const stream = await streams.connect(at, { timeout: dialTimeout, cancel: this.#dialing });
       if (this.#isClosed() || at !== this.#at) {
-        stream.abort(new AgentError("closed", { message: "the connection is no longer wanted" }));
+        stream.abort(new AgentError("closed", { message: "the link to the server was closed or changed address while dialing" }));
         return;
       }
       this.#stream = stream;

@@ -290,5 +290,5 @@ function isSame(one: Address, other: Address | undefined): boolean {
 }
 
 function probeEnded(): AgentError {
-  return new AgentError("cancelled", { message: "the probe has ended" });
+  return new AgentError("cancelled", { message: "the probe of a server's address has ended" });
 }

@@ -231,7 +231,7 @@ export class Peers {
           break;
         case frameType.request: {
           const request = splitRequestId(frame.body);
-          if (request === undefined) throw badRequest("request has no ID");
+          if (request === undefined) throw badRequest("a request from another server has no request ID");
           if (open >= requestsMax) {
             const error = new AgentError("rate-limited", { message: `${requestsMax} requests are already in progress` });
             outbox.push(encodeFrame(frameType.failure, encodeFailure(error), request.id), false);
@@ -342,7 +342,7 @@ export class Peers {
     const again = reason === this.#lastRejection.reason && now < this.#lastRejection.quietUntil;
     if (again) return;
     this.#lastRejection = { reason, quietUntil: now + rejectionLogInterval };
-    logger.log("warn", "rejected a server", { from: formatAddress(from), reason });
+    logger.log("warn", "rejected a server's connection", { from: formatAddress(from), reason });
   }
 
   async #handleRequest(from: NodeId, body: Bytes, id: number, outbox: Outbox): Promise<void> {

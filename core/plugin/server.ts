@@ -76,7 +76,7 @@ export const leaderRoutines: ExtensionPoint<LeaderRoutine> = {
     const known = ["start", "initialize", "reconfigure", "stop"];
     for (const [name, value] of Object.entries(routine))
       if (typeof value === "function" && !known.includes(name))
-        throw new Error(`A leader routine has no method ${name}, only ${known.join(", ")}`);
+        throw new Error(`A plugin's leader routine defines the unknown method ${name}. Allowed: ${known.join(", ")}`);
   },
 };
 

@@ -180,7 +180,7 @@ export class SnapshotTransfer {
   async #send(to: NodeId, term: Term, outgoing: Outgoing): Promise<number> {
     const { snapshots } = this.#options;
     const meta = await snapshots.latest();
-    if (meta === undefined) throw new AgentError("not-found", { message: "there is no snapshot yet" });
+    if (meta === undefined) throw new AgentError("not-found", { message: "there is no snapshot yet to send to the follower" });
     const point = snapshotPoint(meta);
     const attempt = attemptOf(meta);
     outgoing.attempt = attempt;
@@ -237,7 +237,7 @@ export class SnapshotTransfer {
         if (response === undefined || response.status === "refused") {
           timer.cancel();
           throw new AgentError("cancelled", {
-            message: response === undefined ? "the transfer was aborted" : "the follower refused it",
+            message: response === undefined ? "the Raft snapshot transfer was aborted" : "the follower refused it",
           });
         }
         // The follower is busy replacing its state machine. It is alive, however long that takes.
@@ -419,7 +419,7 @@ class Incoming {
 
   async *content(): AsyncGenerator<Bytes> {
     for (;;) {
-      if (this.#abandoned) throw new AgentError("cancelled", { message: "the transfer was aborted" });
+      if (this.#abandoned) throw new AgentError("cancelled", { message: "the Raft snapshot transfer was aborted" });
       const chunk = this.#chunk;
       if (chunk === undefined) {
         await new Promise<void>((resolve) => {

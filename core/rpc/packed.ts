@@ -26,7 +26,7 @@ export class Unpacker {
   #rest: Bytes;
 
   constructor(value: Value) {
-    if (!(value instanceof Uint8Array)) throw new Malformed("expected packed bytes");
+    if (!(value instanceof Uint8Array)) throw new Malformed("malformed RPC body: expected a binary-encoded value");
     this.#rest = value;
   }
 

@@ -328,7 +328,7 @@ class Server implements RpcServer {
   async #serveStream(stream: ByteStream, cancel: Cancel, allowance: ByteAllowance): Promise<void> {
     const client = stream.remote.host;
     if (!this.#streams.take(client)) {
-      stream.abort(new AgentError("rate-limited", { message: "too many streams" }));
+      stream.abort(new AgentError("rate-limited", { message: "too many concurrent RPC streams" }));
       return;
     }
     try {

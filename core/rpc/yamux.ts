@@ -216,7 +216,8 @@ export class YamuxSession {
 
   #incoming(id: number): void {
     const theirs = this.#options.side === "client" ? 0 : 1;
-    if (id === 0 || id % 2 !== theirs || this.#streams.has(id)) throw new ProtocolError(`stream ${id} cannot be opened`);
+    if (id === 0 || id % 2 !== theirs || this.#streams.has(id))
+      throw new ProtocolError(`the peer opened a yamux stream with an invalid or duplicate ID: ${id}`);
     const { accept, streamsMax = streamsMaxDefault } = this.#options;
     if (accept === undefined || this.#streams.size >= streamsMax) {
       this.#control(frameType.windowUpdate, flag.rst, id, 0);

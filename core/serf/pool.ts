@@ -297,7 +297,7 @@ class GossipPool implements Pool {
   self(): Member {
     const member = this.#running().members.get(this.#options.name);
     if (member === undefined)
-      throw new AgentError("closed", { message: `${this.#options.name} is not a member of its own pool` });
+      throw new AgentError("closed", { message: `the local node ${this.#options.name} is missing from the gossip member list` });
     return toPublicMember(member);
   }
 

@@ -127,7 +127,7 @@ export function encodeState(state: SerfState): Bytes {
 
 /** Throws `Malformed`. */
 export function decodeState(bytes: Bytes): SerfState {
-  if (bytes[0] !== serfType.pushPull) throw new Malformed(`remote state begins with type ${bytes[0]}`);
+  if (bytes[0] !== serfType.pushPull) throw new Malformed(`remote Serf state has message type ${bytes[0]} instead of push/pull`);
   const fields = new Fields(decode(bytes.subarray(1), stateLimits));
   const times = fields.fields("StatusLTimes");
   const statusTimes = new Map<string, number>();
@@ -271,7 +271,7 @@ function encodeFilter(filter: QueryFilter): Bytes {
 }
 
 function filterOf(value: Value): QueryFilter {
-  if (!(value instanceof Uint8Array)) throw new Malformed("Filters has an item that is not bytes");
+  if (!(value instanceof Uint8Array)) throw new Malformed("a Serf query has a filter that is not bytes");
   if (value[0] === filterType.nodes) {
     const names = decode(value.subarray(1), messageLimits);
     const fields = new Fields(new Map([["nodes", names]]));

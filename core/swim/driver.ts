@@ -431,7 +431,7 @@ export class GossipDriver {
 }
 
 function tooManyStreams(): AgentError {
-  return new AgentError("rate-limited", { message: "too many streams" });
+  return new AgentError("rate-limited", { message: "too many concurrent gossip TCP connections" });
 }
 
 function partsOf(members: PushPull["members"]): readonly Pick<PushPull, "members" | "userState">[] {

@@ -147,7 +147,7 @@ export class GossipQueue {
       const tier = this.#tiers[sends] as Entry[];
       if (tier.length > 0) return tier.reduce((oldest, entry) => (entry.order < oldest.order ? entry : oldest));
     }
-    throw new Error("assertion failed: an overfull broadcast queue is not empty");
+    throw new Error("assertion failed (a bug): the gossip broadcast queue is over its limit, but has no message to drop");
   }
 }
 

@@ -143,7 +143,7 @@ export function encodePushNodeState(claim: PushNodeState): Bytes {
 export function decodePushNodeState(value: Value): PushNodeState {
   const fields = new Fields(value);
   const condition = conditions[fields.unsigned("State")];
-  if (condition === undefined) throw new Malformed("State is not known");
+  if (condition === undefined) throw new Malformed("a member in a push/pull message has an unknown State");
   return {
     name: nameOf(fields, "Name"),
     address: fields.bytes("Addr") ?? new Uint8Array(0),

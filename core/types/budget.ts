@@ -38,7 +38,7 @@ export function filterBudget(isInTurns: boolean): Budget {
 
 /** Throws `rejected` when it is spent. */
 export function eventBudget(): Budget {
-  return new Budget(eventFilterLimits, () => rejected("its regular expressions take too long"));
+  return new Budget(eventFilterLimits, () => rejected("the event filter's regular expressions take too long"));
 }
 
 function filterTooCostly(): AgentError {

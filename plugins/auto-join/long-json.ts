@@ -25,8 +25,8 @@ export function* parseLongJson(bytes: Bytes): Steps<Json> {
   };
   for (let at = 0; at < bytes.length; at += bytesPerStep) {
     parser.write(bytes.subarray(at, at + bytesPerStep));
-    if (tokens > tokensMax) throw new RangeError("too many values");
-    if (depth > depthMax) throw new RangeError(`more than ${depthMax} levels`);
+    if (tokens > tokensMax) throw new RangeError("too many JSON values");
+    if (depth > depthMax) throw new RangeError(`more than ${depthMax} levels of JSON nesting`);
     if (tokenBytes > tokenBytesMax) throw new RangeError(`a value of more than ${tokenBytesMax} bytes`);
     tokenBytes += bytesPerStep;
     yield;

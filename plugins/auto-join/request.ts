@@ -85,7 +85,10 @@ export async function fetchJson(caller: FetchContext, request: ProviderRequest):
   } catch (error) {
     if (error instanceof AgentError) throw error;
     // A parser's own message would quote the answer, which may hold secrets.
-    throw badResponseError(request, error instanceof RangeError ? `has ${error.message}` : "is not JSON");
+    throw badResponseError(
+      request,
+      error instanceof RangeError ? `the response has ${error.message}` : "the response is not JSON",
+    );
   }
 }
 
@@ -107,15 +110,16 @@ function statusError(request: ProviderRequest, { status, body }: HttpClientRespo
   return new AgentError(isDenied ? "permission-denied" : "rejected", { message });
 }
 
-/** `reason` continues the sentence "the answer of URL …". */
+/** `reason` says what is wrong with the response, as a clause with its own subject. */
 export function badResponseError({ url }: ProviderRequest, reason: string): AgentError {
-  return new AgentError("rejected", { message: `the answer of ${shown(url)} ${reason}` });
+  return new AgentError("rejected", { message: `request to ${shown(url)} failed: ${reason}` });
 }
 
 /** The request for the page at `link`. Throws if that would take credentials to another origin. */
 export function linkedPageRequest(request: ProviderRequest, link: string): ProviderRequest {
   const to = resolved(request, link);
-  if (to.origin !== new URL(request.url).origin) throw badResponseError(request, `links to another server, ${to.origin}`);
+  if (to.origin !== new URL(request.url).origin)
+    throw badResponseError(request, `the response links to another server, ${to.origin}`);
   return { ...request, url: to.href };
 }
 
@@ -135,7 +139,7 @@ async function exchange({ runtime, signal }: FetchContext, request: ProviderRequ
     // The client quotes the whole URL, and a header's value if that has a line break.
     throw new AgentError(code, { message: message.replace(/\?[^"\s]*/, "").replace(/(field value) ".*"/, "$1") });
   });
-  if (response.truncated) throw badResponseError(request, `is longer than ${bytesMax} bytes`);
+  if (response.truncated) throw badResponseError(request, `the response is longer than ${bytesMax} bytes`);
   return response;
 }
 
@@ -143,13 +147,13 @@ function redirected(request: ProviderRequest, location: string): ProviderRequest
   const [from, to] = [new URL(request.url), resolved(request, location)];
   if (to.origin === from.origin) return { ...request, url: to.href };
   if (from.protocol === "https:" && to.protocol !== "https:")
-    throw badResponseError(request, "redirects to an address without TLS");
+    throw badResponseError(request, "the response redirects to an address without TLS");
   const { headers: _headers, body: _body, socketPath: _socketPath, tls, ...harmless } = request;
   return { ...harmless, url: to.href, tls: tls?.caPem === undefined ? {} : { caPem: tls.caPem } };
 }
 
 function resolved(request: ProviderRequest, link: string): URL {
-  if (!URL.canParse(link, request.url)) throw badResponseError(request, "has a link that is no URL");
+  if (!URL.canParse(link, request.url)) throw badResponseError(request, "the response has a link that is not a valid URL");
   return new URL(link, request.url);
 }
 

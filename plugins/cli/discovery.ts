@@ -10,7 +10,7 @@ export const pluginFlags = {
 } as const;
 
 export function openDiscovery({ context, flags }: Pick<Call<typeof pluginFlags>, "context" | "flags">): Promise<CliDiscovery> {
-  if (context.discovery === undefined) throw new CommandError("This runtime has no providers. Give addresses instead.");
+  if (context.discovery === undefined) throw new CommandError("This runtime has no auto-join providers. Give addresses instead.");
   return orFail("Error loading plugins", context.discovery(flags.plugin.map(pluginOfFlag)));
 }
 

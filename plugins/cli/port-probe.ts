@@ -9,7 +9,7 @@ const connectTimeout: Millis = 5000;
 export async function isPortOpen({ streams }: CliContext, address: Address): Promise<boolean> {
   try {
     const stream = await streams.connect(address, { timeout: connectTimeout });
-    stream.abort(new AgentError("closed", { message: "The port is open" }));
+    stream.abort(new AgentError("closed", { message: "Probe connection closed after finding the port open" }));
     return true;
   } catch {
     return false;

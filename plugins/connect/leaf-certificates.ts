@@ -110,7 +110,8 @@ export class LeafCertificates {
 
   #holder(id: ServiceId, token: string): LeafRenewer {
     if (id.service === "") throw csrError("URI must be either service or agent");
-    if (id.service.length > nameLengthMax) throw csrError(`The name in a certificate may have ${nameLengthMax} characters`);
+    if (id.service.length > nameLengthMax)
+      throw csrError(`A certificate's service name is limited to ${nameLengthMax} characters`);
     const { clock, random, logger, crypto } = this.#runtime;
     const identity = utf8(JSON.stringify([id, token]));
     const key = toHex(crypto.sha256().update(identity).digest());

@@ -77,7 +77,9 @@ export class OriginClient {
       // The answer of a proxy may quote the request.
       const said = text(body.subarray(0, 4096));
       const reason = oneLine(token === "" ? said : said.replaceAll(token, "<hidden>"), 200);
-      throw new AgentError(status === 403 ? "permission-denied" : "rejected", { message: `it answered ${status} ${reason}` });
+      throw new AgentError(status === 403 ? "permission-denied" : "rejected", {
+        message: `the origin answered ${status} ${reason}`,
+      });
     }
     const index = Number(headers["x-consul-index"]);
     const permissions = headers["x-consul-permissions"];

@@ -180,7 +180,7 @@ function readObject(raw: Raw, depth: number): Value {
 }
 
 function readFree(bytes: Raw, depth: number): Value {
-  if (depth > depthMax) throw new Error(`it has more than ${depthMax} levels`);
+  if (depth > depthMax) throw new Error(`a protobuf value is nested more than ${depthMax} levels deep`);
   const [number, raw] = [...rawFields(bytes)].at(-1) ?? [free.null, 0n];
   if (number === free.number && typeof raw === "number") return raw;
   if (number === free.string) return read("string", raw);

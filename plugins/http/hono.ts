@@ -58,7 +58,7 @@ export interface HttpMiddleware {
 export const httpMiddleware: ExtensionPoint<HttpMiddleware> = {
   name: "http.middleware",
   check(middleware) {
-    if (typeof middleware.handler !== "function") throw new Error("HTTP middleware is an object such as { path, handler }");
+    if (typeof middleware.handler !== "function") throw new Error("HTTP middleware must be an object such as { path, handler }");
     try {
       matcherOf([middleware])("/"); // Hono compiles its patterns at the first match
     } catch (cause) {

@@ -99,8 +99,8 @@ export interface Route {
 export const httpRoutes: ExtensionPoint<Route> = {
   name: "http.routes",
   check(route) {
-    if (!route.path.startsWith("/")) throw new Error(`An HTTP route's path starts with "/": ${route.path}`);
-    if (/[:*{}?#]/.test(route.path)) throw new Error(`An HTTP route's path is plain text without parameters: ${route.path}`);
+    if (!route.path.startsWith("/")) throw new Error(`An HTTP route's path must start with "/": ${route.path}`);
+    if (/[:*{}?#]/.test(route.path)) throw new Error(`An HTTP route's path must be plain text without parameters: ${route.path}`);
     if (!Array.isArray(route.methods) || typeof route.handle !== "function")
       throw new Error(`An HTTP route needs a list of methods and a function handle: ${route.path}`);
     if (typeof route.needs === "string" && !["open", "store", "inside"].includes(route.needs))

@@ -67,7 +67,7 @@ function isPrivate(address: string): boolean {
 async function addressTowards(target: Address, streams: Streams): Promise<string | undefined> {
   const stream = await streams.connect(target, { timeout: routeTimeout }).catch(() => undefined);
   const address = stream?.local.host;
-  stream?.abort(new AgentError("closed", { message: "The route is known" }));
+  stream?.abort(new AgentError("closed", { message: "Probe connection closed after finding the local address" }));
   return address;
 }
 

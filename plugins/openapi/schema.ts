@@ -12,7 +12,7 @@ export function pointerTo(section: "schemas" | "parameters" | "headers" | "respo
 
 /** Registers a component, and returns a reference to it. */
 export function component(pointer: string, value: JsonObject): JsonObject {
-  if (components.has(pointer)) throw new Error(`${pointer} is defined twice`);
+  if (components.has(pointer)) throw new Error(`internal error: the OpenAPI component ${pointer} is defined twice`);
   components.set(pointer, value);
   return { $ref: pointer };
 }

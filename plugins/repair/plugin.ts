@@ -68,7 +68,8 @@ async function serve(agent: AgentApi, repairs: Repairs, request: HttpRequest): P
 
 function readPath(rest: string): Pick<Repair, "kind" | "node" | "id"> {
   const [, node, kind = "maintenance", id = ""] = pathPattern.exec(rest) ?? [];
-  if (node === undefined) throw new HttpError(404, `After /v1/agent/on/NODE/ comes ${withId.join("/ID, ")}/ID or maintenance.`);
+  if (node === undefined)
+    throw new HttpError(404, `/v1/agent/on/NODE/ must be followed by ${withId.join("/ID, ")}/ID or maintenance.`);
   return { kind: kind as Repair["kind"], node, id };
 }
 

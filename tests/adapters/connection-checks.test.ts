@@ -159,7 +159,7 @@ describe("H2PING checks", () => {
     [
       "when the server floods it with frames",
       playBack(settings + `004000ff${"00".repeat(16_389)}`.repeat(9)),
-      "http2: the server sends too much",
+      "http2: the server sent more data than a health check accepts",
     ],
   ];
   for (const [name, server, expected] of cases)
@@ -171,7 +171,7 @@ describe("H2PING checks", () => {
     const pings = playBack(settings + `00000806${"00".repeat(13)}`.repeat(10_000));
     assert.match(
       (await runAgainst(pings, runHttp2Ping, fields)).result,
-      /^critical HTTP2 ping failed: http2: the server sends too much/,
+      /^critical HTTP2 ping failed: http2: the server sent more data than a health check accepts/,
     );
   });
 });

@@ -111,7 +111,7 @@ function guardedHooks(plugin: string, hooks: Hooks, register: (act: () => void) 
           try {
             const changed = change(value);
             if (Object.keys(value).every((key) => key in Object(changed))) return changed;
-            throw new Error("a filter must return the whole value, and must not be async");
+            throw new Error("a plugin's hook filter must return the whole value, and must not be async");
           } catch (error) {
             if (error instanceof AgentError) throw error; // a refusal on purpose
             report(plugin, `failed in ${hook}`, error);

@@ -223,7 +223,7 @@ export class Bootstrap {
    */
   async handleRequest(from: NodeId, raw: unknown): Promise<BootstrapResponse> {
     const message = readBootstrapMessage(raw);
-    if (message === undefined) throw new AgentError("bad-request", { message: "not a bootstrap message" });
+    if (message === undefined) throw new AgentError("bad-request", { message: "malformed bootstrap request from a server" });
     const { attempt } = message;
     const speaks = message.kind === "enrol" ? attempt.by === from : !("ballot" in message) || message.ballot.by === from;
     const isOf = (id: NodeId): boolean => attempt.servers.some((server) => server.id === id);

@@ -170,7 +170,7 @@ async function connected<Result>(
 ): Promise<Result> {
   const { clock, streams, tls } = ports;
   if (streams === undefined || (secure && tls === undefined))
-    throw new AgentError("not-supported", { message: "such connections are not possible on this runtime" });
+    throw new AgentError("not-supported", { message: "this runtime lacks the TCP or TLS support that the check needs" });
   const to = await parseDialAddress(address, "tcp", streams);
   const cancelSource = new CancelSource();
   const timeoutError = new AgentError("timeout", { message: "context deadline exceeded" });
@@ -194,7 +194,7 @@ async function connected<Result>(
   } finally {
     timer.cancel();
     limits.cancel.removeEventListener("abort", onCancel);
-    stream?.abort(new AgentError("closed", { message: "The check is done" }));
+    stream?.abort(new AgentError("closed", { message: "Connection closed because the health check has finished" }));
   }
 }
 

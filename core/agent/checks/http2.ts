@@ -105,7 +105,7 @@ export class Http2Connection {
     for (let last = first; (last.flags & endHeaders) === 0; ) {
       last = await this.#next();
       if (last.type !== frameType.continuation || pieces.length * frameBytesMax > responseBytesMax)
-        throw http2Error("the headers do not end");
+        throw http2Error("the response headers are incomplete or too large");
       pieces.push(last.payload);
     }
     return concat(pieces);
@@ -135,7 +135,7 @@ export class Http2Connection {
       const chunk = await this.#stream.read();
       if (chunk === undefined) throw http2Error("unexpected EOF");
       this.#receivedBytes += chunk.length;
-      if (this.#receivedBytes > receivedBytesMax) throw http2Error("the server sends too much");
+      if (this.#receivedBytes > receivedBytesMax) throw http2Error("the server sent more data than a health check accepts");
       this.#unread = concat([this.#unread, chunk]);
     }
     const taken = this.#unread.subarray(0, length);

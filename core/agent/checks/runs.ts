@@ -88,7 +88,7 @@ export async function runTcp(ports: RunDependencies, definition: CheckDefinition
   try {
     const to = await parseDialAddress(definition.tcp, "tcp", streams);
     const stream = await streams.connect(to, { timeout: limits.timeout, cancel: limits.cancel });
-    stream.abort(new AgentError("closed", { message: "The TCP check is done" }));
+    stream.abort(new AgentError("closed", { message: "Connection closed because the TCP check has finished" }));
     return { status: "passing", output: `TCP connect ${definition.tcp}: Success`, certain: false };
   } catch (error) {
     return failureOutcome(error, false);

@@ -95,7 +95,7 @@ interface Remote {
 type Denial = string | undefined;
 
 /** Thrown when registrations are replaced during a sync. The sync then begins again. */
-const interrupted = new Error("the registrations are being replaced");
+const interrupted = new Error("anti-entropy sync interrupted: the local services and checks are being reloaded");
 
 export class AntiEntropy {
   readonly #options: AntiEntropyOptions;

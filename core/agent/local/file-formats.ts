@@ -111,7 +111,8 @@ export function ttlStateFile(checkId: string, status: string, output: string, ex
 export function readTtlStateFile(content: JsonObject): FileContent<PersistedTtlState> {
   const file = asFields(content);
   const status = file.text("Status");
-  if (status !== "passing" && status !== "warning" && status !== "critical") throw new Malformed("its Status is unknown");
+  if (status !== "passing" && status !== "warning" && status !== "critical")
+    throw new Malformed("the persisted check state has an invalid Status");
   return { id: file.text("CheckID"), item: { status, output: file.text("Output"), expires: file.float("Expires") * 1000 } };
 }
 
@@ -128,7 +129,7 @@ export function defaultsFile({ id, name, config }: PersistedDefaults): JsonObjec
 }
 
 export function readDefaultsFile({ Defaults: given, ...others }: JsonObject): FileContent<PersistedDefaults> {
-  if (!isObject(given)) throw new Malformed("it has no Defaults");
+  if (!isObject(given)) throw new Malformed("the persisted service config has no Defaults object");
   const file = asFields(others);
   // In Consul 1.8, `UpstreamConfigs` is a map that only older agents read.
   const { UpstreamConfigs: upstreams = null } = given;

@@ -187,5 +187,5 @@ function parse(bytes: Bytes | undefined): JsonObject {
   } catch {
     // The parser's own error would quote the token.
   }
-  throw new Malformed("it is not a JSON object");
+  throw new Malformed("the persisted file is not a JSON object");
 }

@@ -109,7 +109,7 @@ function givenKey(encoded: string, prefix: string): Bytes {
   if (!Keyring.isKey(key))
     throw keyringError(
       `${prefix}key size must be 16, 24 or 32 bytes`,
-      "`encrypt` has another length; `consul keygen` makes a key",
+      "The `encrypt` key has an invalid length; `consul keygen` makes a key",
     );
   return key;
 }
@@ -136,7 +136,10 @@ function readKeys(content: Bytes, path: string): readonly Bytes[] {
   }
   if (items.length === 0) throw keyringError(`no keys present in keyring: ${path}`, howToMend);
   if (items.length > keysMax)
-    throw keyringError(`${path} holds ${items.length} keys, and ${keysMax} are the limit`, "Remove old ones");
+    throw keyringError(
+      `${path} holds ${items.length} keys, and ${keysMax} are the limit`,
+      "Remove old gossip keys from the file",
+    );
   const keys: Bytes[] = [];
   for (const item of items) {
     const key = fromBase64(item);

@@ -236,7 +236,7 @@ export class Members {
     if (this.#lan === undefined) this.#events?.onRestored();
     this.#lan
       ?.userEvent(restoredEvent, emptyBytes, false)
-      .catch((error: unknown) => logger.log("error", "failed to announce the restore", { error: messageOf(error) }));
+      .catch((error: unknown) => logger.log("error", "failed to gossip the snapshot restore event", { error: messageOf(error) }));
   }
 
   /**

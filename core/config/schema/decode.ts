@@ -132,7 +132,7 @@ function nodeOf(type: KeyType | DefinitionKeyType, ignored: boolean): KeyNode {
 }
 
 function sectionOf(node: KeyNode): Section {
-  if (node.kind === "leaf") throw new Error("a key cannot be both a value and a section");
+  if (node.kind === "leaf") throw new Error("internal error: the built-in config schema uses a value key as a section");
   return typeof node.section === "function" ? node.section() : node.section;
 }
 

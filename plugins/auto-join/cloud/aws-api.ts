@@ -31,7 +31,7 @@ export async function callAction(caller: AwsContext, service: Service, form: For
     await runCancellableSteps(caller, parseXml(await fetchBytes(caller, request))),
     `${form.Action}Response`,
   );
-  if (response === undefined) throw badResponseError(request, `is not the XML of a ${form.Action}Response`);
+  if (response === undefined) throw badResponseError(request, `the response is not the XML of a ${form.Action}Response`);
   return response;
 }
 

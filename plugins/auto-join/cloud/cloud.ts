@@ -44,7 +44,7 @@ export async function collectFromPages(
     const page = await read(next);
     await runCancellableSteps(caller, pickFrom(page));
     if (page.next === undefined || picked.length >= pagedResultsMax) return picked;
-    if (page.next === next) throw new AgentError("rejected", { message: "the server repeats the same page" });
+    if (page.next === next) throw new AgentError("rejected", { message: "the cloud API repeats the same page of results" });
     next = page.next;
   }
   throw new AgentError("too-large", { message: `the list has more than ${pagesMax} pages. Select fewer machines` });
@@ -58,7 +58,7 @@ export async function fetchPage(
   nextIn: (response: Json) => string | undefined,
 ): Promise<Page> {
   const response = await fetchJson(caller, { ...request, bytesMax: pageBytesMax });
-  if (!Array.isArray(fieldAt(response, list))) throw badResponseError(request, `has no list "${list}"`);
+  if (!Array.isArray(fieldAt(response, list))) throw badResponseError(request, `the response has no list "${list}"`);
   return { items: listAt(response, list), next: nextIn(response) };
 }
 

@@ -12,7 +12,7 @@ export function bearerHeaders(token: string): StringMap {
 /** Rejects if the answer has no token. */
 export async function fetchToken(caller: FetchContext, request: ProviderRequest): Promise<string> {
   const token = textAt(await fetchJson(caller, request), "access_token");
-  if (token === undefined) throw badResponseError(request, "has no access_token");
+  if (token === undefined) throw badResponseError(request, "the response has no access_token");
   return token;
 }
 

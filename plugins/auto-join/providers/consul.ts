@@ -29,7 +29,7 @@ By default it finds the servers of that Consul. For the WAN pool, WAN addresses 
     const request = { url: urlOf(options), ...(await credentialsOf(options, runtime)) };
     const instances = await fetchJson({ runtime, signal }, request);
     if (!Array.isArray(instances))
-      throw badResponseError(request, "is not a list of instances. Set address to Consul's HTTP API");
+      throw badResponseError(request, "the response is not a list of instances. Set address to Consul's HTTP API");
     return instances.slice(0, instancesMax).flatMap((instance: Json) => {
       const first = (paths: readonly string[]) => paths.flatMap((path) => valuesAt(instance, path)).find(Boolean);
       const host = first(fields[pool].host);

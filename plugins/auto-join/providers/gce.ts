@@ -43,7 +43,8 @@ Needs compute.instances.list, and compute.zones.list for zone_pattern.`,
         const url = urlOf(projects, [project, ...path], { ...query, pageToken });
         const response = await fetchJson(caller, { url, headers, bytesMax: pageBytesMax, isThrottled });
         // Google leaves out an empty list.
-        if (textAt(response, "kind")?.endsWith("List") !== true) throw badResponseError({ url }, "has no list");
+        if (textAt(response, "kind")?.endsWith("List") !== true)
+          throw badResponseError({ url }, "the response is not a Compute Engine resource list");
         return { items: itemsIn(response), next: textAt(response, "nextPageToken") };
       };
 

@@ -23,9 +23,13 @@ field=servers.ip reads {"servers": [{"ip": "10.0.0.1"}, {"ip": "10.0.0.2"}]}.`,
     const request = { url, redirectsMax, ...(await credentialsOf(options, runtime)) };
     const values = valuesAt(await fetchJson({ runtime, signal }, request), field);
     const addresses = values.filter((value) => typeof value === "string");
-    if (addresses.length === 0 && field !== "") throw badResponseError(request, `has no strings in the field ${field}`);
+    if (addresses.length === 0 && field !== "")
+      throw badResponseError(request, `the response has no strings in the field ${field}`);
     if (addresses.length === 0 && values.length > 0)
-      throw badResponseError(request, "is not a list of strings. Name the field with the addresses, as in field=servers.ip");
+      throw badResponseError(
+        request,
+        "the response is not a list of strings. Name the field with the addresses, as in field=servers.ip",
+      );
     return addresses;
   },
 };

@@ -58,6 +58,6 @@ async function readTemplates(context: CliContext, path: string): Promise<readonl
     .flatMap(([key, value]) => (/^templated_?policy$/i.test(key) ? blocks(value) : []))
     .flatMap((block) => Object.entries(block))
     .flatMap(([TemplateName, uses]) => blocks(uses).map((use) => ({ TemplateName, TemplateVariables: variablesOf(use) })));
-  if (found.length === 0) throw new Error("it has no block TemplatedPolicy");
+  if (found.length === 0) throw new Error("the file has no TemplatedPolicy block");
   return found;
 }

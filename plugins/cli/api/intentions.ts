@@ -56,7 +56,7 @@ export async function createIntention(api: Api, ends: IntentionEnds, body: Bytes
   const all = intentionsFrom(await api.getJson(intentionsPath));
   const isByNames = all.some(({ id, destination }) => id === "" && sameEnd("destination", destination, ends.destination));
   if (!isByNames) return void (await api.post(intentionsPath, {}, body));
-  if (all.some((other) => sameEnds(other, ends))) throw new CommandError("it exists already. Use -replace");
+  if (all.some((other) => sameEnds(other, ends))) throw new CommandError("the intention exists already. Use -replace");
   await api.put(...addressOf({ ...ends, id: "" }), body);
 }
 

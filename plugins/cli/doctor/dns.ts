@@ -26,7 +26,7 @@ export class DnsFailure extends Error {}
 /** Rejects with the reason if the agent's DNS cannot be asked, or has an error. */
 export async function lookUpService(agent: AgentReader, name: string): Promise<DnsAnswer> {
   const config = (await agent.self())?.DebugConfig;
-  if (config === undefined) throw new Error("its port is unknown without agent:read.");
+  if (config === undefined) throw new Error("the DNS port is unknown without agent:read.");
   const domain = (config.DNSDomain ?? "consul").replace(/\.$/, "");
   const query = /^[\w-]+$/.test(name) ? encodeDnsQuery(`${name}.service.${domain}`, dnsRecordTypes.SRV) : undefined;
   if (query === undefined) throw new Error("the name of the service is no valid DNS label.");
@@ -70,6 +70,7 @@ function dnsAddress({ settings }: AgentReader, listeners: readonly string[]): Ad
   const host = settings.socketPath !== undefined ? "" : "host" in split ? split.host : settings.address;
   if (listener.host === "0.0.0.0" || listener.host === "::") return { host: host || "127.0.0.1", port: listener.port };
   // This machine's loopback address would lead to another agent.
-  if (isLocal(listener.host) && !isLocal(host)) throw new Error("it listens on loopback only. Run this on the agent's machine.");
+  if (isLocal(listener.host) && !isLocal(host))
+    throw new Error("the DNS server listens on loopback only. Run this on the agent's machine.");
   return listener;
 }

@@ -39,7 +39,7 @@ export async function* readBucket(read: ReadPart, name: string, from: Bytes): As
   async function* walk(page: Bytes, start: Bytes, depth: number): AsyncGenerator<Pair> {
     const view = dataViewOf(page);
     const [kind, count] = [view.getUint16(8, true), view.getUint16(10, true)];
-    if ((kind !== branchPage && kind !== leafPage) || depth > depthMax) throw new Error("its tree is corrupt");
+    if ((kind !== branchPage && kind !== leafPage) || depth > depthMax) throw new Error("the BoltDB page tree is corrupt");
     const keyOf = (at: number): Bytes => {
       const field = kind === leafPage ? at + 4 : at;
       return part(page, at + view.getUint32(field, true), view.getUint32(field + 4, true));
@@ -61,7 +61,7 @@ export async function* readBucket(read: ReadPart, name: string, from: Bytes): As
     const id = numberAt(bucket, 0);
     return yield* walk(id === 0 ? bucket.subarray(16) : await load(id), from, 0);
   }
-  throw new Error(`it has no bucket "${name}"`);
+  throw new Error(`the BoltDB file has no bucket "${name}"`);
 }
 
 async function latestMeta(read: ReadPart): Promise<{ readonly pageSize: number; readonly root: number }> {
@@ -76,7 +76,7 @@ async function latestMeta(read: ReadPart): Promise<{ readonly pageSize: number; 
     const isAtExpectedOffset = at === 0 ? pageSizes.includes(found.pageSize) : at === found.pageSize;
     if (isAtExpectedOffset && found.transaction > (latest?.transaction ?? -1)) latest = found;
   }
-  if (latest === undefined) throw new Error("it has no valid meta page");
+  if (latest === undefined) throw new Error("the BoltDB file has no valid meta page");
   return latest;
 }
 
@@ -85,7 +85,7 @@ function fnv1a(bytes: Bytes): bigint {
 }
 
 function part(page: Bytes, at: number, length: number): Bytes {
-  if (at + length > page.length) throw new Error("an element exceeds its page");
+  if (at + length > page.length) throw new Error("the BoltDB file is corrupt: an element exceeds its page");
   return page.subarray(at, at + length);
 }
 

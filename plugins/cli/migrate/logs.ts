@@ -161,7 +161,7 @@ function decodeWalEntry(bytes: Bytes): ConsulEntry {
   const varint = (): number => {
     for (let value = 0, factor = 1; ; factor *= 128) {
       const byte = bytes[at++];
-      if (byte === undefined) throw new Error("an entry ends too early");
+      if (byte === undefined) throw new Error("a Raft log entry is truncated");
       value += (byte & 127) * factor;
       if (byte < 128) return value;
     }

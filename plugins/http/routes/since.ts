@@ -26,7 +26,7 @@ export function checkHistoryRoutes(context: ApiContext): readonly Route[] {
     async handle(request) {
       refuseNamespace(request);
       if (readDatacenter(request, agent) !== undefined)
-        throw new HttpError(400, "These are the checks of this agent. For another datacenter, use /v1/agent/on/NODE/check/.");
+        throw new HttpError(400, "This endpoint serves only local checks. For another datacenter, use /v1/agent/on/NODE/check/.");
       return jsonReply(await json(request, await callerOf(agent, request)), isPretty(request, agent));
     },
   });

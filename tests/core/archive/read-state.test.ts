@@ -133,7 +133,7 @@ describe("Consul snapshot import", () => {
         const [type, value] = record(String(count));
         return count > 80 ? undefined : concat([Uint8Array.of(type), encode(value)]);
       };
-      await assert.rejects(scanState({ read }), /its indexes, auth methods and CA exceed/);
+      await assert.rejects(scanState({ read }), /snapshot's indexes, auth methods and CA exceed/);
     });
 
   it("Consul snapshot import skips an unfinished chunked write with numeric map keys", async () => {

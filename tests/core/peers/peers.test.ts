@@ -304,9 +304,9 @@ describe("the peer transport between two servers", () => {
     a.peers.connectTo(new Map([["c", located("10.0.0.2")]]));
     b.peers.connectTo(new Map([["d", located("10.0.0.4")]]));
     await world.pass(30_000);
-    assert.deepEqual(said.sort(), ["no connection to server", "rejected a server"]);
+    assert.deepEqual(said.sort(), ["no connection to server", "rejected a server's connection"]);
     await world.pass(60_000);
-    assert.deepEqual(said.slice(2), ["rejected a server"]);
+    assert.deepEqual(said.slice(2), ["rejected a server's connection"]);
   });
 
   it("the peer transport keeps a connection after a process pause in which no ping was sent", async () => {

@@ -21,7 +21,7 @@ describe("a server with a faulty plugin", () => {
 
   it("a server does not start if a plugin's leader routine has a misspelt method", async () => {
     const misspelt = start(({ extend }) => extend(leaderRoutines, { initialise() {} } as object));
-    await assert.rejects(misspelt, /no method initialise/);
+    await assert.rejects(misspelt, /unknown method initialise/);
   });
 
   it("a server does not start if a plugin's RPC method declares no permissions or reuses a name", async () => {

@@ -20,7 +20,7 @@ export function* parseList<Item>(bytes: Uint8Array): Steps<Item[]> {
     yield;
   }
   if (!/^(?:null|\[[{},]*\])$/.test(JSON.stringify(JSON.parse(outline + text(end)))))
-    throw new SyntaxError("The answer is no list of objects");
+    throw new SyntaxError("The agent's response is not a JSON list of objects");
   return items;
 }
 

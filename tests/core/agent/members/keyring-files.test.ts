@@ -127,12 +127,12 @@ describe("the keyring files", () => {
     const many = JSON.stringify(Array.from({ length: 65 }, (_, fill) => toBase64(new Uint8Array(16).fill(fill))));
     assert.match(
       String((await start({ lan: many })).keys),
-      /local\.keyring holds 65 keys, and 64 are the limit\. Remove old ones$/,
+      /local\.keyring holds 65 keys, and 64 are the limit\. Remove old gossip keys from the file$/,
     );
   });
 
   it("openKeyrings rejects an `encrypt` key of the wrong length before it creates any file", async () => {
-    const remedy = "`encrypt` has another length; `consul keygen` makes a key";
+    const remedy = "The `encrypt` key has an invalid length; `consul keygen` makes a key";
     const made = await start({ encrypt: "aGVsbG8=" });
     assert.equal(made.keys, `Failed to configure keyring: Invalid key: key size must be 16, 24 or 32 bytes. ${remedy}`);
     assert.deepEqual([made.lan, made.wan], [undefined, undefined]);

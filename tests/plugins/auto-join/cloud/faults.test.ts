@@ -86,7 +86,7 @@ for (const [name, { entry, api, throttled, withApi }] of Object.entries(clouds))
       `${name} auto-join fails instead of returning a partial list when a response is truncated`,
       entry,
       fromSecondRequest(cut),
-      /the answer of https:\S+ is not (JSON|the XML)/,
+      /request to https:\S+ failed: the response is not (JSON|the XML)/,
     );
     itGives(
       `${name} auto-join does not follow a redirect`,
@@ -102,7 +102,7 @@ for (const [name, { entry, api, throttled, withApi }] of Object.entries(clouds))
             entry,
             withApi(() => new Response(body)),
           ),
-          /the answer of https:\S+ (is not|has no)/,
+          /request to https:\S+ failed: the response (is not|has no)/,
         );
     });
   });
@@ -140,7 +140,7 @@ describe("cloud auto-join with a faulty API", () => {
     "cloud auto-join rejects a page with too many JSON values",
     entry,
     sending(() => Array(510_000).fill(0)),
-    /too many values/,
+    /too many JSON values/,
   );
   itGives(
     "cloud auto-join rejects a page above 16 MiB",
