@@ -4,7 +4,7 @@ import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { fromSocketHost, toSocketHost } from "../node-api/datagrams.ts";
-import { datagramsOver, type ReuseOptions } from "../node-api/every-address.ts";
+import { createPerAddressDatagrams, type PortReuseOptions } from "../node-api/every-address.ts";
 import { bindErrorCode, errnoOf, goErrorText } from "../node-api/go-errors.ts";
 
 /** The part of Bun's own sockets that is used here. No installed package declares it. */
@@ -53,7 +53,7 @@ export function createDatagrams(clock: Clock): Datagrams {
   return {
     bind(at, receive, options) {
       const batchMax = options?.repliesFromDestination === true ? repliesPerBatchMax : 1;
-      return datagramsOver(clock, (...socket) => open(clock, batchMax, ...socket)).bind(at, receive, options);
+      return createPerAddressDatagrams(clock, (...socket) => open(clock, batchMax, ...socket)).bind(at, receive, options);
     },
   };
 }
@@ -63,7 +63,7 @@ async function open(
   batchMax: number,
   at: Address,
   receive: (packet: Packet) => void,
-  reuse: ReuseOptions,
+  reuse: PortReuseOptions,
 ): Promise<DatagramSocket> {
   try {
     const socket = await bunSockets().udpSocket({

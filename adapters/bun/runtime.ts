@@ -1,6 +1,6 @@
 import type { Host } from "../../core/ports/host.ts";
 import type { Memory } from "../../core/ports/memory.ts";
-import { totalLimit } from "../node-api/memory.ts";
+import { processMemoryLimit } from "../node-api/memory.ts";
 import { createDatagrams } from "./datagrams.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
 
@@ -21,7 +21,7 @@ export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
 /** JavaScriptCore has no limit for its heap, and counts buffers as a part of it. */
 function createMemory(host: Host): Memory {
   return {
-    limits: () => ({ heap: Number.POSITIVE_INFINITY, total: totalLimit() }),
+    limits: () => ({ heap: Number.POSITIVE_INFINITY, total: processMemoryLimit() }),
     used() {
       const { heapUsedBytes } = host.memory();
       return { heap: heapUsedBytes, total: heapUsedBytes };

@@ -15,7 +15,7 @@
 import { createKv, type Kv } from "./kv.ts";
 import { lock, type LockOptions, type Work } from "./lock.ts";
 import { register, type Registration, type RegistrationOptions } from "./register.ts";
-import { createService, type Service, type ServiceOptions } from "./service.ts";
+import { createServiceLookup, type Service, type ServiceOptions } from "./service.ts";
 import { type ClientOptions, createTransport, type ReadOptions, type RequestOptions } from "./transport.ts";
 import { type Watch, watch } from "./watch.ts";
 
@@ -48,7 +48,7 @@ export function createClient(options: ClientOptions | string = {}): Client {
   const transport = createTransport(typeof options === "string" ? { address: options } : options);
   return {
     kv: createKv(transport),
-    service: (name, options) => createService(transport, name, options),
+    service: (name, options) => createServiceLookup(transport, name, options),
     lock: (key, work, options) => lock(transport, key, work, options),
     register: (options) => register(transport, options),
     watch: (path, options) => watch(transport, path, { ...options }, (body: never) => body),

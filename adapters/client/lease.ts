@@ -1,5 +1,5 @@
 /** The lease of core/time/lease.ts, over the client's transport and the platform's timers. */
-import { type LeaseExtender, type Lease, type LeaseOptions, startLease } from "../../core/time/lease.ts";
+import { type LeaseRequestWrapper, type Lease, type LeaseOptions, startLease } from "../../core/time/lease.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import type { RequestOptions, Transport } from "./transport.ts";
 
@@ -23,7 +23,7 @@ const clock: LeaseOptions["clock"] = {
 export async function createLease(transport: Transport, key: string, ttl: number, cancel: AbortSignal): Promise<ClientLease> {
   const living = new AbortController();
   const { signal } = living;
-  const send = (extend: LeaseExtender, path: string, options: RequestOptions) =>
+  const send = (extend: LeaseRequestWrapper, path: string, options: RequestOptions) =>
     transport.failOver((address) =>
       extend(() => transport.sendTo<{ ID: string }>(address, `/v1/session/${path}`, { ...sessionWriteOptions, ...options })),
     );

@@ -1,5 +1,5 @@
 /** A lock that is held for as long as a function runs. Its lease makes it safe. */
-import { fencingTokenOf, lockFlags as flags, retryInterval, ttlDefault } from "../../core/time/lease.ts";
+import { fencingTokenOf, lockFlagValue as flags, lockRetryInterval, sessionTtlDefault } from "../../core/time/lease.ts";
 import { ConsulError } from "./errors.ts";
 import { createKv, keyPath, type RawKvPair, type Value } from "./kv.ts";
 import { type ClientLease, createLease, sessionWriteOptions } from "./lease.ts";
@@ -29,7 +29,7 @@ export async function lock<Result>(
   work: Work<Result>,
   options: LockOptions = {},
 ): Promise<Result> {
-  const { ttl = ttlDefault, wait = Infinity, value } = options;
+  const { ttl = sessionTtlDefault, wait = Infinity, value } = options;
   if (!(ttl > 0 && ttl <= ttlMax)) throw new ConsulError("invalid", `The ttl of a lock must be from 1 to ${ttlMax} ms`);
   const path = keyPath(key);
   const kv = createKv(transport);
@@ -46,7 +46,7 @@ export async function lock<Result>(
       if (!hasWaited && wait < Infinity)
         abortAfter(waiting, wait, () => new ConsulError("contended", `The lock "${key}" is taken`));
       hasWaited = true;
-      await (entry?.session ? untilLeft(entry.session, signal) : pause(retryInterval, signal));
+      await (entry?.session ? untilLeft(entry.session, signal) : pause(lockRetryInterval, signal));
     }
   }
   async function untilLeft(session: string, signal: AbortSignal): Promise<void> {

@@ -46,7 +46,7 @@ interface Row {
   };
 }
 
-export function createService(transport: Transport, name: string, { tags, filter, near }: ServiceOptions = {}): Service {
+export function createServiceLookup(transport: Transport, name: string, { tags, filter, near }: ServiceOptions = {}): Service {
   const path = pathTo("/v1/health/service/", name);
   const query = { passing: true, tag: tags, filter, near };
   const healthy: Service["healthy"] = async (options) => instancesOf(await transport.send(path, { ...options, query }));

@@ -8,7 +8,10 @@ import type { LoadedPlugin } from "./loading/loading.ts";
 import { fullPlugins } from "./presets.ts";
 
 /** Imports plugins and reads their sections, but sets none up. Rejects with `config-invalid`. */
-export async function checkPlugins(entries: readonly PluginEntry[], runtime: Runtime): Promise<readonly LoadedPlugin[]> {
+export async function loadAndValidatePlugins(
+  entries: readonly PluginEntry[],
+  runtime: Runtime,
+): Promise<readonly LoadedPlugin[]> {
   return (await import("./loading/loading.ts")).loadForCommand(entries, { runtime, others: fullPlugins });
 }
 
@@ -19,7 +22,7 @@ const noAgent = new Proxy({} as never, {
 });
 
 /** Sets plugins up to collect their providers, but starts none. Rejects with `config-invalid`. */
-export async function providersOf(
+export async function loadAutoJoinProviders(
   entries: readonly PluginEntry[],
   runtime: Runtime,
   logger: Logger,
@@ -36,7 +39,7 @@ export async function providersOf(
     extensions: () => [],
     announce() {},
   };
-  for (const { plugin, config } of await checkPlugins(entries, runtime)) {
+  for (const { plugin, config } of await loadAndValidatePlugins(entries, runtime)) {
     try {
       setUpSync(plugin, {
         ...idle,

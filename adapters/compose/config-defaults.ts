@@ -2,7 +2,7 @@
 import type { Settings } from "../../core/config/schema/decode.ts";
 import type { ConfigSources } from "../../core/config/load.ts";
 import { mergeSettings } from "../../core/config/schema/merge.ts";
-import { type AnyPlugin, sectionKeys } from "../../core/plugin/host.ts";
+import { type AnyPlugin, pluginConfigKeys } from "../../core/plugin/host.ts";
 import type { ConfigDefaultsContext } from "../../core/plugin/plugin.ts";
 import { requirePlugin } from "./required-plugins.ts";
 
@@ -31,7 +31,7 @@ export function withPluginDefaults(sources: ConfigSources, options: PluginDefaul
   return {
     ...sources,
     lists,
-    sections: sectionKeys(plugins),
+    sections: pluginConfigKeys(plugins),
     defaultsFor: (settings) => (defaults ??= collectDefaults(settings)),
   };
 }

@@ -10,18 +10,18 @@
 import "reflect-metadata/lite";
 import { container, type DependencyContainer, instanceCachingFactory } from "tsyringe";
 import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
-import { nodeIdentity } from "../../core/agent/identity.ts";
+import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { type Override, pluginPrefix, portPrefix, tokens } from "./tokens.ts";
+import { type Override, pluginInjectionPrefix, portInjectionPrefix, tokens } from "./tokens.ts";
 import { requirePlugins } from "./required-plugins.ts";
 
 /** How the program around an agent controls it. */
 type Controls = Omit<AgentDependencies, "runtime" | "storage" | "config" | "nodeId" | "plugins">;
 
-export class Composition {
+export class AgentContainer {
   /** The ports after all overrides. */
   readonly runtime: Runtime;
   readonly #defaults = container.createChildContainer();
@@ -30,14 +30,16 @@ export class Composition {
 
   /** Later overrides see the results of earlier ones. */
   constructor(runtime: Runtime, overrides: readonly Override[] = []) {
-    for (const [name, port] of Object.entries(runtime)) this.#provide(portPrefix + name, port);
+    for (const [name, port] of Object.entries(runtime)) this.#provide(portInjectionPrefix + name, port);
     this.#scope = overrides.reduce((parent, { token, replace }) => {
       const useFactory = instanceCachingFactory(() => ({ value: replace(resolve(parent, token) as never) }));
       return parent.createChildContainer().register(token, { useFactory });
     }, this.#defaults);
     this.#overridden = overrides.map(({ token }) => token);
-    const names = [...Object.keys(runtime), ...this.#overriddenNames(portPrefix)];
-    this.runtime = Object.fromEntries(names.map((name) => [name, resolve(this.#scope, portPrefix + name)])) as unknown as Runtime;
+    const names = [...Object.keys(runtime), ...this.#overriddenNames(portInjectionPrefix)];
+    this.runtime = Object.fromEntries(
+      names.map((name) => [name, resolve(this.#scope, portInjectionPrefix + name)]),
+    ) as unknown as Runtime;
   }
 
   /**
@@ -46,7 +48,7 @@ export class Composition {
    */
   plugins(plugins: readonly AnyPlugin[], unused: readonly AnyPlugin[] = []): readonly AnyPlugin[] {
     const names = [...new Set([...plugins, ...unused].map(({ name }) => name))];
-    const unknown = this.#overriddenNames(pluginPrefix).find((name) => !names.includes(name));
+    const unknown = this.#overriddenNames(pluginInjectionPrefix).find((name) => !names.includes(name));
     if (unknown !== undefined)
       throw new AgentError("config-invalid", {
         message: `Cannot override the plugin "${unknown}". There are: ${names.join(", ")}`,
@@ -56,7 +58,7 @@ export class Composition {
 
   /** Like {@link plugins}, for a list that is not complete yet. */
   replaced(plugins: readonly AnyPlugin[]): readonly AnyPlugin[] {
-    const overridden = this.#overriddenNames(pluginPrefix);
+    const overridden = this.#overriddenNames(pluginInjectionPrefix);
     for (const plugin of plugins) this.#provide(tokens.plugin(plugin.name), plugin);
     // Two plugins of one name both stay, so that the agent reports them.
     return plugins.flatMap((plugin) =>
@@ -74,7 +76,7 @@ export class Composition {
       throw new AgentError("config-invalid", { message: `The runtime "${runtime.name}" has no storage, not even in memory` });
     const storage = await runtime.openStorage(config.dataDir);
     try {
-      const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger.child("agent"), runtime.host);
+      const nodeId = await loadOrCreateNodeId(config, storage.files, runtime.crypto, runtime.logger.child("agent"), runtime.host);
       return new Agent({ runtime, storage, config, nodeId, plugins, ...controls });
     } catch (error) {
       await storage.close();

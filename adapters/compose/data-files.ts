@@ -6,19 +6,19 @@ import type { Host } from "../../core/ports/host.ts";
 import { entryCommand, entryNoop } from "../../core/raft/messages.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { WalLog } from "../shared/wal-log.ts";
-import { markName } from "../shared/wal-mark.ts";
+import { durableMarkFileName } from "../shared/wal-mark.ts";
 import { saltBytes } from "../shared/wal.ts";
 import { defaultSectorBytes } from "../shared/wal-tear.ts";
 import { lazyBuiltin } from "../node-api/builtin.ts";
 import { type DirectoryLock, lockDirectory, requireUnlocked } from "../node-api/directory-lock.ts";
-import { withFileHandle, nodeFileSystem, openFile } from "../node-api/file-system.ts";
+import { withFileHandle, nodeFileSystem, openRegularFile } from "../node-api/file-system.ts";
 import { isGranted, readOptionalText } from "../node-api/permissions.ts";
 import { lockName } from "../node-api/storage.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
-/** Implements `DataFiles` of the command line. */
-export function dataFiles({ host, clock }: { readonly host: Host; readonly clock: Clock }) {
+/** Implements `DataDirectoryAccess` of the command line. */
+export function createDataDirInspector({ host, clock }: { readonly host: Host; readonly clock: Clock }) {
   return {
     async lock(dataDirectory: string, { isDryRun }: { readonly isDryRun: boolean }): Promise<DirectoryLock> {
       const path = join(resolve(dataDirectory), lockName);
@@ -47,7 +47,7 @@ export function dataFiles({ host, clock }: { readonly host: Host; readonly clock
     },
 
     async readPart(path: string, at: number, length: number): Promise<Bytes> {
-      return withFileHandle(await openFile(nodeFileSystem, path, "read"), async (file) => {
+      return withFileHandle(await openRegularFile(nodeFileSystem, path, "read"), async (file) => {
         const bytes = new Uint8Array(length);
         return bytes.subarray(0, (await file.read(bytes, 0, length, at)).bytesRead);
       });
@@ -59,7 +59,7 @@ export function dataFiles({ host, clock }: { readonly host: Host; readonly clock
       const log = new WalLog({ path, sectorBytes: defaultSectorBytes, ...unused });
       const names = await host.readDirectory(path);
       const { segments } = WalLog.sort(names);
-      if (names.includes(markName)) log.readMark(await host.readFile(join(path, markName)));
+      if (names.includes(durableMarkFileName)) log.readMark(await host.readFile(join(path, durableMarkFileName)));
       for (const name of segments) log.read(name, await host.readFile(join(path, name)), name === segments.at(-1));
       const entries = log.open().entries.filter(({ index }) => index > after);
       return entries.map(({ index, term, type, data }) => ({

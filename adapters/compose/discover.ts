@@ -3,16 +3,17 @@ import type { PluginEntry } from "../../core/config/plugins.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { loadProvider, providerNames } from "../../plugins/auto-join/built-in.ts";
-import { openSource } from "../../plugins/auto-join/source.ts";
-import type { CliDiscovery } from "../../plugins/cli/context.ts";
-import { createWarningLogger } from "./warnings.ts";
+import { openJoinAddressSource } from "../../plugins/auto-join/source.ts";
+import type { AutoJoinProviders } from "../../plugins/cli/context.ts";
+import { createStderrLogger } from "./warnings.ts";
 
-export async function cliDiscovery(runtime: Runtime, plugins: readonly PluginEntry[]): Promise<CliDiscovery> {
-  const logger = createWarningLogger(runtime);
-  const added = plugins.length === 0 ? [] : await (await import("./command-plugins.ts")).providersOf(plugins, runtime, logger);
+export async function cliDiscovery(runtime: Runtime, plugins: readonly PluginEntry[]): Promise<AutoJoinProviders> {
+  const logger = createStderrLogger(runtime);
+  const added =
+    plugins.length === 0 ? [] : await (await import("./command-plugins.ts")).loadAutoJoinProviders(plugins, runtime, logger);
   return {
     names: providerNames(added),
     provider: (name) => loadProvider(name, added),
-    find: async (entry, pool) => openSource(entry, added, { runtime, logger, pool }).find(new CancelSource()),
+    find: async (entry, pool) => openJoinAddressSource(entry, added, { runtime, logger, pool }).find(new CancelSource()),
   };
 }

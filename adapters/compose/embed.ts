@@ -16,17 +16,17 @@ import type { ChangesOptions } from "../../core/api/changes.ts";
 import type { ClusterApi } from "../../core/api/cluster.ts";
 import type { StoreApi, WriteOptions } from "../../core/api/store.ts";
 import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
-import type { CheckSince, KvRecord } from "../../core/catalog/model/records.ts";
+import type { CheckStatusSince, KvRecord } from "../../core/catalog/model/records.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { type Address, type Clock, formatAddress, type Host, type Runtime } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
-import { type CapturedHttp, captureHttp } from "../shared/capture-http.ts";
+import { type InProcessHttpServer, withInProcessFetch } from "../shared/capture-http.ts";
 import type { RootLogger } from "../shared/logger.ts";
-import { Composition } from "./container.ts";
-import { requestFor } from "../shared/request-for.ts";
+import { AgentContainer } from "./container.ts";
+import { embeddedAgentRequest } from "../shared/request-for.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
 import {
   type CheckDefinitionInput,
@@ -34,13 +34,13 @@ import {
   parseCheck,
   parseService,
 } from "../../core/config/definitions-from-code.ts";
-import { exactJson, refuseUnknownOptions } from "../../core/config/known-options.ts";
+import { stringifyLosslessOrThrow, refuseUnknownOptions } from "../../core/config/known-options.ts";
 import { asPlugin } from "./loading/forms.ts";
-import { type NodeHandle, nodeHandle } from "./repair.ts";
+import { type NodeHandle, createNodeRepairHandle } from "./repair.ts";
 import { type Override, override, tokens } from "./tokens.ts";
 import { serverOf } from "../../core/agent/members/servers.ts";
 import { type ExtensionPoint, type Plugin, repairApi } from "../../core/plugin/plugin.ts";
-import type { Network } from "../../core/agent/network.ts";
+import type { NetworkComponents } from "../../core/agent/network.ts";
 
 /**
  * How long `createAgent` waits for other agents. After that it resolves, as `consul agent` does,
@@ -109,7 +109,7 @@ export interface AgentHandle {
   /** The agent of any node: its checks, maintenance, and removing its services. */
   on(node: string, where?: Where): NodeHandle;
   /** Says since when each check in the catalog has had its status. */
-  since(of?: { readonly node?: string; readonly service?: string } & Where): Promise<readonly CheckSince[]>;
+  since(of?: { readonly node?: string; readonly service?: string } & Where): Promise<readonly CheckStatusSince[]>;
   /** The whole agent, as plugins see it. */
   readonly api: AgentApi;
   /** Returns what the plugins have registered at an extension point. */
@@ -139,7 +139,7 @@ export interface Preset {
   readonly settings?: object;
   readonly plugins: readonly AnyPlugin[];
   /** Absent on a runtime without sockets. */
-  readonly network?: Network;
+  readonly network?: NetworkComponents;
   /** Run only in an agent that has sockets. */
   readonly socketPlugins?: readonly AnyPlugin[];
   /** Adds the modules that the configuration names to the `others`. */
@@ -158,12 +158,12 @@ export async function createEmbeddedAgent(preset: Preset, options: CreateAgentOp
     logSink: options.log ?? (() => {}),
     logLevel: options.log === undefined ? "error" : "info",
   });
-  const composition = new Composition(ports, [
+  const composition = new AgentContainer(ports, [
     ...(preset.overrides ?? []),
     ...(options.overrides ?? []),
-    override(tokens.port("httpServer"), (server) => captureHttp(listen === "none" ? undefined : server)),
+    override(tokens.port("httpServer"), (server) => withInProcessFetch(listen === "none" ? undefined : server)),
   ]);
-  const runtime = composition.runtime as Runtime & { readonly host: Host; readonly httpServer: CapturedHttp };
+  const runtime = composition.runtime as Runtime & { readonly host: Host; readonly httpServer: InProcessHttpServer };
   const listed = listedPlugins(preset, options);
   const { config, others } = await configure(preset, options, listen, runtime, composition.replaced(listed));
   if (options.log !== undefined) ports.logger.setLevel(config.logLevel);
@@ -212,9 +212,10 @@ export async function createEmbeddedAgent(preset: Preset, options: CreateAgentOp
       deregisterCheck: (id) => agent.local.deregisterCheck(id),
       updateTtl: (checkId, status, output = "") => agent.local.updateTtl(checkId, status, output),
     },
-    on: (node, where) => nodeHandle(agent.extensions(repairApi)[0], node, where),
+    on: (node, where) => createNodeRepairHandle(agent.extensions(repairApi)[0], node, where),
     since: (of) => sinceOf(agent.store, of),
-    fetch: async (input, init) => runtime.httpServer.fetch(typeof input === "string" ? requestFor(input, base, init) : input),
+    fetch: async (input, init) =>
+      runtime.httpServer.fetch(typeof input === "string" ? embeddedAgentRequest(input, base, init) : input),
     ready: () => readyWithOthers(agent, runtime.clock),
     stop,
     [Symbol.asyncDispose]: stop,
@@ -294,7 +295,9 @@ async function configure(
       inMemory: options.dataDir === undefined,
       freePorts: listen !== "configured",
       fragmentsName: "the config of createAgent",
-      fragments: [defaults(options, listen), settings, options.config ?? {}].map((fragment) => exactJson(fragment, configError)),
+      fragments: [defaults(options, listen), settings, options.config ?? {}].map((fragment) =>
+        stringifyLosslessOrThrow(fragment, configError),
+      ),
     },
     { runtime, plugins, joinCode: options.joinCode, print: (sentence) => runtime.logger.child("agent").log("info", sentence) },
   );

@@ -24,13 +24,13 @@ function runCommand(runtime: FullRuntime): Promise<number> {
     certificates: runtime.certificates,
     tls: runtime.tls,
     openStorage: async (dataDirectory) => {
-      const [{ openStorage }, { createWarningLogger }] = await Promise.all([
+      const [{ openStorage }, { createStderrLogger }] = await Promise.all([
         import("../node-api/storage.ts"),
         import("./warnings.ts"),
       ]);
-      return openStorage({ ...runtime, dataDirectory, logger: createWarningLogger(runtime) });
+      return openStorage({ ...runtime, dataDirectory, logger: createStderrLogger(runtime) });
     },
-    dataFiles: async () => (await import("./data-files.ts")).dataFiles(runtime),
+    dataFiles: async () => (await import("./data-files.ts")).createDataDirInspector(runtime),
     streams: runtime.streams,
     proxy: {
       ...runtime,
@@ -47,7 +47,7 @@ function runCommand(runtime: FullRuntime): Promise<number> {
     compression: runtime.compression,
     processes: runtime.processes,
     builtInPlugins: async () => (await import("./presets.ts")).fullPlugins,
-    checkPlugins: async (entries) => void (await (await import("./command-plugins.ts")).checkPlugins(entries, runtime)),
+    checkPlugins: async (entries) => void (await (await import("./command-plugins.ts")).loadAndValidatePlugins(entries, runtime)),
     discovery: async (plugins) => (await import("./discover.ts")).cliDiscovery(runtime, plugins),
     runAgent: async ({ flags }) => {
       const [{ runAgent }, { fullPlugins }] = await Promise.all([import("./run-agent.ts"), import("./presets.ts")]);

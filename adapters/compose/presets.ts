@@ -8,7 +8,7 @@ import { dnsPlugin } from "../../plugins/dns/plugin.ts";
 import { execPlugin } from "../../plugins/exec/plugin.ts";
 import { grpcPlugin } from "../../plugins/grpc/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
-import { summariesPlugin } from "../../plugins/http/routes/summary-methods.ts";
+import { summaryRpcMethodsPlugin } from "../../plugins/http/routes/summary-methods.ts";
 import { openapiPlugin } from "../../plugins/openapi/plugin.ts";
 import { snapshotSchedulePlugin } from "../../plugins/snapshot-schedule/plugin.ts";
 import { telemetryPlugin } from "../../plugins/telemetry/plugin.ts";
@@ -26,7 +26,7 @@ export const fullPlugins: readonly AnyPlugin[] = [
   grpcPlugin,
   dnsPlugin,
   httpPlugin,
-  summariesPlugin,
+  summaryRpcMethodsPlugin,
   openapiPlugin,
   uiPlugin,
   watchesPlugin,

@@ -1,5 +1,5 @@
 /** Repairs as an embedding application asks for them: `agent.on("web-3").runCheck("disk")`. */
-import type { CheckRuns } from "../../core/api/local.ts";
+import type { CheckRunReport } from "../../core/api/local.ts";
 import type { Repair, RepairApi, RepairResult } from "../../core/api/repair.ts";
 import type { WriteOptions } from "../../core/api/store.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -8,19 +8,19 @@ import { refuseUnknownOptions } from "../../core/config/known-options.ts";
 /** An agent anywhere in the cluster. Each method rejects as {@link RepairApi.carryOut} does. */
 export interface NodeHandle {
   /** Says since when a check has had its status, how often it has failed, and when it runs next. */
-  checkRuns(checkId: string): Promise<CheckRuns>;
+  checkRuns(checkId: string): Promise<CheckRunReport>;
   /** Runs a check now, and resolves with its result. */
-  runCheck(checkId: string): Promise<CheckRuns>;
+  runCheck(checkId: string): Promise<CheckRunReport>;
   /** Begins or ends the maintenance of one service or, without `serviceId`, of the whole node. */
   setMaintenance(enable: boolean, options?: { readonly serviceId?: string; readonly reason?: string }): Promise<void>;
   /** Resolves with the place from which the service was removed. */
   deregisterService(serviceId: string): Promise<RepairResult["at"]>;
 }
 
-export function nodeHandle(repair: RepairApi | undefined, node: string, where: WriteOptions = {}): NodeHandle {
+export function createNodeRepairHandle(repair: RepairApi | undefined, node: string, where: WriteOptions = {}): NodeHandle {
   if (repair === undefined) throw new AgentError("not-supported", { message: 'agent.on needs the plugin "repair"' });
   refuseUnknownOptions("on", where, ["datacenter", "token"]);
-  const runsOf = async (kind: Repair["kind"], id: string): Promise<CheckRuns> => {
+  const runsOf = async (kind: Repair["kind"], id: string): Promise<CheckRunReport> => {
     const { runs } = await repair.carryOut({ kind, node, id }, where);
     if (runs === undefined) throw new AgentError("rejected", { message: `The response from ${node} contains no check result` });
     return runs;

@@ -30,9 +30,9 @@ import { isDiskFailure } from "../shared/directory.ts";
 import { LogFile } from "../shared/log-file.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import type { MetricsReader } from "../shared/metrics.ts";
-import { metricsText } from "../shared/metrics-text.ts";
+import { formatMetricsSignalDump } from "../shared/metrics-text.ts";
 import { banner } from "./banner.ts";
-import { Composition } from "./container.ts";
+import { AgentContainer } from "./container.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
 import { SystemdNotifier } from "./service-state.ts";
 import { network } from "../../core/agent/network.ts";
@@ -146,7 +146,7 @@ function followSignals(runtime: RunAgentOptions["runtime"], states: SystemdNotif
       .during(agent.reload())
       .catch((error: unknown) => log.log("error", "Failed to reload configuration", { error: messageOf(error) }));
   });
-  host.onSignal("SIGUSR1", () => host.stderr(metricsText(metrics, clock)));
+  host.onSignal("SIGUSR1", () => host.stderr(formatMetricsSignalDump(metrics, clock)));
   return { ended, end: (code: number) => end({ kind: "ended", code }) };
 }
 
@@ -160,7 +160,7 @@ interface Start {
 
 async function start({ runtime, plugins }: RunAgentOptions, { sources, config, files, states, onEnd }: Start): Promise<Agent> {
   const { host, logger } = runtime;
-  const agent = await new Composition(runtime).createAgent(config, plugins, {
+  const agent = await new AgentContainer(runtime).createAgent(config, plugins, {
     network,
     readConfig: () => loadConfig(sources, host),
     configFiles: sources.files,

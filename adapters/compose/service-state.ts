@@ -1,5 +1,5 @@
 import type { Clock } from "../../core/ports/clock.ts";
-import type { Host, ServiceState } from "../../core/ports/host.ts";
+import type { Host, SystemdNotifyState } from "../../core/ports/host.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -69,7 +69,7 @@ export class SystemdNotifier {
     if (this.#runs && this.#hasJoined) this.#notify("ready");
   }
 
-  #notify(state: ServiceState): void {
+  #notify(state: SystemdNotifyState): void {
     try {
       this.#host.notifyServiceManager(state);
     } catch (error) {

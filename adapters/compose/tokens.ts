@@ -5,10 +5,10 @@ import type { Capability, Runtime } from "../../core/ports/mod.ts";
 /** A string that carries the type of its value. */
 export type Token<Value> = string & { readonly type?: Value };
 
-export const portPrefix = "port:";
-export const pluginPrefix = "plugin:";
+export const portInjectionPrefix = "port:";
+export const pluginInjectionPrefix = "plugin:";
 
-const port = <Name extends Capability>(name: Name): Token<Runtime[Name]> => portPrefix + name;
+const port = <Name extends Capability>(name: Name): Token<Runtime[Name]> => portInjectionPrefix + name;
 
 export const tokens: {
   readonly clock: Token<Runtime["clock"]>;
@@ -24,7 +24,7 @@ export const tokens: {
   logger: port("logger"),
   storage: port("openStorage") as Token<NonNullable<Runtime["openStorage"]>>,
   port,
-  plugin: (name) => pluginPrefix + name,
+  plugin: (name) => pluginInjectionPrefix + name,
 };
 
 export interface Override {

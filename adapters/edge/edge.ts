@@ -19,10 +19,10 @@ import { readToken } from "../../plugins/http/query.ts";
 import { createEmbeddedAgent } from "../compose/embed.ts";
 import { override, tokens } from "../compose/tokens.ts";
 import { createClock } from "../web/clock.ts";
-import { createRuntimeWithFetch } from "../web/runtime.ts";
+import { createRuntimeWithHttpClient } from "../web/runtime.ts";
 import { withoutCompression } from "../web/uncompressed.ts";
-import type { ObjectState } from "./platform.ts";
-import { agentDefaults, configOf, type ConsulVariables, tokenOf } from "./settings.ts";
+import type { DurableObjectContext } from "./platform.ts";
+import { agentDefaults, localConfigFromEnv, type ConsulVariables, httpTokenFromEnv } from "./settings.ts";
 import { OnDemandAgent } from "./on-demand-agent.ts";
 import { SqlAlarms } from "./sql-alarms.ts";
 import { createSqlStore } from "./sql-store.ts";
@@ -53,13 +53,13 @@ export async function forward(request: Request, object: { fetch(request: Request
 
 /** The Durable Object. Each one is a Consul of its own, and needs SQLite storage. */
 export class Consul {
-  readonly #state: ObjectState;
+  readonly #state: DurableObjectContext;
   readonly #variables: ConsulVariables;
   readonly #agent: OnDemandAgent;
   readonly #hasUi: boolean;
   #rendezvous: Promise<Rendezvous> | undefined;
 
-  constructor(state: ObjectState, variables: ConsulVariables, { plugins = [], idleTime = 30_000 }: ConsulOptions = {}) {
+  constructor(state: DurableObjectContext, variables: ConsulVariables, { plugins = [], idleTime = 30_000 }: ConsulOptions = {}) {
     this.#state = state;
     this.#variables = variables;
     this.#hasUi = plugins.some(({ name }) => name === "ui");
@@ -68,12 +68,18 @@ export class Consul {
     const start = () =>
       createEmbeddedAgent(
         {
-          createRuntime: (logging) => createRuntimeWithFetch({ ...logging, openStore }),
+          createRuntime: (logging) => createRuntimeWithHttpClient({ ...logging, openStore }),
           overrides: [override(tokens.port("alarms"), () => alarms)],
           settings: { ...agentDefaults, ui: this.#hasUi },
           plugins: [httpPlugin],
         },
-        { listen: "none", dataDir: "durable-object", config: configOf(variables), plugins, log: (line) => console.log(line) },
+        {
+          listen: "none",
+          dataDir: "durable-object",
+          config: localConfigFromEnv(variables),
+          plugins,
+          log: (line) => console.log(line),
+        },
       ).then(withoutCompression);
     this.#agent = new OnDemandAgent({ clock: createClock(), alarms, idleTime, start });
   }
@@ -81,7 +87,7 @@ export class Consul {
   /** Answers 403 without the token, and 500 with the reason if the agent cannot start. */
   async fetch(request: Request): Promise<Response> {
     try {
-      const token = tokenOf(this.#variables);
+      const token = httpTokenFromEnv(this.#variables);
       const url = new URL(request.url);
       if (url.pathname.startsWith(`${rendezvousPath}/`)) return await this.#meet(request, token);
       const given = readToken({ query: url.searchParams, header: (name) => request.headers.get(name) ?? undefined });

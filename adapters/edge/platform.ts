@@ -10,7 +10,7 @@ export interface SqlStorage {
   setAlarm(at: number): Promise<void>;
 }
 
-export interface ObjectState {
+export interface DurableObjectContext {
   readonly storage: SqlStorage & {
     list<Value>(options: { prefix: string }): Promise<Map<string, Value>>;
     put(key: string, value: string): Promise<void>;

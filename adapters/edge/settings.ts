@@ -22,7 +22,7 @@ export const agentDefaults = {
 };
 
 /** Throws `config-invalid` if the token is missing or weak. */
-export function tokenOf({ CONSUL_HTTP_TOKEN: token = "" }: ConsulVariables): string {
+export function httpTokenFromEnv({ CONSUL_HTTP_TOKEN: token = "" }: ConsulVariables): string {
   if (isStrongSecret(token)) return token;
   const message =
     'Set the secret CONSUL_HTTP_TOKEN of this Worker to 16 to 512 characters without spaces. "consul keygen" makes a good one';
@@ -30,7 +30,7 @@ export function tokenOf({ CONSUL_HTTP_TOKEN: token = "" }: ConsulVariables): str
 }
 
 /** Throws `config-invalid` if the text is not JSON. */
-export function configOf({ CONSUL_LOCAL_CONFIG: config = {} }: ConsulVariables): Readonly<Record<string, unknown>> {
+export function localConfigFromEnv({ CONSUL_LOCAL_CONFIG: config = {} }: ConsulVariables): Readonly<Record<string, unknown>> {
   try {
     return typeof config === "string" ? JSON.parse(config) : config;
   } catch (cause) {

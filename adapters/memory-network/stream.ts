@@ -12,7 +12,7 @@ const windowBytes = 65_536;
 const retryMillis: Millis = 200;
 
 /** The network, as a stream sees it. */
-export interface Wire {
+export interface StreamNetwork {
   delay(): Millis;
   isCut(from: Machine, to: Machine): boolean;
   /** True when the connection breaks now, in the middle of what it delivers. */
@@ -24,7 +24,7 @@ interface End {
   readonly address: Address;
 }
 
-export function connectPair(wire: Wire, near: End, far: End): readonly [SimStream, SimStream] {
+export function connectPair(wire: StreamNetwork, near: End, far: End): readonly [SimStream, SimStream] {
   const left = new SimStream(wire, near, far);
   const right = new SimStream(wire, far, near);
   left.peer = right;
@@ -43,7 +43,7 @@ export class SimStream implements ByteStream {
   readonly host: Machine;
   peer: SimStream | undefined;
   onGone: () => void = () => {};
-  readonly #wire: Wire;
+  readonly #wire: StreamNetwork;
   readonly #there: Machine;
   readonly #bootId: number;
   readonly #outgoing: Segment[] = [];
@@ -57,7 +57,7 @@ export class SimStream implements ByteStream {
   #reader: { readonly resolve: (chunk: Bytes | undefined) => void; readonly reject: (error: Error) => void } | undefined;
   #waiters: { readonly ready: () => boolean; readonly resolve: () => void; readonly reject: (error: Error) => void }[] = [];
 
-  constructor(wire: Wire, here: End, there: End) {
+  constructor(wire: StreamNetwork, here: End, there: End) {
     this.#wire = wire;
     this.host = here.host;
     this.#bootId = here.host.bootId;

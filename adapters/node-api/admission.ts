@@ -1,5 +1,5 @@
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
-import type { ResourceExhaustion } from "./resource-exhaustion.ts";
+import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 
 /**
  * Assumed maximum number of file descriptors where the system does not report it. Node and Deno
@@ -16,11 +16,11 @@ const keptBackMax = 1024;
  */
 export class ConnectionAdmission {
   readonly #descriptorsMax: () => number | undefined;
-  readonly #resourceExhaustion: Pick<ResourceExhaustion, "log">;
+  readonly #resourceExhaustion: Pick<ExhaustionRetrier, "log">;
   #semaphore: FairSemaphore | undefined;
   #slotsMax: number | undefined;
 
-  constructor(descriptorsMax: () => number | undefined, resourceExhaustion: Pick<ResourceExhaustion, "log">) {
+  constructor(descriptorsMax: () => number | undefined, resourceExhaustion: Pick<ExhaustionRetrier, "log">) {
     this.#descriptorsMax = descriptorsMax;
     this.#resourceExhaustion = resourceExhaustion;
   }

@@ -8,7 +8,7 @@ import type { Clock, Timer } from "../../core/ports/clock.ts";
 import { RateLimit } from "../../core/time/rate-limit.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { type DequeuedLines, LineQueue } from "../shared/waiting-lines.ts";
+import { type DequeuedLines, LineQueue } from "../../core/types/waiting-lines.ts";
 
 /** Where output goes. */
 export interface OutputSink {

@@ -2,7 +2,7 @@ import type { Clock } from "../../core/ports/clock.ts";
 import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";
 import { type TimeZone, utc } from "../../core/types/time-zone.ts";
 import { PlatformTimer } from "../shared/platform-timer.ts";
-import { parseZoneRule, readZoneFile } from "../../core/codec/time-zone.ts";
+import { parsePosixTzRule, readZoneFile } from "../../core/codec/time-zone.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { grantedEnvironment, ifReadable } from "./permissions.ts";
 
@@ -48,5 +48,5 @@ function localZone(): TimeZone {
     const zone = ifReadable(path, () => readZoneFile(fs().readFileSync(path)));
     if (zone !== undefined) return zone;
   }
-  return parseZoneRule(name) ?? { at: (moment) => ({ seconds: new Date(moment).getTimezoneOffset() * -60, name: "" }) };
+  return parsePosixTzRule(name) ?? { at: (moment) => ({ seconds: new Date(moment).getTimezoneOffset() * -60, name: "" }) };
 }

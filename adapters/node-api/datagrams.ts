@@ -1,17 +1,17 @@
 import type { Socket, SocketOptions } from "node:dgram";
 import type { Clock } from "../../core/ports/clock.ts";
-import type { Datagrams, DatagramSocket, GroupInterface, Packet } from "../../core/ports/datagrams.ts";
+import type { Datagrams, DatagramSocket, MulticastInterface, Packet } from "../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { Batches, type BatchMember } from "../shared/batches.ts";
-import { addressesOf, type LookupOptions } from "../shared/dial.ts";
+import { SocketIoBatcher, type BatchedSocket } from "../shared/batches.ts";
+import { resolveHostAddresses, type LookupOptions } from "../shared/dial.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { datagramsOver, type ReuseOptions } from "./every-address.ts";
+import { createPerAddressDatagrams, type PortReuseOptions } from "./every-address.ts";
 import { bindErrorCode, errnoOf, goErrorText, isResourceExhaustion } from "./go-errors.ts";
-import { requireNetwork } from "./permissions.ts";
+import { requireNetPermission } from "./permissions.ts";
 import { libraryForReusePort, rebindWithReusePort } from "./reuse-port.ts";
 
 const dgram = lazyBuiltin<typeof import("node:dgram")>("node:dgram");
@@ -42,8 +42,8 @@ const withoutLookup: Pick<SocketOptions, "lookup"> = { lookup: (host, _options, 
 export function createDatagrams(clock: Clock): Datagrams {
   return {
     bind(at, receive, options) {
-      const batches = options?.inBatches === true ? new Batches(clock) : undefined;
-      return datagramsOver(clock, (...socket) => open(clock, ...socket, batches)).bind(at, receive, options);
+      const batches = options?.inBatches === true ? new SocketIoBatcher(clock) : undefined;
+      return createPerAddressDatagrams(clock, (...socket) => open(clock, ...socket, batches)).bind(at, receive, options);
     },
   };
 }
@@ -52,11 +52,11 @@ function open(
   clock: Clock,
   at: Address,
   receive: (packet: Packet) => void,
-  reuse: ReuseOptions,
-  batches?: Batches,
+  reuse: PortReuseOptions,
+  batches?: SocketIoBatcher,
 ): Promise<NodeDatagramSocket> {
   return new Promise((resolve, reject) => {
-    requireNetwork(at);
+    requireNetPermission(at);
     const lookup = sendsDirectly && net().isIP(at.host) !== 0 ? withoutLookup : {};
     const socket = dgram().createSocket({ type: at.host.includes(":") ? "udp6" : "udp4", ...reuse, ...lookup });
     const refuse = (error: Error): void => {
@@ -80,11 +80,11 @@ function open(
   });
 }
 
-/** {@link Datagrams.joinGroup}. */
-export async function joinGroup(
+/** {@link Datagrams.joinMulticastGroup}. */
+export async function joinMulticastGroup(
   clock: Clock,
   group: Address,
-  via: GroupInterface,
+  via: MulticastInterface,
   receive: (packet: Packet) => void,
 ): Promise<DatagramSocket> {
   const isIpv6 = group.host.includes(":");
@@ -111,8 +111,8 @@ export async function exchange(
       cause: error,
     });
   const isAddress = net().isIP(to.host) !== 0;
-  const [host = ""] = isAddress ? [to.host] : await addressesOf({ clock, resolve }, "udp", to, { timeout, cancel });
-  requireNetwork({ host, port: to.port });
+  const [host = ""] = isAddress ? [to.host] : await resolveHostAddresses({ clock, resolve }, "udp", to, { timeout, cancel });
+  requireNetPermission({ host, port: to.port });
   const socket = dgram().createSocket(net().isIPv6(host) ? "udp6" : "udp4");
   let over = false;
   let end = (): void => {};
@@ -164,7 +164,13 @@ class NodeDatagramSocket implements DatagramSocket {
   #current: BatchedPacket | undefined;
 
   /** With `batches`, packets are questions, and their answers leave together. */
-  constructor(socket: Socket, local: Address, clock: Clock, receive: (packet: Packet) => void, batches: Batches | undefined) {
+  constructor(
+    socket: Socket,
+    local: Address,
+    clock: Clock,
+    receive: (packet: Packet) => void,
+    batches: SocketIoBatcher | undefined,
+  ) {
     this.#socket = socket;
     this.#receive = receive;
     this.local = local;
@@ -197,7 +203,7 @@ class NodeDatagramSocket implements DatagramSocket {
     if (this.#closed || net().isIP(to.host) === 0) return;
     const host = toSocketHost(this.local, to.host);
     try {
-      requireNetwork(to);
+      requireNetPermission(to);
       if (!sendsDirectly) this.#post({ host, port: to.port }, payload, sendAttemptsMax);
       else if (this.#socket.getSendQueueCount() < sendsInFlightMax) this.#socket.send(payload, to.port, host);
     } catch {
@@ -231,7 +237,7 @@ class NodeDatagramSocket implements DatagramSocket {
 }
 
 /** A packet in a batch. */
-class BatchedPacket implements BatchMember {
+class BatchedPacket implements BatchedSocket {
   readonly #socket: NodeDatagramSocket;
   readonly packet: Packet;
   reply: { readonly to: Address; readonly payload: Bytes } | undefined;

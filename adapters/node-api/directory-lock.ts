@@ -21,13 +21,13 @@
 import { readlinkSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Clock } from "../../core/ports/clock.ts";
-import { directoryInUse } from "../../core/ports/storage.ts";
+import { directoryInUseCause } from "../../core/ports/storage.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { isDiskFailure } from "../shared/directory.ts";
 import { canProbe, removeLivenessSocket, isOwnerAlive, openLivenessSocket } from "./liveness-socket.ts";
-import { withFileHandle, type FileSystem, openFile, storageFailed } from "./file-system.ts";
+import { withFileHandle, type FileSystem, openRegularFile, storageFailed } from "./file-system.ts";
 import { errnoOf } from "./go-errors.ts";
 import { ifReadable, isGranted, readOptionalText } from "./permissions.ts";
 
@@ -155,7 +155,7 @@ async function createLockFile(fileSystem: FileSystem, path: string, content: str
 
 /** Creates a file. If that fails, no partial file remains. */
 async function write(fileSystem: FileSystem, path: string, content: string): Promise<void> {
-  const handle = await openFile(fileSystem, path, "new");
+  const handle = await openRegularFile(fileSystem, path, "new");
   try {
     await withFileHandle(handle, (file) => file.writeFile(utf8(content)));
   } catch (error) {
@@ -203,7 +203,7 @@ async function remove(fileSystem: FileSystem, path: string, holder: string): Pro
 
 async function readHolder(fileSystem: FileSystem, path: string): Promise<string | undefined> {
   try {
-    return await withFileHandle(await openFile(fileSystem, path, "read"), async (file) => {
+    return await withFileHandle(await openRegularFile(fileSystem, path, "read"), async (file) => {
       const bytes = new Uint8Array(contentBytesMax);
       const { bytesRead } = await file.read(bytes, 0, contentBytesMax, 0);
       return String.fromCharCode(...bytes.subarray(0, bytesRead));
@@ -235,7 +235,7 @@ async function isAlive(holder: string, path: string): Promise<boolean> {
   if (!isGranted({ name: "run" })) {
     if (canProbe(beacon)) return false;
     throw new AgentError("storage-failed", {
-      cause: directoryInUse,
+      cause: directoryInUseCause,
       message: `Cannot tell whether process ${pid} still uses the data directory. Run again with the --allow-run flag, or remove ${path} if that process has ended`,
     });
   }
@@ -284,7 +284,7 @@ function namespace(): string | undefined {
 
 function inUse(path: string, pid: string): AgentError {
   return new AgentError("storage-failed", {
-    cause: directoryInUse,
+    cause: directoryInUseCause,
     message: `The data directory is in use by process ${pid} (${path}). Stop that agent, or give this one another data directory`,
   });
 }

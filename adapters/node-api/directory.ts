@@ -6,9 +6,9 @@ import type { Directory, OpenFile } from "../shared/directory.ts";
 import {
   type FileHandle,
   type FileSystem,
-  makeDirectory,
+  makeDurableDirectory,
   nodeFileSystem,
-  openFile,
+  openRegularFile,
   storageFailed,
   syncDirectory,
   syncWriteFlag,
@@ -27,14 +27,14 @@ export class NodeDirectory implements Directory {
   }
 
   make(): Promise<void> {
-    return makeDirectory(this.#fileSystem, this.path, this.#root);
+    return makeDurableDirectory(this.#fileSystem, this.path, this.#root);
   }
   list(): Promise<readonly string[]> {
     return this.#fileSystem.readdir(this.path);
   }
   async open(name: string, how: "create" | "change" | "read", forSyncedWrites = false): Promise<OpenFile> {
     const writesSync = forSyncedWrites && syncWriteFlag !== undefined;
-    const handle = await openFile(this.#fileSystem, join(this.path, name), how, writesSync ? syncWriteFlag : 0);
+    const handle = await openRegularFile(this.#fileSystem, join(this.path, name), how, writesSync ? syncWriteFlag : 0);
     return new NodeOpenFile(handle, writesSync);
   }
   rename(from: string, to: string): Promise<void> {

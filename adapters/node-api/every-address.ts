@@ -22,7 +22,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { isGranted } from "./permissions.ts";
 
 /** The other sockets that may have the port of a socket. The names are those of node:dgram. */
-export interface ReuseOptions {
+export interface PortReuseOptions {
   /** Members of a multicast group. On Linux: any socket of any user. */
   readonly reuseAddr?: boolean;
   /** Sockets of the same user. */
@@ -30,10 +30,10 @@ export interface ReuseOptions {
 }
 
 /** For the sockets of one server. Each system has its own option for that. */
-const sharedPort: ReuseOptions = process.platform === "linux" ? { reusePort: true } : { reuseAddr: true };
+const sharedPort: PortReuseOptions = process.platform === "linux" ? { reusePort: true } : { reuseAddr: true };
 
 /** Opens one socket. */
-export type OpenSocket = (at: Address, receive: (packet: Packet) => void, reuse: ReuseOptions) => Promise<DatagramSocket>;
+export type OpenSocket = (at: Address, receive: (packet: Packet) => void, reuse: PortReuseOptions) => Promise<DatagramSocket>;
 
 /** Beyond this, answers come from the address that the system chooses. */
 const addressesMax = 256;
@@ -45,7 +45,7 @@ const searchesMax = 64;
 const rebindPause: Millis = 5;
 const rebindAttemptsMax = 20;
 
-export function datagramsOver(clock: Clock, open: OpenSocket): Datagrams {
+export function createPerAddressDatagrams(clock: Clock, open: OpenSocket): Datagrams {
   return {
     bind(at, receive, options) {
       const everywhere = (at.host === "0.0.0.0" || at.host === "::") && process.platform !== "win32";

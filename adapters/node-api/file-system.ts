@@ -7,7 +7,7 @@ import { dirname } from "node:path";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
-import type { ResourceExhaustion } from "./resource-exhaustion.ts";
+import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 import { isGranted } from "./permissions.ts";
 
 export type FileSystem = Pick<typeof fs, "link" | "mkdir" | "open" | "readdir" | "rename" | "unlink"> & {
@@ -18,7 +18,7 @@ export type FileHandle = Awaited<ReturnType<FileSystem["open"]>>;
 export const nodeFileSystem: FileSystem = { ...fs, readSmall };
 
 /** The same calls, but they wait for a shortage of file descriptors or memory to pass. */
-export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: ResourceExhaustion): FileSystem {
+export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: ExhaustionRetrier): FileSystem {
   const retrying = <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) => {
     return (...args: Args) => resourceExhaustion.outlast(() => call.apply(fileSystem, args));
   };
@@ -34,7 +34,7 @@ export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: R
 }
 
 /** The same calls, but those that can change something wait for `permit`, and fail with it. */
-export function guardedFileSystem(fileSystem: FileSystem, permit: () => Promise<void>): FileSystem {
+export function writeGatedFileSystem(fileSystem: FileSystem, permit: () => Promise<void>): FileSystem {
   const guarded = <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) => {
     return (...args: Args) => permit().then(() => call.apply(fileSystem, args));
   };
@@ -80,7 +80,7 @@ export const syncWriteFlag: number | undefined = process.platform === "linux" ? 
  * forever, and a device may have no end. "new" fails with EEXIST if the name exists; "read" and
  * "change" fail with ENOENT if it does not.
  */
-export async function openFile(
+export async function openRegularFile(
   fileSystem: FileSystem,
   path: string,
   how: keyof typeof openFlags,
@@ -158,7 +158,7 @@ export async function syncDirectory(fileSystem: Pick<FileSystem, "open">, path: 
  * parents up to `root` (default: `path` itself) are synced even if nothing was missing, because the
  * process that created them may have been killed before it could sync them.
  */
-export async function makeDirectory(fileSystem: FileSystem, path: string, root = path): Promise<void> {
+export async function makeDurableDirectory(fileSystem: FileSystem, path: string, root = path): Promise<void> {
   const created = await makeMissingDirectories(fileSystem, path);
   const top = created === undefined || created.length > root.length ? root : created;
   // A directory is durable when its parent has been synced.

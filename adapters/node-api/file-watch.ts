@@ -1,18 +1,18 @@
 import type { Clock } from "../../core/ports/clock.ts";
 import type { FileWatch } from "../../core/ports/file-watch.ts";
-import { createFileWatch } from "../shared/file-watch.ts";
+import { createPollingFileWatch } from "../shared/file-watch.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf } from "./go-errors.ts";
-import type { ResourceExhaustion } from "./resource-exhaustion.ts";
+import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
-export function createFileWatchOfDisk(clock: Clock, resourceExhaustion: ResourceExhaustion): FileWatch {
-  return createFileWatch(clock, (path) => look(path, resourceExhaustion));
+export function createFileWatchOfDisk(clock: Clock, resourceExhaustion: ExhaustionRetrier): FileWatch {
+  return createPollingFileWatch(clock, (path) => look(path, resourceExhaustion));
 }
 
 /** Identity, size and times of the file, or of each file in the directory. */
-async function look(path: string, resourceExhaustion: ResourceExhaustion): Promise<string> {
+async function look(path: string, resourceExhaustion: ExhaustionRetrier): Promise<string> {
   const own = await mark(path);
   if (own !== "directory") return own;
   // To open the directory takes a file descriptor. Without one, it would seem to be empty.

@@ -11,16 +11,16 @@ import { dirname, join } from "node:path";
 import type { FileStore } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { unfinishedSuffix } from "../shared/directory.ts";
+import { tempFileSuffix } from "../shared/directory.ts";
 import { checkedFileName } from "../shared/file-name.ts";
 import { isLivenessSocketName } from "./liveness-socket.ts";
 import {
   withFileHandle,
   type FileHandle,
   type FileSystem,
-  makeDirectory,
+  makeDurableDirectory,
   nodeFileSystem,
-  openFile,
+  openRegularFile,
   storageFailed,
   syncDirectory,
   syncWriteFlag,
@@ -34,9 +34,9 @@ const unfinishedPattern = /\.proconsul-\d+-\d+\.tmp$/;
 
 /** Writes a whole file under another name, syncs it, and renames it over the old one. */
 async function replaceFile(fileSystem: FileSystem, path: string, content: Bytes): Promise<void> {
-  const temporary = `${path}.proconsul-${process.pid}-${++temporaries}${unfinishedSuffix}`;
+  const temporary = `${path}.proconsul-${process.pid}-${++temporaries}${tempFileSuffix}`;
   try {
-    await withFileHandle(await openFile(fileSystem, temporary, "new", syncWriteFlag), async (handle) => {
+    await withFileHandle(await openRegularFile(fileSystem, temporary, "new", syncWriteFlag), async (handle) => {
       await writeAll(handle, content);
       if (syncWriteFlag === undefined || content.length === 0) await handle.sync();
     });
@@ -103,7 +103,7 @@ export class NodeFileStore implements FileStore {
     const copy = content.slice();
     return this.#inTurn(name, "write", async (path) => {
       await this.#makeFolderOf(path);
-      await withFileHandle(await openFile(this.#fileSystem, path, "append"), async (handle) => {
+      await withFileHandle(await openRegularFile(this.#fileSystem, path, "append"), async (handle) => {
         await writeAll(handle, copy);
         if (sync) await handle.sync();
       });
@@ -181,7 +181,7 @@ export class NodeFileStore implements FileStore {
       const name = folder + entry.name;
       if (!name.startsWith(prefix) || this.#reserved.has(name)) continue;
       if (entry.isDirectory()) await this.#collect(`${name}/`, prefix, names);
-      else if (!isLivenessSocketName(entry.name) && !name.endsWith(unfinishedSuffix)) names.push(name);
+      else if (!isLivenessSocketName(entry.name) && !name.endsWith(tempFileSuffix)) names.push(name);
     }
   }
 
@@ -228,7 +228,7 @@ export class NodeFileStore implements FileStore {
   async #makeFolderOf(path: string): Promise<void> {
     const folder = dirname(path);
     if (this.#made.has(folder)) return;
-    await makeDirectory(this.#fileSystem, folder, this.#root);
+    await makeDurableDirectory(this.#fileSystem, folder, this.#root);
     this.#made.add(folder);
   }
 

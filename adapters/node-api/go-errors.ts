@@ -114,7 +114,7 @@ export function bindErrorCode(error: unknown, port: number): ErrorCode {
  * Words the error like Go's os/exec, which looks up a bare name in $PATH and starts a path as it
  * is.
  */
-export function startError(file: string, cause: unknown): Error {
+export function processStartError(file: string, cause: unknown): Error {
   const missing = errnoOf(cause) === "ENOENT";
   const message = file.includes("/")
     ? `fork/exec ${file}: ${goErrorText(cause)}`

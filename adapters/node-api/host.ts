@@ -1,24 +1,24 @@
 import type { PathLike } from "node:fs";
 import type { Clock } from "../../core/ports/clock.ts";
-import type { Host, ServiceState } from "../../core/ports/host.ts";
+import type { Host, SystemdNotifyState } from "../../core/ports/host.ts";
 import { type Bytes, concat, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { BackgroundOutput } from "./background-output.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
-import { interfaces } from "./interfaces.ts";
+import { listInterfaceAddresses } from "./interfaces.ts";
 import { grantedEnvironment, isGranted, readOptionalText } from "./permissions.ts";
-import { localTime, utc } from "../../core/types/time-zone.ts";
+import { formatLocalTimestamp, utc } from "../../core/types/time-zone.ts";
 import { monotonicMicros, sendToSocket } from "./unix-datagrams.ts";
 import { openOutputSink, type OutputSinkOptions, type OutputDescriptor } from "./output-sink.ts";
-import type { ResourceExhaustion } from "./resource-exhaustion.ts";
+import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 const paths = lazyBuiltin<typeof import("node:path")>("node:path");
 const os = lazyBuiltin<typeof import("node:os")>("node:os");
 
 /** `Host` over node:fs, node:os and process. */
-export function createHost(clock: Clock, resourceExhaustion: ResourceExhaustion, options: OutputSinkOptions = {}): Host {
+export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, options: OutputSinkOptions = {}): Host {
   let background: Record<OutputDescriptor, BackgroundOutput> | undefined;
   let outputError: Error | undefined; // why output of this process was lost
   const write = (descriptor: OutputDescriptor, written: string | Bytes): void => {
@@ -35,7 +35,7 @@ export function createHost(clock: Clock, resourceExhaustion: ResourceExhaustion,
     env: grantedEnvironment(),
     pid: process.pid,
     hostname: () => os().hostname(),
-    interfaces,
+    interfaces: listInterfaceAddresses,
     fileDescriptorsMax,
     memory: createMemoryGauge(),
 
@@ -252,7 +252,7 @@ function plain(buffer: Uint8Array): Bytes {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
 }
 
-const serviceMessages: Readonly<Record<ServiceState, () => string>> = {
+const serviceMessages: Readonly<Record<SystemdNotifyState, () => string>> = {
   ready: () => "READY=1",
   alive: () => "WATCHDOG=1",
   stopping: () => "STOPPING=1",
@@ -264,7 +264,7 @@ const serviceMessages: Readonly<Record<ServiceState, () => string>> = {
  * (sd_notify). systemd listens only to the main process of a unit, so no other program can do it.
  * Does nothing if no service manager waits for it. Throws if it cannot be told.
  */
-function notifyServiceManager(state: ServiceState): void {
+function notifyServiceManager(state: SystemdNotifyState): void {
   const path = process.env["NOTIFY_SOCKET"] ?? "";
   if (path !== "") sendToSocket(path, serviceMessages[state]());
 }
@@ -280,7 +280,9 @@ export function writeToSyslog(
   { priority, message }: { readonly priority: number; readonly message: string },
   path = "/dev/log",
 ): void {
-  const [, month, day, time] = /^\d+-(\d\d)-(\d\d)T([\d:]+)/.exec(localTime(clock.wall(), clock.zone ?? utc)) as RegExpExecArray;
+  const [, month, day, time] = /^\d+-(\d\d)-(\d\d)T([\d:]+)/.exec(
+    formatLocalTimestamp(clock.wall(), clock.zone ?? utc),
+  ) as RegExpExecArray;
   const stamp = `${months[Number(month) - 1]} ${String(Number(day)).padStart(2)} ${time}`;
   sendToSocket(path, `<${priority}>${stamp} consul[${process.pid}]: ${message}\n`);
 }

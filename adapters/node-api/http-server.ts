@@ -10,11 +10,11 @@ import { SharedTurns } from "../../core/time/turns.ts";
 import { capSlotsByDescriptors } from "../../core/time/unauthenticated.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
-import { Batches } from "../shared/batches.ts";
+import { SocketIoBatcher } from "../shared/batches.ts";
 import type { ConnectionAdmission } from "./admission.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { type AdmittedClient, Clients } from "./http-connection/clients.ts";
-import { type ConnectionOwner, HttpConnection, type TimeoutTarget } from "./http-connection/http-connection.ts";
+import { type AdmittedClient, PerIpLimiter } from "./http-connection/clients.ts";
+import { type SharedServerContext, HttpConnection, type TimeoutTarget } from "./http-connection/http-connection.ts";
 import { Exchange } from "./http-connection/exchange.ts";
 import { callFetchHandler } from "./http-connection/fetch.ts";
 import { createHttp2 } from "./http2.ts";
@@ -28,10 +28,10 @@ import { HttpsHandshakes } from "./https-handshake.ts";
  * Most time from the first byte of a request to the end of its head. This limits how long a client
  * can hold a connection by sending its headers slowly.
  */
-export const headTimeout: Millis = 10_000;
+export const readHeaderTimeout: Millis = 10_000;
 
 /** Most time from the first byte of a request to the end of its body. */
-export const requestTimeout: Millis = 300_000;
+export const readRequestTimeout: Millis = 300_000;
 
 /**
  * Most time that a connection is kept without a request. Go has no limit. This one is longer than
@@ -49,7 +49,7 @@ export const writeTimeout: Millis = 300_000;
 const lingerTimeout: Millis = 1_000;
 
 /** How often connections are checked against these limits. */
-export const sweepInterval: Millis = 500;
+export const timeoutSweepInterval: Millis = 500;
 
 /** Most requests at a time on one connection of HTTP/2. Go's server allows 250. */
 export const streamsPerConnectionMax = 1000;
@@ -85,7 +85,7 @@ export function createHttpServer(
   admission: ConnectionAdmission,
   open: OpenListener = openListener,
 ): HttpServer {
-  const clients = new Clients(admission);
+  const clients = new PerIpLimiter(admission);
   const turns = new SharedTurns(clock);
   const http2 = createHttp2(clock);
   const streams = new FairSemaphore(streamsMax);
@@ -116,7 +116,7 @@ function addressOf(socket: Socket): Address {
 }
 
 interface Resources {
-  readonly clients: Clients;
+  readonly clients: PerIpLimiter;
   readonly turns: SharedTurns;
   readonly http2: Http2;
   readonly streams: FairSemaphore;
@@ -125,12 +125,12 @@ interface Resources {
 }
 
 /** All connections of one listener. */
-class Connections implements ConnectionOwner {
-  readonly direct: ConnectionOwner["direct"];
-  readonly fetch: ConnectionOwner["fetch"];
+class Connections implements SharedServerContext {
+  readonly direct: SharedServerContext["direct"];
+  readonly fetch: SharedServerContext["fetch"];
   readonly headerBytesMax: number;
   readonly turns: SharedTurns;
-  readonly batches: Batches;
+  readonly batches: SocketIoBatcher;
   readonly #clock: Clock;
   readonly #options: HttpServeOptions;
   readonly #logger: Logger;
@@ -155,7 +155,7 @@ class Connections implements ConnectionOwner {
     this.#logger = logger;
     this.#resources = resources;
     this.turns = resources.turns;
-    this.batches = new Batches(clock);
+    this.batches = new SocketIoBatcher(clock);
     this.#now = clock.monotonic();
     this.headerBytesMax = options.limits.headerBytesMax;
     this.fetch = (request) =>
@@ -243,7 +243,7 @@ class Connections implements ConnectionOwner {
       streamsMax: streamsPerConnectionMax,
       // So a client with somewhat too long headers gets a 431.
       headerBytesMax: 2 * this.headerBytesMax,
-      headTimeout,
+      headTimeout: readHeaderTimeout,
       handleRequest: async (stream) => {
         const exchange = new Exchange(this, stream, client);
         // Every stream ends, whereas a handler may ignore its cancellation.
@@ -313,7 +313,7 @@ class Connections implements ConnectionOwner {
   }
 
   #sweepSoon(): void {
-    this.#sweeping = this.#clock.after(sweepInterval, () => {
+    this.#sweeping = this.#clock.after(timeoutSweepInterval, () => {
       this.#sweeping = undefined;
       this.#sweep();
       if (this.#open.size > 0) this.#sweepSoon();
@@ -324,7 +324,7 @@ class Connections implements ConnectionOwner {
     const now = this.#clock.monotonic();
     // While this process was paused, it could neither hear nor serve its clients. That time does
     // not count.
-    const lost = Math.max(now - this.#now - 2 * sweepInterval, 0);
+    const lost = Math.max(now - this.#now - 2 * timeoutSweepInterval, 0);
     this.#now = now;
     for (const connection of this.#open) {
       connection.since += lost;
@@ -339,9 +339,9 @@ function allowance(waitsFor: TimeoutTarget["waitsFor"]): Millis {
     case "request":
       return idleTimeout;
     case "head":
-      return headTimeout;
+      return readHeaderTimeout;
     case "body":
-      return requestTimeout;
+      return readRequestTimeout;
     case "write":
       return writeTimeout;
     case "end":

@@ -24,7 +24,7 @@ export function resetRateLimitOf(streamsMax: number): { readonly burst: number; 
  * Follows the lengths and types of a client's frames, and reports a client that floods the server
  * or leaves its headers unfinished. The runtime reads the contents.
  */
-export class FrameMeter {
+export class FrameFloodDetector {
   readonly #clock: Clock;
   readonly #limits: Pick<Http2ServeOptions, "streamsMax" | "headTimeout">;
   readonly #fail: (reason: string) => void;

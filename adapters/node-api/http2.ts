@@ -1,7 +1,7 @@
 /**
  * `Http2` over node:http2, which all three runtimes can run on any duplex stream.
  *
- *   connection ──► FrameMeter ──a few frames at a time──► node:http2 ──► streams
+ *   connection ──► FrameFloodDetector ──a few frames at a time──► node:http2 ──► streams
  *              ◄──────────────────────────────────────────┘
  *
  * The runtimes differ in the floods that they resist, and none of them gives way to other work. So
@@ -18,7 +18,7 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { FrameMeter, resetRateLimitOf } from "./http2-meter.ts";
+import { FrameFloodDetector, resetRateLimitOf } from "./http2-meter.ts";
 import { headersObject, NodeStream, ServerStream } from "./http2-stream.ts";
 
 const http2 = lazyBuiltin<typeof import("node:http2")>("node:http2");
@@ -55,7 +55,7 @@ class ServerSession implements Http2Session {
       streamResetBurst: resets.burst,
       streamResetRate: resets.perSecond,
     };
-    const meter = new FrameMeter(clock, options, (reason) => this.#link.fail(reason));
+    const meter = new FrameFloodDetector(clock, options, (reason) => this.#link.fail(reason));
     this.#options = options;
     this.#link = new Link(connection, { clock, turns, meter }, (duplex) => http2().performServerHandshake(duplex, settings));
     this.#link.session.on("stream", (stream: ServerHttp2Stream, _headers: unknown, flags: number, raw: string[]) => {
@@ -118,7 +118,7 @@ interface Pacing {
   readonly clock: Clock;
   readonly turns: SharedTurns;
   /** Only a server has one. */
-  readonly meter?: FrameMeter;
+  readonly meter?: FrameFloodDetector;
 }
 
 /** Moves bytes between a connection and a session of the runtime, and ends them together. */

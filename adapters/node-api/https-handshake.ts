@@ -5,9 +5,9 @@ import { meteredHandshake } from "../../core/time/metered-handshake.ts";
 import {
   handshakeCost,
   capSlotsByDescriptors,
-  publicShare,
+  publicListenerCpuShare,
   UnauthenticatedSlots,
-  unauthenticatedShare,
+  unauthenticatedCpuShare,
   TimeBudget,
 } from "../../core/time/unauthenticated.ts";
 import { utf8 } from "../../core/types/bytes.ts";
@@ -37,7 +37,10 @@ export class HttpsHandshakes {
   constructor(clock: Clock, descriptorsMax: number) {
     this.#clock = clock;
     this.#slots = new UnauthenticatedSlots(capSlotsByDescriptors(descriptorsMax, handshakesMax));
-    this.#time = { verified: new TimeBudget(clock, unauthenticatedShare), public: new TimeBudget(clock, publicShare) };
+    this.#time = {
+      verified: new TimeBudget(clock, unauthenticatedCpuShare),
+      public: new TimeBudget(clock, publicListenerCpuShare),
+    };
   }
 
   /** Starts TLS on an accepted connection, in bounded time. Resolves with a paused socket. */

@@ -5,7 +5,7 @@ import { readOptionalText } from "./permissions.ts";
 const os = lazyBuiltin<typeof import("node:os")>("node:os");
 
 /** The addresses of all interfaces that are up. The runtimes do not report others. */
-export function interfaces(): readonly NetworkAddress[] {
+export function listInterfaceAddresses(): readonly NetworkAddress[] {
   const outward = defaultInterface();
   return Object.entries(os().networkInterfaces()).flatMap(([name, addresses]) =>
     (addresses ?? []).map((each): NetworkAddress => {

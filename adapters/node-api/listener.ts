@@ -1,12 +1,12 @@
 import type { Server, Socket } from "node:net";
-import type { SocketAccess } from "../../core/ports/http.ts";
+import type { UnixSocketPermissions } from "../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { connectionErrorCode, goErrorText } from "./go-errors.ts";
-import { requireNetwork } from "./permissions.ts";
+import { requireNetPermission } from "./permissions.ts";
 
 /** An address, or the path of a Unix socket and who may use it. */
-export type ListenTarget = Address | { readonly path: string; readonly access?: SocketAccess | undefined };
+export type ListenTarget = Address | { readonly path: string; readonly access?: UnixSocketPermissions | undefined };
 
 /** Creates a server that passes on each connection. It must not listen yet. */
 export type MakeServer = (accept: (socket: Socket) => void) => Server;
@@ -27,7 +27,7 @@ export const openListener: OpenListener = async (at, make, accept) => {
 };
 
 export async function listen(server: Server, at: ListenTarget): Promise<void> {
-  if ("port" in at) requireNetwork(at);
+  if ("port" in at) requireNetPermission(at);
   await bind(server, at);
   if (!("path" in at) || at.access === undefined) return;
   const { setSocketAccess } = await import("./socket-access.ts");

@@ -13,7 +13,7 @@ const mebibyte = 1024 * 1024;
 export function createV8Memory(): Memory {
   let gc: ((options?: { readonly type: "minor" }) => void) | undefined;
   return {
-    limits: () => ({ heap: heapLimit(), total: totalLimit() }),
+    limits: () => ({ heap: heapLimit(), total: processMemoryLimit() }),
     used() {
       const { used_heap_size: heap, external_memory: external } = v8().getHeapStatistics();
       return { heap, total: heap + external };
@@ -39,7 +39,7 @@ function heapLimit(): number {
 }
 
 /** CONSUL_MEMORY_MIB overrides what the system says. Throws `config-invalid` if it is no size. */
-export function totalLimit(): number {
+export function processMemoryLimit(): number {
   const given = grantedEnvironment()["CONSUL_MEMORY_MIB"] ?? "";
   if (/^[1-9]\d{1,7}$/.test(given)) return Number(given) * mebibyte;
   if (given !== "")

@@ -16,7 +16,7 @@ const systemsWithOtherSources: readonly string[] = ["darwin", "win32"];
 const systemLookupsMax = 2;
 const resolverFile = "/etc/resolv.conf";
 
-export function createNameResolver(
+export function createDnsResolver(
   dependencies: Omit<DnsResolverOptions, "readText" | "systemLookup"> & { readonly host: Host },
 ): DnsResolver {
   const readText = async (path: string): Promise<string | undefined> =>

@@ -49,7 +49,7 @@ const issuerMismatch =
 export const unverifiedPeer: PeerCertificate = { isFor: () => false, isFrom: () => false, uris: () => [] };
 
 /** Reads the chain at the first question, because most connections are asked none. */
-export function peerOf(socket: TLSSocket): PeerCertificate {
+export function peerCertificateOf(socket: TLSSocket): PeerCertificate {
   let chain: readonly X509Certificate[] | undefined;
   const withChain = <Result>(otherwise: Result, inspect: (chain: readonly X509Certificate[]) => Result): Result => {
     try {

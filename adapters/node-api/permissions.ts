@@ -39,7 +39,7 @@ const hasWholeNetwork = isGranted({ name: "net" });
  * Throws `permission-denied` unless this process may use the address. Deno's node:net and
  * node:dgram throw their own refusal in a later turn, where it ends the process.
  */
-export function requireNetwork(address: Address): void {
+export function requireNetPermission(address: Address): void {
   if (hasWholeNetwork || requestPermission({ name: "net", host: formatAddress(address) })) return;
   throw new AgentError("permission-denied", {
     message: `Requires net access to "${formatAddress(address)}", run again with the --allow-net flag`,

@@ -6,10 +6,10 @@
 import type { ChildProcess } from "node:child_process";
 import type { Duplex } from "node:stream";
 import { type Clock, pause } from "../../core/ports/clock.ts";
-import type { ProcessExit, GroupCommand, RunningGroup } from "../../core/ports/process-runner.ts";
+import type { ProcessExit, ProcessGroupCommand, RunningProcessGroup } from "../../core/ports/process-runner.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { errnoOf, startError } from "./go-errors.ts";
+import { errnoOf, processStartError } from "./go-errors.ts";
 
 const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
@@ -51,13 +51,13 @@ echo ready
   kill -KILL 0
 }`;
 
-export function startGroup(clock: Clock, { argv, env, stdin, grace }: GroupCommand): RunningGroup {
+export function startGroup(clock: Clock, { argv, env, stdin, grace }: ProcessGroupCommand): RunningProcessGroup {
   let child: ChildProcess | undefined;
   let watchdog: ChildProcess | undefined;
   let killedAt = Infinity;
   let isEmpty = false;
   let hasLostWatchdog = false;
-  const signal: RunningGroup["signal"] = (name) => {
+  const signal: RunningProcessGroup["signal"] = (name) => {
     if (name === "SIGKILL") killedAt = Math.min(killedAt, clock.monotonic());
     if (!isEmpty) signalGroup(child, name);
   };
@@ -85,7 +85,7 @@ export function startGroup(clock: Clock, { argv, env, stdin, grace }: GroupComma
     watchdog.stdout?.once("data", () => starter.write("\n"));
   }).catch((error: unknown): ProcessExit => {
     signal("SIGKILL");
-    return { kind: "failed", error: startError(shell, error) };
+    return { kind: "failed", error: processStartError(shell, error) };
   });
   const emptied = ended.then(async () => {
     // Processes of another user cannot be killed, so they are waited for like the command itself.
@@ -115,7 +115,7 @@ async function endOf(child: ChildProcess, starter: Duplex, file: string): Promis
   );
   const code = end.kind === "exited" ? await startFailure : "";
   starter.destroy();
-  return code === "" ? end : { kind: "failed", error: startError(file, Object.assign(new Error(code), { code })) };
+  return code === "" ? end : { kind: "failed", error: processStartError(file, Object.assign(new Error(code), { code })) };
 }
 
 function signalGroup(leader: ChildProcess | undefined, signal: string | 0): "sent" | "denied" | "empty" {

@@ -13,9 +13,9 @@ import type { Cancel } from "../../core/types/cancel.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { isResourceExhaustion, startError } from "./go-errors.ts";
+import { isResourceExhaustion, processStartError } from "./go-errors.ts";
 import { startGroup } from "./process-group.ts";
-import type { ResourceExhaustion } from "./resource-exhaustion.ts";
+import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 
 const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
@@ -29,7 +29,7 @@ const strayQuietMillis = 1_000;
  * `ProcessRunner` over node:child_process. `run` gives the command a process group of its own, so
  * that its children can be killed with it.
  */
-export function createProcesses(clock: Clock, resourceExhaustion: ResourceExhaustion): ProcessRunner {
+export function createProcesses(clock: Clock, resourceExhaustion: ExhaustionRetrier): ProcessRunner {
   return {
     run: (command, cancel) => runWithRetries(clock, resourceExhaustion, command, cancel),
     start: (command) => start(clock, command),
@@ -40,7 +40,7 @@ export function createProcesses(clock: Clock, resourceExhaustion: ResourceExhaus
 /** If the system cannot start another process at the moment, tries again until the timeout. */
 async function runWithRetries(
   clock: Clock,
-  resourceExhaustion: ResourceExhaustion,
+  resourceExhaustion: ExhaustionRetrier,
   command: ProcessCommand,
   cancel: Cancel | undefined,
 ): Promise<ProcessResult> {
@@ -52,7 +52,7 @@ async function runWithRetries(
   try {
     return await resourceExhaustion.outlast(attempt, command.timeout);
   } catch (error) {
-    return { kind: "failed", error: startError(command.argv[0], error) };
+    return { kind: "failed", error: processStartError(command.argv[0], error) };
   }
 }
 
@@ -67,7 +67,7 @@ function run(clock: Clock, command: ProcessCommand, cancel: Cancel | undefined):
       stdio: [command.stdin === undefined ? "ignore" : "pipe", "pipe", "pipe"],
     });
   } catch (error) {
-    return Promise.resolve({ kind: "failed", error: startError(file, error) });
+    return Promise.resolve({ kind: "failed", error: processStartError(file, error) });
   }
   return new Promise((resolve) => {
     const output = new OutputTail(command.outputBytesMax);
@@ -87,7 +87,7 @@ function run(clock: Clock, command: ProcessCommand, cancel: Cancel | undefined):
     };
     child.stdout?.on("data", (chunk: Bytes) => output.add(chunk));
     child.stderr?.on("data", (chunk: Bytes) => (errors ?? output).add(chunk));
-    child.on("error", (error) => finish({ kind: "failed", error: startError(file, error) }));
+    child.on("error", (error) => finish({ kind: "failed", error: processStartError(file, error) }));
     feed(child, command.stdin);
     cutStrayOutput(
       clock,
@@ -115,7 +115,11 @@ function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): Ru
       stdio: [stdin === "inherit" ? "inherit" : "ignore", out, out],
     });
   } catch (error) {
-    return { pid: undefined, signal: () => {}, ended: Promise.resolve({ kind: "failed", error: startError(file, error) }) };
+    return {
+      pid: undefined,
+      signal: () => {},
+      ended: Promise.resolve({ kind: "failed", error: processStartError(file, error) }),
+    };
   }
   let piecesPassed = 0;
   const passing = async (piece: Bytes): Promise<void> => {
@@ -123,7 +127,7 @@ function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): Ru
     piecesPassed++;
   };
   const closed = new Promise<ProcessExit>((resolve) => {
-    child.on("error", (error) => resolve({ kind: "failed", error: startError(file, error) }));
+    child.on("error", (error) => resolve({ kind: "failed", error: processStartError(file, error) }));
     cutStrayOutput(clock, child, () => piecesPassed);
     child.on("close", (code, signal) =>
       resolve(signal === null ? { kind: "exited", code: code ?? -1 } : { kind: "signalled", signal }),

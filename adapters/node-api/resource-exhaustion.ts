@@ -15,7 +15,7 @@ const retryTimeout: Millis = 60_000;
 const logInterval: Millis = 60_000;
 
 /** Whether this process can open no further file at the moment. */
-export function lacksDescriptor(): boolean {
+export function isOutOfFileDescriptors(): boolean {
   try {
     if (isGranted({ name: "read", path: "/dev/null" })) fs().closeSync(fs().openSync("/dev/null", "r"));
     return false;
@@ -25,7 +25,7 @@ export function lacksDescriptor(): boolean {
 }
 
 /** Waits for resource exhaustion to pass. */
-export class ResourceExhaustion {
+export class ExhaustionRetrier {
   readonly #clock: Clock;
   readonly #logger: Pick<Logger, "log">;
   /** When each message was last logged. */

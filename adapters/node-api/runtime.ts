@@ -30,17 +30,17 @@ import { ConnectionAdmission } from "./admission.ts";
 import { createClock } from "./clock.ts";
 import { compression } from "./compression.ts";
 import { createCrypto } from "./crypto.ts";
-import { exchange, createDatagrams, joinGroup } from "./datagrams.ts";
+import { exchange, createDatagrams, joinMulticastGroup } from "./datagrams.ts";
 import { createFileWatchOfDisk } from "./file-watch.ts";
 import { createHttpServer } from "./http-server.ts";
 import { createHttp2 } from "./http2.ts";
 import { createHost } from "./host.ts";
 import { createV8Memory } from "./memory.ts";
-import { createNameResolver } from "./names.ts";
+import { createDnsResolver } from "./names.ts";
 import type { OutputSinkOptions } from "./output-sink.ts";
 import type { OpenListener } from "./listener.ts";
 import { createProcesses } from "./processes.ts";
-import { ResourceExhaustion } from "./resource-exhaustion.ts";
+import { ExhaustionRetrier } from "./resource-exhaustion.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { connectSocket, createStreams } from "./streams.ts";
 import { createTls } from "./tls.ts";
@@ -80,7 +80,7 @@ export interface FullRuntime extends Runtime {
 }
 
 /** The parts that each runtime has for itself. */
-export interface RuntimeDependencies {
+export interface RuntimeSpecificParts {
   readonly name: string;
   /** How standard output is written without waiting. */
   readonly outputSink?: OutputSinkOptions;
@@ -92,10 +92,10 @@ export interface RuntimeDependencies {
   createListeners?(clock: Clock): OpenListener;
 }
 
-export function createNodeApiRuntime(parts: RuntimeDependencies, options: RuntimeOptions): FullRuntime {
+export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: RuntimeOptions): FullRuntime {
   const clock = createClock();
   const crypto = createCrypto(parts.aes192);
-  const resourceExhaustion = new ResourceExhaustion(clock, {
+  const resourceExhaustion = new ExhaustionRetrier(clock, {
     log: (level, message, fields) => logger.log(level, message, fields),
   });
   const host = createHost(clock, resourceExhaustion, parts.outputSink);
@@ -111,7 +111,7 @@ export function createNodeApiRuntime(parts: RuntimeDependencies, options: Runtim
   const sockets = parts.createDatagrams?.(clock) ?? createDatagrams(clock);
   const datagrams: Datagrams = {
     bind: (at, receive, options) => resourceExhaustion.outlast(() => sockets.bind(at, receive, options), bindTimeout),
-    joinGroup: (group, via, receive) => joinGroup(clock, group, via, receive),
+    joinGroup: (group, via, receive) => joinMulticastGroup(clock, group, via, receive),
     exchange: (to, payload, options) =>
       resourceExhaustion.outlast(
         (timeout) =>
@@ -123,7 +123,7 @@ export function createNodeApiRuntime(parts: RuntimeDependencies, options: Runtim
   const listeners = parts.createListeners?.(clock);
   let known: DnsResolver | undefined;
   const names = (): DnsResolver => {
-    known ??= createNameResolver({ clock, crypto, datagrams, streams, host });
+    known ??= createDnsResolver({ clock, crypto, datagrams, streams, host });
     return known;
   };
   const streams = createStreams({ clock, names, admission, resourceExhaustion, open: listeners });

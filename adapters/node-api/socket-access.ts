@@ -1,10 +1,10 @@
 import { chmod, chown, readFile } from "node:fs/promises";
-import type { SocketAccess } from "../../core/ports/http.ts";
+import type { UnixSocketPermissions } from "../../core/ports/http.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { goErrorText } from "./go-errors.ts";
 
 /** Gives the file of a Unix socket its owner, its group and its mode. Rejects in Consul's words. */
-export async function setSocketAccess(path: string, { user, group, mode }: SocketAccess): Promise<void> {
+export async function setSocketAccess(path: string, { user, group, mode }: UnixSocketPermissions): Promise<void> {
   if (mode !== "" && !/^[0-7]{1,6}$/.test(mode)) throw refused(`invalid mode specified: ${mode}`);
   try {
     if (user !== "" || group !== "") {

@@ -11,10 +11,10 @@
 import { join, resolve } from "node:path";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
-import { directoryInUse, type Storage } from "../../core/ports/storage.ts";
+import { directoryInUseCause, type Storage } from "../../core/ports/storage.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { claimDataFormat, dataFormatFile } from "../shared/data-format.ts";
+import { checkAndStampDataFormat, dataFormatFile } from "../shared/data-format.ts";
 import { isDiskFailure } from "../shared/directory.ts";
 import { memoryStorage } from "../shared/memory.ts";
 import { WalRaftStore } from "../shared/raft-store.ts";
@@ -24,15 +24,15 @@ import { NodeDirectory } from "./directory.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
 import {
   type FileSystem,
-  guardedFileSystem,
-  makeDirectory,
+  writeGatedFileSystem,
+  makeDurableDirectory,
   nodeFileSystem,
   retryingFileSystem,
   storageFailed,
 } from "./file-system.ts";
 import { NodeFileStore } from "./files.ts";
 import { errnoOf } from "./go-errors.ts";
-import { ResourceExhaustion } from "./resource-exhaustion.ts";
+import { ExhaustionRetrier } from "./resource-exhaustion.ts";
 
 export const lockName = "proconsul.lock";
 
@@ -55,7 +55,7 @@ export async function openStorage(options: OpenStorageOptions): Promise<Storage>
   const { dataDirectory, clock, crypto, logger } = options;
   if (dataDirectory === undefined) return memoryStorage();
   const root = resolve(dataDirectory);
-  const unguarded = retryingFileSystem(options.fileSystem ?? nodeFileSystem, new ResourceExhaustion(clock, logger));
+  const unguarded = retryingFileSystem(options.fileSystem ?? nodeFileSystem, new ExhaustionRetrier(clock, logger));
   const lock = new DirectoryClaim(root, unguarded, options);
   try {
     let fileSystem = unguarded;
@@ -64,9 +64,9 @@ export async function openStorage(options: OpenStorageOptions): Promise<Storage>
     } catch (error) {
       if (!isDiskFailure(error)) throw error;
       const files = new NodeFileStore(root, [], unguarded);
-      await claimDataFormat({ get: (name) => files.get(name), put: async () => {} }, root, () => hasLog(root, unguarded));
+      await checkAndStampDataFormat({ get: (name) => files.get(name), put: async () => {} }, root, () => hasLog(root, unguarded));
       logger.log("warn", "the data directory is not writable; opening it read-only", { error: messageOf(error) });
-      fileSystem = guardedFileSystem(unguarded, () => lock.take());
+      fileSystem = writeGatedFileSystem(unguarded, () => lock.take());
     }
     const raft = new WalRaftStore({
       directory: new NodeDirectory(join(root, "raft", "wal"), root, fileSystem),
@@ -136,7 +136,7 @@ class DirectoryClaim {
     const [root, fileSystem] = [this.#root, this.#fileSystem];
     const { clock, logger } = this.#options;
     // The lock comes before this error, because it may say that another agent uses the directory.
-    const unmade = await makeDirectory(fileSystem, root).catch((error: unknown) =>
+    const unmade = await makeDurableDirectory(fileSystem, root).catch((error: unknown) =>
       storageFailed(`use ${root} as data directory`, error),
     );
     if (unmade !== undefined && !isDiskFailure(unmade)) throw unmade;
@@ -147,10 +147,10 @@ class DirectoryClaim {
         logger.log("warn", "took over the data directory of a process that is gone", { path: root, pid: holder });
       },
     }).catch((error: unknown) =>
-      Promise.reject(error instanceof AgentError && error.cause === directoryInUse ? error : (unmade ?? error)),
+      Promise.reject(error instanceof AgentError && error.cause === directoryInUseCause ? error : (unmade ?? error)),
     );
     if (unmade !== undefined) throw unmade;
-    await claimDataFormat(new NodeFileStore(root, [], fileSystem), root, () => hasLog(root, fileSystem));
+    await checkAndStampDataFormat(new NodeFileStore(root, [], fileSystem), root, () => hasLog(root, fileSystem));
   }
 }
 

@@ -11,14 +11,14 @@ import type { ConnectionAdmission } from "./admission.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { connectionErrorCode, errnoOf, goErrorText } from "./go-errors.ts";
 import { type OpenListener, openListener } from "./listener.ts";
-import { requireNetwork } from "./permissions.ts";
-import { lacksDescriptor, type ResourceExhaustion } from "./resource-exhaustion.ts";
+import { requireNetPermission } from "./permissions.ts";
+import { isOutOfFileDescriptors, type ExhaustionRetrier } from "./resource-exhaustion.ts";
 import { SocketStream } from "./socket-stream.ts";
 
 const net = lazyBuiltin<typeof import("node:net")>("node:net");
 
 /** Where to connect: an address, or the path of a Unix socket. */
-export type Target = Address | { readonly path: string };
+export type DialTarget = Address | { readonly path: string };
 
 /**
  * A quiet connection is tested after this time, as in Go. Otherwise firewalls forget it, and a peer
@@ -47,7 +47,7 @@ interface StreamsOptions {
   /** Called when there is a name for the first time. */
   readonly names: () => DnsResolver;
   readonly admission: ConnectionAdmission;
-  readonly resourceExhaustion: ResourceExhaustion;
+  readonly resourceExhaustion: ExhaustionRetrier;
   /** Default: listeners of node:net. */
   readonly open?: OpenListener | undefined;
 }
@@ -58,7 +58,7 @@ export interface SocketOptions extends DialOptions {
 }
 
 /** Connects a socket, which is paused at first. Rejects as described at `Streams.connect`. */
-export function connectSocket(time: Clock, names: () => DnsResolver, to: Target, options: SocketOptions): Promise<Socket> {
+export function connectSocket(time: Clock, names: () => DnsResolver, to: DialTarget, options: SocketOptions): Promise<Socket> {
   // After a long turn, the timer would fire before the runtime reports a connection that is there.
   const clock = pauseAwareClock(time);
   const { from, cancel, timeout, allowsHalfOpen = false } = options;
@@ -77,7 +77,7 @@ export function connectSocket(time: Clock, names: () => DnsResolver, to: Target,
 /** Connects to one place. */
 function connectTo(
   clock: Clock,
-  to: Target,
+  to: DialTarget,
   options: {
     readonly timeout?: Millis | undefined;
     readonly cancel?: Cancel | undefined;
@@ -90,7 +90,7 @@ function connectTo(
     const cancelled = (): AgentError =>
       new AgentError("cancelled", { message: `${dialing}operation was canceled`, cause: options.cancel?.reason });
     if (options.cancel?.aborted === true) return reject(cancelled());
-    if ("port" in to) requireNetwork(to);
+    if ("port" in to) requireNetPermission(to);
     const socket =
       "path" in to
         ? net().connect({ path: to.path })
@@ -134,14 +134,14 @@ function connectTo(
 /**
  * True if a connection failed only because this machine has no port or file descriptor left for it.
  */
-function isOutOfSlots(error: Error, to: Target, from: string | undefined): boolean {
+function isOutOfSlots(error: Error, to: DialTarget, from: string | undefined): boolean {
   const errno = errnoOf(error);
   // All ports for connections to this address are in use; Deno says EINVAL. With IPv6, it usually
   // means that this machine has no IPv6, which does not pass. An address that cannot be reached
   // from `from` is EINVAL, too.
   if (errno === "EADDRNOTAVAIL" || (errno === "EINVAL" && from === undefined)) return "host" in to && net().isIPv4(to.host);
   // On Bun, a connection without a file descriptor is refused.
-  return errno === "ECONNREFUSED" && lacksDescriptor();
+  return errno === "ECONNREFUSED" && isOutOfFileDescriptors();
 }
 
 function socketOptions(to: Address, from: string | undefined): TcpNetConnectOpts {

@@ -40,7 +40,7 @@ const checkInterval: Millis = 60_000;
  */
 const addsToItsOwn = "Deno" in globalThis;
 
-export interface Authorities {
+export interface TrustedCaLists {
   /** For the handshake. Empty: the runtime's own list. */
   readonly given: readonly string[];
   /** Every CA that the handshake then trusts. */
@@ -58,7 +58,7 @@ export class SystemRoots {
   readonly #sources: Sources;
   #checkedAt: Millis = Number.NEGATIVE_INFINITY;
   #stamp = "";
-  #authorities: Promise<Authorities> = Promise.resolve({ given: [], all: [] });
+  #authorities: Promise<TrustedCaLists> = Promise.resolve({ given: [], all: [] });
 
   constructor(clock: Clock, env: Readonly<Record<string, string | undefined>>) {
     const { SSL_CERT_FILE: file, SSL_CERT_DIR: directory, NODE_EXTRA_CA_CERTS: extra } = env;
@@ -71,7 +71,7 @@ export class SystemRoots {
   }
 
   /** Never rejects. */
-  authorities(): Promise<Authorities> {
+  authorities(): Promise<TrustedCaLists> {
     const now = this.#clock.monotonic();
     if (now - this.#checkedAt >= checkInterval) {
       this.#checkedAt = now;
@@ -80,7 +80,7 @@ export class SystemRoots {
     return this.#authorities;
   }
 
-  async #renewed(before: Promise<Authorities>): Promise<Authorities> {
+  async #renewed(before: Promise<TrustedCaLists>): Promise<TrustedCaLists> {
     const { bundles, directories, extra } = this.#sources;
     const stamp = (await Promise.all([...bundles, ...directories, ...extra].map(stampOf))).join();
     if (stamp === this.#stamp) return before;

@@ -13,12 +13,12 @@ import { BoundedMap } from "../../core/types/bounded-map.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { certificateExpiredText, unknownAuthorityText } from "./go-errors.ts";
-import { chainOf, findTrustPath, peerOf } from "./peer-certificate.ts";
+import { chainOf, findTrustPath, peerCertificateOf } from "./peer-certificate.ts";
 import { deepEqual } from "../../core/types/same.ts";
 
 const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 
-export const needsSecondCheck = "Deno" in globalThis;
+export const runtimeNeedsPeerReverify = "Deno" in globalThis;
 
 const certificateBytesMax = 32 * 1024;
 const provenMax = 16_384;
@@ -38,7 +38,7 @@ export async function reverifyPeer(socket: TLSSocket, authorities: readonly stri
   const { canonicalDerOf, urisOf } = await import("../shared/x509-form.ts");
   if (!fresh.every(({ raw }) => raw.length <= certificateBytesMax && raw.equals(canonicalDerOf(raw))))
     throw new Error("x509: Deno can verify only well-formed certificates of version 3");
-  if (!deepEqual(peerOf(socket).uris(), urisOf((path[0] as X509Certificate).raw)))
+  if (!deepEqual(peerCertificateOf(socket).uris(), urisOf((path[0] as X509Certificate).raw)))
     throw new Error(
       "x509: Deno cannot read the alternative names of this certificate. Issue one without commas or quotes in them",
     );

@@ -7,12 +7,12 @@ import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { goErrorText } from "./go-errors.ts";
-import { type Authorities, SystemRoots } from "./system-roots.ts";
-import { certificateInspection, peerOf, unverifiedPeer } from "./peer-certificate.ts";
+import { type TrustedCaLists, SystemRoots } from "./system-roots.ts";
+import { certificateInspection, peerCertificateOf, unverifiedPeer } from "./peer-certificate.ts";
 import { grantedEnvironment } from "./permissions.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { contextFor, alpnOptionsOf, openSslName } from "./tls-context.ts";
-import { reverifyPeer, needsSecondCheck } from "./tls-second-check.ts";
+import { reverifyPeer, runtimeNeedsPeerReverify } from "./tls-second-check.ts";
 import { serverHandshake } from "./tls-server.ts";
 
 const tls = lazyBuiltin<typeof import("node:tls")>("node:tls");
@@ -59,7 +59,7 @@ export async function handshake(
   stream: ByteStream,
   side: "client" | "server",
   options: TlsOptions,
-  trusted?: Authorities,
+  trusted?: TrustedCaLists,
 ): Promise<{ readonly socket: TLSSocket; readonly peer: PeerCertificate }> {
   let secured: TLSSocket | undefined;
   const dependencies =
@@ -112,20 +112,20 @@ async function verifiedPeer(
   clock: Clock,
   socket: TLSSocket,
   options: TlsOptions,
-  trusted?: Authorities,
+  trusted?: TrustedCaLists,
 ): Promise<PeerCertificate> {
   const { verifyPeer, requestsPeerCertificate, caPem = [] } = options;
   if (!verifyPeer && !(requestsPeerCertificate && socket.authorized)) return unverifiedPeer;
   try {
-    if (needsSecondCheck) await reverifyPeer(socket, trusted?.all ?? caPem, clock.wall());
-    return peerOf(socket);
+    if (runtimeNeedsPeerReverify) await reverifyPeer(socket, trusted?.all ?? caPem, clock.wall());
+    return peerCertificateOf(socket);
   } catch (error) {
     if (verifyPeer) throw error;
     return unverifiedPeer;
   }
 }
 
-function clientHandshake(dependencies: Duplex, options: TlsOptions, trusted: Authorities | undefined): Promise<TLSSocket> {
+function clientHandshake(dependencies: Duplex, options: TlsOptions, trusted: TrustedCaLists | undefined): Promise<TLSSocket> {
   const { serverName, verifyPeer } = options;
   return new Promise((resolve, reject) => {
     const socket = tls().connect({

@@ -3,7 +3,7 @@ import { type Clock, runSoon } from "../../core/ports/clock.ts";
 /** Most members of a batch. The first answer waits until the last one is made. */
 const membersMax = 32;
 
-export interface BatchMember {
+export interface BatchedSocket {
   /** Handles the requests that have arrived, and holds the answers back. */
   work(): void;
   send(): void;
@@ -15,16 +15,16 @@ export interface BatchMember {
  * request between two of them takes longer than one that follows another request. The first member
  * of a turn is served at once, because it may be the only one.
  */
-export class Batches {
+export class SocketIoBatcher {
   readonly #clock: Clock;
-  #members: BatchMember[] = [];
+  #members: BatchedSocket[] = [];
   #isGathering = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  add(member: BatchMember): void {
+  add(member: BatchedSocket): void {
     this.#members.push(member);
     if (!this.#isGathering) {
       this.#isGathering = true;

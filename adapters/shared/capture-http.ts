@@ -5,13 +5,13 @@
 import type { HttpListener, HttpServeOptions, HttpServer } from "../../core/ports/http.ts";
 import { AgentError } from "../../core/types/errors.ts";
 
-export interface CapturedHttp extends HttpServer {
+export interface InProcessHttpServer extends HttpServer {
   fetch(request: Request): Promise<Response>;
 }
 
 const nowhere = { host: "127.0.0.1", port: 0 } as const;
 
-export function captureHttp(behind: HttpServer | undefined): CapturedHttp {
+export function withInProcessFetch(behind: HttpServer | undefined): InProcessHttpServer {
   let handler: HttpServeOptions["fetch"] | undefined;
   return {
     async serve(options) {

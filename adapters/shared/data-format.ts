@@ -23,7 +23,7 @@ const restoreAdvice =
  * Rejects with `storage-failed` if it has a later one or that of an unreleased build, or if the
  * version file is corrupt. `hasLog` tells whether the directory holds a Raft log of Proconsul.
  */
-export async function claimDataFormat(
+export async function checkAndStampDataFormat(
   files: Pick<FileStore, "get" | "put">,
   path: string,
   hasLog: () => Promise<boolean>,

@@ -53,7 +53,7 @@ export async function dial<Connection>(
   const begun = dependencies.clock.monotonic();
   const attempt = new Attempt(dependencies, to.port, begun + options.timeout, begun + (options.waitMax ?? Infinity), stop);
   try {
-    return await attempt.connect(await addressesOf(dependencies, "tcp", to, { timeout: options.timeout, cancel: stop }));
+    return await attempt.connect(await resolveHostAddresses(dependencies, "tcp", to, { timeout: options.timeout, cancel: stop }));
   } finally {
     options.cancel?.removeEventListener("abort", onCancel);
     // Ends the attempts that were slower.
@@ -62,7 +62,7 @@ export async function dial<Connection>(
 }
 
 /** The addresses of the host of `to`, which is a name. Rejects in time, with Go's words. */
-export async function addressesOf(
+export async function resolveHostAddresses(
   { clock, resolve }: LookupOptions,
   network: "tcp" | "udp",
   to: Address,

@@ -68,9 +68,9 @@ export function isDiskFailure(error: unknown): boolean {
 }
 
 /** The names of unfinished files end like this. They are removed when their directory is opened. */
-export const unfinishedSuffix = ".tmp";
+export const tempFileSuffix = ".tmp";
 
 /** The unfinished files among `names` whose final names match `pattern`. Others are not ours. */
-export function unfinishedNames(names: readonly string[], pattern: RegExp): readonly string[] {
-  return names.filter((name) => name.endsWith(unfinishedSuffix) && pattern.test(name.slice(0, -unfinishedSuffix.length)));
+export function tempFileNames(names: readonly string[], pattern: RegExp): readonly string[] {
+  return names.filter((name) => name.endsWith(tempFileSuffix) && pattern.test(name.slice(0, -tempFileSuffix.length)));
 }

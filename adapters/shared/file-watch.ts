@@ -15,7 +15,7 @@ const lookShareMax = 1 / 50;
  * file systems, and for a path through symbolic links, as in Kubernetes' config maps, each part of
  * the way would have to be watched, and watched again after each change.
  */
-export function createFileWatch(clock: Clock, look: (path: string) => Promise<string>): FileWatch {
+export function createPollingFileWatch(clock: Clock, look: (path: string) => Promise<string>): FileWatch {
   return {
     follow(paths, changed) {
       let timer: Timer | undefined;

@@ -5,12 +5,19 @@ import { redirectRequestOf } from "./http-redirect.ts";
 import { redactUrl } from "../../core/go/http-url.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { concat, emptyBytes, toBase64, utf8 } from "../../core/types/bytes.ts";
-import { AgentError, closedByUs, messageOf } from "../../core/types/errors.ts";
+import { AgentError, closedLocallyError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { ByteReader } from "../../core/codec/byte-reader.ts";
 import { ConnectionPool, type PooledConnection } from "./http-pool.ts";
 import { readResponseBody, readResponseHead } from "./http-message.ts";
-import { type HttpClientOptions, isForProxy, openRoute, proxyAuthorization, type Route, routeOf } from "./http-route.ts";
+import {
+  type HttpClientDependencies,
+  needsAbsoluteFormTarget,
+  connectAlongRoute,
+  proxyAuthorization,
+  type DialRoute,
+  dialRouteOf,
+} from "./http-route.ts";
 
 /** A caller with `receive` expects no body in memory, and so names no limit for a refusal. */
 const errorBodyBytesMax = 65_536;
@@ -25,12 +32,15 @@ const errorBodyBytesMax = 65_536;
  *
  * A deadline or the caller's cancel aborts the connection, which ends the exchange at any point.
  */
-export function createHttpClient(dependencies: HttpClientOptions, pool = new ConnectionPool(dependencies.clock)): HttpClient {
+export function createHttpClient(
+  dependencies: HttpClientDependencies,
+  pool = new ConnectionPool(dependencies.clock),
+): HttpClient {
   return { request: (request) => follow(dependencies, pool, request) };
 }
 
 async function follow(
-  dependencies: HttpClientOptions,
+  dependencies: HttpClientDependencies,
   pool: ConnectionPool,
   request: HttpClientRequest,
 ): Promise<HttpClientResponse> {
@@ -80,13 +90,13 @@ function timedOut(): AgentError {
  * is safe to repeat is then repeated once, on a new connection.
  */
 async function exchangeOrRetry(
-  dependencies: HttpClientOptions,
+  dependencies: HttpClientDependencies,
   pool: ConnectionPool,
   request: HttpClientRequest,
   endsAt: Millis,
   cancel: Cancel,
 ): Promise<HttpClientResponse> {
-  const route = routeOf(request, dependencies.proxies);
+  const route = dialRouteOf(request, dependencies.proxies);
   const kept = route.url.secure ? undefined : pool.take(route.key);
   if (kept !== undefined) {
     try {
@@ -96,14 +106,14 @@ async function exchangeOrRetry(
       if (!repeatable || cancel.aborted) throw error;
     }
   }
-  const opened = await openRoute(dependencies, route, request.tls, endsAt - dependencies.clock.monotonic(), cancel);
+  const opened = await connectAlongRoute(dependencies, route, request.tls, endsAt - dependencies.clock.monotonic(), cancel);
   return exchange(pool, request, route, { stream: opened, reader: new ByteReader(opened), bytesReadBefore: 0 }, cancel);
 }
 
 async function exchange(
   pool: ConnectionPool,
   request: HttpClientRequest,
-  route: Route,
+  route: DialRoute,
   connection: PooledConnection,
   cancel: Cancel,
 ): Promise<HttpClientResponse> {
@@ -140,7 +150,7 @@ async function exchange(
       !route.url.secure &&
       !cancel.aborted;
     if (keeps) pool.keep(route.key, connection);
-    else stream.abort(closedByUs);
+    else stream.abort(closedLocallyError);
     const { status, statusText, headers } = responseHead;
     return { status, statusText, headers, body: body.content, truncated: body.truncated };
   } catch (error) {
@@ -155,7 +165,7 @@ function codeOf(error: unknown): string | undefined {
   return error instanceof AgentError ? error.code : undefined;
 }
 
-function requestHead(request: HttpClientRequest, route: Route): string {
+function requestHead(request: HttpClientRequest, route: DialRoute): string {
   const { url, proxy } = route;
   const given = Object.entries(request.headers ?? {}).flatMap(([name, values]) =>
     (typeof values === "string" ? [values] : values).map((value) => [name, value] as const),
@@ -163,7 +173,7 @@ function requestHead(request: HttpClientRequest, route: Route): string {
   const has = (name: string): boolean => given.some(([other]) => other.toLowerCase() === name);
   if (!/^[A-Za-z]{1,32}$/.test(request.method))
     throw new AgentError("bad-request", { message: `net/http: invalid method ${JSON.stringify(request.method)}` });
-  const whole = isForProxy(route);
+  const whole = needsAbsoluteFormTarget(route);
   let head = `${request.method} ${whole ? `http://${url.authority}` : ""}${url.target} HTTP/1.1\r\n`;
   if (whole) head += proxyAuthorization(proxy);
   if (!has("host")) head += `Host: ${url.authority}\r\n`;

@@ -13,7 +13,7 @@ import { readResponseHead } from "./http-message.ts";
 import { socksConnect } from "./socks.ts";
 
 /** The parts of the platform that the client needs. */
-export interface HttpClientOptions {
+export interface HttpClientDependencies {
   readonly clock: Clock;
   readonly tls: Pick<Tls, "wrap">;
   readonly proxies: ProxySelector;
@@ -28,7 +28,7 @@ export interface HttpClientOptions {
 }
 
 /** How a request reaches its server. */
-export interface Route {
+export interface DialRoute {
   readonly url: HttpUrl;
   readonly to: Address | { readonly path: string };
   readonly proxy: HttpProxy | undefined;
@@ -39,7 +39,7 @@ export interface Route {
 /** As Go's cleanhttp, which Consul uses everywhere. */
 const dialTimeout: Millis = 30_000;
 
-export function routeOf(request: HttpClientRequest, proxies: ProxySelector): Route {
+export function dialRouteOf(request: HttpClientRequest, proxies: ProxySelector): DialRoute {
   const url = parseHttpUrl(request.url);
   const { socketPath } = request;
   const proxy = socketPath === undefined && request.withoutProxy !== true ? proxies(url) : undefined;
@@ -52,7 +52,7 @@ export function routeOf(request: HttpClientRequest, proxies: ProxySelector): Rou
 }
 
 /** Whether the request names its whole URL, because a proxy has to read it. */
-export function isForProxy({ url, proxy }: Route): boolean {
+export function needsAbsoluteFormTarget({ url, proxy }: DialRoute): boolean {
   return proxy !== undefined && proxy.kind !== "socks5" && !url.secure;
 }
 
@@ -63,9 +63,9 @@ export function proxyAuthorization(proxy: HttpProxy | undefined): string {
 /**
  * Connects to the server, through a proxy if there is one, and starts TLS if the URL asks for it.
  */
-export async function openRoute(
-  dependencies: HttpClientOptions,
-  route: Route,
+export async function connectAlongRoute(
+  dependencies: HttpClientDependencies,
+  route: DialRoute,
   tls: HttpClientRequest["tls"],
   waitMax: Millis,
   cancel: Cancel,

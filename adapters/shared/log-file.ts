@@ -17,7 +17,7 @@ import type { Host } from "../../core/ports/host.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { LineQueue } from "./waiting-lines.ts";
+import { LineQueue } from "../../core/types/waiting-lines.ts";
 
 export interface LogFileOptions {
   /** The value of `log_file`: the name of a file, or a directory with a slash at its end. */

@@ -1,6 +1,6 @@
 import type { LogLevel } from "../../core/ports/telemetry.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
-import { localTime, type TimeZone } from "../../core/types/time-zone.ts";
+import { formatLocalTimestamp, type TimeZone } from "../../core/types/time-zone.ts";
 
 /** A log message before it is turned into a line. */
 export interface LogRecord {
@@ -60,7 +60,7 @@ function plainHead({ at, zone, level, module, message }: LogRecord): string {
   if (last?.at === at && last.zone === zone && last.level === level && last.module === module && last.message === message)
     return last.text;
   const source = module === "" ? [] : [`${module}:`];
-  const text = [localTime(at, zone), paddedLevels[level], ...source, oneLine(message)].join(" ");
+  const text = [formatLocalTimestamp(at, zone), paddedLevels[level], ...source, oneLine(message)].join(" ");
   lastHead = { at, zone, level, module, message, text };
   return text;
 }
@@ -75,7 +75,7 @@ export function jsonLine(record: LogRecord): string {
     "@level": record.level,
     "@message": record.message,
     ...(record.module === "" ? {} : { "@module": record.module }),
-    "@timestamp": localTime(record.at, record.zone, ":").replace(/(?<=\.\d{3})/, "000"),
+    "@timestamp": formatLocalTimestamp(record.at, record.zone, ":").replace(/(?<=\.\d{3})/, "000"),
     ...fields,
   });
 }

@@ -14,7 +14,7 @@ export const defaultMetricsSettings: MetricsSettings = {
   prometheusRetention: 0,
 };
 
-export class MetricNames {
+export class MetricNamingAndFilter {
   readonly settings: MetricsSettings;
   /**
    * Whether full names with this prefix are allowed. A prefix that is both allowed and blocked is

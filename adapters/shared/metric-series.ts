@@ -11,7 +11,7 @@ const recentMax = 256;
 const recentAge: Millis = 10_000;
 
 /** A counter or a sample. */
-export class Series {
+export class CounterOrSampleSeries {
   readonly key: string;
   readonly name: string;
   readonly labels: MetricLabels;

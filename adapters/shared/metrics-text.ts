@@ -1,7 +1,7 @@
 import type { Clock } from "../../core/ports/clock.ts";
 import type { MetricLabels, MetricAggregate } from "../../core/ports/telemetry.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
-import { localTime, type TimeZone, utc } from "../../core/types/time-zone.ts";
+import { formatLocalTimestamp, type TimeZone, utc } from "../../core/types/time-zone.ts";
 import type { MetricsReader } from "./metrics.ts";
 
 /**
@@ -9,7 +9,10 @@ import type { MetricsReader } from "./metrics.ts";
  *
  *   [2026-11-20 19:31:40 +0800 CST][C] 'consul.client.rpc': Count: 3 Sum: 3.000 LastUpdated: …
  */
-export function metricsText(metrics: Pick<MetricsReader, "snapshot">, clock: Pick<Clock, "wall" | "monotonic" | "zone">): string {
+export function formatMetricsSignalDump(
+  metrics: Pick<MetricsReader, "snapshot">,
+  clock: Pick<Clock, "wall" | "monotonic" | "zone">,
+): string {
   const { at, gauges, counters, samples } = metrics.snapshot();
   const zone = clock.zone ?? utc;
   const interval = goTime(at, zone);
@@ -41,6 +44,6 @@ function flatName(name: string, labels: MetricLabels): string {
 
 /** For example "2026-11-20 19:31:40 +0800 CST". */
 function goTime(moment: EpochMillis, zone: TimeZone): string {
-  const [, day, time, offset] = /^(.*)T(.*)\.\d{3}(.*)$/.exec(localTime(moment, zone)) as RegExpExecArray;
+  const [, day, time, offset] = /^(.*)T(.*)\.\d{3}(.*)$/.exec(formatLocalTimestamp(moment, zone)) as RegExpExecArray;
   return `${day} ${time} ${offset === "Z" ? "+0000" : offset} ${zone.at(moment).name}`;
 }

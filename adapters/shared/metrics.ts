@@ -24,8 +24,8 @@ import type {
   Sample,
 } from "../../core/ports/telemetry.ts";
 import type { EpochMillis, Millis } from "../../core/types/ids.ts";
-import { MetricNames, defaultMetricsSettings } from "./metric-names.ts";
-import { GaugeCell, Series } from "./metric-series.ts";
+import { MetricNamingAndFilter, defaultMetricsSettings } from "./metric-names.ts";
+import { GaugeCell, CounterOrSampleSeries } from "./metric-series.ts";
 
 export interface MetricsReader extends ReadableMetrics {
   configure(settings: MetricsSettings): void;
@@ -57,10 +57,10 @@ export function createMetrics(clock: Pick<Clock, "wall" | "monotonic">): Metrics
 
 class MemoryMetrics implements MetricsReader {
   readonly #clock: Pick<Clock, "wall" | "monotonic">;
-  readonly #counters = new Map<string, Series>();
-  readonly #samples = new Map<string, Series>();
+  readonly #counters = new Map<string, CounterOrSampleSeries>();
+  readonly #samples = new Map<string, CounterOrSampleSeries>();
   readonly #gauges = new Map<string, GaugeCell>();
-  #names = new MetricNames(defaultMetricsSettings);
+  #names = new MetricNamingAndFilter(defaultMetricsSettings);
   #showsPrometheus = false;
   #tap: MetricListener | undefined;
   #seriesDropped = 0;
@@ -80,7 +80,7 @@ class MemoryMetrics implements MetricsReader {
   }
 
   configure(settings: MetricsSettings): void {
-    this.#names = new MetricNames(settings);
+    this.#names = new MetricNamingAndFilter(settings);
     this.#tap = settings.tap;
     this.#showsPrometheus = settings.prometheusRetention > 0;
     for (const table of [this.#counters, this.#samples])
@@ -147,7 +147,8 @@ class MemoryMetrics implements MetricsReader {
     const retention = names.settings.prometheusRetention;
     if (retention <= 0) return undefined;
     const now = this.#clock.monotonic();
-    const shown = (series: Series): boolean => series.kept && series.total().count > 0 && now - series.touchedAt <= retention;
+    const shown = (series: CounterOrSampleSeries): boolean =>
+      series.kept && series.total().count > 0 && now - series.touchedAt <= retention;
     return {
       gauges: [...this.#gauges.values()]
         .filter((cell) => cell.kept && cell.isSet && now - cell.touchedAt <= retention)
@@ -163,7 +164,7 @@ class MemoryMetrics implements MetricsReader {
     };
   }
 
-  #observe(kind: "counter" | "sample", series: Series, value: number, known?: Millis): void {
+  #observe(kind: "counter" | "sample", series: CounterOrSampleSeries, value: number, known?: Millis): void {
     if (!series.kept || !series.attached) return;
     const now = known ?? this.#clock.monotonic();
     if (now - this.#epochAt >= intervalMillis) this.#turn(now);
@@ -186,7 +187,7 @@ class MemoryMetrics implements MetricsReader {
     this.#epochAt = now - (wall - this.#epochWall);
   }
 
-  #during(table: ReadonlyMap<string, Series>, epoch: number): MetricAggregate[] {
+  #during(table: ReadonlyMap<string, CounterOrSampleSeries>, epoch: number): MetricAggregate[] {
     const found: MetricAggregate[] = [];
     for (const series of table.values()) {
       const aggregate = series.kept ? series.during(epoch) : undefined;
@@ -195,9 +196,12 @@ class MemoryMetrics implements MetricsReader {
     return found;
   }
 
-  #series(table: Map<string, Series>, name: string, labels: MetricLabels): Series {
+  #series(table: Map<string, CounterOrSampleSeries>, name: string, labels: MetricLabels): CounterOrSampleSeries {
     const key = keyOf(name, labels);
-    return table.get(key) ?? this.#attach(table, new Series(key, name, labels, this.#names.keeps(this.#names.full(name))));
+    return (
+      table.get(key) ??
+      this.#attach(table, new CounterOrSampleSeries(key, name, labels, this.#names.keeps(this.#names.full(name))))
+    );
   }
 
   #cell(name: string, labels: MetricLabels): GaugeCell {
@@ -207,7 +211,7 @@ class MemoryMetrics implements MetricsReader {
   }
 
   /** If there is no room, the series stays detached and counts nothing. */
-  #attach<Kept extends Series | GaugeCell>(table: Map<string, Kept>, series: Kept): Kept {
+  #attach<Kept extends CounterOrSampleSeries | GaugeCell>(table: Map<string, Kept>, series: Kept): Kept {
     if (this.#size >= seriesCrowded) this.#sweep();
     if (this.#size >= seriesMax) {
       this.#seriesDropped++;
@@ -219,7 +223,7 @@ class MemoryMetrics implements MetricsReader {
   }
 
   /** Attaches a series that was removed, or that had found no room. */
-  #again<Kept extends Series | GaugeCell>(table: Map<string, Kept>, series: Kept): Kept {
+  #again<Kept extends CounterOrSampleSeries | GaugeCell>(table: Map<string, Kept>, series: Kept): Kept {
     const known = table.get(series.key);
     if (known !== undefined) return known;
     if (this.#size >= seriesCrowded) this.#sweep();

@@ -9,10 +9,10 @@ import type { RaftStore, RaftWrite, StoredLog } from "../../core/ports/storage.t
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, assert, unreachable } from "../../core/types/errors.ts";
 import type { LogIndex, Millis } from "../../core/types/ids.ts";
-import { type Directory, type OpenFile, unfinishedSuffix } from "./directory.ts";
+import { type Directory, type OpenFile, tempFileSuffix } from "./directory.ts";
 import { saltBytes } from "./wal.ts";
-import { type FileStep, WalLog, type RecoveredWal } from "./wal-log.ts";
-import { encodeMark, markName, type WalEnd } from "./wal-mark.ts";
+import { type WalFileOperation, WalLog, type RecoveredWal } from "./wal-log.ts";
+import { encodeDurableMark, durableMarkFileName, type DurableWalPosition } from "./wal-mark.ts";
 import { defaultSectorBytes } from "./wal-tear.ts";
 
 /**
@@ -24,7 +24,7 @@ const extendBytes = 1024 * 1024;
 /** This long after a change, the store notes how far the log is durable and committed. */
 const markAfter: Millis = 1000;
 /** The file that shows whether the disk has room. It is removed at once. */
-const probeName = `room${unfinishedSuffix}`;
+const probeName = `room${tempFileSuffix}`;
 /** The log has no file that is longer than this. */
 const fileBytesMax = 256 * 1024 * 1024;
 
@@ -44,7 +44,7 @@ export interface WalRaftStoreOptions {
 }
 
 /** Adds a step that does a write and its sync in one. */
-type StoreStep = FileStep | { readonly kind: "writeSynced"; readonly at: number; readonly bytes: Bytes };
+type StoreStep = WalFileOperation | { readonly kind: "writeSynced"; readonly at: number; readonly bytes: Bytes };
 
 export class WalRaftStore implements RaftStore {
   readonly #options: WalRaftStoreOptions;
@@ -62,7 +62,7 @@ export class WalRaftStore implements RaftStore {
   #busy = false;
   #committed: LogIndex = 0;
   /** Where the log ended after the last write that succeeded. Undefined before there was one. */
-  #durable: WalEnd | undefined;
+  #durable: DurableWalPosition | undefined;
   #timer: Timer | undefined;
   #noting: Promise<void> = Promise.resolve();
 
@@ -179,7 +179,7 @@ export class WalRaftStore implements RaftStore {
     const { segments } = WalLog.sort(names);
     // A mark that is being written could be newer than the list of segments.
     await this.#noting;
-    if (names.includes(markName)) this.#log.readMark(await this.#bytesOf(markName));
+    if (names.includes(durableMarkFileName)) this.#log.readMark(await this.#bytesOf(durableMarkFileName));
     for (const [at, name] of segments.entries()) this.#log.read(name, await this.#bytesOf(name), at === segments.length - 1);
     return this.#log.open(this.#failed !== undefined);
   }
@@ -246,8 +246,8 @@ export class WalRaftStore implements RaftStore {
    */
   #note(): void {
     if (this.#durable === undefined) return;
-    const bytes = encodeMark({ ...this.#durable, committed: this.#committed });
-    this.#noting = this.#noting.then(() => this.#overwrite(markName, bytes)).catch(() => undefined);
+    const bytes = encodeDurableMark({ ...this.#durable, committed: this.#committed });
+    this.#noting = this.#noting.then(() => this.#overwrite(durableMarkFileName, bytes)).catch(() => undefined);
   }
 
   async #perform(steps: readonly StoreStep[], onProgress?: () => void): Promise<void> {
@@ -332,7 +332,7 @@ function isSync(step: StoreStep | undefined): boolean {
  * Combines the last write with its sync. The steps of an opening are not combined, because their
  * sync must also cover what an earlier process wrote.
  */
-function joined(steps: readonly FileStep[]): readonly StoreStep[] {
+function joined(steps: readonly WalFileOperation[]): readonly StoreStep[] {
   const last = steps[steps.length - 1];
   const before = steps[steps.length - 2];
   if (last?.kind !== "sync" || before?.kind !== "write") return steps;

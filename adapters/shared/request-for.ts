@@ -5,7 +5,7 @@ import { AgentError } from "../../core/types/errors.ts";
  * Makes the request for a path of an embedded agent. Throws `bad-request` if the class URL would
  * turn the path into another, as it turns "/v1/kv/a/../b" into "/v1/kv/b".
  */
-export function requestFor(target: string, base = "http://agent", init?: RequestInit): Request {
+export function embeddedAgentRequest(target: string, base = "http://agent", init?: RequestInit): Request {
   // The class also drops tabs, the ends of lines, and blanks at the end.
   if (isChangedByUrlParser(target) || /^[^?]*(?:\p{Cc}| $)/u.test(target))
     throw new AgentError("bad-request", {

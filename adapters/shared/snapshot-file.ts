@@ -13,7 +13,7 @@ import { crc32 } from "../../core/codec/checksums.ts";
 import type { SnapshotMeta } from "../../core/ports/storage.ts";
 import { type Bytes, equalBytes, utf8 } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
-import { checkedInteger } from "../../core/types/ids.ts";
+import { asNonNegativeInteger } from "../../core/types/ids.ts";
 
 export const snapshotMagic = utf8("PCSNAP\u0001\n");
 export const frameHeaderBytes = 8;
@@ -43,7 +43,7 @@ export function encodeHead(head: SnapshotHead): Bytes {
 export function headVersion(bytes: Bytes): number | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;
-  return checkedInteger((value as Readonly<Record<string, unknown>>)["version"]);
+  return asNonNegativeInteger((value as Readonly<Record<string, unknown>>)["version"]);
 }
 
 /** Undefined if the bytes are no head of a known version. */
@@ -51,9 +51,9 @@ export function decodeHead(bytes: Bytes): SnapshotHead | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;
   const fields = value as Readonly<Record<string, unknown>>;
-  const index = checkedInteger(fields["index"]);
-  const term = checkedInteger(fields["term"]);
-  const configurationIndex = checkedInteger(fields["configurationIndex"]);
+  const index = asNonNegativeInteger(fields["index"]);
+  const term = asNonNegativeInteger(fields["term"]);
+  const configurationIndex = asNonNegativeInteger(fields["configurationIndex"]);
   const configuration = fields["configuration"];
   if (fields["version"] !== snapshotVersion || index === undefined || term === undefined || configurationIndex === undefined)
     return undefined;
@@ -61,7 +61,7 @@ export function decodeHead(bytes: Bytes): SnapshotHead | undefined {
 }
 
 /** Makes the headers of frames, which must follow one another. */
-export class FrameWriter {
+export class FrameHeaderEncoder {
   #chain = 0;
 
   /**
@@ -79,7 +79,7 @@ export class FrameWriter {
 }
 
 /** Checks frames, which must follow one another. */
-export class FrameReader {
+export class FrameVerifier {
   #chain = 0;
 
   /** The length that the header announces. Undefined if it exceeds `bytesMax`. */
@@ -111,7 +111,7 @@ export function nameMatchesHead(name: string, { term, index }: SnapshotHead): bo
 }
 
 /** The names that belong to snapshots, the newest first: by index, then by time of writing. */
-export function snapshotNames(names: readonly string[]): readonly string[] {
+export function snapshotNamesNewestFirst(names: readonly string[]): readonly string[] {
   const found: { readonly name: string; readonly index: number; readonly stamp: number }[] = [];
   for (const name of names) {
     const match = snapshotNamePattern.exec(name);

@@ -13,12 +13,12 @@ import type { Clock } from "../../core/ports/clock.ts";
 import type { SnapshotMeta, SnapshotStore } from "../../core/ports/storage.ts";
 import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
-import { type Directory, type OpenFile, unfinishedNames, unfinishedSuffix } from "./directory.ts";
+import { type Directory, type OpenFile, tempFileNames, tempFileSuffix } from "./directory.ts";
 import {
   decodeHead,
   encodeHead,
-  FrameReader,
-  FrameWriter,
+  FrameVerifier,
+  FrameHeaderEncoder,
   nameMatchesHead,
   headVersion,
   snapshotVersion,
@@ -30,7 +30,7 @@ import {
   snapshotMagic,
   snapshotName,
   snapshotNamePattern,
-  snapshotNames,
+  snapshotNamesNewestFirst,
   snapshotsKept,
 } from "./snapshot-file.ts";
 
@@ -80,7 +80,7 @@ export class SnapshotFiles implements SnapshotStore {
     const { directory } = this.#options;
     try {
       await directory.make();
-      for (const name of unfinishedNames(await directory.list(), snapshotNamePattern)) await directory.remove(name);
+      for (const name of tempFileNames(await directory.list(), snapshotNamePattern)) await directory.remove(name);
       await directory.sync();
     } catch (error) {
       throw error instanceof AgentError ? error : directory.failed(`open the snapshots in ${directory.path}`, error);
@@ -127,7 +127,7 @@ export class SnapshotFiles implements SnapshotStore {
     this.#saved = stamp;
     const name = snapshotName(head, stamp);
     let size: number;
-    let written = name + unfinishedSuffix;
+    let written = name + tempFileSuffix;
     try {
       size = await writeSnapshot(directory, written, head, content);
       await directory.rename(written, name);
@@ -161,7 +161,7 @@ export class SnapshotFiles implements SnapshotStore {
   async #names(): Promise<readonly string[]> {
     const { directory } = this.#options;
     try {
-      return snapshotNames(await directory.list());
+      return snapshotNamesNewestFirst(await directory.list());
     } catch (error) {
       throw error instanceof AgentError ? error : directory.failed(`list the snapshots in ${directory.path}`, error);
     }
@@ -186,7 +186,7 @@ async function writeSnapshot(
 ): Promise<number> {
   const file = await directory.open(name, "create");
   try {
-    const frames = new FrameWriter();
+    const frames = new FrameHeaderEncoder();
     let at = 0;
     let waiting: Bytes[] = [];
     let waitingBytes = 0;
@@ -277,7 +277,7 @@ class FrameFile {
   readonly #path: string;
   readonly #directory: Directory;
   readonly #use: ContentUse;
-  readonly #frames = new FrameReader();
+  readonly #frames = new FrameVerifier();
   #at = 0;
   /** The bytes that were read but not taken yet. They begin at `#at` in the file. */
   #ahead: Bytes = emptyBytes;

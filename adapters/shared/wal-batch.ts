@@ -6,7 +6,7 @@ import { decodeZeroCopy, encodeToScratch } from "../../core/codec/cbor.ts";
 import type { HardState, LogEntry, RaftWrite } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { checkedInteger, type LogIndex } from "../../core/types/ids.ts";
+import { asNonNegativeInteger, type LogIndex } from "../../core/types/ids.ts";
 
 /** The content of one record. */
 export interface WalBatch extends RaftWrite {
@@ -46,8 +46,8 @@ export function decodeBatch(payload: Bytes): WalBatch | undefined {
   if (!Array.isArray(value) || value.length !== 4) return undefined;
   const [hard, truncate, compact, flat] = value as readonly unknown[];
   const hardState = hard === null ? null : decodeHardState(hard);
-  const truncateFrom = truncate === null ? null : checkedInteger(truncate);
-  const compactTo = compact === null ? null : checkedInteger(compact);
+  const truncateFrom = truncate === null ? null : asNonNegativeInteger(truncate);
+  const compactTo = compact === null ? null : asNonNegativeInteger(compact);
   const entries = decodeEntries(flat);
   if (hardState === undefined || truncateFrom === undefined || compactTo === undefined || entries === undefined) return undefined;
   return {
@@ -61,7 +61,7 @@ export function decodeBatch(payload: Bytes): WalBatch | undefined {
 function decodeHardState(value: unknown): HardState | undefined {
   if (!Array.isArray(value) || value.length !== 2) return undefined;
   const [term, votedFor] = value as readonly unknown[];
-  const checked = checkedInteger(term);
+  const checked = asNonNegativeInteger(term);
   if (checked === undefined || (votedFor !== null && typeof votedFor !== "string")) return undefined;
   return { term: checked, votedFor: votedFor ?? undefined };
 }
@@ -70,9 +70,9 @@ function decodeEntries(flat: unknown): readonly LogEntry[] | undefined {
   if (!Array.isArray(flat) || flat.length % 4 !== 0) return undefined;
   const entries: LogEntry[] = [];
   for (let at = 0; at < flat.length; at += 4) {
-    const index = checkedInteger(flat[at]);
-    const term = checkedInteger(flat[at + 1]);
-    const type = checkedInteger(flat[at + 2]);
+    const index = asNonNegativeInteger(flat[at]);
+    const term = asNonNegativeInteger(flat[at + 1]);
+    const type = asNonNegativeInteger(flat[at + 2]);
     const data = flat[at + 3] as unknown;
     if (index === undefined || term === undefined || type === undefined || !(data instanceof Uint8Array)) return undefined;
     entries.push({ index, term, type, data });
@@ -81,7 +81,7 @@ function decodeEntries(flat: unknown): readonly LogEntry[] | undefined {
 }
 
 /** The state that results from all batches. */
-export class WalContents {
+export class ReplayedWalState {
   hardState: HardState = { term: 0, votedFor: undefined };
   entries: LogEntry[] = [];
   compacted: LogIndex = 0;

@@ -23,23 +23,30 @@ import type { HardState, LogEntry } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
 import type { LogIndex } from "../../core/types/ids.ts";
-import { unfinishedNames, unfinishedSuffix } from "./directory.ts";
+import { tempFileNames, tempFileSuffix } from "./directory.ts";
 import {
   decodeSegmentHeader,
   encodeRecord,
   encodeSegmentHeader,
-  firstRecordAt,
+  firstRecordOffset,
   formatVersion,
-  recordBytes,
+  recordLengthForPayload,
   type ScannedSegment,
   type SegmentHeader,
   scanSegment,
 } from "./wal.ts";
-import { encodeBatch, type WalBatch, WalContents } from "./wal-batch.ts";
-import { decodeMark, isMarkOf, markName, describeMissingRecords, type WalEnd, type WalMark } from "./wal-mark.ts";
+import { encodeBatch, type WalBatch, ReplayedWalState } from "./wal-batch.ts";
+import {
+  decodeDurableMark,
+  markMatchesSegments,
+  durableMarkFileName,
+  describeMissingRecords,
+  type DurableWalPosition,
+  type DurableMark,
+} from "./wal-mark.ts";
 
 /** One step of a plan. Each requires that the one before has succeeded. */
-export type FileStep =
+export type WalFileOperation =
   /** Creates a file with this content. From then on, this is the file that is written. */
   | { readonly kind: "create"; readonly name: string; readonly bytes: Bytes }
   | { readonly kind: "write"; readonly name: string; readonly at: number; readonly bytes: Bytes }
@@ -80,7 +87,7 @@ export interface RecoveredWal {
   /** The entries up to this index are committed, according to the mark. 0 without one. */
   readonly committed: LogIndex;
   /** To be done before anybody relies on the content. */
-  readonly steps: readonly FileStep[];
+  readonly steps: readonly WalFileOperation[];
   /** Where an incomplete last record is cut off. */
   readonly torn: { readonly name: string; readonly offset: number } | undefined;
 }
@@ -92,14 +99,14 @@ export class WalLog {
   readonly #options: WalLogOptions;
   /** The oldest first. The last one is being written. */
   readonly #segments: Segment[] = [];
-  readonly #contents = new WalContents();
+  readonly #contents = new ReplayedWalState();
   /** Where the next record goes. From there on, the file holds zeros up to `#extended`. */
   #end = 0;
   #extended = 0;
   #nextSequence = 1;
   #hardState: HardState = { term: 0, votedFor: undefined };
   #tornAt: number | undefined;
-  #mark: WalMark | undefined;
+  #mark: DurableMark | undefined;
   #lastRecord: { readonly at: number; readonly bytes: Bytes } | undefined;
 
   constructor(options: WalLogOptions) {
@@ -113,7 +120,7 @@ export class WalLog {
   static sort(names: readonly string[]): { readonly segments: readonly string[]; readonly unfinished: readonly string[] } {
     return {
       segments: names.filter((name) => segmentPattern.test(name)).sort(),
-      unfinished: unfinishedNames(names, segmentPattern),
+      unfinished: tempFileNames(names, segmentPattern),
     };
   }
 
@@ -156,7 +163,7 @@ export class WalLog {
 
   /** Reads the file with the mark, if there is one. */
   readMark(bytes: Bytes): void {
-    this.#mark = decodeMark(bytes);
+    this.#mark = decodeDurableMark(bytes);
   }
 
   /**
@@ -170,12 +177,12 @@ export class WalLog {
     const last = this.#segments[this.#segments.length - 1];
     const headers = this.#segments.map(({ header }) => header);
     const missing = this.#mark === undefined ? undefined : describeMissingRecords(this.#mark, headers, this.#nextSequence);
-    if (missing !== undefined) throw this.corrupt(last?.name ?? markName, this.#end, missing);
-    const committed = this.#mark !== undefined && isMarkOf(this.#mark, headers) ? this.#mark.committed : 0;
+    if (missing !== undefined) throw this.corrupt(last?.name ?? durableMarkFileName, this.#end, missing);
+    const committed = this.#mark !== undefined && markMatchesSegments(this.#mark, headers) ? this.#mark.committed : 0;
     if (last === undefined) return { hardState, entries, compacted, committed, steps: this.#beginSegment(), torn: undefined };
     const { name } = last;
     const offset = this.#tornAt;
-    const steps: FileStep[] = [];
+    const steps: WalFileOperation[] = [];
     // Overwrite everything that is left of a torn record. Otherwise a later one could leave some of
     // it uncovered.
     if (offset !== undefined) steps.push({ kind: "write", name, at: offset, bytes: new Uint8Array(this.#extended - offset) });
@@ -188,11 +195,11 @@ export class WalLog {
   }
 
   /** The steps that make a batch durable. It is durable when all of them are done. */
-  append(batch: WalBatch): readonly FileStep[] {
+  append(batch: WalBatch): readonly WalFileOperation[] {
     if (batch.hardState !== undefined) this.#hardState = batch.hardState;
-    const steps: FileStep[] = [];
+    const steps: WalFileOperation[] = [];
     let payload = encodeBatch(batch);
-    if (!this.#isFirst() && this.#end + recordBytes(payload.length) > this.#options.segmentBytes)
+    if (!this.#isFirst() && this.#end + recordLengthForPayload(payload.length) > this.#options.segmentBytes)
       steps.push(...this.#beginSegment());
     // The first record of a segment contains the hard state, because the segments before it may be
     // deleted. This also applies if the segment is older than a crash that took its first record.
@@ -218,8 +225,8 @@ export class WalLog {
    * Removes segments whose entries a snapshot holds, which are those up to `index`. These steps may
    * only be done after a batch with this `compactTo` was appended.
    */
-  removeUpTo(index: LogIndex): readonly FileStep[] {
-    const steps: FileStep[] = [];
+  removeUpTo(index: LogIndex): readonly WalFileOperation[] {
+    const steps: WalFileOperation[] = [];
     while (this.#segments.length > 1 && (this.#segments[0] as Segment).lastIndex <= index)
       steps.push({ kind: "remove", name: (this.#segments.shift() as Segment).name });
     if (steps.length > 0) steps.push({ kind: "syncNames" });
@@ -227,7 +234,7 @@ export class WalLog {
   }
 
   /** Where the log ends when all planned steps are done. */
-  get end(): WalEnd {
+  get end(): DurableWalPosition {
     const { number: segment, salt } = this.#last().header;
     return { segment, salt, nextSequence: this.#nextSequence };
   }
@@ -246,7 +253,7 @@ export class WalLog {
 
   /** True if the next record is the first of its segment. */
   #isFirst(): boolean {
-    return this.#end === firstRecordAt(this.#last().header);
+    return this.#end === firstRecordOffset(this.#last().header);
   }
 
   #foreign(name: string, version: number): AgentError {
@@ -256,18 +263,18 @@ export class WalLog {
     });
   }
 
-  #beginSegment(): readonly FileStep[] {
+  #beginSegment(): readonly WalFileOperation[] {
     const { salt, segmentBytes, extendBytes, sectorBytes } = this.#options;
     const before = this.#segments[this.#segments.length - 1];
     const number = (before?.header.number ?? 0) + 1;
     const header: SegmentHeader = { number, firstSequence: this.#nextSequence, salt: salt(), sectorBytes };
     const name = nameOf(number);
-    const bytes = new Uint8Array(Math.max(firstRecordAt(header), Math.min(extendBytes, segmentBytes)));
+    const bytes = new Uint8Array(Math.max(firstRecordOffset(header), Math.min(extendBytes, segmentBytes)));
     bytes.set(encodeSegmentHeader(header));
     this.#segments.push({ name, header, lastIndex: 0 });
-    this.#end = firstRecordAt(header);
+    this.#end = firstRecordOffset(header);
     this.#extended = bytes.length;
-    const unfinished = name + unfinishedSuffix;
+    const unfinished = name + tempFileSuffix;
     return [
       { kind: "create", name: unfinished, bytes },
       { kind: "sync", name: unfinished },

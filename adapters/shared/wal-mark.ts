@@ -15,10 +15,10 @@
  */
 import { crc32 } from "../../core/codec/checksums.ts";
 import { type Bytes, equalBytes } from "../../core/types/bytes.ts";
-import { checkedInteger, type LogIndex } from "../../core/types/ids.ts";
+import { asNonNegativeInteger, type LogIndex } from "../../core/types/ids.ts";
 import { type SegmentHeader, saltBytes } from "./wal.ts";
 
-export const markName = "durable";
+export const durableMarkFileName = "durable";
 /** Less than a sector, so it is written as a whole or not at all. */
 const markBytes = 44;
 
@@ -26,18 +26,18 @@ const magic = 0x5043574d; // "PCWM"
 const version = 2;
 const checkAt = markBytes - 4;
 
-export interface WalEnd {
+export interface DurableWalPosition {
   readonly segment: number;
   readonly salt: Bytes;
   /** All records before this one were durable. */
   readonly nextSequence: number;
 }
 
-export interface WalMark extends WalEnd {
+export interface DurableMark extends DurableWalPosition {
   readonly committed: LogIndex;
 }
 
-export function encodeMark({ segment, salt, nextSequence, committed }: WalMark): Bytes {
+export function encodeDurableMark({ segment, salt, nextSequence, committed }: DurableMark): Bytes {
   const bytes = new Uint8Array(markBytes);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, magic);
@@ -51,20 +51,20 @@ export function encodeMark({ segment, salt, nextSequence, committed }: WalMark):
 }
 
 /** Undefined if the bytes are no mark, or not a complete one. */
-export function decodeMark(bytes: Bytes): WalMark | undefined {
+export function decodeDurableMark(bytes: Bytes): DurableMark | undefined {
   if (bytes.length < markBytes) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (view.getUint32(0) !== magic || view.getUint32(4) !== version) return undefined;
   if (view.getUint32(checkAt) !== crc32(bytes.subarray(0, checkAt))) return undefined;
-  const segment = checkedInteger(view.getFloat64(8));
-  const nextSequence = checkedInteger(view.getFloat64(16));
-  const committed = checkedInteger(view.getFloat64(24 + saltBytes));
+  const segment = asNonNegativeInteger(view.getFloat64(8));
+  const nextSequence = asNonNegativeInteger(view.getFloat64(16));
+  const committed = asNonNegativeInteger(view.getFloat64(24 + saltBytes));
   if (segment === undefined || nextSequence === undefined || committed === undefined) return undefined;
   return { segment, salt: bytes.slice(24, 24 + saltBytes), nextSequence, committed };
 }
 
 /** The mark of an older segment that was deleted, or of another log, says nothing about a log. */
-export function isMarkOf(mark: WalMark, segments: readonly SegmentHeader[]): boolean {
+export function markMatchesSegments(mark: DurableMark, segments: readonly SegmentHeader[]): boolean {
   return segments.some(({ number, salt }) => number === mark.segment && equalBytes(salt, mark.salt));
 }
 
@@ -73,13 +73,13 @@ export function isMarkOf(mark: WalMark, segments: readonly SegmentHeader[]): boo
  * `nextSequence`. Undefined if nothing is.
  */
 export function describeMissingRecords(
-  mark: WalMark,
+  mark: DurableMark,
   segments: readonly SegmentHeader[],
   nextSequence: number,
 ): string | undefined {
   const last = segments[segments.length - 1];
   if (last === undefined || mark.segment > last.number)
     return `segment ${mark.segment} is missing, although it was synced to disk`;
-  if (!isMarkOf(mark, segments) || mark.nextSequence <= nextSequence) return undefined;
+  if (!markMatchesSegments(mark, segments) || mark.nextSequence <= nextSequence) return undefined;
   return `it ends before record ${nextSequence}, although records up to ${mark.nextSequence - 1} were synced to disk`;
 }

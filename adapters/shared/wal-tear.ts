@@ -61,7 +61,7 @@ export interface RecordPosition {
  * which the record begins contains the header, and need not be checked. Returns the mask, or 0 if
  * there is none.
  */
-export function maskWhereNeeded(record: Bytes, from: number, to: number, salt: Bytes, placed: RecordPosition): number {
+export function maskIfLooksUnwritten(record: Bytes, from: number, to: number, salt: Bytes, placed: RecordPosition): number {
   if (allLookWritten(record, placed)) return 0;
   for (let attempt = 1; attempt <= masksMax; attempt++) {
     const mask = maskOf(salt, attempt);

@@ -27,9 +27,9 @@ import { crc32 } from "../../core/codec/checksums.ts";
 import { encodedBytesMax } from "../../core/codec/cbor.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
-import { checkedInteger } from "../../core/types/ids.ts";
+import { asNonNegativeInteger } from "../../core/types/ids.ts";
 import { decodeBatch, type WalBatch } from "./wal-batch.ts";
-import { applyMask, hasUnwrittenPart, isZero, maskWhereNeeded } from "./wal-tear.ts";
+import { applyMask, hasUnwrittenPart, isZero, maskIfLooksUnwritten } from "./wal-tear.ts";
 
 const segmentHeaderBytes = 64;
 const recordHeaderBytes = 32;
@@ -87,8 +87,8 @@ export function decodeSegmentHeader(bytes: Bytes): DecodedSegmentHeader {
   if (view.getUint32(segmentHeaderBytes - 4) !== crc32(bytes.subarray(0, segmentHeaderBytes - 4))) return { kind: "damaged" };
   const version = view.getUint32(4);
   if (version !== formatVersion) return { kind: "foreign", version };
-  const number = checkedInteger(view.getFloat64(8));
-  const firstSequence = checkedInteger(view.getFloat64(16));
+  const number = asNonNegativeInteger(view.getFloat64(8));
+  const firstSequence = asNonNegativeInteger(view.getFloat64(16));
   const sectorBytes = view.getUint32(32);
   if (number === undefined || firstSequence === undefined || !isSectorSize(sectorBytes)) return { kind: "damaged" };
   return { kind: "header", header: { number, firstSequence, salt: bytes.slice(24, 24 + saltBytes), sectorBytes } };
@@ -98,12 +98,12 @@ export function decodeSegmentHeader(bytes: Bytes): DecodedSegmentHeader {
  * Position of a segment's first record. It has a sector of its own, because writing to the header's
  * sector could corrupt the header.
  */
-export function firstRecordAt({ sectorBytes }: Pick<SegmentHeader, "sectorBytes">): number {
+export function firstRecordOffset({ sectorBytes }: Pick<SegmentHeader, "sectorBytes">): number {
   return Math.ceil(segmentHeaderBytes / sectorBytes) * sectorBytes;
 }
 
 /** Length of the whole record for a payload of this length. */
-export function recordBytes(payloadBytes: number): number {
+export function recordLengthForPayload(payloadBytes: number): number {
   return Math.ceil((recordHeaderBytes + payloadBytes + trailerBytes) / alignment) * alignment;
 }
 
@@ -111,10 +111,10 @@ export function recordBytes(payloadBytes: number): number {
 export function encodeRecord(payload: Bytes, sequence: number, at: number, { salt, sectorBytes }: SegmentHeader): Bytes {
   assert(at % alignment === 0 && payload.length <= encodedBytesMax, "a record is aligned and within its size limit");
   const end = recordHeaderBytes + payload.length;
-  const bytes = new Uint8Array(recordBytes(payload.length));
+  const bytes = new Uint8Array(recordLengthForPayload(payload.length));
   bytes.set(payload, recordHeaderBytes);
   bytes.fill(255, end);
-  const mask = maskWhereNeeded(bytes, recordHeaderBytes, end, salt, { at, sectorBytes });
+  const mask = maskIfLooksUnwritten(bytes, recordHeaderBytes, end, salt, { at, sectorBytes });
   const view = viewOf(bytes);
   view.setUint32(0, recordMagic);
   view.setUint32(4, payload.length);
@@ -144,7 +144,7 @@ export type ScannedSegment =
 /** Reads all records of a segment. Never throws, whatever the bytes are. */
 export function scanSegment(bytes: Bytes, header: SegmentHeader): ScannedSegment {
   const batches: WalBatch[] = [];
-  let at = firstRecordAt(header);
+  let at = firstRecordOffset(header);
   const copies = new Copies(bytes.length - at);
   let last = at;
   let sequence = header.firstSequence;
@@ -156,7 +156,7 @@ export function scanSegment(bytes: Bytes, header: SegmentHeader): ScannedSegment
     if (batch === undefined) return { kind: "corrupt", at, what: "a record with a good checksum cannot be decoded" };
     batches.push(batch);
     last = at;
-    at += recordBytes(payload.length);
+    at += recordLengthForPayload(payload.length);
     sequence++;
   }
   if (isZero(bytes, at, bytes.length)) return { kind: "whole", batches, last, end: at, nextSequence: sequence };
@@ -189,7 +189,7 @@ function damageAt(bytes: Bytes, at: number, sequence: number, { salt, sectorByte
   const record = headerAt(bytes, at, salt);
   if (record === undefined) return "the header of the last record fails its checksum";
   if (record.sequence !== sequence) return `record ${record.sequence} found where record ${sequence} was expected`;
-  const end = at + recordBytes(record.length);
+  const end = at + recordLengthForPayload(record.length);
   if (hasUnwrittenPart(bytes, { at, end, sectorBytes }) || isZero(bytes, end - trailerBytes, end)) return undefined;
   return "the last record fails its checksum, although it was fully written";
 }
@@ -200,7 +200,7 @@ function headerAt(bytes: Bytes, at: number, salt: Bytes): RecordHeader | undefin
   const view = new DataView(bytes.buffer, bytes.byteOffset + at, recordHeaderBytes);
   if (view.getUint32(0) !== recordMagic || view.getUint32(28) !== 0) return undefined;
   if (view.getUint32(24) !== headerCheck(bytes, at, salt)) return undefined;
-  const sequence = checkedInteger(view.getFloat64(16));
+  const sequence = asNonNegativeInteger(view.getFloat64(16));
   const length = view.getUint32(4);
   if (sequence === undefined || length > encodedBytesMax) return undefined;
   return { length, payloadCheck: view.getUint32(8), mask: view.getUint32(12), sequence };

@@ -33,7 +33,7 @@ export async function createKeys({ type, bits }: KeyKind = { type: "ec", bits: 2
 }
 
 /** WebCrypto gives the public half of a key only as a part of its JSON form. */
-export async function readKey(privateKey: string): Promise<KeyPair> {
+export async function keyPairFromPrivatePem(privateKey: string): Promise<KeyPair> {
   const wrapped = wrappedKey(privateKey);
   const isRsa = wrapped.privateKeyAlgorithm.algorithm === rsaId;
   const algorithm = isRsa ? rsa : { name: "ECDSA", namedCurve: curveOfId[curveOf(wrapped).namedCurve ?? ""] ?? "unknown" };
@@ -69,7 +69,7 @@ export function kindOf(key: PublicKey): KeyKind {
 }
 
 /** Imports the private key that belongs to `publicKey`. */
-export function signingKey(pem: string, publicKey: PublicKey): Promise<CryptoKey> {
+export function importSigningKey(pem: string, publicKey: PublicKey): Promise<CryptoKey> {
   return crypto.subtle.importKey("pkcs8", AsnConvert.serialize(wrappedKey(pem)), algorithmOf(publicKey), false, ["sign"]);
 }
 

@@ -3,10 +3,10 @@ import { AsnConvert } from "@peculiar/asn1-schema";
 import * as asn from "@peculiar/asn1-x509";
 import * as library from "@peculiar/x509";
 import type {
-  AuthorityFields,
+  CaCertificateFields,
   CertificateInfo,
   Certificates,
-  Credential,
+  CertificateWithKey,
   KeyPair,
   LeafFields,
   SubjectAltNames,
@@ -14,13 +14,13 @@ import type {
 } from "../../core/ports/certificates.ts";
 import { toHex } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { algorithmOf, createKeys, firstPemBlock, kindOf, readKey, signingKey, toPem } from "./x509-keys.ts";
+import { algorithmOf, createKeys, firstPemBlock, kindOf, keyPairFromPrivatePem, importSigningKey, toPem } from "./x509-keys.ts";
 
 const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = library.KeyUsageFlags;
 
 export const x509: Certificates = {
   createKeys,
-  readKey: (pem) => readKey(pem).catch(rejected("read the private key")),
+  readKey: (pem) => keyPairFromPrivatePem(pem).catch(rejected("read the private key")),
   createAuthority,
   issueIntermediate: (authority, publicKey, fields) =>
     issueIntermediate(authority, publicKey, fields).catch(rejected("sign the certificate")),
@@ -32,7 +32,7 @@ export const x509: Certificates = {
     const publicKey = new library.PublicKey(keys.publicKey);
     const request = await library.Pkcs10CertificateRequestGenerator.create({
       name: [{ CN: [fields.commonName] }],
-      keys: { publicKey: await publicKey.export(), privateKey: await signingKey(keys.privateKey, publicKey) },
+      keys: { publicKey: await publicKey.export(), privateKey: await importSigningKey(keys.privateKey, publicKey) },
       signingAlgorithm: algorithmOf(publicKey),
       extensions: alternativeNames(fields),
     });
@@ -40,7 +40,7 @@ export const x509: Certificates = {
   },
 };
 
-async function createAuthority(fields: AuthorityFields, given?: KeyPair): Promise<Credential> {
+async function createAuthority(fields: CaCertificateFields, given?: KeyPair): Promise<CertificateWithKey> {
   const keys = given ?? (await createKeys());
   const publicKey = new library.PublicKey(keys.publicKey);
   const head = headOf(fields);
@@ -48,14 +48,14 @@ async function createAuthority(fields: AuthorityFields, given?: KeyPair): Promis
     ...head,
     issuer: head.subject,
     publicKey,
-    signingKey: await signingKey(keys.privateKey, publicKey),
+    signingKey: await importSigningKey(keys.privateKey, publicKey),
     signingAlgorithm: algorithmOf(publicKey),
     extensions: withIssuer(await authorityExtensions(publicKey, fields), await newKeyId(publicKey)),
   });
   return { cert: toPem("CERTIFICATE", made.rawData), key: keys.privateKey };
 }
 
-async function issue(authority: Credential, publicKeyPem: string, fields: LeafFields): Promise<string> {
+async function issue(authority: CertificateWithKey, publicKeyPem: string, fields: LeafFields): Promise<string> {
   const publicKey = new library.PublicKey(publicKeyPem);
   const usages = fields.usages.map((usage) => library.ExtendedKeyUsage[usage]);
   return sign(authority, headOf(fields), publicKey, [
@@ -67,19 +67,23 @@ async function issue(authority: Credential, publicKeyPem: string, fields: LeafFi
   ]);
 }
 
-async function issueIntermediate(authority: Credential, publicKeyPem: string, fields: AuthorityFields): Promise<string> {
+async function issueIntermediate(
+  authority: CertificateWithKey,
+  publicKeyPem: string,
+  fields: CaCertificateFields,
+): Promise<string> {
   const publicKey = new library.PublicKey(publicKeyPem);
   return sign(authority, headOf(fields), publicKey, await authorityExtensions(publicKey, fields, 0));
 }
 
-async function crossSign(authority: Credential, cert: string, { notBefore, notAfter }: Validity): Promise<string> {
+async function crossSign(authority: CertificateWithKey, cert: string, { notBefore, notAfter }: Validity): Promise<string> {
   const { subjectName: subject, publicKey, extensions } = parse(cert);
   return sign(authority, { subject, notBefore: new Date(notBefore), notAfter: new Date(notAfter) }, publicKey, [...extensions]);
 }
 
 async function authorityExtensions(
   key: library.PublicKey,
-  fields: AuthorityFields,
+  fields: CaCertificateFields,
   pathLength?: number,
 ): Promise<library.Extension[]> {
   return [
@@ -100,7 +104,7 @@ function withIssuer(extensions: readonly library.Extension[], keyId: string): li
 }
 
 async function sign(
-  authority: Credential,
+  authority: CertificateWithKey,
   head: ReturnType<typeof headOf>,
   publicKey: library.PublicKey,
   extensions: readonly library.Extension[],
@@ -112,7 +116,7 @@ async function sign(
     ...head,
     issuer: issuer.subjectName,
     publicKey,
-    signingKey: await signingKey(authority.key, issuer.publicKey),
+    signingKey: await importSigningKey(authority.key, issuer.publicKey),
     signingAlgorithm: algorithmOf(issuer.publicKey),
     extensions: withIssuer(extensions, keyIdOf(issuer)),
   });
@@ -151,7 +155,7 @@ function parse(pem: string): library.X509Certificate {
   return new library.X509Certificate(firstPemBlock(pem, ["CERTIFICATE"]).rawData);
 }
 
-function headOf(fields: AuthorityFields | LeafFields) {
+function headOf(fields: CaCertificateFields | LeafFields) {
   const parts = [...(fields.subject ?? []), ["CN", fields.commonName] as const];
   return {
     ...(fields.serial !== undefined && { serialNumber: fields.serial }),

@@ -3,7 +3,7 @@ import { AgentError } from "../../core/types/errors.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
 import type { OpenKeyValueStore } from "./key-value-store.ts";
 import { openIndexedDb } from "./indexed-db.ts";
-import { createRuntimeWithFetch } from "./runtime.ts";
+import { createRuntimeWithHttpClient } from "./runtime.ts";
 import { withoutCompression } from "./uncompressed.ts";
 import { featurePlugins } from "../compose/features.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
@@ -33,7 +33,7 @@ export async function createAgent({
     refuse("Cannot listen or join: browsers and edge runtimes have no sockets. Ask the agent with agent.fetch");
   return createEmbeddedAgent(
     {
-      createRuntime: (logging) => createRuntimeWithFetch({ ...logging, openStore }),
+      createRuntime: (logging) => createRuntimeWithHttpClient({ ...logging, openStore }),
       plugins: [...featurePlugins, httpPlugin, uiPlugin],
     },
     { ...options, listen: "none" },

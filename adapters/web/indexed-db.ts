@@ -3,7 +3,7 @@
  * it.
  */
 import { createStore, get, promisifyRequest, type UseStore } from "idb-keyval";
-import { directoryInUse } from "../../core/ports/storage.ts";
+import { directoryInUseCause } from "../../core/ports/storage.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { KeyValueStore } from "./key-value-store.ts";
@@ -81,5 +81,5 @@ async function lock(dataDir: string): Promise<() => Promise<void>> {
   const unlock = await request({ signal: AbortSignal.timeout(lockWaitMax) }).catch(() => request({ ifAvailable: true }));
   if (unlock !== undefined) return unlock;
   const message = `Cannot use "${dataDir}": another agent has it open, perhaps in another tab. Stop that one, or choose another dataDir`;
-  throw new AgentError("storage-failed", { cause: directoryInUse, message });
+  throw new AgentError("storage-failed", { cause: directoryInUseCause, message });
 }

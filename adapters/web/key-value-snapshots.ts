@@ -2,7 +2,7 @@ import type { SnapshotMeta, SnapshotStore } from "../../core/ports/storage.ts";
 import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { snapshotsKept } from "../shared/memory.ts";
-import { type KeyValueStore, removalOf, sortableNumber } from "./key-value-store.ts";
+import { type KeyValueStore, deletionsForKeys, sortableNumber } from "./key-value-store.ts";
 
 /**
  * Snapshots in pieces. The description is written last, and makes a snapshot visible. Pieces
@@ -74,7 +74,7 @@ export class KeyValueSnapshotStore implements SnapshotStore {
     const names = [...(await this.#store.names("snapshot/")), ...(await this.#store.names("piece/"))];
     const needed = new Set([...this.#kept, ...this.#uses].map(({ id }) => id));
     const needless = names.filter((name) => !needed.has(name.split("/")[1] as string));
-    if (needless.length > 0) await this.#store.change(removalOf(needless));
+    if (needless.length > 0) await this.#store.change(deletionsForKeys(needless));
   }
 }
 

@@ -7,7 +7,7 @@
  */
 import type { Storage } from "../../core/ports/storage.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { claimDataFormat } from "../shared/data-format.ts";
+import { checkAndStampDataFormat } from "../shared/data-format.ts";
 import { KeyValueFileStore } from "./key-value-files.ts";
 import { KeyValueRaftStore } from "./key-value-log.ts";
 import { KeyValueSnapshotStore } from "./key-value-snapshots.ts";
@@ -19,7 +19,11 @@ import type { KeyValueStore } from "./key-value-store.ts";
 export async function openKeyValueStorage(given: KeyValueStore, dataDir: string): Promise<Storage> {
   const store = withAgentErrors(given);
   try {
-    await claimDataFormat(new KeyValueFileStore(store, "format/"), dataDir, async () => (await store.get("vote")) !== undefined);
+    await checkAndStampDataFormat(
+      new KeyValueFileStore(store, "format/"),
+      dataDir,
+      async () => (await store.get("vote")) !== undefined,
+    );
     const raft = new KeyValueRaftStore(store);
     const files = new KeyValueFileStore(store, "file/");
     return {

@@ -29,6 +29,6 @@ export function sortableNumber(number: number): string {
 }
 
 /** The changes that remove these keys. */
-export function removalOf(names: readonly string[]): KeyValueChanges {
+export function deletionsForKeys(names: readonly string[]): KeyValueChanges {
   return new Map(names.map((name) => [name, undefined]));
 }

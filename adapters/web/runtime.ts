@@ -36,7 +36,7 @@ export interface WebRuntime extends Runtime {
 }
 
 /** Its agent can send requests to other hosts, for HTTP checks and for the plugin "follow". */
-export function createRuntimeWithFetch(options: WebRuntimeOptions): WebRuntime {
+export function createRuntimeWithHttpClient(options: WebRuntimeOptions): WebRuntime {
   const runtime = createRuntime(options);
   return { ...runtime, httpClient: fetchClient(runtime.clock) };
 }

@@ -1,4 +1,4 @@
-import { requestFor } from "../shared/request-for.ts";
+import { embeddedAgentRequest } from "../shared/request-for.ts";
 
 interface Fetching {
   fetch(input: string | Request, init?: RequestInit): Promise<Response>;
@@ -11,7 +11,7 @@ interface Fetching {
 export function withoutCompression<Agent extends Fetching>(agent: Agent): Agent {
   const { fetch } = agent;
   agent.fetch = async (input, init) => {
-    const request = typeof input === "string" ? requestFor(input, undefined, init) : new Request(input, init);
+    const request = typeof input === "string" ? embeddedAgentRequest(input, undefined, init) : new Request(input, init);
     request.headers.delete("accept-encoding");
     return fetch(request);
   };

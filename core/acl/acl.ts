@@ -19,7 +19,7 @@
  *   denial.ts, denials.ts          the errors, and the latest of them for `consul acl suggest`
  *   join-code*.ts                  the text of a join code, and how it is redeemed
  */
-import type { Grants } from "../catalog/model/acl-records.ts";
+import type { TokenWithRolesAndPolicies } from "../catalog/model/acl-records.ts";
 import { type Authorizer, allowAllAuthorizer } from "./authorizer.ts";
 
 /** The sender of a request, after its secret was resolved. It holds for that request only. */
@@ -28,7 +28,7 @@ export interface Caller {
   readonly accessor: string;
   readonly authorizer: Authorizer;
   /** Undefined if the permissions come from the configuration instead of a token in the catalog. */
-  readonly grants: Grants | undefined;
+  readonly grants: TokenWithRolesAndPolicies | undefined;
 }
 
 /** Every caller while ACLs are off. */

@@ -4,7 +4,7 @@ import { foldCase } from "../types/names.ts";
 /** The resources whose rules have no names. */
 export const unnamedResources = ["acl", "keyring", "mesh", "operator", "peering"] as const;
 /** The rules of "agent" and "session" name nodes, and those of "intention" name services. */
-export const resources = [
+export const aclResources = [
   "agent",
   "event",
   "intention",
@@ -15,7 +15,7 @@ export const resources = [
   "session",
   ...unnamedResources,
 ] as const;
-export type Resource = (typeof resources)[number];
+export type Resource = (typeof aclResources)[number];
 
 export function isNamedResource(resource: Resource): boolean {
   return !(unnamedResources as readonly Resource[]).includes(resource);

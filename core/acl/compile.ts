@@ -11,7 +11,7 @@ import {
   type Permission,
   type Resource,
   type Rule,
-  resources,
+  aclResources,
 } from "./authorizer.ts";
 import { permits, RuleIndex } from "./rule-index.ts";
 
@@ -38,7 +38,7 @@ export function* compileAuthorizer(
       yield;
     }
   const indexes = {} as Indexes;
-  for (const resource of resources) {
+  for (const resource of aclResources) {
     const own =
       resource === "intention" ? yield* withImpliedIntentions(merged) : merged.filter((rule) => rule.resource === resource);
     indexes[resource] = yield* RuleIndex.of(own);

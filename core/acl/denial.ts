@@ -21,12 +21,12 @@ export function permissionDeniedError(accessor: string, { resource, action, name
 }
 
 /** The secret never belonged to a token, or its token has expired or was deleted. */
-export function unknownToken(): AgentError {
+export function unknownTokenError(): AgentError {
   return new AgentError("permission-denied", { message: "ACL not found" });
 }
 
-/** Like {@link unknownToken}, before the first token exists. Its message has the same end. */
-export function notBootstrapped(): AgentError {
+/** Like {@link unknownTokenError}, before the first token exists. Its message has the same end. */
+export function aclNotBootstrappedError(): AgentError {
   const reason = "ACL system must be bootstrapped before making any requests that require authorization";
-  return new AgentError("permission-denied", { message: `${reason}: ${unknownToken().message}` });
+  return new AgentError("permission-denied", { message: `${reason}: ${unknownTokenError().message}` });
 }

@@ -1,13 +1,13 @@
 /** Collects the rules of a token from its policies, identities, templated policies and roles. */
-import type { Grants, PolicyRecord, RuleSources, TokenRecord } from "../catalog/model/acl-records.ts";
+import type { TokenWithRolesAndPolicies, PolicyRecord, RuleSources, TokenRecord } from "../catalog/model/acl-records.ts";
 import { AgentError } from "../types/errors.ts";
 import { type Steps, visitAll } from "../types/steps.ts";
-import { isNamedResource, type Rule, resources } from "./authorizer.ts";
+import { isNamedResource, type Rule, aclResources } from "./authorizer.ts";
 import { parseRules, type Syntax } from "./rules.ts";
 import { templates } from "./templates.ts";
 
 /** One origin of a token's rules. */
-export interface GrantSource {
+export interface TokenRuleSource {
   readonly kind: "policy" | "service-identity" | "node-identity" | "templated-policy";
   readonly name: string;
   /** The name of the role through which the token has it; "" if the token has it directly. */
@@ -18,7 +18,7 @@ export interface GrantSource {
   readonly rules: readonly Rule[] | undefined;
 }
 
-const denyEverything = resources.map(
+const denyEverything = aclResources.map(
   (resource): Rule => ({ resource, name: "", isPrefix: isNamedResource(resource), level: "deny" }),
 );
 
@@ -26,8 +26,8 @@ const denyEverything = resources.map(
  * The unmerged rules that count in a datacenter. A token with a policy that cannot be parsed may do
  * nothing, because that policy may be the one that denies.
  */
-export function* rulesOf(grants: Grants, datacenter: string): Steps<readonly Rule[]> {
-  const counting = (yield* sourcesOf(grants)).filter((source) => appliesInDatacenter(source, datacenter));
+export function* tokenRulesInDatacenter(grants: TokenWithRolesAndPolicies, datacenter: string): Steps<readonly Rule[]> {
+  const counting = (yield* ruleSourcesOf(grants)).filter((source) => appliesInDatacenter(source, datacenter));
   const lists = new Set(counting.map(({ rules }) => rules));
   if (lists.has(undefined)) return denyEverything;
   const all: Rule[] = [];
@@ -38,19 +38,19 @@ export function* rulesOf(grants: Grants, datacenter: string): Steps<readonly Rul
   return all;
 }
 
-export function appliesInDatacenter({ datacenters }: GrantSource, datacenter: string): boolean {
+export function appliesInDatacenter({ datacenters }: TokenRuleSource, datacenter: string): boolean {
   return datacenters.length === 0 || datacenters.includes(datacenter);
 }
 
 /** The sources of the token itself, and then those of its roles, for all datacenters. */
-export function* sourcesOf({ token, roles, policies }: Grants): Steps<readonly GrantSource[]> {
+export function* ruleSourcesOf({ token, roles, policies }: TokenWithRolesAndPolicies): Steps<readonly TokenRuleSource[]> {
   for (const policy of policies) if (!parses.has(policy)) parses.set(policy, yield* parsed(policy.rules, "current"));
   const byId = new Map(policies.map((policy) => [policy.id.toLowerCase(), policy]));
-  const from = (holder: RuleSources, role: string): GrantSource[] => [
+  const from = (holder: RuleSources, role: string): TokenRuleSource[] => [
     ...holder.policies
       .flatMap(({ id }) => byId.get(id.toLowerCase()) ?? [])
       .map(
-        (policy): GrantSource => ({
+        (policy): TokenRuleSource => ({
           kind: "policy",
           name: policy.name,
           role,
@@ -58,18 +58,18 @@ export function* sourcesOf({ token, roles, policies }: Grants): Steps<readonly G
           rules: parses.get(policy),
         }),
       ),
-    ...holder.serviceIdentities.map(({ service: name, datacenters }): GrantSource => {
+    ...holder.serviceIdentities.map(({ service: name, datacenters }): TokenRuleSource => {
       return { kind: "service-identity", name, role, datacenters, rules: filled("builtin/service", name) };
     }),
-    ...holder.nodeIdentities.map(({ node: name, datacenter }): GrantSource => {
+    ...holder.nodeIdentities.map(({ node: name, datacenter }): TokenRuleSource => {
       return { kind: "node-identity", name, role, datacenters: [datacenter], rules: filled("builtin/node", name) };
     }),
-    ...holder.templatedPolicies.map(({ template, name, datacenters }): GrantSource => {
+    ...holder.templatedPolicies.map(({ template, name, datacenters }): TokenRuleSource => {
       return { kind: "templated-policy", name: `${template} ${name}`.trim(), role, datacenters, rules: filled(template, name) };
     }),
   ];
   const sources = from(token, "");
-  const own = embeddedRulesOf(token);
+  const own = legacyTokenRules(token);
   if (own !== "")
     sources.push({ kind: "policy", name: "(legacy rules)", role: "", datacenters: [], rules: yield* parsed(own, "legacy") });
   for (const role of roles) {
@@ -80,7 +80,7 @@ export function* sourcesOf({ token, roles, policies }: Grants): Steps<readonly G
 }
 
 /** The rules inside a legacy token, as far as they count. */
-export function embeddedRulesOf({ legacy }: TokenRecord): string {
+export function legacyTokenRules({ legacy }: TokenRecord): string {
   return legacy === undefined || legacy.type === "management" ? "" : legacy.rules;
 }
 
@@ -89,9 +89,9 @@ function filled(template: string, name: string): readonly Rule[] {
 }
 
 /** Records are immutable, so all tokens of a policy share one parse. */
-const parses = new WeakMap<PolicyRecord, GrantSource["rules"]>();
+const parses = new WeakMap<PolicyRecord, TokenRuleSource["rules"]>();
 
-function* parsed(rules: string, syntax: Syntax): Steps<GrantSource["rules"]> {
+function* parsed(rules: string, syntax: Syntax): Steps<TokenRuleSource["rules"]> {
   yield;
   try {
     return yield* parseRules(rules, syntax);

@@ -12,12 +12,12 @@
 import type { WebCrypto } from "../ports/web-crypto.ts";
 import { type Bytes, emptyBytes, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
 import { isObject, type Json, type JsonObject } from "../types/json.ts";
-import { formatCode, type Issuer, type JoinCode, secretBytes } from "./join-code.ts";
+import { formatCode, type Issuer, type JoinCode, joinSecretLength } from "./join-code.ts";
 import {
-  type JoinCodeRejection,
-  type JoinCodeKeys,
-  type EnrollmentRejection,
-  enrollmentRejections,
+  type JoinCodeRejectReason,
+  type JoinCodeDerivedKeys,
+  type EnrollmentRejectReason,
+  enrollmentRejectReasons,
   type JoinCodeUse,
 } from "../catalog/model/join-code-records.ts";
 
@@ -58,15 +58,15 @@ interface Wants {
 
 export type RedeemRequest = { readonly ID: string; readonly Sealed: string };
 export type RedeemResponse =
-  | { readonly Denied: JoinCodeRejection | EnrollmentRejection }
+  | { readonly Denied: JoinCodeRejectReason | EnrollmentRejectReason }
   | { readonly PublicKey: string; readonly Sealed: string };
 
 /** A request of somebody who knows the code. */
-export interface AuthenticatedRequest extends Wants {
+export interface VerifiedRedeemRequest extends Wants {
   readonly use: JoinCodeUse;
   /** False if the agent's name had to be changed to fit into `use`. */
   readonly isNameExact: boolean;
-  /** Call it only after the use is durable. `deposit` comes from {@link sealDeposit}. */
+  /** Call it only after the use is durable. `deposit` comes from {@link sealGrantForRendezvous}. */
   respond(grant: Partial<JoinGrant> & { readonly deposit?: string }): Promise<RedeemResponse>;
 }
 
@@ -82,12 +82,15 @@ const responseCharactersMax = 128 * 1024;
 /** The maximum number of servers in a grant. */
 export const grantedServersMax = 16;
 
-export async function createCode(web: WebCrypto, issuer: Issuer): Promise<{ code: string; secret: Bytes; keys: JoinCodeKeys }> {
-  const secret = web.getRandomValues(new Uint8Array(secretBytes));
-  return { code: formatCode({ issuer, secret }), secret, keys: await keysOf(web, secret) };
+export async function createCode(
+  web: WebCrypto,
+  issuer: Issuer,
+): Promise<{ code: string; secret: Bytes; keys: JoinCodeDerivedKeys }> {
+  const secret = web.getRandomValues(new Uint8Array(joinSecretLength));
+  return { code: formatCode({ issuer, secret }), secret, keys: await deriveJoinCodeKeys(web, secret) };
 }
 
-export async function keysOf(web: WebCrypto, secret: Bytes): Promise<JoinCodeKeys> {
+export async function deriveJoinCodeKeys(web: WebCrypto, secret: Bytes): Promise<JoinCodeDerivedKeys> {
   return {
     id: (await deriveKey(web, toHex(secret), "id")).slice(0, idCharacters),
     requestKey: await deriveKey(web, toHex(secret), "request"),
@@ -96,7 +99,7 @@ export async function keysOf(web: WebCrypto, secret: Bytes): Promise<JoinCodeKey
 }
 
 /** Seals a part of the grant, so that a rendezvous can keep it and hand it out, but not read it. */
-export async function sealDeposit(
+export async function sealGrantForRendezvous(
   web: WebCrypto,
   secret: Bytes,
   part: Pick<JoinGrant, "datacenter" | "gossipKey">,
@@ -104,14 +107,14 @@ export async function sealDeposit(
   return seal(web, await deriveKey(web, toHex(secret), "deposit"), part);
 }
 
-export interface Enrollment extends JoinCode, Partial<Wants> {
+export interface RedeemParameters extends JoinCode, Partial<Wants> {
   readonly pair: KeyPair;
   readonly node: string;
 }
 
-export async function sealRequest(web: WebCrypto, enrollment: Enrollment): Promise<RedeemRequest> {
+export async function sealRequest(web: WebCrypto, enrollment: RedeemParameters): Promise<RedeemRequest> {
   const { secret, pair, node, wantsToken = false, wantsCertificate = false } = enrollment;
-  const { id, requestKey } = await keysOf(web, secret);
+  const { id, requestKey } = await deriveJoinCodeKeys(web, secret);
   const proof = await deriveKey(web, toHex(secret), "proof");
   return {
     ID: id,
@@ -122,9 +125,9 @@ export async function sealRequest(web: WebCrypto, enrollment: Enrollment): Promi
 /** Undefined unless the sender knows the code of this record. */
 export async function openRequest(
   web: WebCrypto,
-  record: JoinCodeKeys | undefined,
+  record: JoinCodeDerivedKeys | undefined,
   sealed: string,
-): Promise<AuthenticatedRequest | undefined> {
+): Promise<VerifiedRedeemRequest | undefined> {
   if (record === undefined || sealed.length > sealedCharactersMax) return undefined;
   const { proof, publicKey, node, wantsToken, wantsCertificate } = (await unseal(web, record.requestKey, sealed)) ?? {};
   if (typeof proof !== "string" || proof === "" || typeof publicKey !== "string" || typeof node !== "string") return undefined;
@@ -147,12 +150,12 @@ export async function openRequest(
 /** Undefined if the answer is malformed, or is not the issuer's answer to this agent. */
 export async function openResponse(
   web: WebCrypto,
-  { issuer, secret, pair }: Enrollment,
+  { issuer, secret, pair }: RedeemParameters,
   response: JsonObject,
-): Promise<JoinGrant | JoinCodeRejection | EnrollmentRejection | undefined> {
+): Promise<JoinGrant | JoinCodeRejectReason | EnrollmentRejectReason | undefined> {
   const { Denied, PublicKey, Sealed } = response;
   if (Denied === "unknown" || Denied === "expired" || Denied === "used-up") return Denied;
-  const obstacle = enrollmentRejections.find((known) => known === Denied);
+  const obstacle = enrollmentRejectReasons.find((known) => known === Denied);
   if (obstacle !== undefined) return obstacle;
   if (typeof PublicKey !== "string" || typeof Sealed !== "string") return undefined;
   if (PublicKey.length + Sealed.length > responseCharactersMax) return undefined;

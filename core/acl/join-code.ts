@@ -21,7 +21,7 @@ export interface JoinCode {
   readonly secret: Bytes;
 }
 
-export const secretBytes = 16;
+export const joinSecretLength = 16;
 const checksumBytes = 4;
 export const urlCharactersMax = 256;
 const charactersMax = 1024;
@@ -42,16 +42,16 @@ export function parseCode(given: string): JoinCode {
   const bits = [...typed].map((character) => binary(alphabet.indexOf(character), 5)).join("");
   const content = Uint8Array.from(bits.match(/.{8}/g) ?? [], (byte) => Number.parseInt(byte, 2)).slice(0, -checksumBytes);
   // Comparing the text also finds foreign characters, and a change in the padding bits.
-  if (content.length <= secretBytes || withChecksum(content) !== typed)
+  if (content.length <= joinSecretLength || withChecksum(content) !== typed)
     throw new AgentError("config-invalid", { message: "The join code is mistyped or incomplete. Copy it again" });
-  const issuer = decodeIssuer(content[0], content.subarray(1 + secretBytes));
+  const issuer = decodeIssuer(content[0], content.subarray(1 + joinSecretLength));
   if (issuer === undefined)
     throw new AgentError("config-invalid", { message: "The join code was made by a later version. Upgrade this agent" });
-  return { issuer, secret: content.slice(1, 1 + secretBytes) };
+  return { issuer, secret: content.slice(1, 1 + joinSecretLength) };
 }
 
 /** Throws `config-invalid` for a code. As a host name, it would go to the DNS and the log. */
-export function rejectJoinCodes(addresses: readonly string[]): void {
+export function rejectJoinCodeAsAddress(addresses: readonly string[]): void {
   const message = "A join code is not an address. Start the new agent with: consul agent -join-code=CODE";
   if (addresses.some(isCode)) throw new AgentError("config-invalid", { message });
 }

@@ -4,7 +4,7 @@
  */
 import type { Permission } from "./authorizer.ts";
 import type { ServiceFields } from "../catalog/model/records.ts";
-import { connectName } from "../catalog/tables/tables.ts";
+import { connectDestinationName } from "../catalog/tables/tables.ts";
 import { sameName } from "../types/names.ts";
 
 const operatorWrite: Permission = { resource: "operator", action: "write" };
@@ -30,7 +30,7 @@ export const permissionsTo = {
  */
 export function permissionsForService(fields: Pick<ServiceFields, "kind" | "id" | "service" | "proxy">): readonly Permission[] {
   const names = [fields.service];
-  if (fields.kind === "connect-proxy") names.push(connectName({ ...fields, connectNative: false }) ?? "");
+  if (fields.kind === "connect-proxy") names.push(connectDestinationName({ ...fields, connectNative: false }) ?? "");
   if (sameName(fields.id, "consul")) names.push("consul");
   return names.map((name) => ({ resource: "service", action: "write", name }));
 }

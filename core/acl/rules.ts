@@ -11,7 +11,7 @@
  */
 import { parseJson } from "../go/json.ts";
 import { goQuote } from "../go/text.ts";
-import { stringOf } from "../hcl/hcl.ts";
+import { stringTokenValue } from "../hcl/hcl.ts";
 import { parseJsonTree } from "../hcl/json-tree.ts";
 import { formatParseError, type HclItem, type HclNode, parseHclFile } from "../hcl/parser.ts";
 import type { HclPosition, HclToken } from "../hcl/scanner.ts";
@@ -116,7 +116,7 @@ export function* decodeRules(text: string, syntax: Syntax) {
       refuse(`longer than ${policyCharactersMax} characters; split them into several policies`);
     const root = text.trimStart().startsWith("{")
       ? yield* Body.of(yield* parseJsonTree(text), "root", (token) => parseJson(token.text) as string)
-      : yield* Body.of(yield* parseHclFile(text), "root", stringOf);
+      : yield* Body.of(yield* parseHclFile(text), "root", stringTokenValue);
     const plain = new Map<Resource, string>();
     for (const resource of unnamedResources)
       if (!isLegacy || resource === "keyring" || resource === "operator") plain.set(resource, yield* root.text(resource));

@@ -2,14 +2,21 @@
  * The records of ACLs under Consul's field names. JSON, RPC and archives have the same structs,
  * and differ only in how they write times, durations, hashes and free-form data.
  */
-import type { AclFields, AclRecords, AclRow, AclTable, Link, RuleSources } from "../catalog/model/acl-records.ts";
+import type {
+  UnindexedAclRecord,
+  AclRecordByTable,
+  TaggedAclRecord,
+  AclTable,
+  PolicyOrRoleLink,
+  RuleSources,
+} from "../catalog/model/acl-records.ts";
 import { rejected } from "../types/errors.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import { type JsonObject, withoutEmpty } from "../types/json.ts";
 import { templates } from "./templates.ts";
 
 /** A record as a user wants it. Its links have an ID or a name. A new record may lack its ID. */
-export type AclDraft = AclRow & {
+export type AclRecordInput = TaggedAclRecord & {
   /** For tokens: create one with the given ID, instead of replacing it. */
   readonly isNew?: boolean;
   /** For new tokens: the time until they expire. */
@@ -41,36 +48,36 @@ export interface StructReader {
 type Written<Value> = { readonly [field: string]: Value | JsonObject[string] };
 
 interface Shape<Table extends AclTable> {
-  write<Value>(record: AclFields<Table>, to: StructWriter<Value>): Written<Value>;
-  read(from: StructReader): AclFields<Table>;
+  write<Value>(record: UnindexedAclRecord<Table>, to: StructWriter<Value>): Written<Value>;
+  read(from: StructReader): UnindexedAclRecord<Table>;
 }
 
 /** Has Consul's order of fields, and leaves out the empty ones that Consul leaves out. */
-export function writeStruct<Table extends AclTable, Value>(
+export function encodeAclStruct<Table extends AclTable, Value>(
   table: Table,
-  record: AclRecords[Table],
+  record: AclRecordByTable[Table],
   to: StructWriter<Value>,
 ): Written<Value> {
   return { ...shapes[table].write(record, to), CreateIndex: record.createIndex, ModifyIndex: record.modifyIndex };
 }
 
-export function writeDraft<Value>({ table, record, ttl }: AclDraft, to: StructWriter<Value>): Written<Value> {
+export function encodeAclRecordInput<Value>({ table, record, ttl }: AclRecordInput, to: StructWriter<Value>): Written<Value> {
   return {
-    ...writeStruct(table, { ...record, createIndex: 0, modifyIndex: 0 }, to),
+    ...encodeAclStruct(table, { ...record, createIndex: 0, modifyIndex: 0 }, to),
     ...(ttl ? { ExpirationTTL: to.duration(ttl) } : {}),
   };
 }
 
 /** The `secretHash` of a token is "", because no struct has it. */
-export function readStruct<Table extends AclTable>(table: Table, from: StructReader): AclFields<Table> {
+export function decodeAclStruct<Table extends AclTable>(table: Table, from: StructReader): UnindexedAclRecord<Table> {
   return shapes[table].read(from);
 }
 
 /** Throws `rejected` for a token with rules of its own: only the legacy API writes those. */
-export function readDraft(table: AclTable, from: StructReader): AclDraft {
+export function decodeAclRecordInput(table: AclTable, from: StructReader): AclRecordInput {
   for (const field of table === "tokens" ? ["Rules", "Type"] : [])
     if (from.text(field) !== "") throw rejected(`${field} cannot be specified for this token`);
-  return { table, record: readStruct(table, from), ttl: from.duration("ExpirationTTL") } as AclDraft;
+  return { table, record: decodeAclStruct(table, from), ttl: from.duration("ExpirationTTL") } as AclRecordInput;
 }
 
 const shapes: { readonly [Table in AclTable]: Shape<Table> } = {
@@ -165,11 +172,11 @@ const shapes: { readonly [Table in AclTable]: Shape<Table> } = {
 };
 
 const readHead = (from: StructReader, idField: string) => ({ id: from.text(idField), description: from.text("Description") });
-const readLink = (from: StructReader): Link => ({ id: from.text("ID"), name: from.text("Name") });
-const writeLink = ({ id, name }: Link): JsonObject => ({ ID: id, Name: name });
+const readLink = (from: StructReader): PolicyOrRoleLink => ({ id: from.text("ID"), name: from.text("Name") });
+const writeLink = ({ id, name }: PolicyOrRoleLink): JsonObject => ({ ID: id, Name: name });
 const writeVariables = (name: string, to: StructWriter<unknown>): JsonObject => withoutEmpty({ [to.variableField]: name });
 
-function writeSources(sources: RuleSources, roles: readonly Link[], to: StructWriter<unknown>): JsonObject {
+function writeSources(sources: RuleSources, roles: readonly PolicyOrRoleLink[], to: StructWriter<unknown>): JsonObject {
   return withoutEmpty({
     Policies: sources.policies.map(writeLink),
     Roles: roles.map(writeLink),

@@ -1,6 +1,6 @@
 /** Makes the records of tokens, among them those that servers issue to agents. */
-import type { AclFields } from "../catalog/model/acl-records.ts";
-import { jsonValue } from "../go/json-write.ts";
+import type { UnindexedAclRecord } from "../catalog/model/acl-records.ts";
+import { jsonWithSortedKeys } from "../go/json-write.ts";
 import { type Clock, type Crypto, uuid } from "../ports/mod.ts";
 import { toBase64, toHex, utf8 } from "../types/bytes.ts";
 import type { Json } from "../types/json.ts";
@@ -21,9 +21,9 @@ export interface AgentIdentity {
 }
 
 /** Completes a new token. An ID or a secret that is missing or "" becomes a random one. */
-export function newToken({ crypto, clock }: Ports, fields: Partial<AclFields<"tokens">>): AclFields<"tokens"> {
+export function newToken({ crypto, clock }: Ports, fields: Partial<UnindexedAclRecord<"tokens">>): UnindexedAclRecord<"tokens"> {
   const secret = fields.secret || uuid(crypto);
-  return withHash(crypto, {
+  return withContentHash(crypto, {
     description: "",
     policies: [],
     roles: [],
@@ -43,7 +43,7 @@ export function newToken({ crypto, clock }: Ports, fields: Partial<AclFields<"to
 }
 
 /** A token that may write one node, and read what DNS shows. */
-export function newAgentToken(ports: Ports, agent: AgentIdentity, description: string): AclFields<"tokens"> {
+export function newAgentToken(ports: Ports, agent: AgentIdentity, description: string): UnindexedAclRecord<"tokens"> {
   return newToken(ports, {
     id: agentTokenAccessor(ports.crypto, agent),
     description,
@@ -66,7 +66,7 @@ export function agentTokenAccessor(crypto: Crypto, { role, datacenter, node }: A
  * (CVE-2020-12797). Only the secret is left out, which never changes: readers who may not see it
  * could otherwise test their guesses.
  */
-export function withHash<Fields extends { readonly hash: string }>(crypto: Crypto, record: Fields): Fields {
-  const content = jsonValue({ ...record, hash: "", secret: "", secretHash: "" } as Json);
+export function withContentHash<Fields extends { readonly hash: string }>(crypto: Crypto, record: Fields): Fields {
+  const content = jsonWithSortedKeys({ ...record, hash: "", secret: "", secretHash: "" } as Json);
   return { ...record, hash: toBase64(crypto.sha256().update(utf8(content)).digest()) };
 }

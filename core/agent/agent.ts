@@ -32,19 +32,19 @@ import { authorizeRequest } from "../api/admit.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { EventsApi } from "../api/events.ts";
 import type { LocalApi } from "../api/local.ts";
-import type { Member, RoleCluster } from "../api/cluster.ts";
+import type { Member, InternalClusterApi } from "../api/cluster.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
 import type { Clock, Logger, LogLevel, MetricListener, Runtime, Storage } from "../ports/mod.ts";
 import { AgentTls } from "../tls/tls.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { exposureWarning, missingTokenWarning } from "./security-warnings.ts";
+import { exposureWarning, missingAgentTokenWarning } from "./security-warnings.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";
 import { AntiEntropy } from "./local/anti-entropy.ts";
 import { AgentCache } from "./cache/cache.ts";
 import { ChecksDriver } from "./checks/driver.ts";
-import type { Network } from "./network.ts";
+import type { NetworkComponents } from "./network.ts";
 import { CentralConfig } from "./local/central-config.ts";
 import { CoordinateSender } from "./local/coordinate.ts";
 import { Events } from "./events/events.ts";
@@ -54,7 +54,7 @@ import { AgentStore } from "./store.ts";
 import { LocalState } from "./local/local.ts";
 import { createLocalPersistence, type LocalPersistence } from "./local/persisted.ts";
 import { Registrations } from "./local/registrations.ts";
-import type { AddressSource, DiscoveryResult } from "../api/discovery.ts";
+import type { AutoJoinSource, AutoJoinResult } from "../api/discovery.ts";
 import { addressSources, type ExtensionPoint, metricSinks } from "../plugin/plugin.ts";
 import { memberCallHandlers } from "../plugin/server.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
@@ -62,7 +62,7 @@ import { discoveryStats } from "./members/discovery.ts";
 import { ConfiguredJoins } from "./members/retry-join.ts";
 import { type ChangesOptions, iterateChanges } from "../api/changes.ts";
 import type { Change } from "../catalog/model/changes.ts";
-import { authorizedOperations, type Role, type RoleOptions } from "./role.ts";
+import { aclCheckedOperatorApis, type Role, type RoleOptions } from "./role.ts";
 import { Server } from "./server/server.ts";
 import { AgentTokens } from "./tokens.ts";
 import { effectiveNodeMeta } from "../config/config.ts";
@@ -75,7 +75,7 @@ export interface AgentDependencies {
   readonly nodeId: string;
   readonly plugins: readonly AnyPlugin[];
   /** Without it, the agent has no gossip and no RPC listener, and serves its own process alone. */
-  readonly network?: Network | undefined;
+  readonly network?: NetworkComponents | undefined;
   /**
    * Reads the configuration sources again. If this is missing, a reload keeps the configuration,
    * and only reads the registrations again.
@@ -110,7 +110,7 @@ export class Agent implements AgentApi {
   readonly cache: AgentCache;
   readonly local: LocalApi;
   readonly tls: AgentTls;
-  readonly cluster: RoleCluster;
+  readonly cluster: InternalClusterApi;
   readonly events: EventsApi;
   readonly snapshots: Role["snapshots"];
   readonly keyring: Role["keyring"];
@@ -155,7 +155,7 @@ export class Agent implements AgentApi {
     const events = this.#createEvents();
     this.#role = this.#createRole(events);
     const { cluster } = this.#role;
-    const { autopilot, snapshots, keyring } = authorizedOperations(this, this.#role);
+    const { autopilot, snapshots, keyring } = aclCheckedOperatorApis(this, this.#role);
     // The servers of a client may have ACLs although the client has not.
     const sent = config.acl.isEnabled || !config.server ? tokens : undefined;
     const store = new AgentStore({ store: this.#role.store, clock, limits: () => this.#config.limits, metrics, tokens: sent });
@@ -254,7 +254,7 @@ export class Agent implements AgentApi {
     const exposure = exposureWarning(this.#config);
     if (exposure !== undefined) this.#logger.log("warn", exposure);
     if (!server && acl.isEnabled && acl.defaultPolicy === "deny" && this.tokens.get("agent") === "")
-      this.#logger.log("warn", missingTokenWarning);
+      this.#logger.log("warn", missingAgentTokenWarning);
   }
 
   #startSyncing(): void {
@@ -381,11 +381,11 @@ export class Agent implements AgentApi {
     };
   }
 
-  discovered(): readonly DiscoveryResult[] {
+  discovered(): readonly AutoJoinResult[] {
     return this.#joins.discoveries.latest;
   }
 
-  #openSource(entry: string, pool: "lan" | "wan"): AddressSource {
+  #openSource(entry: string, pool: "lan" | "wan"): AutoJoinSource {
     const [open] = this.#plugins.extensions(addressSources);
     if (open === undefined)
       throw new AgentError("not-supported", { message: 'Joining by provider= needs the plugin "auto-join"' });

@@ -11,7 +11,7 @@ const uuidForm = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$
  * there is none, makes one and keeps it there. If `disable_host_node_id` is false, that is the
  * machine's own ID.
  */
-export async function nodeIdentity(
+export async function loadOrCreateNodeId(
   config: AgentConfig,
   files: FileStore,
   crypto: Crypto,

@@ -18,11 +18,16 @@ export { callBytesMax, type CallOutcome } from "../serf/calls.ts";
 
 // RPC: MessagePack, and the structs that methods share.
 export { Fields } from "../codec/fields.ts";
-export { decode, depthMax, type Encodable, encode, encodeList, Float, Malformed, type Value } from "../codec/msgpack.ts";
+export { decode, depthMax, type Encodable, encode, encodeListInSteps, Float, Malformed, type Value } from "../codec/msgpack.ts";
 export { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../endpoints/wire/query-options.ts";
-export { decodeCheckServiceNode, decodeRaftIndex, encodeCheckServiceNode, enterpriseField } from "../endpoints/wire/records.ts";
 export {
-  encodeJsonObject,
+  decodeCheckServiceNode,
+  decodeRaftIndex,
+  encodeCheckServiceNode,
+  findNonDefaultTenancyField,
+} from "../endpoints/wire/records.ts";
+export {
+  jsonObjectToMsgpackMap,
   encodeMap,
   encodeTime,
   nanoseconds,
@@ -33,7 +38,7 @@ export {
 
 // The catalog: keys, watches and filter expressions.
 export { withJitter } from "../time/waiters.ts";
-export { readKey } from "../api/read-key.ts";
+export { readCacheKey } from "../api/read-key.ts";
 export { Catalog } from "../catalog/catalog.ts";
 export type { RecordShape } from "../schema/table.ts";
 export { list, map, struct, text } from "../schema/schema.ts";
@@ -44,24 +49,24 @@ export { foldCase } from "../types/names.ts";
 export { topics, type Unwatch } from "../catalog/tables/watch.ts";
 
 // Subscriptions to the instances of a service, for a plugin that serves them in its own protocol.
-export { type CloseReason, queryOf, type SubscriptionKey } from "../endpoints/subscribe.ts";
+export { type CloseReason, healthQueryForSubscription, type SubscriptionKey } from "../endpoints/subscribe.ts";
 export {
-  type Change as InstanceChange,
+  type InstanceChange,
   type ChangeEncoding,
-  type Feed,
-  keyOf,
+  type ServiceHealthFeed,
+  serviceInstanceKey,
   stateReplacedReason,
 } from "./server/subscriptions/feed.ts";
 export { batchesOf, type EventWriter } from "./server/subscriptions/subscriber.ts";
 export { Subscriptions } from "./server/subscriptions/subscriptions.ts";
 
 // The configuration, also before it is checked (for `Plugin.configDefaults`).
-export { type AclConfig, defaultIntentionAction, isPrimaryDatacenter, storesTokens } from "../config/acl.ts";
+export { type AclConfig, defaultIntentionAction, isPrimaryDatacenter, datacenterStoresTokens } from "../config/acl.ts";
 export type { Setting, Settings } from "../config/schema/decode.ts";
 export { defaultSettings } from "../config/schema/defaults.ts";
 export { configError, Values } from "../config/schema/values.ts";
 export { requireWritable } from "../config/snapshot-copy.ts";
-export { tlsOf } from "../config/tls.ts";
+export { buildTlsAndAutoEncrypt } from "../config/tls.ts";
 
 // Parts of the agent: servers among the members, check output, replication from the primary.
 export { serverOf } from "./members/servers.ts";
@@ -69,19 +74,24 @@ export { truncateOutput } from "./checks/output.ts";
 export * from "./leader/replication.ts";
 
 // ACLs: checking the permissions of a caller.
-export { permissionDeniedError, unknownToken } from "../acl/denial.ts";
+export { permissionDeniedError, unknownTokenError } from "../acl/denial.ts";
 export { denialsPerTokenMax } from "../acl/denials.ts";
 export { permissionsTo } from "../acl/operations.ts";
 export { CallerFactory, hasExpired } from "./acl/callers.ts";
 export { authorizeRequest, requirePermissions } from "../api/admit.ts";
-export { tokenOf } from "../api/local.ts";
-export { checkPermission, confirmDeregistration, nodePermission, servicePermission } from "../api/local-access.ts";
+export { catalogSyncTokenOf } from "../api/local.ts";
+export {
+  permissionForLocalCheck,
+  confirmDeregistration,
+  permissionForLocalNode,
+  permissionForLocalService,
+} from "../api/local-access.ts";
 export { tokenForRemote } from "../api/remote-datacenter.ts";
 
 // ACLs: rules and how they are compiled.
-export { type Action, normalizeResourceName, isNamedResource, resources, type Rule } from "../acl/authorizer.ts";
+export { type Action, normalizeResourceName, isNamedResource, aclResources, type Rule } from "../acl/authorizer.ts";
 export { mergeRules, ruleKeyOf, withImpliedIntentions } from "../acl/compile.ts";
-export { appliesInDatacenter, rulesOf, type GrantSource, sourcesOf } from "../acl/grants.ts";
+export { appliesInDatacenter, tokenRulesInDatacenter, type TokenRuleSource, ruleSourcesOf } from "../acl/grants.ts";
 export { permits } from "../acl/rule-index.ts";
 export { checkNewRules } from "../acl/rules.ts";
 export { type Template, templates } from "../acl/templates.ts";
@@ -90,52 +100,68 @@ export { hclQuote, translateRules } from "../acl/translate.ts";
 // ACLs: records in the catalog and in RPC.
 export { anonymousToken, readOnlyPolicyId } from "../acl/acl.ts";
 export { hashSecret, hiddenSecret } from "../acl/secrets.ts";
-export { type AclDraft, readDraft, type StructReader, type StructWriter, writeStruct } from "../acl/structs.ts";
+export {
+  type AclRecordInput,
+  decodeAclRecordInput,
+  type StructReader,
+  type StructWriter,
+  encodeAclStruct,
+} from "../acl/structs.ts";
 export * from "../acl/tokens.ts";
 export { bootstrapResetMessage } from "../catalog/apply/acl.ts";
 export * from "../catalog/model/acl-records.ts";
 export { aclTableNames } from "../catalog/tables/acl-tables.ts";
-export { aclReadMethods, requireSingleFilter, batchCall, type BatchTable } from "../endpoints/acl-reads.ts";
+export {
+  aclReadMethods,
+  requireAtMostOneTokenFilter,
+  aclBatchReadCall,
+  type BatchReadableAclTable,
+} from "../endpoints/acl-reads.ts";
 export { ownTokenCall } from "../endpoints/acl-resolve.ts";
 export * from "../endpoints/wire/acl.ts";
 
 // Connect: certificates and their CA.
-export { rootName, rootsOf } from "../catalog/apply/connect-ca.ts";
+export { rootName, publicCaRoots } from "../catalog/apply/connect-ca.ts";
 export type { CaFields, CaRecord, CaRoot } from "../catalog/model/ca-records.ts";
 export { findBlock } from "../codec/pem.ts";
 export {
   type CaConfiguration,
-  type CaSettings,
+  type ParsedCaSettings,
   defaultCaConfiguration,
   initialCaConfiguration,
-  settingsOf,
+  parseCaSettings,
 } from "../connect/ca-settings.ts";
 export { isDnsName, validityForTtl, formatColonHex } from "../connect/connect.ts";
 export * from "../connect/spiffe.ts";
-export { caRoots, decodeCaConfiguration, decodeRoots, writeRoots } from "../endpoints/connect-ca.ts";
+export { caRoots, decodeCaConfiguration, decodeRoots, caRootsToStruct } from "../endpoints/connect-ca.ts";
 
 // Connect: intentions.
 export * from "../api/intentions.ts";
-export { checkMatchedNames } from "../catalog/query/intentions.ts";
+export { checkMatchNameLimit } from "../catalog/query/intentions.ts";
 export type { IntentionDraft } from "../connect/intention-rules.ts";
 export * from "../connect/intentions.ts";
 export { intentionsKind } from "../connect/service-intentions.ts";
 export { intentionApplyHandler } from "../endpoints/intention.ts";
 
 // Connect: config entries and discovery chains.
-export { type ConfigEntry, hashOf, type Permission as RequestPermission, storedName } from "../connect/config-entries.ts";
+export {
+  type ConfigEntry,
+  hashOf,
+  type IntentionPermission as RequestPermission,
+  canonicalEntryName,
+} from "../connect/config-entries.ts";
 export { type ChainOverrides, chainShape, overridesShape } from "../connect/discovery-chain.ts";
-export { decodeStruct, entryKindOf } from "../connect/entry-decode.ts";
-export { shapedJson } from "../connect/entry-json.ts";
+export { decodeStruct, requireEntryKind } from "../connect/entry-decode.ts";
+export { stringifyByShape } from "../connect/entry-json.ts";
 export { normalizeAndValidateEntry, parseEntry } from "../connect/entry-rules.ts";
-export { entryKinds, entryShapes, isEntryKind, unsupportedEntryKinds, requestRulesShape } from "../connect/entry-schema.ts";
+export { entryKinds, entryShapes, isEntryKind, unsupportedEntryKinds, l7IntentionShape } from "../connect/entry-schema.ts";
 export { checkBootstrapEntries } from "../config/bootstrap-entries.ts";
 export { meshHandlers } from "../endpoints/config-entry.ts";
 export { discoveryChain } from "../endpoints/discovery-chain.ts";
 
 // Prepared queries.
 export * from "../api/prepared-queries.ts";
-export { failoverDatacenters, queryFields, queryFrom } from "../catalog/model/prepared-query-fields.ts";
+export { failoverDatacenters, preparedQueryToJson, preparedQueryFromJson } from "../catalog/model/prepared-query-fields.ts";
 export { decodeQuery, encodeQuery } from "../endpoints/prepared-query.ts";
 
 // Connect and prepared queries: their records, and the fields that later Consuls added.
@@ -154,7 +180,14 @@ export {
 } from "../config/definitions/unsupported-fields.ts";
 
 // Join codes.
-export { describeIssuer, isOnLoopback, type Issuer, type JoinCode, parseCode, rejectJoinCodes } from "../acl/join-code.ts";
+export {
+  describeIssuer,
+  isOnLoopback,
+  type Issuer,
+  type JoinCode,
+  parseCode,
+  rejectJoinCodeAsAddress,
+} from "../acl/join-code.ts";
 export * from "../acl/join-code-exchange.ts";
 export * from "../catalog/model/join-code-records.ts";
 
@@ -164,8 +197,8 @@ export type { Authorizer } from "../acl/authorizer.ts";
 export { type AclApi, untilPermissionsChange } from "../api/acl.ts";
 export type { CacheMeta } from "../api/cache.ts";
 export type { ClusterApi, Member } from "../api/cluster.ts";
-export type { CheckRuns } from "../api/local.ts";
-export { actionOf, httpRequestOf, type Repair, type RepairApi, type RepairResult, repairKinds } from "../api/repair.ts";
+export type { CheckRunReport } from "../api/local.ts";
+export { aclActionOf, httpRequestOf, type Repair, type RepairApi, type RepairResult, repairKinds } from "../api/repair.ts";
 export {
   type BlockingOptions,
   type Consistency,
@@ -175,16 +208,16 @@ export {
   type WriteOptions,
 } from "../api/store.ts";
 export type { Command, CommandResult, JoinCodeCommand } from "../catalog/model/commands.ts";
-export type { QueryResults, ItemOf, QueryOf } from "../catalog/model/queries.ts";
+export type { QueryResults, ResultItemOf, QueryOf } from "../catalog/model/queries.ts";
 export type { CheckServiceNode, Indexed } from "../catalog/model/records.ts";
 export { formatDuration } from "../go/duration.ts";
 export { parseHttpUrl } from "../go/http-url.ts";
 export { formatIp, parseIp, parseUnmappedIp, specialNetworks } from "../go/ip.ts";
-export { JsonError, parseJson, readJson } from "../go/json.ts";
+export { JsonError, parseJson, parseLiteralJsonBody } from "../go/json.ts";
 export { atoi, parseUint64 } from "../go/numbers.ts";
 export { goQuote } from "../go/text.ts";
 export { repairApi } from "../plugin/plugin.ts";
-export type { Certificates, Credential, SubjectAltNames, Validity } from "../ports/certificates.ts";
+export type { Certificates, CertificateWithKey, SubjectAltNames, Validity } from "../ports/certificates.ts";
 export {
   randomBelow,
   type FileStore,
@@ -197,7 +230,7 @@ export {
   shuffle,
 } from "../ports/mod.ts";
 export { type SharedTurns, Turns } from "../time/turns.ts";
-export { type Charge, TimeBudget, unauthenticatedShare } from "../time/unauthenticated.ts";
+export { type TimeBudgetCharge, TimeBudget, unauthenticatedCpuShare } from "../time/unauthenticated.ts";
 export { BoundedMap } from "../types/bounded-map.ts";
 export { filterBudget } from "../types/budget.ts";
 export { compareAsUtf8 } from "../types/bytes.ts";
@@ -206,4 +239,4 @@ export { FairSemaphore } from "../types/fair-semaphore.ts";
 export type { LogIndex, NodeId } from "../types/ids.ts";
 export { withoutEmpty } from "../types/json.ts";
 export { collectInSteps, filterInSteps, sortInSteps, visitAll } from "../types/steps.ts";
-export { jsonBodyMax } from "../types/work-limits.ts";
+export { jsonBodyLimits } from "../types/work-limits.ts";

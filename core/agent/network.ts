@@ -4,21 +4,21 @@
  */
 import { RpcClient } from "../rpc/client.ts";
 import { Client } from "./client/client.ts";
-import { ClientServers } from "./client/servers.ts";
+import { ClientRpcStack } from "./client/servers.ts";
 import { createGossipPool } from "./members/pool.ts";
 import type { Role, RoleOptions } from "./role.ts";
 import type { ServerNetwork } from "./server/assemble.ts";
-import { createListener } from "./server/listener.ts";
+import { createRpcListener } from "./server/listener.ts";
 
-export interface Network extends ServerNetwork {
+export interface NetworkComponents extends ServerNetwork {
   readonly createClient: (options: RoleOptions) => Role;
   readonly createPool: typeof createGossipPool;
 }
 
-export const network: Network = {
+export const network: NetworkComponents = {
   createClient: (options) => new Client(options),
   createPool: createGossipPool,
-  createListener,
+  createListener: createRpcListener,
   createRpcClient: (options) => new RpcClient(options),
-  createClientServers: (options) => new ClientServers(options),
+  createClientServers: (options) => new ClientRpcStack(options),
 };

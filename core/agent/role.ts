@@ -7,7 +7,7 @@ import type { AgentConfig } from "../config/config.ts";
 import type { DenialLog } from "../acl/denials.ts";
 import type { AclApi, AgentTokensApi } from "../api/acl.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
-import type { Member, RoleCluster } from "../api/cluster.ts";
+import type { Member, InternalClusterApi } from "../api/cluster.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { SnapshotApi } from "../api/archive.ts";
 import type { StoreApi } from "../api/store.ts";
@@ -24,7 +24,7 @@ export interface Role {
   /** Here and in `store`, a caller without a secret is anonymous. The agent adds its own tokens. */
   readonly acl: AclApi;
   readonly store: StoreApi;
-  readonly cluster: RoleCluster;
+  readonly cluster: InternalClusterApi;
   readonly rpc: Rpc;
   readonly server: ServerContext | undefined;
   readonly client: ClientContext | undefined;
@@ -101,7 +101,7 @@ export interface RoleOptions {
 type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring">;
 
 /** A role's operations for plugins and embedding programs. Each one checks its token. */
-export function authorizedOperations(agent: AuthorizationContext, { autopilot, snapshots, keyring }: Operations): Operations {
+export function aclCheckedOperatorApis(agent: AuthorizationContext, { autopilot, snapshots, keyring }: Operations): Operations {
   const { inspect, operate, archive, useKeyring } = permissionsTo;
   return {
     autopilot: {

@@ -22,7 +22,7 @@ export function exposureWarning(config: AgentConfig): string | undefined {
   );
 }
 
-export const missingTokenWarning =
+export const missingAgentTokenWarning =
   "This agent has no agent token, so ACLs may refuse the updates of its node, and hide all names from its DNS. " +
   "Start it with a join code from `consul invite`, or set acl.tokens.agent and acl.tokens.dns";
 

@@ -2,7 +2,7 @@
  * The agent's own tokens: those of the configuration, and those that were set since. With
  * `enable_token_persistence` the latter are kept in a file of Consul's format, and always win.
  */
-import { unknownToken } from "../acl/denial.ts";
+import { unknownTokenError } from "../acl/denial.ts";
 import type { AgentTokensApi } from "../api/acl.ts";
 import type { AclConfig, AgentTokenKind } from "../config/acl.ts";
 import type { FileStore, Logger } from "../ports/mod.ts";
@@ -78,7 +78,7 @@ export class AgentTokens implements AgentTokensApi {
 
   toSend(given: string | undefined): string {
     const secret = given || this.get("default");
-    if (this.#options.config().isEnabled && isRecoveryToken(this, secret)) throw unknownToken();
+    if (this.#options.config().isEnabled && isRecoveryToken(this, secret)) throw unknownTokenError();
     return secret;
   }
 

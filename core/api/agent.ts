@@ -22,7 +22,7 @@ import type { AutopilotApi } from "./autopilot.ts";
 import type { CacheApi } from "./cache.ts";
 import type { ChangesOptions } from "./changes.ts";
 import type { ClusterApi } from "./cluster.ts";
-import type { DiscoveryResult } from "./discovery.ts";
+import type { AutoJoinResult } from "./discovery.ts";
 import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
@@ -79,7 +79,7 @@ export interface AgentApi {
    */
   leave(options?: { readonly force?: boolean }): Promise<void>;
   /** The latest answer of each provider that the configuration names. */
-  discovered(): readonly DiscoveryResult[];
+  discovered(): readonly AutoJoinResult[];
   /** The groups that `consul info` prints, which are also the Stats of /v1/agent/self. */
   stats(): Readonly<Record<string, StringMap>>;
 }

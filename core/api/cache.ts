@@ -27,7 +27,7 @@ export interface ReadResult<Kind extends QueryKind> {
   readonly result: QueryResults[Kind];
 }
 
-export interface FetchOptions {
+export interface CacheFetchOptions {
   readonly token?: string | undefined;
   /** A value of this age is loaded again, so 0 always loads. By default any age will do. */
   readonly maxAge?: Millis | undefined;
@@ -80,5 +80,9 @@ export interface CacheApi {
    * Keeps plain data that no watch can follow. Callers that ask at the same time share one `load`,
    * which therefore must not end with the request of one of them.
    */
-  fetch<Value>(key: string, options: FetchOptions, load: () => Promise<Value>): Promise<{ readonly value: Value } & CacheMeta>;
+  fetch<Value>(
+    key: string,
+    options: CacheFetchOptions,
+    load: () => Promise<Value>,
+  ): Promise<{ readonly value: Value } & CacheMeta>;
 }

@@ -15,7 +15,7 @@ import {
   parseChangeKinds,
   type StartPosition,
 } from "../catalog/model/changes.ts";
-import type { ItemOf, QueryOf } from "../catalog/model/queries.ts";
+import type { ResultItemOf, QueryOf } from "../catalog/model/queries.ts";
 import { sizeOf } from "../catalog/model/size.ts";
 import { type Clock, pause } from "../ports/clock.ts";
 import { abortWith, CancelSource } from "../time/cancel-source.ts";
@@ -24,7 +24,7 @@ import type { Cancel } from "../types/cancel.ts";
 import { AgentError, type ErrorCode } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { finish, type Steps } from "../types/steps.ts";
-import { readKey } from "./read-key.ts";
+import { readCacheKey } from "./read-key.ts";
 import type { ReadOptions, CachedResult, StoreApi } from "./store.ts";
 
 export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOptions, "cancel">> {
@@ -38,15 +38,15 @@ export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOption
   readonly signal?: Cancel;
 }
 
-export interface ChangeReader<Rendered extends object> {
+export interface ChangeReadContext<Rendered extends object> {
   readonly store: Pick<StoreApi, "readShared">;
   readonly selection: ChangeSelection;
   readonly options: Omit<ReadOptions, "cancel">;
   readonly cancel: Cancel;
-  /** Names `render`, as in {@link readKey}. */
+  /** Names `render`, as in {@link readCacheKey}. */
   readonly renderKey: readonly (string | boolean)[];
   /** Must yield at every undefined item. The result is shared by all readers at the same cursor. */
-  readonly render: (items: Iterable<ItemOf<"changes"> | undefined>) => Steps<Rendered>;
+  readonly render: (items: Iterable<ResultItemOf<"changes"> | undefined>) => Steps<Rendered>;
 }
 
 /** A streaming reader gets an answer at least this often, so proxies keep its connection open. */
@@ -62,7 +62,7 @@ const lasting: readonly ErrorCode[] = ["not-supported", "unknown-method", "permi
  * does.
  */
 export async function readChanges<Rendered extends object>(
-  reader: ChangeReader<Rendered>,
+  reader: ChangeReadContext<Rendered>,
   start: StartPosition,
   wait?: Millis,
 ): Promise<CachedResult<Rendered>> {
@@ -82,12 +82,12 @@ export async function readChanges<Rendered extends object>(
 }
 
 function readBatch<Rendered extends object>(
-  { store, selection, options, cancel, renderKey, render }: ChangeReader<Rendered>,
+  { store, selection, options, cancel, renderKey, render }: ChangeReadContext<Rendered>,
   from: Pick<QueryOf<"changes">, "after" | "last" | "resets">,
   blocking = { minIndex: 0, wait: 0 },
 ): Promise<CachedResult<Rendered>> {
   const query = { kind: "changes", ...selection, ...from } as const;
-  const key = readKey(query, options, renderKey);
+  const key = readCacheKey(query, options, renderKey);
   return store.readShared<"changes", Rendered>(
     { key, query, options, render: (items) => finish(render(items)), renderLong: render },
     { ...blocking, cancel },
@@ -99,7 +99,7 @@ function readBatch<Rendered extends object>(
  * if the reader was cancelled or the agent has stopped.
  */
 export async function nextChanges<Rendered extends object>(
-  reader: ChangeReader<Rendered>,
+  reader: ChangeReadContext<Rendered>,
   cursor: Cursor,
   clock: Pick<Clock, "after">,
 ): Promise<CachedResult<Rendered> | undefined> {
@@ -157,7 +157,7 @@ interface Collected {
   readonly bytes: number;
 }
 
-function* collected(items: Iterable<ItemOf<"changes"> | undefined>): Steps<Collected> {
+function* collected(items: Iterable<ResultItemOf<"changes"> | undefined>): Steps<Collected> {
   const changes: Change[] = [];
   let bytes = 0;
   for (const item of items) {
@@ -169,7 +169,7 @@ function* collected(items: Iterable<ItemOf<"changes"> | undefined>): Steps<Colle
 }
 
 async function* followed(
-  reader: ChangeReader<Collected>,
+  reader: ChangeReadContext<Collected>,
   first: Promise<CachedResult<Collected>>,
   clock: Clock,
   end: () => void,

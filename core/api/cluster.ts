@@ -1,12 +1,17 @@
 /** Members of the cluster, joining and leaving, and the Raft peers. */
 import type { Coordinate } from "../types/coordinate.ts";
-import type { Evidence } from "../serf/evidence.ts";
+import type { FailureDetectorReport } from "../serf/evidence.ts";
 import type { Member } from "../serf/member.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { ReadOptions, WriteOptions } from "./store.ts";
 import type { ListenAddress } from "../config/config.ts";
 
-export { type SuspicionReport, type SuspicionReportCause, type Evidence, noEvidence } from "../serf/evidence.ts";
+export {
+  type SuspicionReport,
+  type SuspicionReportCause,
+  type FailureDetectorReport,
+  emptyFailureDetectorReport,
+} from "../serf/evidence.ts";
 export type { Member } from "../serf/member.ts";
 
 /** One server of the Raft cluster. */
@@ -22,7 +27,7 @@ export interface RaftPeer {
 }
 
 /** Those servers of one datacenter whose coordinates gossip knows. */
-export interface DatacenterMap {
+export interface DatacenterCoordinates {
   readonly datacenter: string;
   /** Always "wan". */
   readonly areaId: string;
@@ -36,7 +41,7 @@ export interface ClusterApi {
    * Reports which members said that another had failed, and why. With `node`, reports
    * on that member alone. Absent without gossip.
    */
-  evidence?(pool: "lan" | "wan", node?: string): Evidence;
+  evidence?(pool: "lan" | "wan", node?: string): FailureDetectorReport;
   self(): Member;
   coordinate(): Coordinate;
   /** The RPC address of the leader as "ip:port". "" if no leader is known. */
@@ -64,7 +69,7 @@ export interface ClusterApi {
   /** Asks a server for the current list. Absent if `datacenters` is always current. */
   currentDatacenters?(): Promise<readonly string[]>;
   /** The servers of each datacenter with their coordinates. */
-  datacenterMaps(): Promise<readonly DatacenterMap[]>;
+  datacenterMaps(): Promise<readonly DatacenterCoordinates[]>;
   /**
    * Asks another datacenter for its leader and its servers, each as "ip:port". Rejects with
    * `no-datacenter`.
@@ -77,7 +82,7 @@ export interface ClusterApi {
 }
 
 /** The cluster as the agent itself uses it. */
-export interface RoleCluster extends ClusterApi {
+export interface InternalClusterApi extends ClusterApi {
   /** The address of a listener: "server", "serf_lan" or "serf_wan". Undefined if there is none. */
   address(listener: string): ListenAddress | undefined;
   /** Does the same as `join`, but writes nothing to the log. For callers that try often. */

@@ -3,17 +3,17 @@ import type { Cancel } from "../types/cancel.ts";
 import type { EpochMillis } from "../types/ids.ts";
 
 /** One entry of `retry_join` or `start_join` that names a provider. */
-export interface AddressSource {
+export interface AutoJoinSource {
   /** Resolves with at least one address, or rejects, within a bounded time. */
   find(cancel: Cancel): Promise<readonly string[]>;
   /** Calls `changed` whenever `find` may have a new answer, until it is cancelled. Never throws. */
   watch(changed: () => void, cancel: Cancel): void;
 }
 
-export type AddressSourceFactory = (entry: string, pool: "lan" | "wan") => AddressSource;
+export type AutoJoinSourceFactory = (entry: string, pool: "lan" | "wan") => AutoJoinSource;
 
 /** The latest answer of a source. */
-export interface DiscoveryResult {
+export interface AutoJoinResult {
   readonly pool: "lan" | "wan";
   readonly provider: string;
   readonly at: EpochMillis;

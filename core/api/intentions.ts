@@ -1,7 +1,7 @@
 /** Turns requests about intentions into commands, for the HTTP API and the server port alike. */
 import type { ConnectCommandOf } from "../catalog/model/connect-records.ts";
 import { validateLookupId } from "../catalog/model/uuid.ts";
-import { type IntentionDraft, intentionOf, namedIntentionOf } from "../connect/intention-rules.ts";
+import { type IntentionDraft, buildIntentionWithId, buildIntentionWithoutId } from "../connect/intention-rules.ts";
 import { goQuote } from "../go/text.ts";
 import type { Clock, Crypto } from "../ports/mod.ts";
 import { type AgentError, rejected } from "../types/errors.ts";
@@ -13,7 +13,7 @@ export interface IdAndTimeSource {
 }
 
 /** Real agents compare the whole text. */
-export const intentionNotFound = "Intention not found";
+export const intentionNotFoundText = "Intention not found";
 
 /** Throws `rejected`, as all functions here do. */
 export function intentionPut(
@@ -23,7 +23,7 @@ export function intentionPut(
 ): ConnectCommandOf<"intentionPut"> {
   if (mode === "create" && draft.id !== "") throw rejected("ID must be empty when creating a new intention");
   if (mode === "update") checkId(draft.id);
-  const intention = mode === "upsert" ? namedIntentionOf(draft) : intentionOf(draft, crypto, clock.wall());
+  const intention = mode === "upsert" ? buildIntentionWithoutId(draft) : buildIntentionWithId(draft, crypto, clock.wall());
   return { kind: "intentionPut", mode, intention };
 }
 

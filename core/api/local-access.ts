@@ -44,21 +44,23 @@ export function confirmDeregistration<Value>(
 }
 
 /** Throws `not-found`. */
-export function servicePermission({ local }: Holder, action: Action, id: string): Permission {
+export function permissionForLocalService({ local }: Holder, action: Action, id: string): Permission {
   const entry = local.services.get(id);
   if (entry === undefined) throw unknownIdError("service", id);
   return onService(action, { name: entry.service.service, givenId: id });
 }
 
-export function nodePermission({ config }: Holder, action: Action): Permission {
+export function permissionForLocalNode({ config }: Holder, action: Action): Permission {
   return { resource: "node", action, name: config.nodeName };
 }
 
 /** Throws `not-found`. */
-export function checkPermission(holder: Holder, action: Action, id: string): Permission {
+export function permissionForLocalCheck(holder: Holder, action: Action, id: string): Permission {
   const check = holder.local.checks.get(id)?.check;
   if (check === undefined) throw unknownIdError("check", id);
-  return check.serviceId === "" ? nodePermission(holder, action) : onService(action, { name: check.serviceName, givenId: id });
+  return check.serviceId === ""
+    ? permissionForLocalNode(holder, action)
+    : onService(action, { name: check.serviceName, givenId: id });
 }
 
 function onService(action: Action, { name, givenId }: { readonly name: string; readonly givenId: string }): Permission {
@@ -70,7 +72,7 @@ export function permissionsToRegisterService(holder: Holder, definition: Service
   const id = definition.id || definition.name;
   return [
     ...permissionsForService({ ...definition, id, service: definition.name }),
-    ...(holder.local.services.has(id) ? [servicePermission(holder, "write", id)] : []),
+    ...(holder.local.services.has(id) ? [permissionForLocalService(holder, "write", id)] : []),
     ...checkIdsOf(definition).flatMap((checkId) => toTakeCheckId(holder, { id: checkId, serviceId: id })),
     ...definition.checks.flatMap((check) => toAlias(holder, check)),
   ];
@@ -85,17 +87,19 @@ export function permissionsToRegisterCheck(holder: Holder, check: CheckDefinitio
 /** An alias quotes the checks of its target. The servers test the token only for another node. */
 function toAlias(holder: Holder, { aliasNode, aliasService }: CheckDefinition): readonly Permission[] {
   const isLocal = aliasNode === "" || sameName(aliasNode, holder.config.nodeName);
-  return isLocal && holder.local.services.has(aliasService) ? [servicePermission(holder, "read", aliasService)] : [];
+  return isLocal && holder.local.services.has(aliasService) ? [permissionForLocalService(holder, "read", aliasService)] : [];
 }
 
 function toWriteOwner(holder: Holder, serviceId: string): Permission {
-  return holder.local.services.has(serviceId) ? servicePermission(holder, "write", serviceId) : nodePermission(holder, "write");
+  return holder.local.services.has(serviceId)
+    ? permissionForLocalService(holder, "write", serviceId)
+    : permissionForLocalNode(holder, "write");
 }
 
 function toTakeCheckId(holder: Holder, { id, serviceId }: Pick<CheckDefinition, "id" | "serviceId">): readonly Permission[] {
   const owner = maintenanceTargetOf(id);
   // A check of another service would outlast the owner, and block the next service with that ID.
-  const ifForeign = sameName(owner ?? serviceId, serviceId) ? [] : [nodePermission(holder, "write")];
-  if (holder.local.checks.has(id)) return [checkPermission(holder, "write", id), ...ifForeign];
+  const ifForeign = sameName(owner ?? serviceId, serviceId) ? [] : [permissionForLocalNode(holder, "write")];
+  if (holder.local.checks.has(id)) return [permissionForLocalCheck(holder, "write", id), ...ifForeign];
   return owner === undefined ? [] : [toWriteOwner(holder, owner), ...ifForeign];
 }

@@ -7,30 +7,30 @@ import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { AgentTokensApi } from "./acl.ts";
 
 /** Decides with which token a service or a check is sent to the catalog. */
-export interface RegistrationSource {
+export interface RegistrationTokenSource {
   /** A secret. "" stands for the agent's default token, or in a file for its registration token. */
   readonly token: string;
   readonly isFromFile: boolean;
 }
 
 /** The secret with which a service or a check is sent to the catalog. */
-export function tokenOf({ token, isFromFile }: RegistrationSource, tokens: Pick<AgentTokensApi, "get">): string {
+export function catalogSyncTokenOf({ token, isFromFile }: RegistrationTokenSource, tokens: Pick<AgentTokensApi, "get">): string {
   return token || tokens.get(isFromFile ? "registration" : "default");
 }
 
 /** A service that was registered with this agent, and what only the agent knows of it. */
-export interface LocalService extends RegistrationSource {
+export interface LocalService extends RegistrationTokenSource {
   readonly service: ServiceFields;
   readonly inSync: boolean;
 }
 
-export interface LocalCheck extends RegistrationSource {
+export interface LocalCheck extends RegistrationTokenSource {
   readonly check: CheckFields & { readonly serviceName: string; readonly serviceTags: readonly string[] };
   readonly inSync: boolean;
 }
 
 /** The past and the future of a check, as its agent knows them. Times are by that agent's clock. */
-export interface CheckRuns {
+export interface CheckRunReport {
   readonly checkId: string;
   readonly status: string;
   /** When the check took its status, or when the agent started. */
@@ -99,13 +99,13 @@ export interface LocalApi {
   setServiceMaintenance(id: string, enable: boolean, reason: string, token?: string, permit?: PermissionGuard): Promise<boolean>;
   setNodeMaintenance(enable: boolean, reason: string, token?: string): Promise<void>;
   /** Throws `not-found`. */
-  checkRuns(checkId: string): CheckRuns;
+  checkRuns(checkId: string): CheckRunReport;
   /**
    * Runs a check now, or a second after its last run, and resolves with the result. A run that is
    * under way takes the place of a new one. Rejects with `not-found`, with `bad-request` for a
    * check that does not run, and with `timeout`.
    */
-  runCheck(checkId: string): Promise<CheckRuns>;
+  runCheck(checkId: string): Promise<CheckRunReport>;
 }
 
 /** Consul 1.8 ignores an unknown ID, or answers 500. Later versions answer as this does. */

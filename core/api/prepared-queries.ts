@@ -9,7 +9,7 @@ import { nonExistentMessage } from "../catalog/model/command-rejected.ts";
 import {
   type PreparedQuery,
   type PreparedQueryRecord,
-  isNamed,
+  isNamedOrTemplateQuery,
   type ConnectCommand,
   requireVisible,
 } from "../catalog/model/connect-records.ts";
@@ -17,7 +17,7 @@ import { validateLookupId } from "../catalog/model/uuid.ts";
 import { parseDuration } from "../go/duration.ts";
 import { type Crypto, uuid } from "../ports/mod.ts";
 import { AgentError, rejected } from "../types/errors.ts";
-import { queryCharactersMax, queryNameLengthMax, queryRegexpLengthMax } from "../types/work-limits.ts";
+import { preparedQueryJsonLengthMax, preparedQueryNameLengthMax, queryRegexpLengthMax } from "../types/work-limits.ts";
 import type { ReadMeta, ReadOptions, StoreApi, WriteOptions } from "./store.ts";
 import { validateMetadata } from "../catalog/model/validate-service.ts";
 
@@ -54,7 +54,7 @@ export interface ExecuteResponse {
 }
 
 /** The key for `cache.fetch`. Unlike Consul's, it has all that the order depends on. */
-export function executionKey(execution: ExecuteRequest, { datacenter = "" }: ReadOptions): string {
+export function executionCacheKey(execution: ExecuteRequest, { datacenter = "" }: ReadOptions): string {
   return `prepared query ${JSON.stringify([execution, datacenter])}`;
 }
 
@@ -65,7 +65,7 @@ export function requirePreparedQuery(result: QueryResults["preparedQuery"]): Pre
 }
 
 /** Throws `rejected` if `id` is no UUID. */
-export function queryById(id: string): QueryOf<"preparedQuery"> {
+export function preparedQueryLookup(id: string): QueryOf<"preparedQuery"> {
   checkId(id, "");
   return { kind: "preparedQuery", id };
 }
@@ -103,9 +103,10 @@ function commandFor(mode: string, query: PreparedQuery, crypto: Crypto): Connect
 
 function validateQuery(query: PreparedQuery): string | undefined {
   const { NearestN, Datacenters, Targets } = query.service.Failover;
-  if (!isNamed(query) && query.session === "") return "Must be bound to a session";
-  if (query.name.length > queryNameLengthMax) return `Name must have at most ${queryNameLengthMax} characters`;
-  if (JSON.stringify(query).length > queryCharactersMax) return `Must have at most ${queryCharactersMax} characters as JSON`;
+  if (!isNamedOrTemplateQuery(query) && query.session === "") return "Must be bound to a session";
+  if (query.name.length > preparedQueryNameLengthMax) return `Name must have at most ${preparedQueryNameLengthMax} characters`;
+  if (JSON.stringify(query).length > preparedQueryJsonLengthMax)
+    return `Must have at most ${preparedQueryJsonLengthMax} characters as JSON`;
   if (query.template.regexp.length > queryRegexpLengthMax) return `Regexp must have at most ${queryRegexpLengthMax} characters`;
   if (query.token === "<hidden>")
     return "Bad Token '<hidden>', it looks like a query definition with a redacted token was submitted";

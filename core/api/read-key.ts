@@ -11,7 +11,7 @@ type Part = string | boolean;
  * `renderKey` names the function that renders, and lists everything it depends on besides the
  * answer: for example `["http", "/v1/kv/", "raw"]`.
  */
-export function readKey(query: Query, options: ReadOptions, renderKey: readonly Part[]): string {
+export function readCacheKey(query: Query, options: ReadOptions, renderKey: readonly Part[]): string {
   const { consistency, datacenter = "" } = options;
   let key = "";
   for (const part of renderKey) key += written(part);
@@ -22,7 +22,7 @@ export function readKey(query: Query, options: ReadOptions, renderKey: readonly 
 }
 
 /** Sets the reads of one token apart from those of all others. */
-export function keyForToken(key: string, token = ""): string {
+export function tokenScopedCacheKey(key: string, token = ""): string {
   return token === "" ? key : `#${token.length}:${token}${key}`;
 }
 

@@ -1,8 +1,8 @@
 /** The requests that go to another datacenter, and their token. */
 import type { Caller } from "../acl/acl.ts";
-import { unknownToken } from "../acl/denial.ts";
+import { unknownTokenError } from "../acl/denial.ts";
 import type { Command } from "../catalog/model/commands.ts";
-import { isGlobal } from "../catalog/connect-commands.ts";
+import { isPrimaryDatacenterCommand } from "../catalog/connect-commands.ts";
 import type { AgentConfig } from "../config/config.ts";
 import { messageOf } from "../types/errors.ts";
 import type { WriteOptions } from "./store.ts";
@@ -24,7 +24,7 @@ export async function tokenForRemote(resolver: Resolving, secret = ""): Promise<
     const { grants } = resolver.resolveNow(secret, "stale") ?? (await resolver.resolve(secret, undefined, "stale"));
     return grants?.token.isLocal === true ? "" : secret;
   } catch (error) {
-    if (messageOf(error).endsWith(unknownToken().message)) return secret;
+    if (messageOf(error).endsWith(unknownTokenError().message)) return secret;
     throw error;
   }
 }
@@ -36,5 +36,5 @@ export function routeGlobalWrite(
   { acl, datacenter }: Pick<AgentConfig, "acl" | "datacenter">,
 ): WriteOptions {
   const isForHere = !options.datacenter || options.datacenter === datacenter;
-  return isForHere && isGlobal(command) ? { ...options, datacenter: acl.primaryDatacenter } : options;
+  return isForHere && isPrimaryDatacenterCommand(command) ? { ...options, datacenter: acl.primaryDatacenter } : options;
 }

@@ -1,5 +1,5 @@
 /** Repairs at the agent that owns a service or a check, asked for at any other agent. */
-import type { CheckRuns } from "./local.ts";
+import type { CheckRunReport } from "./local.ts";
 import type { WriteOptions } from "./store.ts";
 
 /**
@@ -29,7 +29,7 @@ export interface RepairResult {
   /** "catalog": no live agent had the service. An agent that returns with it registers it again. */
   readonly at: "agent" | "catalog";
   /** Present if the repair was about a check. */
-  readonly runs?: CheckRuns;
+  readonly runs?: CheckRunReport;
 }
 
 export interface RepairApi {
@@ -41,7 +41,7 @@ export interface RepairApi {
   carryOut(repair: Repair, options?: WriteOptions): Promise<RepairResult>;
 }
 
-export function actionOf({ kind }: Pick<Repair, "kind">): "read" | "write" {
+export function aclActionOf({ kind }: Pick<Repair, "kind">): "read" | "write" {
   return kind === "check/runs" ? "read" : "write";
 }
 

@@ -1,6 +1,14 @@
 /** Queries and commands of the catalog, in this datacenter or in another. */
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
-import type { QueryResults, Evaluation, ItemOf, LongEvaluation, Query, QueryKind, QueryOf } from "../catalog/model/queries.ts";
+import type {
+  QueryResults,
+  Evaluation,
+  ResultItemOf,
+  StreamedEvaluation,
+  Query,
+  QueryKind,
+  QueryOf,
+} from "../catalog/model/queries.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 
@@ -143,7 +151,7 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
    * be called only after the last item. Without this function, `render` renders long lists, too.
    */
   readonly renderLong?: (
-    items: Iterable<ItemOf<Kind> | undefined>,
+    items: Iterable<ResultItemOf<Kind> | undefined>,
     meta: () => ReadMeta,
   ) => Generator<undefined, Rendered, undefined>;
 }
@@ -154,7 +162,7 @@ export interface FilteredCatalog {
   readonly keyPrefix: string;
   evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Evaluation<QueryResults[Kind]>;
   isLong(query: Query): boolean;
-  evaluateLong(query: Query): LongEvaluation | undefined;
+  evaluateLong(query: Query): StreamedEvaluation | undefined;
   /** Stops holding the index of the answer steady, if it is below an `index` of the past. */
   forgetBelow(query: Query, index: LogIndex): void;
 }

@@ -29,7 +29,7 @@ import {
   type ArchiveSource,
   openArchive,
   formatDroppedRecords,
-  readRows,
+  readAsCatalogSnapshot,
   requireRestorable,
   type VerifiedArchive,
   verifyArchive,
@@ -183,7 +183,7 @@ export class Archiver {
     try {
       // The archive was not kept after it was verified, so it is read and its hashes are checked
       // again.
-      const length = await readRows(this.#options.crypto, archive, verified, (frames) => this.#send(id, frames));
+      const length = await readAsCatalogSnapshot(this.#options.crypto, archive, verified, (frames) => this.#send(id, frames));
       await this.#write({ kind: "restoreEnd", id, length, ...condition });
     } catch (error) {
       // The rest of an initial restore tells the next leader that it must not begin empty.
@@ -233,7 +233,7 @@ export class Archiver {
   }
 }
 
-export class ArchiveFiles implements SnapshotApi {
+export class LocalSnapshotApi implements SnapshotApi {
   readonly #archives: Archiver;
   readonly #compression: Compression;
 

@@ -4,19 +4,19 @@
 import type { CaRecord, CaRootRecord } from "../catalog/model/ca-records.ts";
 import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
-import { type CaConfiguration, validateCaConfiguration, settingsOf } from "../connect/ca-settings.ts";
-import { decodeCaConfiguration, decodeRoot, writeRoot } from "../endpoints/connect-ca.ts";
+import { type CaConfiguration, validateCaConfiguration, parseCaSettings } from "../connect/ca-settings.ts";
+import { decodeCaConfiguration, decodeRoot, caRootToStruct } from "../endpoints/connect-ca.ts";
 import { encodeMap, encodeTime, timeField } from "../endpoints/wire/values.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { toHex, utf8 } from "../types/bytes.ts";
-import { type ConsulRecord, configFields, recordType, withExactConfig } from "./consul-records.ts";
+import { type ConsulRecord, encodeFreeFormConfig, recordType, restoreFreeFormConfig } from "./consul-records.ts";
 import { formatColonHex } from "../connect/connect.ts";
 
 const recordsMax = 1024;
 /** WebCrypto lacks the curve P-224. */
 const unusableBits = 224;
 
-export class ConsulCa {
+export class ConsulCaReader {
   readonly #records: { readonly type: number; readonly fields: Fields }[] = [];
 
   /** Takes a record of a root, a key or the configuration. Throws `Malformed`. */
@@ -31,7 +31,7 @@ export class ConsulCa {
     const active = roots.find((fields) => fields.flag("Active"));
     const [configured] = this.#all(recordType.caConfiguration);
     if (active === undefined || configured === undefined) return undefined;
-    const configuration = decodeCaConfiguration(withExactConfig(configured));
+    const configuration = decodeCaConfiguration(restoreFreeFormConfig(configured));
     const root = { ...decodeRoot(active), clusterId: configured.text("ClusterID") };
     const signer = this.#signerOf(root);
     if (signer === undefined || root.keyKind.bits === unusableBits || validateCaConfiguration(configuration) !== undefined)
@@ -64,17 +64,17 @@ export class ConsulCa {
   }
 }
 
-/** The records that {@link ConsulCa} reads. */
-export function* caRecords(ca: CaRecord, crypto: Crypto): Generator<ConsulRecord> {
+/** The records that {@link ConsulCaReader} reads. */
+export function* encodeCaRecords(ca: CaRecord, crypto: Crypto): Generator<ConsulRecord> {
   const { root, retired, configuration, intermediate } = ca;
-  yield [recordType.caRoot, writeRoot(root, root.id, encodeTime)];
+  yield [recordType.caRoot, caRootToStruct(root, root.id, encodeTime)];
   for (const { root: old, trustedUntil } of retired) {
     const rotatedOut = encodeTime(trustedUntil - overlapOf(configuration));
-    yield [recordType.caRoot, { ...writeRoot(old, root.id, encodeTime), RotatedOutAt: rotatedOut }];
+    yield [recordType.caRoot, { ...caRootToStruct(old, root.id, encodeTime), RotatedOutAt: rotatedOut }];
   }
   // Consul finds the key by this digest of its configuration. Later versions have another digest,
   // but also look for this one. Without a match, Consul would make a new root.
-  const { privateKey, rootCert } = settingsOf(configuration);
+  const { privateKey, rootCert } = parseCaSettings(configuration);
   const digest = crypto.sha256().update(utf8(`${privateKey},${rootCert},${intermediate === ""}`));
   const key = { PrivateKey: ca.key, RootCert: root.cert, IntermediateCert: intermediate };
   const id = formatColonHex(toHex(digest.digest()));
@@ -84,7 +84,7 @@ export function* caRecords(ca: CaRecord, crypto: Crypto): Generator<ConsulRecord
     {
       ClusterID: root.clusterId,
       Provider: configuration.provider,
-      ...configFields(configuration.config),
+      ...encodeFreeFormConfig(configuration.config),
       State: encodeMap(configuration.state),
       ForceWithoutCrossSigning: configuration.isForced,
       CreateIndex: configuration.createIndex,
@@ -95,5 +95,5 @@ export function* caRecords(ca: CaRecord, crypto: Crypto): Generator<ConsulRecord
 
 /** How long a root stays trusted after it was replaced. */
 function overlapOf(configuration: CaConfiguration): number {
-  return 2 * settingsOf(configuration).leafTtl;
+  return 2 * parseCaSettings(configuration).leafTtl;
 }

@@ -11,7 +11,7 @@ import { Fields, textOf } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import { entryShapes } from "../connect/entry-schema.ts";
 import { toLegacyIntention } from "../connect/intentions.ts";
-import { entryRecordOf, intentionsKind, intentionsOf } from "../connect/service-intentions.ts";
+import { entryFromIntentions, intentionsKind, intentionsFromEntry } from "../connect/service-intentions.ts";
 import { encodeEntryRecord, decodeEntryRequest } from "../endpoints/wire/config-entry.ts";
 import { decodeIntention, encodeIntention } from "../endpoints/wire/intention.ts";
 import { packValues, Unpacker, unpackArgs } from "../rpc/packed.ts";
@@ -32,7 +32,7 @@ import { NameMap } from "../types/names.ts";
 const kindsAfterConsul18: ReadonlySet<string> = new Set(["mesh", "jwt-provider"]);
 
 /** Returns "KIND/NAME" if the row needs a config entry that Consul 1.8 crashes on. */
-export function unsupportedEntryOf([table, row]: Row): string | undefined {
+export function entryUnsupportedByConsul18([table, row]: Row): string | undefined {
   if (table === "configEntries") {
     const { Kind, Name } = (row as ConfigEntryRecord).entry;
     return kindsAfterConsul18.has(Kind) ? `${Kind}/${Name}` : undefined;
@@ -43,7 +43,7 @@ export function unsupportedEntryOf([table, row]: Row): string | undefined {
 }
 
 /** Throws `Malformed` for an entry that cannot be read. Its loss might widen a right. */
-export function entryRows(value: Value): TranslatedRecord {
+export function translateConfigEntry(value: Value): TranslatedRecord {
   const kind = textOf(new Unpacker(value).next(), "the kind");
   if (!Object.hasOwn(entryShapes, kind)) return { lost: `config entries of the kind ${kind}` };
   const request = new Fields(unpackArgs(value));
@@ -51,14 +51,14 @@ export function entryRows(value: Value): TranslatedRecord {
   const record = decodeEntryRequest(request);
   const { entry, ...indexes } = record;
   if (entry.Kind !== intentionsKind) return { rows: [["configEntries", record]] };
-  return { rows: intentionsOf(entry).map((row) => ["intentions", { ...row, ...indexes }]) };
+  return { rows: intentionsFromEntry(entry).map((row) => ["intentions", { ...row, ...indexes }]) };
 }
 
-export function intentionRows(fields: Fields): TranslatedRecord {
+export function translateIntention(fields: Fields): TranslatedRecord {
   return fields.flag(extensionField) ? {} : { rows: [["intentions", decodeIntention(fields)]] };
 }
 
-export function* entryRecords(
+export function* encodeEntriesAndIntentions(
   entries: readonly ConfigEntryRecord[],
   intentions: readonly IntentionRecord[],
 ): Generator<ConsulRecord> {
@@ -70,8 +70,8 @@ export function* entryRecords(
   }
   yield* encodeExtensionRows("intentions", intentions);
   const fitsConsul18 =
-    !entries.some((row) => unsupportedEntryOf(["configEntries", row])) &&
-    !intentions.some((row) => unsupportedEntryOf(["intentions", row]));
+    !entries.some((row) => entryUnsupportedByConsul18(["configEntries", row])) &&
+    !intentions.some((row) => entryUnsupportedByConsul18(["intentions", row]));
   if (fitsConsul18) {
     for (const row of intentions)
       yield [recordType.intention, { ...encodeIntention(toLegacyIntention(row) ?? row), [extensionField]: true }];
@@ -84,7 +84,7 @@ export function* entryRecords(
   for (const row of intentions)
     if (byDestination.get(row.destination.name)?.push(row) === undefined) byDestination.set(row.destination.name, [row]);
   for (const rows of byDestination.values()) {
-    const record = entryRecordOf(rows);
+    const record = entryFromIntentions(rows);
     if (record !== undefined) yield entryRecord(record, { [extensionField]: true });
   }
 }

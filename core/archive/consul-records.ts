@@ -13,12 +13,12 @@ import { encodeRowFrames, decodeSnapshotFrame } from "../catalog/snapshot/snapsh
 import { topics } from "../catalog/tables/watch.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed } from "../codec/msgpack.ts";
-import { encodeJsonObject, type Struct } from "../endpoints/wire/values.ts";
+import { jsonObjectToMsgpackMap, type Struct } from "../endpoints/wire/values.ts";
 import { goQuote } from "../go/text.ts";
 import { rejected } from "../types/errors.ts";
 import { isObject, type Json, type JsonObject } from "../types/json.ts";
 import { deepEqual } from "../types/same.ts";
-import { enterpriseField } from "../endpoints/wire/records.ts";
+import { findNonDefaultTenancyField } from "../endpoints/wire/records.ts";
 
 export type ConsulRecord = readonly [type: number, value: Encodable];
 /** A row as a snapshot of the catalog has it. */
@@ -88,16 +88,16 @@ export function withoutNulls<Data extends Json>(value: Data): Data {
 }
 
 /** The free-form field `Config` for Consul, and the exact one beside it if that differs. */
-export function configFields(config: JsonObject): Struct {
+export function encodeFreeFormConfig(config: JsonObject): Struct {
   const forConsul = withoutNulls(config);
   return {
-    Config: encodeJsonObject(forConsul),
-    ...(!deepEqual(forConsul, config) && { [extensionField]: encodeJsonObject(config) }),
+    Config: jsonObjectToMsgpackMap(forConsul),
+    ...(!deepEqual(forConsul, config) && { [extensionField]: jsonObjectToMsgpackMap(config) }),
   };
 }
 
-/** The reverse of {@link configFields}. */
-export function withExactConfig(fields: Fields): Fields {
+/** The reverse of {@link encodeFreeFormConfig}. */
+export function restoreFreeFormConfig(fields: Fields): Fields {
   return fields.has(extensionField) ? new Fields(new Map(fields.map).set("Config", fields.value(extensionField))) : fields;
 }
 
@@ -106,7 +106,7 @@ export function withExactConfig(fields: Fields): Fields {
  * tokens and rules would apply to the default one; left behind, its denials would be gone.
  */
 export function requireDefaultTenancy(fields: Fields): Fields {
-  const field = enterpriseField(fields);
+  const field = findNonDefaultTenancyField(fields);
   if (field !== undefined)
     throw rejected(
       `it is in the ${field.toLowerCase()} ${goQuote(fields.text(field))} of Consul Enterprise. Delete that there, and save again`,

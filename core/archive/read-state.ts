@@ -27,14 +27,14 @@ import {
   decodeServiceRecord,
   decodeSession,
 } from "../endpoints/wire/records.ts";
-import { exactTextField, optionalStructField, decodeStructList, structsField } from "../endpoints/wire/values.ts";
+import { strictUtf8Field, optionalStructField, decodeStructList, structsField } from "../endpoints/wire/values.ts";
 import { goQuote } from "../go/text.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { type Bytes, emptyBytes, strictText, text } from "../types/bytes.ts";
 import { AgentError, rejected } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
-import { ConsulCa } from "./consul-ca.ts";
-import { entryRows, intentionRows } from "./consul-entries.ts";
+import { ConsulCaReader } from "./consul-ca.ts";
+import { translateConfigEntry, translateIntention } from "./consul-entries.ts";
 import {
   aclRecordType,
   extensionField,
@@ -44,7 +44,7 @@ import {
   type Row,
   topicOfIndexKey,
   type TranslatedRecord,
-  withExactConfig,
+  restoreFreeFormConfig,
 } from "./consul-records.ts";
 
 /** The limits for one record. A KV pair may be as large as Consul allows any request to be. */
@@ -112,7 +112,7 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
     indexes.set(topic, Math.max(indexes.get(topic) ?? 0, index));
   };
   const firstRows: Row[] = [];
-  const authority = new ConsulCa();
+  const authority = new ConsulCaReader();
   const dropped = new Map<string, number>();
   const leave = (name: string): void => {
     const counted = dropped.has(name) || dropped.size < namesMax ? name : "other records";
@@ -208,15 +208,15 @@ function translate(type: number, value: Value): TranslatedRecord {
     case recordType.tombstone: {
       const fields = struct(value);
       return hasTextKey(fields)
-        ? { rows: [["tombstones", [exactTextField(fields, "Key"), fields.unsigned("ModifyIndex")]]] }
+        ? { rows: [["tombstones", [strictUtf8Field(fields, "Key"), fields.unsigned("ModifyIndex")]]] }
         : {};
     }
     case recordType.preparedQuery:
       return queryRows(struct(value));
     case recordType.configEntry:
-      return entryRows(value);
+      return translateConfigEntry(value);
     case recordType.intention:
-      return intentionRows(struct(value));
+      return translateIntention(struct(value));
     case recordType.index:
       return { rows: decodeExtensionRows(struct(value)) };
     default: {
@@ -253,7 +253,7 @@ function queryRows(fields: Fields): TranslatedRecord {
 function aclRows(table: AclTable, fields: Fields): TranslatedRecord {
   // Consul's leader gives a legacy token an accessor when it upgrades it.
   if (table === "tokens" && fields.text("AccessorID") === "") return { lost: legacyTokens };
-  const record = decodeAclRecord(table, withExactConfig(fields));
+  const record = decodeAclRecord(table, restoreFreeFormConfig(fields));
   const { type } = record as AuthMethodRecord;
   if (table !== "authMethods" || loginTypes.has(type)) return { rows: [[table, record]] };
   // The method stays, so that its tokens remain valid and go when it is deleted.
@@ -325,7 +325,7 @@ function explained(where: string, error: unknown): unknown {
   return rejected(`Cannot restore the snapshot because of ${where}: ${error.message}`);
 }
 
-function caOf(authority: ConsulCa): ReturnType<ConsulCa["record"]> {
+function caOf(authority: ConsulCaReader): ReturnType<ConsulCaReader["record"]> {
   try {
     return authority.record();
   } catch (error) {

@@ -9,17 +9,17 @@ import type { Cancel } from "../types/cancel.ts";
 import { AgentError } from "../types/errors.ts";
 import { fetchSnapshot, pushSnapshot } from "./stream.ts";
 
-export interface RemoteArchivesOptions {
+export interface RemoteSnapshotApiOptions {
   /** Opens a new connection to a server. */
   readonly connect: () => Promise<ByteStream>;
   /** The datacenter that is used if the caller names none. */
   readonly datacenter: string;
 }
 
-export class RemoteArchives implements SnapshotApi {
-  readonly #options: RemoteArchivesOptions;
+export class RemoteSnapshotApi implements SnapshotApi {
+  readonly #options: RemoteSnapshotApiOptions;
 
-  constructor(options: RemoteArchivesOptions) {
+  constructor(options: RemoteSnapshotApiOptions) {
     this.#options = options;
   }
 
@@ -51,7 +51,7 @@ export class RemoteArchives implements SnapshotApi {
   }
 }
 
-export interface RoutedArchivesOptions {
+export interface SnapshotRouterOptions {
   readonly here: SnapshotApi;
   readonly config: { readonly datacenter: string };
   readonly datacenters: {
@@ -63,10 +63,10 @@ export interface RoutedArchivesOptions {
   };
 }
 
-export class RoutedArchives implements SnapshotApi {
-  readonly #options: RoutedArchivesOptions;
+export class SnapshotRouter implements SnapshotApi {
+  readonly #options: SnapshotRouterOptions;
 
-  constructor(options: RoutedArchivesOptions) {
+  constructor(options: SnapshotRouterOptions) {
     this.#options = options;
   }
 

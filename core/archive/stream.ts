@@ -46,7 +46,7 @@ export interface SnapshotServerOptions {
  * when the connection has ended. A file to restore is held in memory, so only one is received at a
  * time.
  */
-export function snapshotServer(options: SnapshotServerOptions): (stream: ByteStream) => Promise<void> {
+export function snapshotStreamHandler(options: SnapshotServerOptions): (stream: ByteStream) => Promise<void> {
   let receiving = false;
   return (stream) =>
     serve(stream, options, async (receive) => {

@@ -8,7 +8,7 @@ import type { Compression } from "../ports/compression.ts";
 import type { Clock, Crypto, Runtime } from "../ports/mod.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { messageOf, rejected } from "../types/errors.ts";
-import { unsupportedEntryOf } from "./consul-entries.ts";
+import { entryUnsupportedByConsul18 } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressArchive, readArchive, stateBytesMax, writeArchive } from "./format.ts";
 import { Pipe } from "./pipe.ts";
@@ -77,7 +77,7 @@ export function formatDroppedRecords({ dropped }: StateSummary): string {
 }
 
 /** Reads the archive again, and gives its state to `consume` as a snapshot of the catalog. */
-export async function readRows<Result>(
+export async function readAsCatalogSnapshot<Result>(
   crypto: Crypto,
   archive: ArchiveSource,
   { summary, restoreError, onRow }: VerifiedArchive & { readonly onRow?: ((row: Row) => void) | undefined },
@@ -91,7 +91,7 @@ export async function readRows<Result>(
  * Applies the checks of a restore to every row, without a server. Throws what a restore would.
  * Returns the config entries that Consul 1.8 crashes on, as "KIND/NAME".
  */
-export async function checkRows(
+export async function dryRunRestore(
   crypto: Crypto,
   archive: ArchiveSource,
   verified: VerifiedArchive,
@@ -102,16 +102,16 @@ export async function checkRows(
     visit?.(row);
     if (row[0] === "configEntries" || row[0] === "intentions") entries.push(row);
   };
-  await readRows(crypto, archive, { ...verified, onRow }, async (frames) => {
+  await readAsCatalogSnapshot(crypto, archive, { ...verified, onRow }, async (frames) => {
     const reader = new SnapshotReader(new Tables(new Watches()), "check-only");
     for await (const frame of frames) reader.push(frame);
     reader.finish();
   });
-  return [...new Set(entries.flatMap((row) => unsupportedEntryOf(row) ?? []))];
+  return [...new Set(entries.flatMap((row) => entryUnsupportedByConsul18(row) ?? []))];
 }
 
 /** Returns a snapshot file with the same state, and with `changes` in its meta.json. */
-export async function withMeta(
+export async function rewriteArchiveMeta(
   { crypto, compression, clock }: { readonly crypto: Crypto; readonly compression: Compression; readonly clock: Clock },
   file: Bytes,
   changes: Partial<ArchiveMeta>,

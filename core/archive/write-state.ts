@@ -1,13 +1,13 @@
 /** Writes a snapshot of the catalog as the state that Consul restores (consul-records.ts). */
-import type { AclRecords, AclTable } from "../catalog/model/acl-records.ts";
+import type { AclRecordByTable, AclTable } from "../catalog/model/acl-records.ts";
 import type { CaRecord } from "../catalog/model/ca-records.ts";
 import type { ConfigEntryRecord, IntentionRecord, PreparedQueryRecord } from "../catalog/model/connect-records.ts";
 import type { CoordinateEntry, Topic } from "../catalog/model/queries.ts";
 import type { AutopilotRecord, CheckRecord, NodeRecord, ServiceRecord, SessionRecord } from "../catalog/model/records.ts";
-import { type CatalogSnapshot, type KvRow, kvRecord } from "../catalog/snapshot/snapshot.ts";
+import { type CatalogSnapshot, type KvRow, kvRecordFromRow } from "../catalog/snapshot/snapshot.ts";
 import { AuthorRunLengthCodec } from "../catalog/tables/authors.ts";
 import { caseInsensitiveKey } from "../catalog/tables/table.ts";
-import { type Encodable, encodeSequence } from "../codec/msgpack.ts";
+import { type Encodable, encodePiecesLazily } from "../codec/msgpack.ts";
 import { encodeAutopilot } from "../endpoints/autopilot.ts";
 import { encodeQuery } from "../endpoints/prepared-query.ts";
 import { encodeAclRecord } from "../endpoints/wire/acl.ts";
@@ -23,18 +23,18 @@ import type { Struct } from "../endpoints/wire/values.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
-import { caRecords } from "./consul-ca.ts";
-import { entryRecords } from "./consul-entries.ts";
+import { encodeCaRecords } from "./consul-ca.ts";
+import { encodeEntriesAndIntentions } from "./consul-entries.ts";
 import {
   aclRecordType,
   extensionField,
   encodeExtensionRows,
   type ConsulRecord,
-  configFields,
+  encodeFreeFormConfig,
   indexKeyOfTopic,
   recordType,
 } from "./consul-records.ts";
-import { isEmpty } from "../types/json.ts";
+import { isZeroValue } from "../types/json.ts";
 
 /** Yields the state in pieces. Equal snapshots give equal bytes. */
 export function writeState(snapshot: CatalogSnapshot, crypto: Crypto): Generator<Bytes> {
@@ -43,7 +43,7 @@ export function writeState(snapshot: CatalogSnapshot, crypto: Crypto): Generator
     // In msgpack, a number below 128 is its own byte.
     for (const record of stateRecords(snapshot, crypto)) yield* record;
   }
-  return encodeSequence(values());
+  return encodePiecesLazily(values());
 }
 
 function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto): Generator<ConsulRecord> {
@@ -54,8 +54,8 @@ function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto): Ge
     if (encodeRow === undefined) yield* encodeExtensionRows(table, rows);
     else for (const row of rows) yield encodeRow(row as never);
   }
-  for (const record of ca) yield* caRecords(record as CaRecord, crypto);
-  yield* entryRecords([...configEntries] as ConfigEntryRecord[], [...intentions] as IntentionRecord[]);
+  for (const record of ca) yield* encodeCaRecords(record as CaRecord, crypto);
+  yield* encodeEntriesAndIntentions([...configEntries] as ConfigEntryRecord[], [...intentions] as IntentionRecord[]);
   // These come last, because Consul moves its indexes while it restores rows.
   const ownIndexes: unknown[] = [];
   for (const row of indexes) {
@@ -71,12 +71,15 @@ function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto): Ge
 function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
   const authors = new AuthorRunLengthCodec();
   const canonicalNames = new CanonicalNames();
-  const acl = (table: AclTable) => [table, (row: AclRecords[AclTable]) => [aclRecordType[table], encodeAclRecord(table, row)]];
+  const acl = (table: AclTable) => [
+    table,
+    (row: AclRecordByTable[AclTable]) => [aclRecordType[table], encodeAclRecord(table, row)],
+  ];
   return {
     ...Object.fromEntries((Object.keys(aclRecordType) as AclTable[]).map(acl)),
-    authMethods: (method: AclRecords["authMethods"]) => [
+    authMethods: (method: AclRecordByTable["authMethods"]) => [
       aclRecordType.authMethods,
-      { ...encodeAclRecord("authMethods", method), ...configFields(method.config) },
+      { ...encodeAclRecord("authMethods", method), ...encodeFreeFormConfig(method.config) },
     ],
     nodes(node: NodeRecord) {
       canonicalNames.define(node.node);
@@ -92,7 +95,7 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
     checks(check: CheckRecord) {
       const [node, serviceId] = [canonicalNames.of(check.node), canonicalNames.of(check.node, check.serviceId)];
       // An empty definition would be half of the record.
-      const definition = isEmpty(check.definition) && { Definition: null };
+      const definition = isZeroValue(check.definition) && { Definition: null };
       return onNode(node, {
         Check: adding({ ...encodeCheck(check), Node: node, ServiceID: serviceId, ...definition }, check.since),
       });
@@ -106,7 +109,7 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
     preparedQueries: (query: PreparedQueryRecord) => [recordType.preparedQuery, encodeQuery(query)],
     tombstones: ([key, index]: readonly [string, LogIndex]) => [recordType.tombstone, { Key: key, ModifyIndex: index }],
     kv(row: KvRow) {
-      const record = kvRecord(row, authors);
+      const record = kvRecordFromRow(row, authors);
       return [recordType.kv, adding(encodeKv(record), [record.time ?? 0, record.author ?? null])];
     },
   };

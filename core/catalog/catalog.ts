@@ -38,20 +38,20 @@ import type { RecordChange, Retention } from "./model/changes.ts";
 import type { Command, CommandResult, RestoreCommand } from "./model/commands.ts";
 import { updateCoordinates } from "./apply/coordinates.ts";
 import type { RemovalLog } from "./tables/removal-log.ts";
-import { evaluate, evaluateLong, isLong } from "./query/definitions.ts";
+import { evaluate, evaluateLong, hasLongResult } from "./query/definitions.ts";
 import { type InstanceLookup, instanceLookup } from "./query/instances.ts";
 import { checkCommandLimits } from "./apply/command-limits.ts";
 import { growsState } from "./apply/growth.ts";
 import { applyJoinCode } from "./apply/join-codes.ts";
 import { applyKv } from "./apply/kv.ts";
 import { deregister, findNodeById, register } from "./apply/nodes.ts";
-import type { QueryResults, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./model/queries.ts";
+import type { QueryResults, Evaluation, StreamedEvaluation, Query, QueryKind, QueryOf } from "./model/queries.ts";
 import type { CaRecord } from "./model/ca-records.ts";
 import type { AutopilotRecord, CheckRecord, LockDelay, NodeRecord } from "./model/records.ts";
 import { CommandRejected } from "./model/command-rejected.ts";
-import { purgeHistory, recordChanges, setHistoryRule, recordLeader } from "./apply/record-changes.ts";
-import { splitCommand } from "./apply/split.ts";
-import { RecordingRows, preconditionsHold } from "./apply/preconditions.ts";
+import { pruneKvHistory, recordChanges, setHistoryRule, applyLeaderAndRetention } from "./apply/record-changes.ts";
+import { nextPreparatoryCommands } from "./apply/split.ts";
+import { PreconditionRecorder, preconditionsHold } from "./apply/preconditions.ts";
 import { createSession, endSession } from "./apply/sessions.ts";
 import { PendingRestore } from "./snapshot/restore.ts";
 import { type CatalogSnapshot, SnapshotReader, stateHash, takeSnapshot } from "./snapshot/snapshot.ts";
@@ -233,9 +233,9 @@ export class Catalog {
    * for one entry of the log. None when it may be applied itself.
    */
   splitCommand(command: Command): readonly Command[] {
-    const parts = splitCommand(this.#tables, command);
+    const parts = nextPreparatoryCommands(this.#tables, command);
     if (command.preconditions === undefined || parts.length === 0) return parts;
-    const rows = new RecordingRows(this.rows);
+    const rows = new PreconditionRecorder(this.rows);
     return preconditionsHold(command, rows) ? parts.map((part) => ({ ...part, preconditions: rows.preconditions })) : [];
   }
 
@@ -333,7 +333,7 @@ export class Catalog {
       case "restoreDiscard":
         return this.#restore(command);
       case "barrier":
-        recordLeader(tables, command);
+        applyLeaderAndRetention(tables, command);
         return done;
       default:
         return applyConnect(tables, index, command);
@@ -369,7 +369,7 @@ export class Catalog {
     outcome.tables.lastIndex = this.lastIndex;
     outcome.tables.changes.beginAt(this.lastIndex, this.#tables.changes);
     outcome.tables.bump(topics.restore, this.lastIndex);
-    purgeHistory(outcome.tables);
+    pruneKvHistory(outcome.tables);
     this.#tables = outcome.tables;
     this.watches.abandon();
     return done;
@@ -395,14 +395,14 @@ export class Catalog {
    * {@link evaluateLong}. This test takes microseconds.
    */
   isLong(query: Query): boolean {
-    return isLong(this.#tables, query);
+    return hasLongResult(this.#tables, query);
   }
 
   /**
    * Answers a query from the current state item by item, while commands are applied. Must be
    * released. Undefined when the answer is short or not a list. Throws as {@link evaluate} does.
    */
-  evaluateLong(query: Query, resultFilter?: ResultFilter): LongEvaluation | undefined {
+  evaluateLong(query: Query, resultFilter?: ResultFilter): StreamedEvaluation | undefined {
     return evaluateLong(this.#tables, query, resultFilter);
   }
 

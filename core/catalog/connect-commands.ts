@@ -57,6 +57,6 @@ const globalKinds: ReadonlySet<Command["kind"]> = new Set([
 ]);
 
 /** True if the primary datacenter carries the command out, and the others copy its effect. */
-export function isGlobal({ kind }: Command): boolean {
+export function isPrimaryDatacenterCommand({ kind }: Command): boolean {
   return globalKinds.has(kind);
 }

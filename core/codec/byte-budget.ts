@@ -78,7 +78,7 @@ export class ByteReservation {
 }
 
 /** A source whose bytes count against a budget until `settle`. */
-export class MeteredSource implements ByteSource {
+export class BudgetedByteSource implements ByteSource {
   readonly #source: ByteSource;
   readonly #held: ByteReservation;
 

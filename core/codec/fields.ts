@@ -3,7 +3,7 @@
  * unknown fields are ignored.
  */
 import type { Bytes } from "../types/bytes.ts";
-import { DecodedMap, isMap, Malformed, decodeShortText, type TextOrValue, type Value, type ValueMap } from "./msgpack.ts";
+import { LazyDecodedMap, isMap, Malformed, decodeShortText, type TextOrValue, type Value, type ValueMap } from "./msgpack.ts";
 import { isUint64 } from "../types/ids.ts";
 
 const nothing: ValueMap = new Map();
@@ -24,7 +24,7 @@ export class Fields {
   /** If true, all fields are nil, zero, false or empty text, like those of an unused struct. */
   get isZero(): boolean {
     const map = this.#map;
-    return map instanceof DecodedMap ? map.isZero : map.size === 0;
+    return map instanceof LazyDecodedMap ? map.isZero : map.size === 0;
   }
 
   has(name: string): boolean {
@@ -133,7 +133,7 @@ export class Fields {
 
   #textOrValue(name: string): TextOrValue | undefined {
     const map = this.#map;
-    return map instanceof DecodedMap ? map.getText(name) : map.get(name);
+    return map instanceof LazyDecodedMap ? map.getText(name) : map.get(name);
   }
 }
 
@@ -142,7 +142,7 @@ export function textMapOf(value: Value, name: string): Record<string, string> {
   if (!isMap(value)) throw new Malformed(`${name} is not a map`);
   const entries: [string, string][] = [];
   const add = (item: TextOrValue, key: string): void => void entries.push([key, textOrEmpty(item, name)]);
-  if (value instanceof DecodedMap) value.forEachText(add);
+  if (value instanceof LazyDecodedMap) value.forEachText(add);
   else value.forEach(add);
   // fromEntries defines the properties, so that "__proto__" is a key like any other.
   return Object.fromEntries(entries);

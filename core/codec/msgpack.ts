@@ -10,7 +10,7 @@
  * "new"`. A length in the input is not trusted before that many bytes are there, so the size of the
  * input limits the cost of decoding.
  */
-import { type Bytes, concat, emptyBytes, fieldText, utf8 } from "../types/bytes.ts";
+import { type Bytes, concat, emptyBytes, textKeepingBom, utf8 } from "../types/bytes.ts";
 import type { Steps } from "../types/steps.ts";
 
 /**
@@ -21,9 +21,9 @@ export type Value = null | boolean | number | bigint | Bytes | readonly Value[] 
 export type ValueMap = ReadonlyMap<string, Value>;
 export type TextOrValue = Value | string | readonly string[];
 
-/** Use this instead of `instanceof Map`, because `decode` returns a {@link DecodedMap}. */
+/** Use this instead of `instanceof Map`, because `decode` returns a {@link LazyDecodedMap}. */
 export function isMap(value: unknown): value is ValueMap {
-  return value instanceof DecodedMap || value instanceof Map;
+  return value instanceof LazyDecodedMap || value instanceof Map;
 }
 
 /**
@@ -124,7 +124,7 @@ export function encodePieces(...values: readonly Encodable[]): readonly Bytes[] 
 }
 
 /** Encodes any number of values one after the other, and yields each piece when it is full. */
-export function* encodeSequence(values: Iterable<Encodable>): Generator<Bytes> {
+export function* encodePiecesLazily(values: Iterable<Encodable>): Generator<Bytes> {
   const writer = new Writer(false);
   for (const value of values) {
     writer.value(value, 0);
@@ -133,8 +133,8 @@ export function* encodeSequence(values: Iterable<Encodable>): Generator<Bytes> {
   yield writer.finish();
 }
 
-/** How a long list is encoded; see {@link encodeList}. */
-export interface ItemEncoding<Item> {
+/** How a long list is encoded; see {@link encodeListInSteps}. */
+export interface ListEncodingOptions<Item> {
   readonly encodeItem: (item: Item) => Encodable;
   /** Replaces `encodeItem` where a single item may be long. */
   readonly encodeLongItem?: (item: Item) => Steps<Encodable>;
@@ -146,9 +146,9 @@ export interface ItemEncoding<Item> {
  * Encodes a list while its items are being produced, for lists that are too long to be encoded at
  * once. Yields after each piece, and for each item that is undefined.
  */
-export function* encodeList<Item>(
+export function* encodeListInSteps<Item>(
   items: Iterable<Item | undefined>,
-  { encodeItem, encodeLongItem, isMap: hasKeys = false }: ItemEncoding<Item>,
+  { encodeItem, encodeLongItem, isMap: hasKeys = false }: ListEncodingOptions<Item>,
 ): Generator<undefined, { readonly length: number; readonly list: Encoded }, undefined> {
   const pieces: Bytes[] = [];
   const writer = new Writer(false);
@@ -169,7 +169,7 @@ export function* encodeList<Item>(
 }
 
 /** Takes the head off an encoded list. The items remain, one after the other. */
-export function itemsOf({ pieces }: Encoded): { readonly length: number; readonly items: Encoded } {
+export function stripListHeader({ pieces }: Encoded): { readonly length: number; readonly items: Encoded } {
   const first = pieces[0] as Bytes;
   const code = first[0] as number;
   const end = code < 0xa0 ? 1 : code === 0xdc ? 3 : 5;
@@ -207,7 +207,7 @@ export function decodeAll(bytes: Bytes): readonly Value[] {
 }
 
 /** Like {@link decodeAll}, for keys and values in turn. Each pair becomes a map with one entry. */
-export function decodeEntries(bytes: Bytes): readonly Value[] {
+export function decodeKeyValuePairs(bytes: Bytes): readonly Value[] {
   const reader = new Reader(bytes, 0, valuesMin + Math.floor(bytes.length / bytesPerValue));
   const entries: Value[] = [];
   while (reader.at < bytes.length) entries.push(reader.map(1, 0));
@@ -443,7 +443,7 @@ const rawList = -2;
  *
  * As in Go, the last of several equal keys counts.
  */
-export class DecodedMap implements ValueMap {
+export class LazyDecodedMap implements ValueMap {
   readonly input: Bytes;
   readonly slots: readonly Value[];
   #whole: Map<string, Value> | undefined;
@@ -648,7 +648,7 @@ class Reader {
       slots[at + 2] = isRawList ? start : rawLength === notRaw ? this.value(depth + 1) : this.#take(rawLength);
       slots[at + 3] = isRawList ? rawList : rawLength;
     }
-    return new DecodedMap(this.#bytes, slots);
+    return new LazyDecodedMap(this.#bytes, slots);
   }
 
   /** Reads a list that `#skipRawList` has accepted. */
@@ -773,8 +773,8 @@ export function clampToInt64(value: bigint): bigint {
 }
 
 /**
- * Like `fieldText`, but without a decoder's overhead for short ASCII, such as field names and node
- * names.
+ * Like `textKeepingBom`, but without a decoder's overhead for short ASCII, such as field names and
+ * node names.
  */
 export function decodeShortText(bytes: Bytes): string {
   return textIn(bytes, 0, bytes.length);
@@ -795,5 +795,5 @@ function textIn(bytes: Bytes, start: number, length: number): string {
     }
     if (bits < 128) return String.fromCharCode.apply(null, units);
   }
-  return fieldText(bytes.subarray(start, start + length));
+  return textKeepingBom(bytes.subarray(start, start + length));
 }

@@ -3,7 +3,7 @@
  *
  *   /etc/localtime, /usr/share/zoneinfo/Asia/Tokyo ──readZoneFile──┐
  *                                                                  ├──► TimeZone
- *   TZ="CET-1CEST,M3.5.0,M10.5.0/3" ───────────────parseZoneRule───┘
+ *   TZ="CET-1CEST,M3.5.0,M10.5.0/3" ───────────────parsePosixTzRule───┘
  *
  * A zone file (RFC 8536) lists past changes of the offset. Its last line is a rule for all times
  * after them, in the same language as the variable TZ. The runtimes cannot read either: they know a
@@ -70,7 +70,7 @@ function readBlock(file: Bytes, view: DataView, start: number, counts: Counts): 
     offset: offset(view.getUint8(indexes + at)),
   }));
   const before = offset(0);
-  const rule = parseZoneRule(text(file.subarray(end)).trim());
+  const rule = parsePosixTzRule(text(file.subarray(end)).trim());
   return {
     at(moment) {
       const now = moment / 1000;
@@ -95,7 +95,7 @@ const rulePattern = /^(<[^<>]+>|[A-Za-z]{3,})([-+]?[\d:]+)(?:(<[^<>]+>|[A-Za-z]{
  * Reads a rule such as "JST-9" or "CET-1CEST,M3.5.0,M10.5.0/3": standard time, then summer time and
  * the days on which it begins and ends. Undefined if the text is no such rule.
  */
-export function parseZoneRule(written: string): TimeZone | undefined {
+export function parsePosixTzRule(written: string): TimeZone | undefined {
   const parts = rulePattern.exec(written);
   if (parts === null) return undefined;
   const [, name, west, summerName, summerWest, begin = "M3.2.0", end = "M11.1.0"] = parts;

@@ -1,7 +1,7 @@
 /** Reads bytes and MessagePack values from a connection while they arrive. */
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
-import { decode, decodeAll, decodeEntries, type DecodeLimits, Encoded, Malformed, type Value } from "./msgpack.ts";
+import { decode, decodeAll, decodeKeyValuePairs, type DecodeLimits, Encoded, Malformed, type Value } from "./msgpack.ts";
 
 /** The reading half of a connection. `read` returns the next bytes, or undefined at the end. */
 export interface ByteSource {
@@ -9,7 +9,7 @@ export interface ByteSource {
 }
 
 /** A source that returns `content` and then ends. */
-export function sourceOf(content: Bytes): ByteSource {
+export function sourceFromBytes(content: Bytes): ByteSource {
   let left: Bytes | undefined = content;
   return {
     read() {
@@ -131,7 +131,7 @@ export class ValueReader {
 
   /** Like {@link values}, within a map. Each entry comes as a map of its own. */
   async entries(countMax: number, bytesMax: number): Promise<readonly Value[]> {
-    return decodeEntries(await this.#several(2, countMax, bytesMax));
+    return decodeKeyValuePairs(await this.#several(2, countMax, bytesMax));
   }
 
   /** Cuts off items that consist of `values` values each. */

@@ -42,7 +42,7 @@ export function isPrimaryDatacenter({ acl, datacenter }: Placed): boolean {
 }
 
 /** Whether the servers of this datacenter have tokens in their catalog. */
-export function storesTokens(config: Placed): boolean {
+export function datacenterStoresTokens(config: Placed): boolean {
   return isPrimaryDatacenter(config) || config.acl.replicatesTokens;
 }
 
@@ -54,7 +54,7 @@ export function defaultIntentionAction({ intentionPolicy, isEnabled, defaultPoli
 const roleTtlDefault: Millis = 30_000;
 
 /** validate.ts refuses other words for the policies. */
-export function aclOf(values: Values): AclConfig {
+export function buildAclConfig(values: Values): AclConfig {
   const first = (...keys: readonly string[]): string => keys.map((key) => values.text(key)).find((text) => text !== "") ?? "";
   const ttl = (key: string, missing: Millis): Millis => (values.text(key) === "" ? missing : values.millis(key));
   return {

@@ -1,7 +1,7 @@
 /** The keys of Atlas, which Consul had before 1.0. Here they stand for an entry of `retry_join`. */
 import type { Host } from "../ports/host.ts";
 import { parseRendezvousUrl, infrastructureNamePattern } from "./atlas-names.ts";
-import { formatDiscovery } from "./discovery-text.ts";
+import { formatAutoJoinEntry } from "./discovery-text.ts";
 import { configError, type Values } from "./schema/values.ts";
 
 export interface AtlasOptions {
@@ -35,5 +35,5 @@ export function atlasJoinEntries(values: Values, { host, warnings, validateOnly 
     throw configError("-atlas-endpoint (atlas_endpoint, ATLAS_ENDPOINT) must be a URL such as https://meet.example.com:7223");
   if (token === "" && !validateOnly)
     throw configError(`-atlas-join needs -atlas-token (atlas_token, ATLAS_TOKEN). Make one at the rendezvous server: ${create}`);
-  return [formatDiscovery({ provider: "atlas", options: { infrastructure, endpoint, token } })];
+  return [formatAutoJoinEntry({ provider: "atlas", options: { infrastructure, endpoint, token } })];
 }

@@ -1,6 +1,6 @@
 /** The key `config_entries.bootstrap`. */
 import type { ConfigEntry } from "../connect/config-entries.ts";
-import { decodeEntry, readEntryKind } from "../connect/entry-decode.ts";
+import { decodeEntry, readRawEntryKind } from "../connect/entry-decode.ts";
 import { normalizeAndValidateEntry } from "../connect/entry-rules.ts";
 import { unsupportedEntryKinds } from "../connect/entry-schema.ts";
 import { messageOf } from "../types/errors.ts";
@@ -15,7 +15,7 @@ export function bootstrapEntriesOf(written: unknown, warnings: string[]): readon
   return (written as readonly Json[]).flatMap((entry, at) => {
     const keyPath = `config_entries.bootstrap[${at}]`;
     try {
-      const kind = readEntryKind(entry);
+      const kind = readRawEntryKind(entry);
       if (!unsupportedEntryKinds.includes(kind)) return [decodeEntry(entry)];
       warnings.push(`${keyPath} is left out: the kind "${kind}" is not supported`);
       return [];

@@ -5,32 +5,32 @@
  * Problems with single values are collected and reported together. A problem that leaves no usable
  * agent (no bind address, impossible port ranges) is reported alone and at once, as Consul does.
  */
-import { invalidLogLevel, parseLogLevel } from "./log-level.ts";
+import { invalidLogLevelMessage, parseLogLevel } from "./log-level.ts";
 import { bootstrapEntriesOf } from "./bootstrap-entries.ts";
 import { parseIp, parseNetwork } from "../go/ip.ts";
 import { formatMultiError, goQuote } from "../go/text.ts";
 import type { HclObject } from "../hcl/hcl.ts";
 import type { Millis } from "../types/ids.ts";
 import { consulVersion } from "../version.ts";
-import { aclOf } from "./acl.ts";
-import { connectOf } from "./connect.ts";
-import { tlsOf } from "./tls.ts";
-import { type InterfaceSource, listenAddresses } from "./addresses/addresses.ts";
+import { buildAclConfig } from "./acl.ts";
+import { buildConnectConfig } from "./connect.ts";
+import { buildTlsAndAutoEncrypt } from "./tls.ts";
+import { type NetworkInterfaceSource, listenAddresses } from "./addresses/addresses.ts";
 import { atlasJoinEntries, type AtlasOptions } from "./atlas.ts";
 import type { AgentConfig, DnsConfig, TelemetryConfig } from "./config.ts";
 import type { GossipConfig } from "../swim/config.ts";
 import type { Settings } from "./schema/decode.ts";
 import { expandCheckAddresses, expandServiceAddresses } from "./definition-addresses.ts";
 import { checkFromFile, localityOf, serviceFromFile } from "./definitions-from-file.ts";
-import { addressesOf, portMax, portsOf } from "./network.ts";
+import { bindAndAdvertiseAddresses, portMax, portsOf } from "./network.ts";
 import { expandTemplate } from "./addresses/sockaddr.ts";
 import { messageOf } from "../types/errors.ts";
-import { isDiscovery, parseDiscovery } from "./discovery-text.ts";
-import { retentionOf } from "./retention.ts";
+import { isAutoJoinEntry, parseAutoJoinEntry } from "./discovery-text.ts";
+import { buildHistoryRetention } from "./retention.ts";
 import { configError, Values } from "./schema/values.ts";
 
 export interface BuildOptions {
-  readonly host: InterfaceSource & AtlasOptions["host"] & { hostname(): string };
+  readonly host: NetworkInterfaceSource & AtlasOptions["host"] & { hostname(): string };
   readonly validateOnly: boolean;
   readonly devMode: boolean;
   readonly freePorts: boolean;
@@ -54,7 +54,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
   const { host, devMode, warnings } = options;
   const values = new Values(settings, host);
   const ports = portsOf(values, options.freePorts);
-  const addresses = addressesOf(values, host);
+  const addresses = bindAndAdvertiseAddresses(values, host);
   const dataDir = values.text("data_dir");
   const config: AgentConfig = {
     devMode,
@@ -118,8 +118,8 @@ function listeners(values: Values, ports: AgentConfig["ports"], warnings: string
     httpsAddrs: listen("https", ports.https),
     dnsAddrs: listen("dns", ports.dns),
     dnsTlsAddrs: listen("dns_tls", ports.dnsTls),
-    ...tlsOf(values, warnings),
-    connect: connectOf(values, warnings),
+    ...buildTlsAndAutoEncrypt(values, warnings),
+    connect: buildConnectConfig(values, warnings),
     unixSockets: {
       user: values.text("unix_sockets.user"),
       group: values.text("unix_sockets.group"),
@@ -128,7 +128,7 @@ function listeners(values: Values, ports: AgentConfig["ports"], warnings: string
   } satisfies Partial<AgentConfig>;
 }
 
-function dns(values: Values, host: InterfaceSource) {
+function dns(values: Values, host: NetworkInterfaceSource) {
   const serviceTtl: Record<string, Millis> = {};
   for (const [name, given] of Object.entries(values.map("dns_config.service_ttl"))) {
     const value = values.duration(`dns_config.service_ttl[${goQuote(name)}]`, given);
@@ -166,7 +166,7 @@ function dns(values: Values, host: InterfaceSource) {
 }
 
 /** Consul reports the first problem with them alone. */
-function recursors(values: Values, host: InterfaceSource): readonly string[] {
+function recursors(values: Values, host: NetworkInterfaceSource): readonly string[] {
   const found = values.list("recursors").flatMap((text) => {
     const expanded = expandTemplate(text, host);
     if (expanded.kind === "invalid") throw configError(`Invalid DNS recursor template ${goQuote(text)}: ${expanded.error}`);
@@ -263,8 +263,8 @@ function raft(values: Values, devMode: boolean) {
     raftSnapshotThreshold: values.number("raft_snapshot_threshold") || raftSnapshotThresholdDefault,
     raftSnapshotInterval: values.millis("raft_snapshot_interval") || raftSnapshotIntervalDefault,
     raftTrailingLogs: values.number("raft_trailing_logs") || raftTrailingLogsDefault,
-    retention: retentionOf(values, devMode),
-    acl: aclOf(values),
+    retention: buildHistoryRetention(values, devMode),
+    acl: buildAclConfig(values),
     autopilot: {
       cleanupDeadServers: values.flag("autopilot.cleanup_dead_servers"),
       lastContactThreshold: values.millis("autopilot.last_contact_threshold"),
@@ -312,7 +312,7 @@ function joining(values: Values, options: AtlasOptions) {
 function joinEntries(values: Values, key: string): readonly string[] {
   const entries = values.hosts(key);
   try {
-    for (const entry of entries.filter(isDiscovery)) parseDiscovery(entry);
+    for (const entry of entries.filter(isAutoJoinEntry)) parseAutoJoinEntry(entry);
   } catch (error) {
     throw configError(`${key}: ${messageOf(error)}`);
   }
@@ -395,7 +395,7 @@ function syslogFacility(values: Values): number {
 function logging(values: Values) {
   const given = values.text("log_level");
   const logLevel = parseLogLevel(given);
-  if (logLevel === undefined) throw configError(invalidLogLevel(given));
+  if (logLevel === undefined) throw configError(invalidLogLevelMessage(given));
   return {
     logLevel,
     logJson: values.flag("log_json"),

@@ -12,7 +12,7 @@ import type { ConnectConfig } from "./connect.ts";
 import type { AutoEncryptConfig, TlsConfig } from "./tls.ts";
 import type { PluginEntry } from "./plugins.ts";
 import type { Retention } from "../catalog/model/changes.ts";
-import type { SocketAccess } from "../ports/http.ts";
+import type { UnixSocketPermissions } from "../ports/http.ts";
 import type { StringMap } from "../types/json.ts";
 import type { Millis } from "../types/ids.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
@@ -70,7 +70,7 @@ export interface AgentConfig {
     readonly sidecarMax: number;
   };
 
-  readonly unixSockets: SocketAccess;
+  readonly unixSockets: UnixSocketPermissions;
 
   readonly domain: string;
   readonly altDomain: string;
@@ -325,7 +325,7 @@ interface AutopilotConfig {
 }
 
 /** The limit that a setting for the connections of one client stands for. 0 stands for none. */
-export function connectionsMax(setting: number): number {
+export function clientConnectionLimit(setting: number): number {
   return setting > 0 ? setting : Number.POSITIVE_INFINITY;
 }
 

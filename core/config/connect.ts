@@ -1,11 +1,11 @@
 /** The block `connect`. */
 import { validateUuid } from "../catalog/model/uuid.ts";
-import { type CaFileConfig, validateCaConfiguration, initialCaConfiguration } from "../connect/ca-settings.ts";
+import { type AgentCaConfig, validateCaConfiguration, initialCaConfiguration } from "../connect/ca-settings.ts";
 import { AgentError } from "../types/errors.ts";
 import type { JsonObject } from "../types/json.ts";
 import type { Values } from "./schema/values.ts";
 
-export interface ConnectConfig extends CaFileConfig {
+export interface ConnectConfig extends AgentCaConfig {
   /** Only the servers' setting counts. `auto_encrypt.allow_tls` implies it. */
   readonly isEnabled: boolean;
   /** "" leaves it to chance. */
@@ -26,7 +26,7 @@ const apiNames: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Throws `config-invalid`. */
-export function connectOf(values: Values, warnings: string[]): ConnectConfig {
+export function buildConnectConfig(values: Values, warnings: string[]): ConnectConfig {
   const given: JsonObject = values.map("connect.ca_config");
   const connect = {
     isEnabled: values.flag("connect.enabled") || values.flag("auto_encrypt.allow_tls"),

@@ -8,7 +8,7 @@ import type { CheckDefinition, ServiceDefinition } from "./definitions/definitio
 import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { isObject, type Json } from "../types/json.ts";
-import { exactJson } from "./known-options.ts";
+import { stringifyLosslessOrThrow } from "./known-options.ts";
 
 /** "tlsSkipVerify" becomes "tls_skip_verify". */
 type SnakeCase<Key> = Key extends `${infer First}${infer Rest}`
@@ -53,7 +53,7 @@ function parse<Definition>(
 ): Definition {
   const createError = (reason: string) => new AgentError("bad-request", { message: `Cannot register the ${kind}: ${reason}` });
   if (!isObject(given as Json)) throw createError("its definition must be an object");
-  const decoded = decodeDefinition(kind, JSON.parse(exactJson(given, createError)));
+  const decoded = decodeDefinition(kind, JSON.parse(stringifyLosslessOrThrow(given, createError)));
   const errors = [
     ...decoded.errors,
     ...decoded.unknown.map((key) => `unknown key "${key}". The keys are those of a ${kind} in a configuration file`),

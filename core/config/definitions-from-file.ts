@@ -9,7 +9,7 @@ import { parseDuration } from "../go/duration.ts";
 import { goQuote } from "../go/text.ts";
 import { validateMetadata } from "../catalog/model/validate-service.ts";
 import { checkDefinitionTable, durationFields, readCheckDefinition, readServiceDefinition } from "./definitions/tables.ts";
-import { variant } from "../schema/table.ts";
+import { shapeVariant } from "../schema/table.ts";
 
 /**
  * Adds errors to `errors`, in Consul's words. If there are any, the caller must not use the
@@ -68,7 +68,7 @@ export function checkFromFile(check: Settings, errors: string[]): CheckDefinitio
 }
 
 /** In the order in which Consul reports their errors. */
-const durations = durationFields(variant(checkDefinitionTable, {}, "Interval Timeout ..."));
+const durations = durationFields(shapeVariant(checkDefinitionTable, {}, "Interval Timeout ..."));
 
 /** Any other kind in a file counts as a typical service, as in Consul. */
 const knownKinds: ReadonlySet<string> = new Set([

@@ -7,19 +7,19 @@ import { goQuote, goUnquote } from "../go/text.ts";
 import type { StringMap } from "../types/json.ts";
 import { configError } from "./schema/values.ts";
 
-export interface DiscoveryEntry {
+export interface AutoJoinEntry {
   readonly provider: string;
   /** All keys but `provider`. */
   readonly options: StringMap;
 }
 
 /** No address has an equals sign. */
-export function isDiscovery(entry: string): boolean {
+export function isAutoJoinEntry(entry: string): boolean {
   return entry.includes("=");
 }
 
 /** Throws `config-invalid`. The text names the key but never a value, which may be a secret. */
-export function parseDiscovery(entry: string): DiscoveryEntry {
+export function parseAutoJoinEntry(entry: string): AutoJoinEntry {
   const pairs = new Map<string, string>();
   const nextKey = /("(?:[^"\\]|\\.)*"|[^\s="\\]+)\s*=/y;
   // After a space, a word with an equals sign is the next pair and not this key's value.
@@ -44,7 +44,7 @@ export function parseDiscovery(entry: string): DiscoveryEntry {
 }
 
 /** Makes an entry of its parts. */
-export function formatDiscovery({ provider, options }: DiscoveryEntry): string {
+export function formatAutoJoinEntry({ provider, options }: AutoJoinEntry): string {
   const word = (text: string): string => (/^[^\s="\\]+$/.test(text) ? text : goQuote(text));
   return Object.entries({ provider, ...options })
     .map(([key, value]) => `${word(key)}=${word(value)}`)
@@ -52,10 +52,10 @@ export function formatDiscovery({ provider, options }: DiscoveryEntry): string {
 }
 
 /** Hides all values, because any key of a plugin, any URL and any command may hold a secret. */
-export function withoutSecrets(entry: string): string {
-  if (!isDiscovery(entry)) return entry;
-  const { provider, options } = parseDiscovery(entry);
-  return formatDiscovery({ provider, options: Object.fromEntries(Object.keys(options).map((key) => [key, "hidden"])) });
+export function redactAutoJoinEntry(entry: string): string {
+  if (!isAutoJoinEntry(entry)) return entry;
+  const { provider, options } = parseAutoJoinEntry(entry);
+  return formatAutoJoinEntry({ provider, options: Object.fromEntries(Object.keys(options).map((key) => [key, "hidden"])) });
 }
 
 function unquoted(word: string | undefined): string | undefined {

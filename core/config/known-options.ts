@@ -15,7 +15,7 @@ export function refuseUnknownOptions<Options extends object>(
 }
 
 /** Like `JSON.stringify`, but throws for a value that this would drop or empty, such as a Map. */
-export function exactJson(given: object, createError: (reason: string) => Error): string {
+export function stringifyLosslessOrThrow(given: object, createError: (reason: string) => Error): string {
   return JSON.stringify(given, (key, value: unknown) => {
     const type = Object.prototype.toString.call(value).slice("[object ".length, -1);
     if (type === "Number" ? Number.isFinite(value) : jsonTypes.includes(type)) return value;

@@ -156,7 +156,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
  * Reads the services of one file, for `services register FILE`. Adds a warning for each part that
  * has no effect. Rejects as {@link loadConfig} does.
  */
-export async function loadServices(
+export async function loadServicesFromFile(
   path: string,
   host: Pick<Host, "readFile" | "interfaces">,
   warnings: string[] = [],

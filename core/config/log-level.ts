@@ -15,6 +15,6 @@ export function parseLogLevel(name: string): LogLevel | undefined {
 }
 
 /** Consul's text for an unknown name. */
-export function invalidLogLevel(name: string): string {
+export function invalidLogLevelMessage(name: string): string {
   return `Invalid log level: ${name}. Valid log levels are: [${[...levels.keys()].join(" ")}]`;
 }

@@ -4,10 +4,10 @@
 export const migrationSnapshotPath = "raft/restore.snap";
 
 /** Consul's raft/peers.info has these words, and Proconsul's does not. */
-export const consulPeersInfo = "As of Consul";
+export const consulPeersInfoPhrase = "As of Consul";
 
 /** Consul opens raft/raft.db as its log, and does not start if that is a folder. */
-export const proconsulMarker = {
+export const consulStartBlockerFile = {
   name: "raft/raft.db/README",
   text: "This is Proconsul's log. Before you start Consul here, run consul migrate back.\n",
 } as const;

@@ -1,7 +1,7 @@
 /** The agent's own ports and addresses: where it listens, and how others reach it. */
 import { parseIp } from "../go/ip.ts";
 import type { StringMap } from "../types/json.ts";
-import { detectAddress, type InterfaceSource, expandAddresses } from "./addresses/addresses.ts";
+import { detectAdvertiseAddress, type NetworkInterfaceSource, expandAddresses } from "./addresses/addresses.ts";
 import type { AgentConfig } from "./config.ts";
 import { noAddressMessage, configError, type Values } from "./schema/values.ts";
 
@@ -43,7 +43,7 @@ type OwnAddresses = Pick<
   "bindAddr" | "advertiseAddr" | "advertiseAddrWan" | "serfLanBind" | "serfWanBind" | "taggedAddresses"
 >;
 
-export function addressesOf(values: Values, host: InterfaceSource): OwnAddresses {
+export function bindAndAdvertiseAddresses(values: Values, host: NetworkInterfaceSource): OwnAddresses {
   const bindAddr = bindAddress(values, host);
   const ipv6 = bindAddr.includes(":");
   const ownFamily = values.text("advertise_addr") || values.text(ipv6 ? "advertise_addr_ipv6" : "advertise_addr_ipv4");
@@ -71,7 +71,7 @@ export function addressesOf(values: Values, host: InterfaceSource): OwnAddresses
  * If the text is no address, Consul reports only that there is none, also if a template is wrong.
  * Here a template's own problem is shown.
  */
-function bindAddress(values: Values, host: InterfaceSource): string {
+function bindAddress(values: Values, host: NetworkInterfaceSource): string {
   const text = values.text("bind_addr");
   const errors: string[] = [];
   const addresses = expandAddresses("bind_addr", text, host, errors);
@@ -85,8 +85,8 @@ function bindAddress(values: Values, host: InterfaceSource): string {
   return address.host;
 }
 
-function detect(bindAddr: string, host: InterfaceSource): string {
-  const found = detectAddress(bindAddr.includes(":") ? 6 : 4, host);
+function detect(bindAddr: string, host: NetworkInterfaceSource): string {
+  const found = detectAdvertiseAddress(bindAddr.includes(":") ? 6 : 4, host);
   if (found.kind === "error") throw configError(found.error);
   return found.address;
 }

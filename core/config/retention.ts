@@ -1,17 +1,17 @@
 /** The sections `changes` and `kv_history`: how much history the servers keep. */
 import type { Retention } from "../catalog/model/changes.ts";
 import { goQuote } from "../go/text.ts";
-import { historyPrefixesMax, retainedBytesMax, retainedChangesMax, versionsPerKeyMax } from "../types/work-limits.ts";
+import { historyPrefixesMax, retainedHistoryBytesMax, retainedChangesMax, versionsPerKeyMax } from "../types/work-limits.ts";
 import { configError, type Values } from "./schema/values.ts";
 
 /** Throws `config-invalid`. */
-export function retentionOf(values: Values, isDevMode: boolean): Retention {
+export function buildHistoryRetention(values: Values, isDevMode: boolean): Retention {
   const bounded = (key: string, max: number): number => within(key, values.number(key), max);
   return {
     changesMax: bounded("changes.max_count", retainedChangesMax),
-    changesBytesMax: bounded("changes.max_bytes", retainedBytesMax),
+    changesBytesMax: bounded("changes.max_bytes", retainedHistoryBytesMax),
     versionsMax: bounded("kv_history.max_versions", versionsPerKeyMax),
-    versionsBytesMax: bounded("kv_history.max_bytes", retainedBytesMax),
+    versionsBytesMax: bounded("kv_history.max_bytes", retainedHistoryBytesMax),
     prefixes: prefixesOf(values),
     ...(isDevMode && { isOnByDefault: true }),
   };

@@ -14,7 +14,7 @@ export function requireWritable({ snapshotCopy }: Pick<AgentConfig, "snapshotCop
 }
 
 /** Throws `config-invalid` if a copy has settings that it cannot follow. */
-export function checkSnapshotCopy(config: AgentConfig): void {
+export function validateSnapshotCopyConfig(config: AgentConfig): void {
   if (!config.snapshotCopy) return;
   const { retryJoin, startJoin, retryJoinWan, startJoinWan, services, checks } = config;
   const lists = [retryJoin, startJoin, retryJoinWan, startJoinWan, services, checks];

@@ -53,7 +53,10 @@ const versions: ReadonlyMap<string, TlsVersion | "retired"> = new Map([
 const cipherSuite =
   /^TLS_ECDHE_(ECDSA|RSA)_WITH_(AES_128_(CBC_SHA|CBC_SHA256|GCM_SHA256)|AES_256_(CBC_SHA|GCM_SHA384)|CHACHA20_POLY1305_SHA256)$/;
 
-export function tlsOf(values: Values, warnings: string[]): { readonly tls: TlsConfig; readonly autoEncrypt: AutoEncryptConfig } {
+export function buildTlsAndAutoEncrypt(
+  values: Values,
+  warnings: string[],
+): { readonly tls: TlsConfig; readonly autoEncrypt: AutoEncryptConfig } {
   const flag = (name: string): boolean => values.flag(`tls.internal_rpc.${name}`, commonFlag(values, name));
   const autoEncrypt = autoEncryptOf(values, warnings);
   const tls = {

@@ -9,7 +9,7 @@ import { isPrimaryDatacenter } from "./acl.ts";
 import { formatListen } from "./addresses/addresses.ts";
 import { isAnyAddress } from "./network.ts";
 import type { AgentConfig, ListenAddress } from "./config.ts";
-import { checkSnapshotCopy } from "./snapshot-copy.ts";
+import { validateSnapshotCopyConfig } from "./snapshot-copy.ts";
 import type { Settings } from "./schema/decode.ts";
 import { goQuote } from "../go/text.ts";
 import { validateMetadata } from "../catalog/model/validate-service.ts";
@@ -47,7 +47,7 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
   );
   checkDns(config);
   checkCache(config.cache);
-  checkSnapshotCopy(config);
+  validateSnapshotCopyConfig(config);
   refuseUnless(
     config.restore === "" || (config.server && !config.readReplica),
     "'restore' needs a server that votes. Give it to the servers of the new cluster",

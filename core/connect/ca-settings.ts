@@ -17,7 +17,7 @@ export interface CaConfiguration {
   readonly isForced: boolean;
 }
 
-export interface CaSettings {
+export interface ParsedCaSettings {
   readonly leafTtl: Millis;
   readonly intermediateTtl: Millis;
   /** For the next root that the CA makes for itself. */
@@ -40,7 +40,7 @@ export const defaultCaConfiguration: CaConfiguration = {
 };
 
 /** The keys of a server's configuration files. */
-export interface CaFileConfig {
+export interface AgentCaConfig {
   /** `ca_provider`, as given. */
   readonly caProvider: string;
   /** `ca_config`, under the names that the HTTP API has. */
@@ -48,7 +48,7 @@ export interface CaFileConfig {
 }
 
 /** The configuration with which a new CA begins. */
-export function initialCaConfiguration({ caProvider, caConfig }: CaFileConfig): CaConfiguration {
+export function initialCaConfiguration({ caProvider, caConfig }: AgentCaConfig): CaConfiguration {
   const { provider, config, isForced } = defaultCaConfiguration;
   return { provider: caProvider || provider, config: { ...config, ...caConfig }, isForced };
 }
@@ -58,7 +58,7 @@ const year: Millis = 8760 * hour;
 const configLengthMax = 64 * 1024;
 
 /** Throws `rejected`, with Consul's text. */
-export function settingsOf({ provider, config }: CaConfiguration): CaSettings {
+export function parseCaSettings({ provider, config }: CaConfiguration): ParsedCaSettings {
   const message = validateProvider(provider);
   if (message !== undefined) throw rejected(`could not initialize provider: ${message}`);
   try {
@@ -73,7 +73,7 @@ export function settingsOf({ provider, config }: CaConfiguration): CaSettings {
 /** The reason why a configuration cannot be used, or undefined. Does not look into keys. */
 export function validateCaConfiguration(configuration: CaConfiguration): string | undefined {
   try {
-    settingsOf(configuration);
+    parseCaSettings(configuration);
     return undefined;
   } catch (error) {
     return messageOf(error);
@@ -87,7 +87,7 @@ function validateProvider(provider: string): string | undefined {
 }
 
 /** As in Consul, the case of a key does not matter, and a number may come as text. */
-function decoded(config: JsonObject): CaSettings {
+function decoded(config: JsonObject): ParsedCaSettings {
   const given = new Map(Object.entries(config).map(([key, value]) => [key.toLowerCase(), value]));
   function read<Value>(key: string, convert: (value: Json) => Value, missing: Value): Value {
     const value = config[key] ?? given.get(key.toLowerCase()) ?? null;
@@ -114,7 +114,7 @@ function decoded(config: JsonObject): CaSettings {
   };
 }
 
-function checked(settings: CaSettings): CaSettings {
+function checked(settings: ParsedCaSettings): ParsedCaSettings {
   const { leafTtl, intermediateTtl, rootTtl, privateKey, rootCert } = settings;
   const { type, bits } = settings.keyKind;
   const tooShort = "Intermediate Cert TTL must be greater or equal than";

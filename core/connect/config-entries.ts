@@ -8,7 +8,7 @@
  * discovery-chain.ts and gateways.ts have the routes and links that follow from entries.
  */
 import { formatHash, hashString } from "../go/hash-structure.ts";
-import { jsonValue } from "../go/json-write.ts";
+import { jsonWithSortedKeys } from "../go/json-write.ts";
 import { goQuote } from "../go/text.ts";
 import { rejected } from "../types/errors.ts";
 import type { JsonObject, StringMap } from "../types/json.ts";
@@ -17,7 +17,7 @@ type Optional<Fields> = Readonly<Partial<Fields>>;
 type Texts<Key extends string> = Optional<Record<Key, string>>;
 
 type Destination = Texts<"Service" | "ServiceSubset" | "Namespace" | "Partition">;
-export type Target = Destination & Texts<"Datacenter" | "Peer">;
+export type ResolverTarget = Destination & Texts<"Datacenter" | "Peer">;
 type Defaults = Texts<"Mode" | "MutualTLSMode"> &
   Record<"Expose" | "TransparentProxy", JsonObject> & { MeshGateway: Texts<"Mode">; EnvoyExtensions: readonly JsonObject[] };
 
@@ -44,14 +44,14 @@ export type LoadBalancer = Texts<"Policy"> &
   Optional<{ RingHashConfig: JsonObject; LeastRequestConfig: JsonObject; HashPolicies: readonly JsonObject[] }>;
 
 type Sds = Optional<{ SDS: Texts<"ClusterName" | "CertResource"> }>;
-export type Tls = Sds &
+export type ProxyTlsConfig = Sds &
   Texts<"TLSMinVersion" | "TLSMaxVersion"> &
   Optional<{ Enabled: boolean; CipherSuites: readonly string[] }>;
 
-export type Listener = Optional<{
+export type IngressListener = Optional<{
   Port: number;
   Protocol: string;
-  TLS: Tls;
+  TLS: ProxyTlsConfig;
   Services: readonly ({ readonly Name: string } & Headers & Optional<{ Hosts: readonly string[]; TLS: Sds }>)[];
 }>;
 
@@ -59,17 +59,17 @@ export type UpstreamDefaults = Texts<"Name" | "Peer" | "Protocol" | "EnvoyListen
   Optional<{ ConnectTimeoutMs: number }>;
 
 export type JwtRequirement = Optional<{ Providers: readonly Texts<"Name">[] }>;
-export type Permission = Optional<{ Action: string; HTTP: HttpMatch; JWT: JwtRequirement }>;
+export type IntentionPermission = Optional<{ Action: string; HTTP: HttpMatch; JWT: JwtRequirement }>;
 /** Names that place a source outside this cluster. */
 export type RemoteSourceFields = Texts<"Peer" | "SamenessGroup" | "Partition">;
-export type Source = RemoteSourceFields &
+export type SourceIntention = RemoteSourceFields &
   Texts<"Name" | "Namespace" | "Action" | "Type" | "Description" | "LegacyID"> &
   Optional<Record<"Precedence" | "LegacyCreateTime" | "LegacyUpdateTime", number>> &
-  Optional<{ Permissions: readonly Permission[]; LegacyMeta: StringMap }>;
+  Optional<{ Permissions: readonly IntentionPermission[]; LegacyMeta: StringMap }>;
 
 /** The fields that code reads. Entries also hold the others of their shape, which are for Envoy. */
 type Bodies = {
-  mesh: { AllowEnablingPermissiveMutualTLS: boolean; TLS: Optional<Record<"Incoming" | "Outgoing", Tls>> };
+  mesh: { AllowEnablingPermissiveMutualTLS: boolean; TLS: Optional<Record<"Incoming" | "Outgoing", ProxyTlsConfig>> };
   "proxy-defaults": Defaults & { Config: JsonObject; AccessLogs: JsonObject };
   "service-defaults": Defaults &
     Texts<"Protocol" | "ExternalSNI" | "BalanceInboundConnections"> &
@@ -81,18 +81,20 @@ type Bodies = {
   "service-splitter": { Splits: readonly Split[] };
   "service-resolver": Texts<"DefaultSubset" | "ConnectTimeout" | "RequestTimeout"> & {
     Subsets: Readonly<Record<string, Optional<{ Filter: string; OnlyPassing: boolean }>>>;
-    Redirect: Target;
-    Failover: Readonly<Record<string, Destination & Optional<{ Datacenters: readonly string[]; Targets: readonly Target[] }>>>;
+    Redirect: ResolverTarget;
+    Failover: Readonly<
+      Record<string, Destination & Optional<{ Datacenters: readonly string[]; Targets: readonly ResolverTarget[] }>>
+    >;
     LoadBalancer: LoadBalancer;
   };
-  "ingress-gateway": { TLS: Tls; Listeners: readonly Listener[] };
+  "ingress-gateway": { TLS: ProxyTlsConfig; Listeners: readonly IngressListener[] };
   "terminating-gateway": {
     Services: readonly ({ readonly Name: string; readonly DisableAutoHostRewrite?: boolean } & Texts<
       "CAFile" | "CertFile" | "KeyFile" | "SNI"
     >)[];
   };
   "jwt-provider": { ClockSkewSeconds: number; JSONWebKeySet: Optional<{ Local: Texts<"JWKS">; Remote: Texts<"URI"> }> };
-  "service-intentions": { Sources: readonly Source[]; JWT: JwtRequirement };
+  "service-intentions": { Sources: readonly SourceIntention[]; JWT: JwtRequirement };
 };
 
 export type EntryKind = keyof Bodies;
@@ -102,7 +104,7 @@ export type ConfigEntry<Kind extends EntryKind = EntryKind> = {
 }[Kind];
 
 /** There is one entry of mesh, and one of proxy-defaults. Throws `rejected` for another name. */
-export function storedName(kind: EntryKind, name: string): string {
+export function canonicalEntryName(kind: EntryKind, name: string): string {
   if (kind === "mesh") return kind;
   if (kind !== "proxy-defaults") return name;
   if (name === "" || name === "global") return "global";
@@ -113,7 +115,7 @@ export function storedName(kind: EntryKind, name: string): string {
  * A secondary datacenter of Consul copies an entry when this has changed. Consul's values differ.
  */
 export function hashOf(entry: ConfigEntry): bigint {
-  return BigInt(`0x${formatHash(hashString(jsonValue(entry)))}`);
+  return BigInt(`0x${formatHash(hashString(jsonWithSortedKeys(entry)))}`);
 }
 
 /** Whether a service's entry gives its proxies code, or raw configuration that can contain code. */
@@ -132,12 +134,12 @@ export function servicesNamedBy(entry: ConfigEntry): readonly string[] {
   return [...new Set(names)].filter((name) => name !== entry.Name);
 }
 
-function destinationsOf(entry: ConfigEntry): readonly (Target | undefined)[] {
+function destinationsOf(entry: ConfigEntry): readonly (ResolverTarget | undefined)[] {
   if (entry.Kind === "service-router") return (entry.Routes ?? []).map((route) => route.Destination);
   if (entry.Kind === "service-splitter") return entry.Splits ?? [];
   if (entry.Kind !== "service-resolver") return [];
   return [
     entry.Redirect,
-    ...Object.values(entry.Failover ?? {}).flatMap((failover): readonly Target[] => failover.Targets ?? [failover]),
+    ...Object.values(entry.Failover ?? {}).flatMap((failover): readonly ResolverTarget[] => failover.Targets ?? [failover]),
   ];
 }

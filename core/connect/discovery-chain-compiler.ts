@@ -3,9 +3,9 @@ import { parseDuration } from "../go/duration.ts";
 import { formatHash, hashInt, hashMap, hashString } from "../go/hash-structure.ts";
 import { goQuote } from "../go/text.ts";
 import { type AgentError, rejected } from "../types/errors.ts";
-import { isEmpty, withoutEmpty } from "../types/json.ts";
+import { isZeroValue, withoutEmpty } from "../types/json.ts";
 import { chainStepsMax, splitterDepthMax } from "../types/work-limits.ts";
-import type { ConfigEntry, HeaderModifiers, Route, Split, Target } from "./config-entries.ts";
+import type { ConfigEntry, HeaderModifiers, Route, Split, ResolverTarget } from "./config-entries.ts";
 import {
   type ChainNode,
   type ChainOverrides,
@@ -13,7 +13,7 @@ import {
   type ChainSplit,
   type ChainTarget,
   type DiscoveryChain,
-  type FindEntry,
+  type ConfigEntryLookup,
   protocolOf,
 } from "./discovery-chain.ts";
 
@@ -26,7 +26,7 @@ type TargetRef = Pick<ChainTarget, "Service" | "ServiceSubset" | "Namespace" | "
 type Resolver = Omit<ConfigEntry<"service-resolver">, "Kind" | "Name">;
 
 interface Sources {
-  readonly find: FindEntry;
+  readonly find: ConfigEntryLookup;
   readonly trustDomain: string;
 }
 
@@ -43,7 +43,7 @@ export function compileChain(
 class Compiler {
   steps = 0;
   readonly #request: ChainRequest;
-  readonly #find: FindEntry;
+  readonly #find: ConfigEntryLookup;
   readonly #trustDomain: string;
   readonly #nodes = new Map<string, ChainNode>();
   readonly #targets = new Map<string, ChainTarget>();
@@ -200,7 +200,7 @@ class Compiler {
       ConnectTimeout,
       ...(transparent["DialedDirectly"] && !externalSni ? { TransparentProxy: { DialedDirectly: true } } : {}),
       ...(Mode !== "" && { MeshGateway: { Mode } }),
-      ...(Subset !== undefined && !isEmpty(Subset) && { Subset }),
+      ...(Subset !== undefined && !isZeroValue(Subset) && { Subset }),
       ...(externalSni !== undefined && { External: true }),
       ...(!Peer && { SNI: externalSni ?? Name, Name }),
     });
@@ -275,7 +275,7 @@ class Compiler {
 }
 
 /** A subset belongs to its service, so a move to another service forgets it. */
-function moved(from: TargetRef, to: Target = {}): TargetRef {
+function moved(from: TargetRef, to: ResolverTarget = {}): TargetRef {
   const { Service = from.Service, Namespace = from.Namespace, Partition = from.Partition, Peer = from.Peer } = to;
   if (Peer) return { Service, Namespace, Partition, Peer };
   const ServiceSubset = to.ServiceSubset ?? (Service === from.Service ? from.ServiceSubset : undefined);

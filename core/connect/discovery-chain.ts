@@ -9,13 +9,13 @@
 import type { JsonObject, StringMap } from "../types/json.ts";
 import type { ConfigEntry, EntryKind, LoadBalancer, Route, Split } from "./config-entries.ts";
 import {
-  envoyExtensions,
-  loadBalancer,
-  meshGateway,
+  envoyExtensionsShape,
+  loadBalancerShape,
+  meshGatewayShape,
   routeShape,
   splitShape,
   subsetShape,
-  transparentProxy,
+  transparentProxyShape,
 } from "./entry-schema.ts";
 import {
   duration,
@@ -102,16 +102,16 @@ export interface ChainRequest {
   readonly overrides: ChainOverrides;
 }
 
-export type FindEntry = <Kind extends EntryKind>(kind: Kind, name: string) => ConfigEntry<Kind> | undefined;
+export type ConfigEntryLookup = <Kind extends EntryKind>(kind: Kind, name: string) => ConfigEntry<Kind> | undefined;
 
 /** The protocol that the defaults give to a service, in lower case. */
-export function protocolOf(find: FindEntry, service: string): string {
+export function protocolOf(find: ConfigEntryLookup, service: string): string {
   const given = find("service-defaults", service)?.Protocol ?? find("proxy-defaults", "global")?.Config?.["protocol"];
   return typeof given === "string" && given !== "" ? given.toLowerCase() : "tcp";
 }
 
 /** In Consul, service-defaults without a protocol mean tcp, whatever proxy-defaults say. */
-export function withTcpDefault(find: FindEntry): FindEntry {
+export function withTcpDefault(find: ConfigEntryLookup): ConfigEntryLookup {
   return (kind, name) => {
     const entry = find(kind, name);
     return entry && kind === "service-defaults" ? { Protocol: "tcp", ...entry } : entry;
@@ -130,7 +130,7 @@ const nodeShape = struct({
     Target: text,
     Failover: optional({ Targets: list(text) }),
   }),
-  LoadBalancer: loadBalancer,
+  LoadBalancer: loadBalancerShape,
 });
 
 const targetShape = struct({
@@ -142,9 +142,9 @@ const targetShape = struct({
   Partition: text,
   Datacenter: text,
   Peer: text,
-  MeshGateway: meshGateway,
+  MeshGateway: meshGatewayShape,
   Subset: emitEmpty(subsetShape),
-  TransparentProxy: transparentProxy,
+  TransparentProxy: transparentProxyShape,
   External: flag,
   SNI: text,
   Name: text,
@@ -159,7 +159,7 @@ export const chainShape: StructShape = struct({
   Default: flag,
   Protocol: text,
   ServiceMeta: map(text),
-  EnvoyExtensions: envoyExtensions,
+  EnvoyExtensions: envoyExtensionsShape,
   StartNode: text,
   Nodes: map(nodeShape),
   Targets: map(targetShape),

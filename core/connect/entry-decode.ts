@@ -6,7 +6,7 @@ import { formatDuration, parseDuration } from "../go/duration.ts";
 import { parseBool, parseFloat64, parseInt64 } from "../go/numbers.ts";
 import { formatMultiError, goQuote, setOwnProperty, toWellFormed } from "../go/text.ts";
 import { AgentError, badRequest } from "../types/errors.ts";
-import { isEmpty, isObject, type Json, type JsonObject } from "../types/json.ts";
+import { isZeroValue, isObject, type Json, type JsonObject } from "../types/json.ts";
 import { deepEqual } from "../types/same.ts";
 import { freeFormDepthMax } from "../types/work-limits.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
@@ -25,7 +25,7 @@ const errorsShownMax = 32;
 
 /** Does not check the rules of the kind: see entry-rules.ts. Throws `bad-request`. */
 export function decodeEntry(json: Json, author: Author = "user"): ConfigEntry {
-  const kind = entryKindOf(readEntryKind(json));
+  const kind = requireEntryKind(readRawEntryKind(json));
   if (kind !== "mesh") return { Name: "", ...decodeStruct(entryShapes[kind], json, author), Kind: kind } as ConfigEntry;
   // The only entry of this kind has no field for its name.
   const fields = Object.entries(json as JsonObject).filter(([key, value]) => folded(key) !== "name" || value !== kind);
@@ -33,7 +33,7 @@ export function decodeEntry(json: Json, author: Author = "user"): ConfigEntry {
 }
 
 /** The kind that an entry claims to have. Throws `bad-request`. */
-export function readEntryKind(json: Json): string {
+export function readRawEntryKind(json: Json): string {
   const kind = isObject(json) ? (json["Kind"] ?? json["kind"]) : undefined;
   if (kind === undefined) throw badRequest("Payload does not contain a kind/Kind key at the top level");
   if (typeof kind !== "string") throw badRequest("Kind value in payload is not a string");
@@ -41,7 +41,7 @@ export function readEntryKind(json: Json): string {
 }
 
 /** Throws `bad-request`. */
-export function entryKindOf(kind: string): EntryKind {
+export function requireEntryKind(kind: string): EntryKind {
   if (unsupportedEntryKinds.includes(kind))
     throw badRequest(`the kind ${kind} is not supported: Proconsul has no cluster peering, API gateways or Enterprise features`);
   if (!isEntryKind(kind)) throw badRequest(`invalid config entry kind: ${kind}`);
@@ -83,7 +83,7 @@ class Decoder {
     if (shape.kind === "time") return !this.#isByUser && typeof given === "number" ? given : null;
     if (shape.kind === "any") return this.#free(given, path, 0);
     if (shape.kind === "list") {
-      const items = Array.isArray(given) ? given : isObject(given) && isEmpty(given) ? [] : [given];
+      const items = Array.isArray(given) ? given : isObject(given) && isZeroValue(given) ? [] : [given];
       return items.map((item, at) => this.value(shape.of, item, `${path}[${at}]`));
     }
     if (shape.kind === "map") return this.#map(shape.of, given, path);
@@ -106,7 +106,7 @@ class Decoder {
       }
       const shape = fields[name] as Shape;
       const value = this.value(shape, item, prefix + name);
-      if (value !== zeroOf(shape) && (shape.isOptional || !isEmpty(value))) decoded[name] = value;
+      if (value !== zeroOf(shape) && (shape.isOptional || !isZeroValue(value))) decoded[name] = value;
     }
     return decoded;
   }
@@ -173,7 +173,7 @@ function folded(key: string): string {
 /** Programs write back the entries that they have read, with their indexes. */
 function isIgnorable(key: string, value: Json): boolean {
   if (key === "createindex" || key === "modifyindex" || key === "hash") return true;
-  return (key === "namespace" || key === "partition") && (value === "default" || isEmpty(value));
+  return (key === "namespace" || key === "partition") && (value === "default" || isZeroValue(value));
 }
 
 function unknownKey(path: string): string {

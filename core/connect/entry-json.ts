@@ -1,25 +1,25 @@
 /** Config entries and their parts as Consul's HTTP API shows them. */
 import { parseDuration } from "../go/duration.ts";
-import { jsonArray, jsonBytes, jsonMap, jsonValue } from "../go/json-write.ts";
+import { jsonArray, jsonBase64, jsonMap, jsonWithSortedKeys } from "../go/json-write.ts";
 import { utf8 } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Json, JsonObject } from "../types/json.ts";
-import { localTime, utc } from "../types/time-zone.ts";
+import { formatLocalTimestamp, utc } from "../types/time-zone.ts";
 import { type Shape, zeroOf } from "../schema/schema.ts";
 
 /** `value` is in the stored form. */
-export function shapedJson(shape: Shape, value: Json = zeroOf(shape)): string {
+export function stringifyByShape(shape: Shape, value: Json = zeroOf(shape)): string {
   if (value === null) return "null";
-  if (shape.kind === "list") return jsonArray(value as readonly Json[], (item) => shapedJson(shape.of, item));
-  if (shape.kind === "map") return jsonMap(value as JsonObject, (item) => shapedJson(shape.of, item));
-  if (shape.kind === "time") return jsonValue(localTime(value as number, utc));
+  if (shape.kind === "list") return jsonArray(value as readonly Json[], (item) => stringifyByShape(shape.of, item));
+  if (shape.kind === "map") return jsonMap(value as JsonObject, (item) => stringifyByShape(shape.of, item));
+  if (shape.kind === "time") return jsonWithSortedKeys(formatLocalTimestamp(value as number, utc));
   if (shape.shownAs === "nanoseconds") return String(Math.round(millisOf(value) * 1e6));
-  if (shape.shownAs === "base64") return jsonBytes(utf8(value as string));
-  if (shape.kind !== "struct") return jsonValue(value);
+  if (shape.shownAs === "base64") return jsonBase64(utf8(value as string));
+  if (shape.kind !== "struct") return jsonWithSortedKeys(value);
   const members = value as JsonObject;
   const shown = Object.entries(shape.fields).filter(([name, field]) => field.isAlwaysShown || members[name] !== undefined);
-  return `{${shown.map(([name, field]) => `"${name}":${shapedJson(field, members[name])}`).join(",")}}`;
+  return `{${shown.map(([name, field]) => `"${name}":${stringifyByShape(field, members[name])}`).join(",")}}`;
 }
 
 export function millisOf(storedDuration: Json): Millis {

@@ -5,18 +5,18 @@
 import { formatMultiError, goQuote } from "../go/text.ts";
 import { fromBase64, utf8 } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
-import { isEmpty, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
+import { isZeroValue, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
 import { intentionsBytesMax, intentionsPerDestinationMax } from "../types/work-limits.ts";
 import {
   type ConfigEntry,
   type HttpMatch,
-  type Listener,
+  type IngressListener,
   type LoadBalancer,
   type Route,
-  type Source,
-  storedName,
-  type Target,
-  type Tls,
+  type SourceIntention,
+  canonicalEntryName,
+  type ResolverTarget,
+  type ProxyTlsConfig,
   type UpstreamDefaults,
 } from "./config-entries.ts";
 import { decodeEntry, isInStoredForm } from "./entry-decode.ts";
@@ -57,7 +57,7 @@ export function normalizeAndValidateEntry(decoded: ConfigEntry): ConfigEntry {
  * True if `value` has the type of a stored entry. The rules are not checked, because Consul keeps
  * a few entries that they refuse.
  */
-export function isStoredEntry(entry: unknown): boolean {
+export function hasStoredEntryShape(entry: unknown): boolean {
   if (!isInStoredForm(entry, decodeEntry) || entry.Kind === "service-intentions") return false;
   const holders = "Listeners" in entry ? (entry.Listeners ?? []) : "Services" in entry ? [entry] : [];
   return holders.every(({ Services = [] }) => Services.every(({ Name }) => Name !== undefined));
@@ -74,7 +74,7 @@ function normalised(entry: ConfigEntry): ConfigEntry {
     };
   if (entry.Kind === "ingress-gateway" && entry.Listeners)
     return { ...entry, Listeners: entry.Listeners.map((each) => ({ ...each, Protocol: each.Protocol?.toLowerCase() ?? "tcp" })) };
-  return { ...entry, Name: storedName(entry.Kind, entry.Name) };
+  return { ...entry, Name: canonicalEntryName(entry.Kind, entry.Name) };
 }
 
 function normalisedDefaults(entry: ConfigEntry<"service-defaults">): ConfigEntry {
@@ -91,7 +91,7 @@ function normalisedDefaults(entry: ConfigEntry<"service-defaults">): ConfigEntry
 }
 
 /** As in Consul, an intention loses its ID when it is written as part of an entry. */
-function normalisedSource(source: Source): Source {
+function normalisedSource(source: SourceIntention): SourceIntention {
   const named = (name = "") => (name === "default" ? "" : name);
   return withoutEmpty({
     ...source,
@@ -142,7 +142,7 @@ function* validateField(shape: Shape, value: Json | undefined, path: string): Va
     if (shape.demand === "required") yield `${path} is required`;
     return;
   }
-  if (shape.demand === "enterprise" && !isEmpty(value)) yield `${path} is a feature of Consul Enterprise; leave it out`;
+  if (shape.demand === "enterprise" && !isZeroValue(value)) yield `${path} is a feature of Consul Enterprise; leave it out`;
   if (shape.choices?.includes(value as string) === false)
     yield `${path} must be one of ${shape.choices.join(", ")}, not ${goQuote(value as string)}`;
   if (shape.max !== undefined && String(value).startsWith("-")) yield `${path} must not be negative`;
@@ -181,7 +181,7 @@ function* validateServiceDefaults({ Name, UpstreamConfig, Destination }: ConfigE
   }
 }
 
-function* validateTls({ TLSMinVersion = "", TLSMaxVersion = "", CipherSuites = [] }: Tls = {}): ValidationErrors {
+function* validateTls({ TLSMinVersion = "", TLSMaxVersion = "", CipherSuites = [] }: ProxyTlsConfig = {}): ValidationErrors {
   if (TLSMaxVersion.startsWith("TLSv") && TLSMinVersion.startsWith("TLSv") && TLSMaxVersion < TLSMinVersion)
     yield "TLSMaxVersion must not be lower than TLSMinVersion";
   if (CipherSuites.length > 0 && TLSMinVersion === "TLSv1_3") yield "CipherSuites apply only to TLS 1.2 and earlier";
@@ -197,12 +197,12 @@ function* validateJwtProvider({ JSONWebKeySet: { Local, Remote } = {} }: ConfigE
 
 /** The entry is stored as one row for each source, and each row has the entry's other fields. */
 export function* validateIntentionsSize({ Sources = [], ...common }: ConfigEntry<"service-intentions">): ValidationErrors {
-  if (Sources.length > intentionsPerDestinationMax) yield tooManySources;
+  if (Sources.length > intentionsPerDestinationMax) yield tooManyIntentionsMessage;
   if (JSON.stringify(Sources).length + Sources.length * JSON.stringify(common).length > intentionsBytesMax)
     yield `The entry is larger than ${intentionsBytesMax} bytes. Its Name, Meta and JWT count once for each source`;
 }
 
-export const tooManySources = `A destination may have at most ${intentionsPerDestinationMax} intentions. Use the source "*"`;
+export const tooManyIntentionsMessage = `A destination may have at most ${intentionsPerDestinationMax} intentions. Use the source "*"`;
 
 function* validateIntentions({ Name, Sources = [] }: ConfigEntry<"service-intentions">): ValidationErrors {
   const partial = "wildcard character '*' cannot be used with partial values";
@@ -220,7 +220,7 @@ function* validateIntentions({ Name, Sources = [] }: ConfigEntry<"service-intent
     if (Action && Permissions) yield `${where}.Action must be omitted if Permissions are specified`;
     if (Name === "*" && Permissions) yield `${where}.Permissions cannot be specified on intentions with wildcarded destinations`;
     for (const [index, { HTTP = {} }] of (Permissions ?? []).entries())
-      for (const error of isEmpty(HTTP) ? ["should not be empty"] : validateHttpMatch(HTTP))
+      for (const error of isZeroValue(HTTP) ? ["should not be empty"] : validateHttpMatch(HTTP))
         yield `${where}.Permissions[${index}].HTTP ${error}`;
     if (isRepeated(JSON.stringify([source, Peer]))) yield `${where} defines ${goQuote(source)} more than once`;
   }
@@ -305,7 +305,7 @@ function* validateResolver(entry: ConfigEntry<"service-resolver">): ValidationEr
   for (const error of validateLoadBalancer(entry.LoadBalancer)) yield `LoadBalancer.${error}`;
 }
 
-function* validatePeerTarget(where: string, { Peer, ServiceSubset, Partition, Datacenter }: Target): ValidationErrors {
+function* validatePeerTarget(where: string, { Peer, ServiceSubset, Partition, Datacenter }: ResolverTarget): ValidationErrors {
   if (Peer && (ServiceSubset || Partition || Datacenter))
     yield `${where}.Peer cannot be set with ServiceSubset, Partition or Datacenter`;
 }
@@ -357,7 +357,10 @@ function* validateIngressGateway({ Listeners = [], TLS }: ConfigEntry<"ingress-g
   }
 }
 
-function* validateListener({ Protocol, Services = [], TLS }: Listener, ofGateway: Tls | undefined): ValidationErrors {
+function* validateListener(
+  { Protocol, Services = [], TLS }: IngressListener,
+  ofGateway: ProxyTlsConfig | undefined,
+): ValidationErrors {
   if (Protocol === "tcp" && Services.length > 1) yield "Multiple services per listener are only supported for L7 protocols";
   yield* validateTls(TLS);
   const sds = { ...ofGateway?.SDS, ...TLS?.SDS };
@@ -366,7 +369,7 @@ function* validateListener({ Protocol, Services = [], TLS }: Listener, ofGateway
     const { ClusterName, CertResource } = { ...sds, ...own?.SDS };
     if (!ClusterName !== !CertResource) yield "TLS.SDS needs both a ClusterName and a CertResource";
     if (own?.SDS && !Hosts) yield "A service with TLS.SDS needs Hosts";
-    if (Protocol === "tcp" && !(isEmpty(RequestHeaders) && isEmpty(ResponseHeaders)))
+    if (Protocol === "tcp" && !(isZeroValue(RequestHeaders) && isZeroValue(ResponseHeaders)))
       yield "Headers can be changed only for L7 protocols";
     if (isNamedAgain(Name)) yield `Service ${goQuote(Name)} cannot be added multiple times`;
     if (Protocol === "tcp" && Name === "*") yield "Wildcard service name is only valid for protocol = 'http'";

@@ -37,14 +37,14 @@ const tlsVersions = { TLSMinVersion: tlsVersion, TLSMaxVersion: tlsVersion, Ciph
 
 // ---- Defaults
 
-export const meshGateway: Shape = emitEmpty(struct({ Mode: text }));
-export const transparentProxy: Shape = emitEmpty(struct({ OutboundListenerPort: int, DialedDirectly: flag }));
+export const meshGatewayShape: Shape = emitEmpty(struct({ Mode: text }));
+export const transparentProxyShape: Shape = emitEmpty(struct({ OutboundListenerPort: int, DialedDirectly: flag }));
 const exposedPath = struct({ ListenerPort: int, Path: text, LocalPathPort: int, Protocol: text, ParsedFromCheck: flag });
 const defaults = {
   Mode: text,
-  TransparentProxy: transparentProxy,
+  TransparentProxy: transparentProxyShape,
   MutualTLSMode: choice("strict permissive"),
-  MeshGateway: meshGateway,
+  MeshGateway: meshGatewayShape,
   Expose: emitEmpty(struct({ Checks: flag, Paths: list(exposedPath) })),
 };
 const accessLogs = emitEmpty(
@@ -57,7 +57,7 @@ const accessLogs = emitEmpty(
     TextFormat: text,
   }),
 );
-export const envoyExtensions: Shape = list(
+export const envoyExtensionsShape: Shape = list(
   struct({
     Name: emitEmpty(needed),
     Required: emitEmpty(flag),
@@ -87,7 +87,7 @@ export const upstreamShape: StructShape = struct({
   ConnectTimeoutMs: int,
   Limits: optional(limits(pointer(unsigned(int)))),
   PassiveHealthCheck: passiveHealthCheck,
-  MeshGateway: meshGateway,
+  MeshGateway: meshGatewayShape,
   BalanceOutboundConnections: balance,
 });
 const externalDestination = { Addresses: required(texts), Port: required(unsigned(int, 65535)) };
@@ -140,7 +140,7 @@ const hashPolicy = struct({
   SourceIP: flag,
   Terminal: flag,
 });
-export const loadBalancer: Shape = optional({
+export const loadBalancerShape: Shape = optional({
   Policy: choice("random round_robin least_request ring_hash maglev"),
   RingHashConfig: optional({ MinimumRingSize: uint32, MaximumRingSize: uint32 }),
   LeastRequestConfig: optional({ ChoiceCount: uint32 }),
@@ -230,7 +230,7 @@ const requestRule = optional({ ...paths, Header: list(headerRule), Methods: meth
 const permissions = list(struct({ Action: required(action), HTTP: required(requestRule), JWT: jwt }));
 
 /** The parts of an intention that only a proxy for HTTP can obey. */
-export const requestRulesShape: StructShape = struct({ Permissions: permissions, JWT: jwt });
+export const l7IntentionShape: StructShape = struct({ Permissions: permissions, JWT: jwt });
 
 const intentionSource = struct({
   Name: needed,
@@ -269,7 +269,7 @@ export const entryShapes: Readonly<Record<EntryKind, StructShape>> = {
     Config: emitEmpty(freeForm),
     ...defaults,
     AccessLogs: accessLogs,
-    EnvoyExtensions: envoyExtensions,
+    EnvoyExtensions: envoyExtensionsShape,
     FailoverPolicy: failoverPolicy,
     ...locality,
     ...meta,
@@ -286,7 +286,7 @@ export const entryShapes: Readonly<Record<EntryKind, StructShape>> = {
     LocalRequestTimeoutMs: int,
     BalanceInboundConnections: balance,
     RateLimits: enterprise(optional({ InstanceLevel: struct({ ...rate, Routes: list(struct({ ...paths, ...rate })) }) })),
-    EnvoyExtensions: envoyExtensions,
+    EnvoyExtensions: envoyExtensionsShape,
     ...meta,
   }),
   "service-resolver": struct({
@@ -298,7 +298,7 @@ export const entryShapes: Readonly<Record<EntryKind, StructShape>> = {
     Redirect: optional({ ...target, ...samenessGroup }),
     Failover: map(failover),
     ...locality,
-    LoadBalancer: loadBalancer,
+    LoadBalancer: loadBalancerShape,
     ...meta,
   }),
   "service-splitter": struct({ ...head, Splits: emitEmpty(list(splitShape)), ...meta }),
@@ -341,7 +341,7 @@ export const serviceConfigShape: StructShape = struct({
   ...defaults,
   Destination: struct(externalDestination),
   AccessLogs: accessLogs,
-  EnvoyExtensions: envoyExtensions,
+  EnvoyExtensions: envoyExtensionsShape,
   UpstreamConfigs: list(struct({ Upstream: struct({ ServiceName: struct({ Name: text }), Peer: text }), Config: freeForm })),
   UpstreamIDConfigs: list(struct({ Upstream: struct({ ID: text }), Config: freeForm })),
   ...meta,

@@ -9,7 +9,7 @@ export type GatewayKind = (typeof gatewayKinds)[number];
 export const wildcard = "*";
 
 /** Under Consul's key names. An empty field is absent. */
-export type GatewayLink = {
+export type GatewayServiceLink = {
   readonly Gateway: { readonly Name: string };
   readonly Service: { readonly Name: string };
   readonly GatewayKind: GatewayKind;
@@ -20,7 +20,7 @@ export type GatewayLink = {
 } & Readonly<Partial<Record<"Protocol" | "CAFile" | "CertFile" | "KeyFile" | "SNI", string>>>;
 
 /** Wildcards are not expanded. Entries of other kinds have no links. */
-export function configuredLinks(entry: ConfigEntry): readonly GatewayLink[] {
+export function gatewayServicesOfEntry(entry: ConfigEntry): readonly GatewayServiceLink[] {
   const Gateway = { Name: entry.Name };
   if (entry.Kind === "terminating-gateway")
     return (entry.Services ?? []).map(({ Name, DisableAutoHostRewrite, ...tls }) => ({
@@ -42,7 +42,7 @@ export function configuredLinks(entry: ConfigEntry): readonly GatewayLink[] {
   );
 }
 
-export const linkShape = struct({
+export const gatewayServiceShape = struct({
   Gateway: struct({ Name: text }),
   Service: struct({ Name: text }),
   GatewayKind: text,

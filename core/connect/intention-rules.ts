@@ -1,5 +1,5 @@
 /** Checks an intention that a user wrote, and brings it into the stored form. */
-import { jsonValue } from "../go/json-write.ts";
+import { jsonWithSortedKeys } from "../go/json-write.ts";
 import { formatMultiError } from "../go/text.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import { toBase64, utf8 } from "../types/bytes.ts";
@@ -8,7 +8,7 @@ import type { EpochMillis } from "../types/ids.ts";
 import { type Json, withoutEmpty } from "../types/json.ts";
 import { normalizeAndValidateEntry, validateEntryMeta } from "./entry-rules.ts";
 import type { Intention, IntentionEnd } from "./intentions.ts";
-import { type IntentionsEntry, intentionsKind, intentionsOf } from "./service-intentions.ts";
+import { type IntentionsEntry, intentionsKind, intentionsFromEntry } from "./service-intentions.ts";
 
 /** Absent texts are "". */
 export interface IntentionDraft extends Omit<Intention, "action" | "hash" | "created" | "updated"> {
@@ -20,24 +20,24 @@ const textBytesMax = 512;
 const errorsShownMax = 32;
 
 /** Gives a draft without an ID a new one. Throws `rejected` with Consul's text. */
-export function intentionOf(draft: IntentionDraft, crypto: Crypto, now: EpochMillis): Intention {
+export function buildIntentionWithId(draft: IntentionDraft, crypto: Crypto, now: EpochMillis): Intention {
   checkLocal(draft);
   const errors = [...validateDraft(draft)].slice(0, errorsShownMax);
   if (errors.length > 0) throw rejected(formatMultiError(errors));
   const { id, sourceType: _, ...given } = draft;
   const content = { ...given, action: draft.action === "allow" ? "allow" : "deny" } as const;
-  const hash = crypto.sha256().update(utf8(jsonValue(content as object as Json)));
+  const hash = crypto.sha256().update(utf8(jsonWithSortedKeys(content as object as Json)));
   return { ...content, id: id || uuid(crypto), hash: toBase64(hash.digest()), created: now, updated: now };
 }
 
 /** Makes an intention without an ID, by the rules for a source in an entry. Throws `rejected`. */
-export function namedIntentionOf(draft: IntentionDraft): Intention {
+export function buildIntentionWithoutId(draft: IntentionDraft): Intention {
   checkLocal(draft);
   const { source, destination, action: Action, permissions: Permissions, sourceType: Type, description: Description } = draft;
   if (destination.namespace !== "default") throw rejected("DestinationNS is a feature of Consul Enterprise; leave it out");
   const Sources = [withoutEmpty({ Name: source.name, Namespace: source.namespace, Action, Permissions, Type, Description })];
   const entry = normalizeAndValidateEntry({ Kind: intentionsKind, Name: destination.name, Meta: draft.meta, Sources });
-  return intentionsOf(entry as IntentionsEntry)[0] as Intention;
+  return intentionsFromEntry(entry as IntentionsEntry)[0] as Intention;
 }
 
 function checkLocal({ source, jwt }: IntentionDraft): void {

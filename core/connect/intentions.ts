@@ -1,11 +1,11 @@
 /** An intention allows or denies connections from one service to another. */
 import { hashString } from "../go/hash-structure.ts";
-import { jsonValue } from "../go/json-write.ts";
+import { jsonWithSortedKeys } from "../go/json-write.ts";
 import { compareAsUtf8, toBase64, toHex } from "../types/bytes.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import type { Json, StringMap } from "../types/json.ts";
 import { deepEqual } from "../types/same.ts";
-import type { JwtRequirement, Permission, RemoteSourceFields } from "./config-entries.ts";
+import type { JwtRequirement, IntentionPermission, RemoteSourceFields } from "./config-entries.ts";
 import { sameName } from "../types/names.ts";
 
 /** Each part may be "*". */
@@ -25,7 +25,7 @@ export interface Intention extends IntentionEnds {
   /** "deny" if there are permissions, because a whole connection cannot obey them. */
   readonly action: "allow" | "deny";
   /** Rules about HTTP requests, under Consul's key names. */
-  readonly permissions: readonly Permission[];
+  readonly permissions: readonly IntentionPermission[];
   /** That of the entry. */
   readonly jwt?: JwtRequirement;
   /** The place among the sources of the entry. */
@@ -42,7 +42,7 @@ export interface Intention extends IntentionEnds {
   readonly updated: EpochMillis;
 }
 
-export function endOf(name: string, namespace = ""): IntentionEnd {
+export function createIntentionEnd(name: string, namespace = ""): IntentionEnd {
   return { namespace: namespace || "default", name };
 }
 
@@ -50,7 +50,7 @@ export function endOf(name: string, namespace = ""): IntentionEnd {
 export function parseEnd(text: string): IntentionEnd | undefined {
   const [first = "", second, third] = text.split("/", 3);
   if (third !== undefined) return undefined;
-  return second === undefined ? endOf(first) : endOf(second, first);
+  return second === undefined ? createIntentionEnd(first) : createIntentionEnd(second, first);
 }
 
 /** Case matters only for a source, which proxies compare with the name in a certificate. */
@@ -64,13 +64,13 @@ export function sameEnds(left: IntentionEnds, right: IntentionEnds): boolean {
 }
 
 /** The ends that an intention may have if it applies to `end`, the most exact one first. */
-export function endsCovering(end: IntentionEnd): readonly IntentionEnd[] {
-  return [end, endOf("*", end.namespace), endOf("*", "*")].slice(2 - exactParts(end));
+export function exactAndWildcardEnds(end: IntentionEnd): readonly IntentionEnd[] {
+  return [end, createIntentionEnd("*", end.namespace), createIntentionEnd("*", "*")].slice(2 - exactParts(end));
 }
 
 /** `matched` are the intentions that apply to one of the ends, in order of precedence. */
 export function findDecidingIntention(ends: IntentionEnds, matched: readonly Intention[]): Intention | undefined {
-  const [sources, destinations] = [endsCovering(ends.source), endsCovering(ends.destination)];
+  const [sources, destinations] = [exactAndWildcardEnds(ends.source), exactAndWildcardEnds(ends.destination)];
   return matched.find(
     (row) =>
       sources.some((end) => sameEnd("source", end, row.source)) &&
@@ -116,7 +116,7 @@ export function jwtProvidersOf({ jwt, permissions }: Intention): readonly string
 }
 
 /** Consul 1.8 knows intentions only by ID, so one without an ID gets one from its names. */
-export function idOf({ id, source, destination }: Intention): string {
+export function storedOrDerivedId({ id, source, destination }: Intention): string {
   const half = (end: IntentionEnd) => toHex(digest(end));
   return id || (half(destination) + half(source)).replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
@@ -127,7 +127,7 @@ export function contentHash({ source, destination, action, description, meta }: 
 }
 
 function digest(value: object): Uint8Array<ArrayBuffer> {
-  return Uint8Array.from(hashString(jsonValue(value as Json)));
+  return Uint8Array.from(hashString(jsonWithSortedKeys(value as Json)));
 }
 
 /**
@@ -136,12 +136,12 @@ function digest(value: object): Uint8Array<ArrayBuffer> {
  */
 export function toLegacyIntention<Row extends Intention>(row: Row): Row | undefined {
   if (row.source.remote) return undefined;
-  const seen = { ...row, id: idOf(row), action: connectionAction(row), permissions: [] };
+  const seen = { ...row, id: storedOrDerivedId(row), action: connectionAction(row), permissions: [] };
   return { ...seen, hash: row.hash || contentHash(seen) };
 }
 
 /** The ends under Consul's names, as JSON and the wire have them. */
-export function endFields({ source, destination }: IntentionEnds): Readonly<Record<string, string>> {
+export function endsToWireFields({ source, destination }: IntentionEnds): Readonly<Record<string, string>> {
   return {
     SourceNS: source.namespace,
     SourceName: source.name,
@@ -152,19 +152,19 @@ export function endFields({ source, destination }: IntentionEnds): Readonly<Reco
   };
 }
 
-/** The reverse of {@link endFields}. `text` returns "" for an absent field. */
-export function readEnds(text: (field: string) => string): IntentionEnds {
+/** The reverse of {@link endsToWireFields}. `text` returns "" for an absent field. */
+export function endsFromWireFields(text: (field: string) => string): IntentionEnds {
   return {
-    source: sourceOf((field) => text(`Source${field === "Namespace" ? "NS" : field}`)),
-    destination: endOf(text("DestinationName"), text("DestinationNS")),
+    source: sourceEndFromFields((field) => text(`Source${field === "Namespace" ? "NS" : field}`)),
+    destination: createIntentionEnd(text("DestinationName"), text("DestinationNS")),
   };
 }
 
 /** `text` returns the fields of a source in an entry, and "" for an absent one. */
-export function sourceOf(text: (field: "Name" | "Namespace" | keyof RemoteSourceFields) => string): IntentionEnd {
+export function sourceEndFromFields(text: (field: "Name" | "Namespace" | keyof RemoteSourceFields) => string): IntentionEnd {
   const named = (["Peer", "SamenessGroup", "Partition"] as const).filter(
     (field) => text(field) !== "" && (field !== "Partition" || text(field) !== "default"),
   );
-  const end = endOf(text("Name"), text("Namespace"));
+  const end = createIntentionEnd(text("Name"), text("Namespace"));
   return named.length === 0 ? end : { ...end, remote: Object.fromEntries(named.map((field) => [field, text(field)])) };
 }

@@ -1,12 +1,12 @@
 /** The fields of Consul's Proxy object, in its order. Records leave out the empty ones. */
-import { anything, flag, int, list, map, emitEmpty, struct, type StructShape, text, unfiltered } from "../schema/schema.ts";
-import { mapFields, variant } from "../schema/table.ts";
+import { anything, flag, int, list, map, emitEmpty, struct, type StructShape, text, unfilterable } from "../schema/schema.ts";
+import { mapFields, shapeVariant } from "../schema/table.ts";
 
 /** The wire leaves out the empty fields too, and Go reads them as zero. */
 const compact = (fields: StructShape["fields"]) =>
   struct(mapFields(struct(fields), (shape) => ({ ...shape, isSentOnlyIfSet: true })));
 
-const freeForm = unfiltered(map(anything));
+const freeForm = unfilterable(map(anything));
 const meshGateway = emitEmpty(compact({ Mode: text }));
 
 const upstream = compact({
@@ -53,7 +53,7 @@ export const proxyShape = compact({
 const ifSet = { isAlwaysShown: false };
 
 /** An agent shows its own services with fewer empty fields than the catalog does. */
-export const agentProxyShape = variant(proxyShape, {
+export const agentProxyShape = shapeVariant(proxyShape, {
   Mode: ifSet,
-  Upstreams: list(variant(upstream, { DestinationType: ifSet, Datacenter: ifSet })),
+  Upstreams: list(shapeVariant(upstream, { DestinationType: ifSet, Datacenter: ifSet })),
 });

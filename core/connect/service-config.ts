@@ -3,9 +3,9 @@
  *
  *   registration  beats  service-defaults of the destination  beats  proxy-defaults
  */
-import { isEmpty, isObject, type Json, type JsonObject, withoutEmpty } from "../types/json.ts";
+import { isZeroValue, isObject, type Json, type JsonObject, withoutEmpty } from "../types/json.ts";
 import type { ConfigEntry, UpstreamDefaults } from "./config-entries.ts";
-import type { FindEntry } from "./discovery-chain.ts";
+import type { ConfigEntryLookup } from "./discovery-chain.ts";
 import { millisOf } from "./entry-json.ts";
 import { upstreamShape } from "./entry-schema.ts";
 import { type Shape, zeroOf } from "../schema/schema.ts";
@@ -32,7 +32,7 @@ export interface ServiceConfigRequest {
   readonly meshGatewayMode?: string;
 }
 
-export function resolveServiceConfig(request: ServiceConfigRequest, find: FindEntry): ServiceConfig {
+export function resolveServiceConfig(request: ServiceConfigRequest, find: ConfigEntryLookup): ServiceConfig {
   const [global, own] = [find("proxy-defaults", "global"), find("service-defaults", request.name)];
   const config: ServiceConfig = withoutEmpty({
     ProxyConfig: {
@@ -65,7 +65,7 @@ export function resolveServiceConfig(request: ServiceConfigRequest, find: FindEn
     const { Name = "", Peer = "" } = override;
     const protocol = Name === "*" ? "" : (find("service-defaults", Name)?.Protocol ?? global?.Config?.["protocol"] ?? "");
     const Config = { ...withoutEmpty({ protocol }), ...ofAll, ...upstreamConfig(override) };
-    return isEmpty(Config) ? [] : [{ Upstream: withoutEmpty({ ServiceName: { Name }, Peer }), Config }];
+    return isZeroValue(Config) ? [] : [{ Upstream: withoutEmpty({ ServiceName: { Name }, Peer }), Config }];
   });
   return { ...config, ...withoutEmpty({ UpstreamConfigs }) };
 }
@@ -94,7 +94,7 @@ function snakeCased(fields: JsonObject, names: string): JsonObject {
 }
 
 /** A sidecar takes the defaults of the service behind it. */
-export function defaultsNameOf({
+export function serviceDefaultsNameOf({
   kind,
   service,
   proxy,
@@ -110,7 +110,7 @@ export function defaultsNameOf({
  * `proxy` is the Proxy object of a registration. Upstreams that are prepared queries have no
  * defaults.
  */
-export function requestOf(name: string, proxy: JsonObject): ServiceConfigRequest {
+export function serviceConfigRequestOf(name: string, proxy: JsonObject): ServiceConfigRequest {
   const keys = new Set(upstreamsOf(proxy).flatMap((upstream) => serviceOf(upstream) ?? []));
   return {
     name,
@@ -156,7 +156,7 @@ function filledIn(own: JsonObject, defaults: JsonObject): JsonObject {
   const merged = new Map<string, Json>(Object.entries(own));
   for (const [key, fallback] of Object.entries(defaults)) {
     const given = merged.get(key) ?? null;
-    if (isEmpty(given)) merged.set(key, fallback);
+    if (isZeroValue(given)) merged.set(key, fallback);
     else if (isObject(given) && isObject(fallback)) merged.set(key, filledIn(given, fallback));
   }
   return Object.fromEntries(merged);

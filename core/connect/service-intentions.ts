@@ -4,8 +4,15 @@
  */
 import type { LogIndex } from "../types/ids.ts";
 import { withoutEmpty } from "../types/json.ts";
-import type { ConfigEntry, Source } from "./config-entries.ts";
-import { contentHash, endOf, type Intention, type IntentionEnd, precedenceOf, sourceOf } from "./intentions.ts";
+import type { ConfigEntry, SourceIntention } from "./config-entries.ts";
+import {
+  contentHash,
+  createIntentionEnd,
+  type Intention,
+  type IntentionEnd,
+  precedenceOf,
+  sourceEndFromFields,
+} from "./intentions.ts";
 
 export const intentionsKind = "service-intentions";
 export type IntentionsEntry = ConfigEntry<typeof intentionsKind>;
@@ -13,13 +20,13 @@ export type IntentionsEntry = ConfigEntry<typeof intentionsKind>;
 type Indexes = Readonly<Record<"createIndex" | "modifyIndex", LogIndex>>;
 
 /** The rows that store an entry. An unknown action denies. */
-export function intentionsOf({ Name, Meta = {}, JWT, Sources = [] }: IntentionsEntry): readonly Intention[] {
+export function intentionsFromEntry({ Name, Meta = {}, JWT, Sources = [] }: IntentionsEntry): readonly Intention[] {
   return Sources.map((source, position) => {
     const { LegacyID: id = "", Permissions: permissions = [] } = source;
     const row: Intention = {
       id,
-      source: sourceOf((field) => source[field] ?? ""),
-      destination: endOf(Name),
+      source: sourceEndFromFields((field) => source[field] ?? ""),
+      destination: createIntentionEnd(Name),
       action: source.Action === "allow" && permissions.length === 0 ? "allow" : "deny",
       permissions,
       ...(JWT && { jwt: JWT }),
@@ -42,7 +49,7 @@ export function intentionsOf({ Name, Meta = {}, JWT, Sources = [] }: IntentionsE
  * Consul 1.8 took any namespace. As in Consul's own migration, the wildcard counts as the default
  * namespace, where the more exact intention wins, and other namespaces are left out.
  */
-export function entryRecordOf(
+export function entryFromIntentions(
   rows: readonly (Intention & Indexes)[],
 ): ({ readonly entry: IntentionsEntry } & Indexes) | undefined {
   const isLocal = ({ namespace }: IntentionEnd) => namespace === "default" || namespace === "*";
@@ -51,7 +58,7 @@ export function entryRecordOf(
     .sort((a, b) => precedenceOf(b) - precedenceOf(a) || a.createIndex - b.createIndex || (a.position ?? 0) - (b.position ?? 0));
   const [first] = ordered;
   if (first === undefined) return undefined;
-  const sources = new Map<string, Source>();
+  const sources = new Map<string, SourceIntention>();
   for (const row of ordered) {
     const key = JSON.stringify([row.source.name, row.source.remote]);
     if (!sources.has(key)) sources.set(key, entrySourceOf(row));
@@ -59,18 +66,18 @@ export function entryRecordOf(
   const common = { ...withoutEmpty({ Meta: first.id === "" ? first.meta : {} }), ...(first.jwt && { JWT: first.jwt }) };
   return {
     entry: { Kind: intentionsKind, Name: first.destination.name, Sources: [...sources.values()], ...common },
-    ...entryIndexes(rows),
+    ...entryRaftIndexes(rows),
   };
 }
 
-export function entrySourceOf(row: Intention): Source {
+export function entrySourceOf(row: Intention): SourceIntention {
   const { id, source, destination, permissions } = row;
   return withoutEmpty({
     Name: source.name,
     ...source.remote,
     Action: permissions.length > 0 ? "" : row.action,
     Permissions: permissions,
-    Precedence: precedenceOf({ source: endOf(source.name), destination: endOf(destination.name) }),
+    Precedence: precedenceOf({ source: createIntentionEnd(source.name), destination: createIntentionEnd(destination.name) }),
     Type: "consul",
     Description: row.description,
     ...(id !== "" && { LegacyID: id, LegacyMeta: row.meta, LegacyCreateTime: row.created, LegacyUpdateTime: row.updated }),
@@ -78,7 +85,7 @@ export function entrySourceOf(row: Intention): Source {
 }
 
 /** 0 if there are no rows. */
-export function entryIndexes(rows: readonly Indexes[]): Indexes {
+export function entryRaftIndexes(rows: readonly Indexes[]): Indexes {
   return {
     createIndex: rows.reduce((first, row) => Math.min(first, row.createIndex), rows[0]?.createIndex ?? 0),
     modifyIndex: rows.reduce((last, row) => Math.max(last, row.modifyIndex), 0),

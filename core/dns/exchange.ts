@@ -13,9 +13,9 @@ import type { Cancel } from "../types/cancel.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { readFrame, writeFrame } from "./frames.ts";
-import { copyOf, headerBytes, readUint16 } from "./packets.ts";
+import { copyBytes, headerBytes, readUint16 } from "./packets.ts";
 
-export interface DnsPorts {
+export interface DnsRuntimePorts {
   readonly clock: Clock;
   readonly crypto: Pick<Crypto, "randomBytes">;
   readonly datagrams: Datagrams;
@@ -39,8 +39,8 @@ export interface DnsRequest {
 type Checked = DnsRequest & { readonly isReply: (reply: Bytes) => boolean };
 
 /** Rejects with the reason if there is no answer. An answer may still report an error. */
-export async function queryServer(ports: DnsPorts, request: DnsRequest): Promise<Bytes> {
-  const query = copyOf(request.query);
+export async function queryServer(ports: DnsRuntimePorts, request: DnsRequest): Promise<Bytes> {
+  const query = copyBytes(request.query);
   query.set(ports.crypto.randomBytes(2));
   const checked = { ...request, query, isReply: (reply: Bytes) => repliesTo(reply, query, request.questionEnd) };
   if (request.transport === "tcp") return exchangeOverTcp(ports, checked);
@@ -48,7 +48,7 @@ export async function queryServer(ports: DnsPorts, request: DnsRequest): Promise
   return request.transport === "either" && isCutShort(reply) ? exchangeOverTcp(ports, checked) : reply;
 }
 
-async function overUdp({ clock, datagrams }: DnsPorts, request: Checked): Promise<Bytes> {
+async function overUdp({ clock, datagrams }: DnsRuntimePorts, request: Checked): Promise<Bytes> {
   const { to, query, isReply, timeout, cancel } = request;
   let settle: (reply: Bytes | Error) => void = () => {};
   const settled = new Promise<Bytes | Error>((resolve) => {
@@ -56,7 +56,7 @@ async function overUdp({ clock, datagrams }: DnsPorts, request: Checked): Promis
   });
   const any = to.host.includes(":") ? "::" : "0.0.0.0";
   const socket = await datagrams.bind({ host: any, port: 0 }, (received) => {
-    if (isSame(received.from, to) && isReply(received.payload)) settle(copyOf(received.payload));
+    if (isSame(received.from, to) && isReply(received.payload)) settle(copyBytes(received.payload));
   });
   const onCancel = (): void => settle(cancelled(cancel));
   const timer = clock.after(timeout, () => settle(timedOut(to, timeout)));
@@ -73,7 +73,7 @@ async function overUdp({ clock, datagrams }: DnsPorts, request: Checked): Promis
 
 /** Sends `query` as it is, on a new connection. Rejects unless `isReply` accepts the response. */
 export async function exchangeOverTcp(
-  { clock, streams }: Pick<DnsPorts, "clock" | "streams">,
+  { clock, streams }: Pick<DnsRuntimePorts, "clock" | "streams">,
   request: Omit<Checked, "questionEnd" | "transport">,
 ): Promise<Bytes> {
   const { to, query, isReply, timeout, cancel } = request;
@@ -127,7 +127,7 @@ function repliesTo(reply: Bytes, query: Bytes, questionEnd: number): boolean {
  * they are at most 63, and the letters begin at 65.
  */
 function lowered(message: Bytes, end: number): Bytes {
-  const name = copyOf(message.subarray(headerBytes, end - 4));
+  const name = copyBytes(message.subarray(headerBytes, end - 4));
   for (let at = 0; at < name.length; at++) {
     const byte = name[at] as number;
     if (byte >= 65 && byte <= 90) name[at] = byte + 32;

@@ -4,7 +4,7 @@
  */
 import type { ByteStream } from "../ports/streams.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
-import { copyOf, allocateSendBuffer, readUint16 } from "./packets.ts";
+import { copyBytes, allocateSendBuffer, readUint16 } from "./packets.ts";
 
 /** A stream together with the bytes that were read beyond the last message. */
 export interface FrameReader {
@@ -16,7 +16,7 @@ export interface FrameReader {
 export async function readFrame(reader: FrameReader): Promise<Bytes | undefined> {
   for (;;) {
     const message = takeFrame(reader);
-    if (message !== undefined) return copyOf(message);
+    if (message !== undefined) return copyBytes(message);
     const chunk = await reader.stream.read();
     if (chunk === undefined) return undefined;
     reader.held = reader.held.length === 0 ? chunk : concat([reader.held, chunk]);

@@ -16,7 +16,7 @@ import { CancelSource } from "../time/cancel-source.ts";
 import { type Cancel, unlessCancelled } from "../types/cancel.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { queryServer, type DnsPorts } from "./exchange.ts";
+import { queryServer, type DnsRuntimePorts } from "./exchange.ts";
 import {
   canonicalDnsName,
   searchCandidates,
@@ -30,7 +30,7 @@ import {
 import { encodeDnsQuery, dnsRecordTypes } from "./packets.ts";
 import { addressesAmong, type DnsMessage, decodeDnsMessage } from "./read-message.ts";
 
-export interface DnsResolverOptions extends DnsPorts {
+export interface DnsResolverOptions extends DnsRuntimePorts {
   /** Undefined if the file cannot be read. */
   readonly readText: (path: string) => Promise<string | undefined>;
   readonly host: Pick<Host, "hostname"> & { interfaces(): readonly { readonly address: string }[] };
@@ -41,7 +41,7 @@ export interface DnsResolverOptions extends DnsPorts {
 }
 
 /** How many names are looked up at the same time. Each may need two sockets. */
-export const lookupsMax = 128;
+export const concurrentLookupsMax = 128;
 /** How long a file is used before it is read again. */
 const fileAge: Millis = 5_000;
 /**
@@ -122,9 +122,9 @@ export class DnsResolver {
     const known = this.#lookups.get(key);
     if (known !== undefined) return known.found;
     const [oldest] = this.#lookups.values();
-    if (oldest !== undefined && this.#lookups.size >= lookupsMax)
+    if (oldest !== undefined && this.#lookups.size >= concurrentLookupsMax)
       oldest.cancelSource.abort(
-        new AgentError("timeout", { message: `aborted, because ${lookupsMax} other DNS lookups are pending` }),
+        new AgentError("timeout", { message: `aborted, because ${concurrentLookupsMax} other DNS lookups are pending` }),
       );
     const cancelSource = new CancelSource();
     const { systemLookup } = this.#dependencies;

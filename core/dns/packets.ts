@@ -14,7 +14,7 @@ export function readUint16(bytes: Bytes, at: number): number {
 }
 
 /** Always copies. A port may return a Buffer, and `slice` of a Buffer shares its memory. */
-export function copyOf(bytes: Bytes): Bytes {
+export function copyBytes(bytes: Bytes): Bytes {
   return new Uint8Array(bytes);
 }
 
@@ -25,7 +25,7 @@ let used = 0;
 
 /**
  * Returns room for bytes that are sent and then forgotten. Memory of their own would cost more than
- * writing an answer. Use {@link copyOf} to keep them.
+ * writing an answer. Use {@link copyBytes} to keep them.
  */
 export function allocateSendBuffer(length: number): Bytes {
   if (length > sharedBytes / 2) return new Uint8Array(length);

@@ -1,20 +1,20 @@
 /** The methods of ACL that read records for a caller with "acl:read": one, all, or those named. */
 import {
-  type AclListKind,
-  type AclRecordKind,
-  type AclRecords,
+  type AclListQueryKind,
+  type AclRecordQueryKind,
+  type AclRecordByTable,
   aclRecordQuery,
   type AclTable,
 } from "../catalog/model/acl-records.ts";
 import type { QueryOf } from "../catalog/model/queries.ts";
 import { Fields } from "../codec/fields.ts";
 import { rejected } from "../types/errors.ts";
-import { decodeAclRecord, encodeAclRecord, wireNames } from "./wire/acl.ts";
+import { decodeAclRecord, encodeAclRecord, rpcNamesByAclTable } from "./wire/acl.ts";
 import { type Call, readCall } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { optionalStructField, structsField } from "./wire/values.ts";
 
-export const aclReadMethods: { readonly [Kind in AclRecordKind | AclListKind]: ReadMethod<Kind> } = {
+export const aclReadMethods: { readonly [Kind in AclRecordQueryKind | AclListQueryKind]: ReadMethod<Kind> } = {
   aclToken: recordMethod("aclToken", "tokens"),
   aclPolicy: recordMethod("aclPolicy", "policies"),
   aclRole: recordMethod("aclRole", "roles"),
@@ -30,7 +30,7 @@ export const aclReadMethods: { readonly [Kind in AclRecordKind | AclListKind]: R
       IncludeGlobal: isLocal !== true,
     }),
     decode: (fields) =>
-      requireSingleFilter({
+      requireAtMostOneTokenFilter({
         kind: "aclTokens",
         policy: fields.text("Policy"),
         role: fields.text("Role"),
@@ -55,35 +55,38 @@ export const aclReadMethods: { readonly [Kind in AclRecordKind | AclListKind]: R
 };
 
 /** Throws `rejected` for a list of tokens with several filters, as Consul does. */
-export function requireSingleFilter(query: QueryOf<"aclTokens">): QueryOf<"aclTokens"> {
+export function requireAtMostOneTokenFilter(query: QueryOf<"aclTokens">): QueryOf<"aclTokens"> {
   if ([query.policy, query.role, query.service, query.authMethod].filter(Boolean).length > 1)
     throw rejected("can only filter by one of policy, role, serviceName, or methodName at a time");
   return query;
 }
 
-export type BatchTable = "tokens" | "policies" | "roles";
+export type BatchReadableAclTable = "tokens" | "policies" | "roles";
 
 /**
  * Reads whole records; in the lists of Consul's servers, rules and secrets are missing. Leaves out
  * unknown IDs.
  */
-export function batchCall<Table extends BatchTable>(table: Table, ids: readonly string[]): Call<readonly AclRecords[Table][]> {
-  const names = wireNames[table];
+export function aclBatchReadCall<Table extends BatchReadableAclTable>(
+  table: Table,
+  ids: readonly string[],
+): Call<readonly AclRecordByTable[Table][]> {
+  const names = rpcNamesByAclTable[table];
   return readCall(`ACL.${names.one}BatchRead`, { [names.ids]: ids }, (reply) =>
     structsField(new Fields(reply), names.many).map((fields) => decodeAclRecord(table, fields)),
   );
 }
 
-function recordMethod<Kind extends AclRecordKind>(kind: Kind, table: AclTable): ReadMethod<Kind> {
-  const { one, id } = wireNames[table];
-  const method: ReadMethod<AclRecordKind> = {
+function recordMethod<Kind extends AclRecordQueryKind>(kind: Kind, table: AclTable): ReadMethod<Kind> {
+  const { one, id } = rpcNamesByAclTable[table];
+  const method: ReadMethod<AclRecordQueryKind> = {
     method: `ACL.${one}Read`,
     kind,
     encode: (query) =>
       "by" in query
         ? { [query.by === "id" ? id : `${one}Name`]: query.value }
         : { [id]: query.id, ...(table === "tokens" && { TokenIDType: "accessor", AllowMissing: true }) },
-    decode(fields): QueryOf<AclRecordKind> {
+    decode(fields): QueryOf<AclRecordQueryKind> {
       const query = aclRecordQuery(table, fields.text(id));
       return "by" in query && query.value === "" ? { ...query, by: "name", value: fields.text(`${one}Name`) } : query;
     },
@@ -96,13 +99,13 @@ function recordMethod<Kind extends AclRecordKind>(kind: Kind, table: AclTable): 
   return method as unknown as ReadMethod<Kind>;
 }
 
-function listMethod<Kind extends AclListKind>(
+function listMethod<Kind extends AclListQueryKind>(
   kind: Kind,
   table: AclTable,
   request: Pick<ReadMethod<Kind>, "encode" | "decode">,
 ): ReadMethod<Kind> {
-  const { one, many } = wireNames[table];
-  const codec = listResultCodec<AclRecords[AclTable]>(
+  const { one, many } = rpcNamesByAclTable[table];
+  const codec = listResultCodec<AclRecordByTable[AclTable]>(
     many,
     (record) => encodeAclRecord(table, record),
     (fields) => decodeAclRecord(table, fields),

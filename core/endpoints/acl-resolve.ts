@@ -1,13 +1,13 @@
 /** The ACL methods that resolve a token's secret to its permissions. They need only the secret. */
-import { unknownToken } from "../acl/denial.ts";
+import { unknownTokenError } from "../acl/denial.ts";
 import type { ReadOptions } from "../api/store.ts";
-import type { AclRecords, Grants, Link, TokenRecord } from "../catalog/model/acl-records.ts";
+import type { AclRecordByTable, TokenWithRolesAndPolicies, PolicyOrRoleLink, TokenRecord } from "../catalog/model/acl-records.ts";
 import { Fields } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
-import { batchCall } from "./acl-reads.ts";
-import { decodeAclRecord, wireNames } from "./wire/acl.ts";
+import { aclBatchReadCall } from "./acl-reads.ts";
+import { decodeAclRecord, rpcNamesByAclTable } from "./wire/acl.ts";
 import { type Call, readCall } from "./dispatch/method.ts";
 import { optionalStructField } from "./wire/values.ts";
 
@@ -21,22 +21,26 @@ const attemptsMax = 3;
  * Asks servers for a token, then for its roles, then for the policies of both. Returns undefined
  * unless the secret belongs to a token that is valid in `datacenter`. Rejects as `call` does.
  */
-export async function fetchGrants(call: CallServer, secret: string, datacenter: string): Promise<Grants | undefined> {
+export async function fetchGrants(
+  call: CallServer,
+  secret: string,
+  datacenter: string,
+): Promise<TokenWithRolesAndPolicies | undefined> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await fetchOnce(call, secret, datacenter);
     } catch (error) {
       if (!(error instanceof AgentError) || error.code !== "permission-denied") throw error;
-      if (error.message.endsWith(unknownToken().message)) return undefined;
+      if (error.message.endsWith(unknownTokenError().message)) return undefined;
       if (attempt === attemptsMax) throw error;
     }
   }
 }
 
-async function fetchOnce(call: CallServer, secret: string, datacenter: string): Promise<Grants | undefined> {
+async function fetchOnce(call: CallServer, secret: string, datacenter: string): Promise<TokenWithRolesAndPolicies | undefined> {
   // Any server may answer, so that agents can check tokens during an election.
   const options = { token: secret, consistency: "stale" } as const;
-  const linked = async <Table extends LinkedTable>(table: Table, links: readonly Link[]) =>
+  const linked = async <Table extends LinkedTable>(table: Table, links: readonly PolicyOrRoleLink[]) =>
     links.length === 0 ? [] : call(resolveCall(table, [...new Set(links.map(({ id }) => id))]), options);
   const read = ownTokenCall(secret);
   const result = (reply: Value) => ({ ...read.result(reply), source: new Fields(reply).text("SourceDatacenter") });
@@ -64,6 +68,6 @@ export function ownTokenCall(secret: string): Call<{ readonly token: TokenRecord
 }
 
 /** Reads records that the token of the call links to. */
-function resolveCall<Table extends LinkedTable>(table: Table, ids: readonly string[]): Call<readonly AclRecords[Table][]> {
-  return { ...batchCall(table, ids), method: `ACL.${wireNames[table].one}Resolve` };
+function resolveCall<Table extends LinkedTable>(table: Table, ids: readonly string[]): Call<readonly AclRecordByTable[Table][]> {
+  return { ...aclBatchReadCall(table, ids), method: `ACL.${rpcNamesByAclTable[table].one}Resolve` };
 }

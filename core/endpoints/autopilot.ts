@@ -9,7 +9,7 @@ import type { AutopilotApi, ClusterHealth, ServerHealth } from "../api/autopilot
 import type { LogIndex } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./dispatch/method.ts";
 import { decodeQueryOptions, requestDatacenter } from "./wire/query-options.ts";
-import { encodeTime, millisField, nanoseconds, structsField, timeField } from "./wire/values.ts";
+import { encodeTime, durationFieldAsMillis, nanoseconds, structsField, timeField } from "./wire/values.ts";
 
 export function autopilotHandlers(autopilot: AutopilotApi): readonly NamedHandler[] {
   return [
@@ -40,7 +40,7 @@ export function autopilotHandlers(autopilot: AutopilotApi): readonly NamedHandle
   ];
 }
 
-export const autopilotCall: Call<AutopilotRecord> = readCall("Operator.AutopilotGetConfiguration", {}, (reply) =>
+export const getAutopilotConfigCall: Call<AutopilotRecord> = readCall("Operator.AutopilotGetConfiguration", {}, (reply) =>
   decodeAutopilot(new Fields(reply)),
 );
 
@@ -76,10 +76,10 @@ export function encodeAutopilot(settings: AutopilotSettings & Partial<AutopilotR
 export function decodeAutopilot(fields: Fields): AutopilotRecord {
   return {
     cleanupDeadServers: fields.flag("CleanupDeadServers"),
-    lastContactThreshold: millisField(fields, "LastContactThreshold"),
+    lastContactThreshold: durationFieldAsMillis(fields, "LastContactThreshold"),
     maxTrailingLogs: fields.uint64("MaxTrailingLogs"),
     minQuorum: fields.uint64("MinQuorum"),
-    serverStabilizationTime: millisField(fields, "ServerStabilizationTime"),
+    serverStabilizationTime: durationFieldAsMillis(fields, "ServerStabilizationTime"),
     redundancyZoneTag: fields.text("RedundancyZoneTag"),
     disableUpgradeMigration: fields.flag("DisableUpgradeMigration"),
     upgradeVersionTag: fields.text("UpgradeVersionTag"),
@@ -134,7 +134,7 @@ function decodeServerHealth(fields: Fields): ServerHealth {
     status: statuses[fields.unsigned("SerfStatus")] ?? "none",
     version: fields.text("Version"),
     leader: fields.flag("Leader"),
-    lastContact: millisField(fields, "LastContact"),
+    lastContact: durationFieldAsMillis(fields, "LastContact"),
     lastTerm: fields.unsigned("LastTerm"),
     lastIndex: fields.unsigned("LastIndex"),
     healthy: fields.flag("Healthy"),

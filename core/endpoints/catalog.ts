@@ -2,13 +2,21 @@
 import type { ClusterApi } from "../api/cluster.ts";
 import { catalogCheckType } from "../config/definitions/check-kind.ts";
 import type { CommandResult, DeregisterCommand, RegisterCommand } from "../catalog/model/commands.ts";
-import type { ItemOf, Selection } from "../catalog/model/queries.ts";
+import type { ResultItemOf, FilterAndSortOptions } from "../catalog/model/queries.ts";
 import type { CheckFields, LeaderTime, ServiceRecord } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
-import { type Encodable, encodeList } from "../codec/msgpack.ts";
+import { type Encodable, encodeListInSteps } from "../codec/msgpack.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
-import { type Call, doneResult, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
-import { encodeFilteredList, listResultCodec, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
+import {
+  type Call,
+  doneResult,
+  type HandlerContext,
+  type NamedHandler,
+  readCall,
+  writeCommandForRpc,
+  writeCall,
+} from "./dispatch/method.ts";
+import { listOrNilUnlessFiltered, listResultCodec, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
 import {
   decodeFilter,
   decodeMergeCentralConfig,
@@ -33,7 +41,7 @@ import {
   requireNoPeer,
   withoutIndexes,
 } from "./wire/records.ts";
-import { decodeServiceEntries, encodeServiceEntry } from "./wire/service-list.ts";
+import { decodeServiceTagsMap, encodeServiceTagsEntry } from "./wire/service-list.ts";
 import {
   encodeMap,
   listOrNil,
@@ -54,14 +62,14 @@ export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): re
     [
       "Catalog.Register",
       async (args, call) => {
-        await write(served, decodeRegister(requireNoPeer(args), served.store.now()), args, call);
+        await writeCommandForRpc(served, decodeRegister(requireNoPeer(args), served.store.now()), args, call);
         return {};
       },
     ],
     [
       "Catalog.Deregister",
       async (args, call) => {
-        await write(served, decodeDeregister(requireNoPeer(args), served.store.now()), args, call);
+        await writeCommandForRpc(served, decodeDeregister(requireNoPeer(args), served.store.now()), args, call);
         return {};
       },
     ],
@@ -110,7 +118,7 @@ export const nodeServices: ReadMethod<"nodeServices"> = {
   },
   *encodeLong({ node, services: onNode }) {
     const encodeItem = (service: ServiceRecord): Encodable => [service.id, encodeService(service)];
-    const { list } = yield* encodeList(onNode, { encodeItem, isMap: true });
+    const { list } = yield* encodeListInSteps(onNode, { encodeItem, isMap: true });
     return { NodeServices: { Node: encodeNode(node), Services: list } };
   },
 };
@@ -124,7 +132,7 @@ export const nodeServiceList: ReadMethod<"nodeServices"> = {
   encodeResult: (result, query) => ({
     NodeServices: {
       Node: result === undefined ? null : encodeNode(result.node),
-      Services: encodeFilteredList((result?.services ?? []).map(encodeService), query),
+      Services: listOrNilUnlessFiltered((result?.services ?? []).map(encodeService), query),
     },
   }),
   decodeResult(fields) {
@@ -134,7 +142,7 @@ export const nodeServiceList: ReadMethod<"nodeServices"> = {
     return { node, services: structsField(found, "Services").map((service) => decodeServiceRecord(service, node.node)) };
   },
   *encodeLong({ node, services: onNode }) {
-    const { list } = yield* encodeList(onNode, { encodeItem: encodeService });
+    const { list } = yield* encodeListInSteps(onNode, { encodeItem: encodeService });
     return { NodeServices: { Node: encodeNode(node), Services: list } };
   },
 };
@@ -153,12 +161,12 @@ export const services: ReadMethod<"services"> = {
   encode: (query, datacenter) => encodeSelection(query, datacenter),
   decode: (fields, datacenter) => ({ kind: "services", ...decodeNodeMeta(fields, datacenter), ...decodeFilter(fields) }),
   encodeResult: (found) => ({ Services: new Map(found.map(({ service, tags }) => [service, tags])) }),
-  decodeResult: (fields) => byName(decodeServiceEntries(fields.value("Services"))),
+  decodeResult: (fields) => byName(decodeServiceTagsMap(fields.value("Services"))),
   list: {
     field: "Services",
     isMap: true,
-    encodeItem: encodeServiceEntry,
-    decodeItem: (entry) => decodeServiceEntries(entry)[0] as ItemOf<"services">,
+    encodeItem: encodeServiceTagsEntry,
+    decodeItem: (entry) => decodeServiceTagsMap(entry)[0] as ResultItemOf<"services">,
     // Go's maps have no order.
     arrange: () => byName,
   },
@@ -170,17 +178,17 @@ const serviceNames: ReadMethod<"services"> = {
   method: "Catalog.ServiceList",
   ...listResultCodec(
     "Services",
-    ({ service }: ItemOf<"services">) => ({ Name: service }),
-    (entry): ItemOf<"services"> => ({ service: entry.text("Name"), tags: [] }),
+    ({ service }: ResultItemOf<"services">) => ({ Name: service }),
+    (entry): ResultItemOf<"services"> => ({ service: entry.text("Name"), tags: [] }),
   ),
 };
 
-function decodeNodeMeta(fields: Fields, datacenter: string): Pick<Selection, "nodeMeta"> {
+function decodeNodeMeta(fields: Fields, datacenter: string): Pick<FilterAndSortOptions, "nodeMeta"> {
   const { nodeMeta } = decodeSelection(fields, datacenter);
   return nodeMeta === undefined ? {} : { nodeMeta };
 }
 
-function byName(found: readonly ItemOf<"services">[]): readonly ItemOf<"services">[] {
+function byName(found: readonly ResultItemOf<"services">[]): readonly ResultItemOf<"services">[] {
   return [...found].sort((left, right) => compareAsUtf8(left.service, right.service));
 }
 

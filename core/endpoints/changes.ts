@@ -1,16 +1,23 @@
 /** Internal.Changes and KVS.History…: the change history. Consul has none of these methods. */
 import {
   type Change,
-  type ChangedRecords,
+  type RecordByChangeKind,
   type ChangeKind,
-  type HistoryRule,
+  type KvHistoryRule,
   type RetentionHorizon,
   parseChangeKinds,
 } from "../catalog/model/changes.ts";
 import type { CommandResult } from "../catalog/model/commands.ts";
 import type { KvRecord } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
-import { type Call, doneResult, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
+import {
+  type Call,
+  doneResult,
+  type HandlerContext,
+  type NamedHandler,
+  writeCommandForRpc,
+  writeCall,
+} from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeCheck,
@@ -24,7 +31,7 @@ import {
   encodeService,
   encodeSession,
 } from "./wire/records.ts";
-import { exactTextField, optionalStructField, type Struct } from "./wire/values.ts";
+import { strictUtf8Field, optionalStructField, type Struct } from "./wire/values.ts";
 import { withAuthor } from "../catalog/tables/authors.ts";
 import { rejected } from "../types/errors.ts";
 
@@ -49,9 +56,9 @@ export const changes: ReadMethod<"changes"> = {
       after: after && { index: after.unsigned("Index"), position: optional(after, "Position", () => after.unsigned("Position")) },
       resets: fields.flag("Resets"),
       kinds: optional(fields, "Kinds", () => parseChangeKinds(fields.texts("Kinds"))),
-      prefix: optional(fields, "Prefix", exactTextField),
-      service: optional(fields, "Service", exactTextField),
-      node: optional(fields, "Node", exactTextField),
+      prefix: optional(fields, "Prefix", strictUtf8Field),
+      service: optional(fields, "Service", strictUtf8Field),
+      node: optional(fields, "Node", strictUtf8Field),
       last: optional(fields, "Last", () => fields.unsigned("Last")),
       withoutValues: fields.flag("WithoutValues"),
       withoutState: fields.flag("WithoutState"),
@@ -66,7 +73,7 @@ export const kvHistory: ReadMethod<"kvHistory"> = {
   encode: ({ key, version }) => ({ Key: key, Version: version ?? null }),
   decode: (fields) => ({
     kind: "kvHistory",
-    key: exactTextField(fields, "Key"),
+    key: strictUtf8Field(fields, "Key"),
     version: optional(fields, "Version", () => fields.unsigned("Version")),
   }),
   ...listResultCodec("Entries", encodeVersion, decodeVersion),
@@ -80,26 +87,26 @@ export const kvHistoryRules: ReadMethod<"kvHistoryRules"> = {
   ...listResultCodec("Rules", encodeRule, decodeRule),
 };
 
-export function setHistoryCall(rule: HistoryRule): Call<CommandResult> {
+export function setKvHistoryRuleCall(rule: KvHistoryRule): Call<CommandResult> {
   return writeCall("KVS.HistorySet", encodeRule(rule), () => doneResult);
 }
 
-export function setHistoryHandler(served: HandlerContext): NamedHandler {
+export function setKvHistoryRuleHandler(served: HandlerContext): NamedHandler {
   return [
     "KVS.HistorySet",
     async (args, call) => {
-      await write(served, { kind: "kvHistorySet", ...decodeRule(args) }, args, call);
+      await writeCommandForRpc(served, { kind: "kvHistorySet", ...decodeRule(args) }, args, call);
       return true;
     },
   ];
 }
 
-function encodeRule({ prefix, isEnabled }: HistoryRule): Struct {
+function encodeRule({ prefix, isEnabled }: KvHistoryRule): Struct {
   return { Prefix: prefix, Enabled: isEnabled };
 }
 
-function decodeRule(fields: Fields): HistoryRule {
-  return { prefix: exactTextField(fields, "Prefix"), isEnabled: fields.flag("Enabled") };
+function decodeRule(fields: Fields): KvHistoryRule {
+  return { prefix: strictUtf8Field(fields, "Prefix"), isEnabled: fields.flag("Enabled") };
 }
 
 function optional<Value>(fields: Fields, name: string, read: (fields: Fields, name: string) => Value): Value | undefined {
@@ -121,7 +128,7 @@ function decodeVersion(fields: Fields): KvRecord {
 type Codec<Record> = readonly [encode: (record: Record) => Struct, decode: (fields: Fields) => Record | undefined];
 
 const noRecord: Codec<never> = [() => ({}), () => undefined];
-const codecs: { readonly [Kind in ChangeKind]: Codec<ChangedRecords[Kind]> } = {
+const codecs: { readonly [Kind in ChangeKind]: Codec<RecordByChangeKind[Kind]> } = {
   node: [encodeNode, decodeNode],
   service: [
     (record) => ({ ...encodeService(record), Node: record.node }),
@@ -134,7 +141,7 @@ const codecs: { readonly [Kind in ChangeKind]: Codec<ChangedRecords[Kind]> } = {
     (record) => ({ ...encodeVersion(record), ...(record.isValueOmitted && { ValueOmitted: true }) }),
     (fields) => ({ ...decodeVersion(fields), ...(fields.flag("ValueOmitted") && { isValueOmitted: true }) }),
   ],
-  tree: [({ prefix }) => ({ Prefix: prefix }), (fields) => ({ prefix: exactTextField(fields, "Prefix") })],
+  tree: [({ prefix }) => ({ Prefix: prefix }), (fields) => ({ prefix: strictUtf8Field(fields, "Prefix") })],
   leader: [
     ({ node, term }) => ({ Node: node, Term: term }),
     (fields) => ({ node: fields.text("Node"), term: fields.unsigned("Term") }),

@@ -6,20 +6,20 @@
  *   ListAll                count, (kind, entry)…, meta
  *   ResolveServiceConfig   struct
  */
-import { entryFilter } from "../catalog/filter/entry-fields.ts";
+import { compileConfigEntryFilter } from "../catalog/filter/entry-fields.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { QueryOf } from "../catalog/model/queries.ts";
 import { type ConfigEntryRecord, type ConnectCommandOf, requireVisible } from "../catalog/model/connect-records.ts";
 import { Fields, textOf } from "../codec/fields.ts";
-import { type Encodable, Encoded, encode, encodePieces, itemsOf, Malformed, type Value } from "../codec/msgpack.ts";
-import { type ConfigEntry, storedName } from "../connect/config-entries.ts";
-import { entryKindOf } from "../connect/entry-decode.ts";
+import { type Encodable, Encoded, encode, encodePieces, stripListHeader, Malformed, type Value } from "../codec/msgpack.ts";
+import { type ConfigEntry, canonicalEntryName } from "../connect/config-entries.ts";
+import { requireEntryKind } from "../connect/entry-decode.ts";
 import { normalizeAndValidateEntry } from "../connect/entry-rules.ts";
 import { entryKinds, isEntryKind, unsupportedEntryKinds, serviceConfigShape } from "../connect/entry-schema.ts";
 import { packValues } from "../rpc/packed.ts";
 import type { RpcCall } from "../rpc/server.ts";
 import { filterBudget } from "../types/budget.ts";
-import { shortRowsMax } from "../types/work-limits.ts";
+import { singleTurnRowsMax } from "../types/work-limits.ts";
 import {
   decodeEntryRecord,
   decodeWithShape,
@@ -34,7 +34,7 @@ import {
   type NamedHandler,
   readCall,
   rejectingHandler,
-  write,
+  writeCommandForRpc,
   writeCall,
 } from "./dispatch/method.ts";
 import { type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
@@ -44,7 +44,7 @@ import { rejected } from "../types/errors.ts";
 /** The Connect plugin serves these. */
 export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {
   const took = async (command: Command, args: Fields, call: RpcCall): Promise<boolean> => {
-    const result = await write(served, command, args, call);
+    const result = await writeCommandForRpc(served, command, args, call);
     return result.kind === "took" && result.effect;
   };
   return [
@@ -56,13 +56,13 @@ export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {
     ...readHandlers(
       served,
       ...["IntentionUpstreams", "IntentionUpstreamsDestination", "PeeredUpstreams"].map((name) =>
-        emptyRead(`Internal.${name}`, { Services: [] }),
+        constantReplyReadMethod(`Internal.${name}`, { Services: [] }),
       ),
-      emptyRead("Internal.ExportedPeeredServices", { Services: {} }),
-      emptyRead("Internal.ServiceGateways", { Nodes: [] }),
-      emptyRead("FederationState.Get", { State: null }),
-      emptyRead("FederationState.List", { States: [] }),
-      emptyRead("FederationState.ListMeshGateways", { DatacenterNodes: {} }),
+      constantReplyReadMethod("Internal.ExportedPeeredServices", { Services: {} }),
+      constantReplyReadMethod("Internal.ServiceGateways", { Nodes: [] }),
+      constantReplyReadMethod("FederationState.Get", { State: null }),
+      constantReplyReadMethod("FederationState.List", { States: [] }),
+      constantReplyReadMethod("FederationState.ListMeshGateways", { DatacenterNodes: {} }),
     ),
     // Each secondary datacenter of Consul reports its state, which is only its list of gateways.
     [
@@ -79,7 +79,7 @@ export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {
 }
 
 /** A method whose reply is always the same. It blocks like a list of no config entries. */
-export function emptyRead(method: string, reply: Struct): ReadMethod<"configEntries"> {
+export function constantReplyReadMethod(method: string, reply: Struct): ReadMethod<"configEntries"> {
   return {
     method,
     kind: "configEntries",
@@ -120,7 +120,7 @@ function decodePut(args: Fields): Command {
 
 function decodeDelete(args: Fields): Command {
   const { entry, modifyIndex: index } = decodeEntryRequest(args);
-  const name = storedName(entry.Kind, entry.Name);
+  const name = canonicalEntryName(entry.Kind, entry.Name);
   return { kind: "configEntryDelete", entryKind: entry.Kind, name, ...(args.text("Op") === "delete-cas" && { index }) };
 }
 
@@ -148,7 +148,7 @@ export const configEntries: ReadMethod<"configEntries"> = {
   ...listing(withKind, (fields) => (fields.list("Kinds").length > 0 ? fields.texts("Kinds") : legacyKinds)),
   method: "ConfigEntry.ListAll",
   pack({ Entries }, meta) {
-    const { length, items } = itemsOf(Entries as Encoded);
+    const { length, items } = stripListHeader(Entries as Encoded);
     return packValues(length, items, meta);
   },
   *unpack(values, { entryKinds }) {
@@ -174,7 +174,7 @@ const entriesOfKind = (): ReadMethod<"configEntries"> => ({
   method: "ConfigEntry.List",
   pack({ Entries }, meta, { entryKinds: [first = "", second] }) {
     const Kind = second === undefined ? first : "";
-    return packValues(itemsOf(Entries as Encoded).length, Kind, { ...meta, Kind, Entries });
+    return packValues(stripListHeader(Entries as Encoded).length, Kind, { ...meta, Kind, Entries });
   },
 });
 
@@ -202,7 +202,7 @@ function listing(
 }
 
 function arrange({ entryKinds, filter = "" }: QueryOf<"configEntries">) {
-  const matches = entryFilter(entryKinds, filter, filterBudget(false));
+  const matches = compileConfigEntryFilter(entryKinds, filter, filterBudget(false));
   return (records: readonly ConfigEntryRecord[]) => records.filter(({ entry }) => matches?.(entry) !== false);
 }
 
@@ -217,7 +217,7 @@ function decodeListed(item: Value): ConfigEntryRecord {
 /** Consul's agents read kinds that are left out, and go on if there are no such entries. */
 function requestedKind(fields: Fields): string {
   const kind = fields.text("Kind");
-  return unsupportedEntryKinds.includes(kind) ? kind : entryKindOf(kind);
+  return unsupportedEntryKinds.includes(kind) ? kind : requireEntryKind(kind);
 }
 
 function withKind(record: ConfigEntryRecord): Encoded {
@@ -237,7 +237,7 @@ export const serviceConfig: ReadMethod<"serviceConfig"> = {
   decode(fields): QueryOf<"serviceConfig"> {
     const isLegacy = !fields.map.has("UpstreamServiceNames");
     const field = isLegacy ? "UpstreamIDs" : "UpstreamServiceNames";
-    if (fields.list(field).length > shortRowsMax) throw rejected(`A proxy may have at most ${shortRowsMax} upstreams`);
+    if (fields.list(field).length > singleTurnRowsMax) throw rejected(`A proxy may have at most ${singleTurnRowsMax} upstreams`);
     return {
       kind: "serviceConfig",
       name: fields.text("Name"),

@@ -7,7 +7,7 @@ import type { CaConfiguration } from "../connect/ca-settings.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import { isObject } from "../types/json.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
-import { decodeJson, encodeTime, stringMapField, structsField, timeField } from "./wire/values.ts";
+import { msgpackValueToJson, encodeTime, stringMapField, structsField, timeField } from "./wire/values.ts";
 
 type Roots = QueryResults["caRoots"];
 
@@ -16,7 +16,7 @@ export const caRoots: ReadMethod<"caRoots"> = {
   kind: "caRoots",
   encode: ({ existing }) => ({ ...(existing && { Existing: true }) }),
   decode: (fields) => ({ kind: "caRoots", ...(fields.flag("Existing") && { existing: true }) }),
-  encodeResult: (roots) => writeRoots(roots, encodeTime),
+  encodeResult: (roots) => caRootsToStruct(roots, encodeTime),
   decodeResult: decodeRoots,
 };
 
@@ -27,11 +27,14 @@ interface RootsStruct<Time> {
 }
 
 /** The roots of the CA as Consul's struct, for JSON and for RPC. */
-export function writeRoots<Time>({ roots, activeId, trustDomain }: Roots, time: (time: EpochMillis) => Time): RootsStruct<Time> {
-  return { ActiveRootID: activeId, TrustDomain: trustDomain, Roots: roots.map((root) => writeRoot(root, activeId, time)) };
+export function caRootsToStruct<Time>(
+  { roots, activeId, trustDomain }: Roots,
+  time: (time: EpochMillis) => Time,
+): RootsStruct<Time> {
+  return { ActiveRootID: activeId, TrustDomain: trustDomain, Roots: roots.map((root) => caRootToStruct(root, activeId, time)) };
 }
 
-export function writeRoot<Time>(root: CaRootRecord, activeId: string, time: (time: EpochMillis) => Time): RootStruct<Time> {
+export function caRootToStruct<Time>(root: CaRootRecord, activeId: string, time: (time: EpochMillis) => Time): RootStruct<Time> {
   return {
     ID: root.id,
     Name: root.name,
@@ -73,7 +76,7 @@ export function decodeRoot(fields: Fields): CaRootRecord {
 }
 
 export function decodeCaConfiguration(fields: Fields): CaConfiguration & Indexed {
-  const config = decodeJson(fields.value("Config"));
+  const config = msgpackValueToJson(fields.value("Config"));
   return {
     provider: fields.text("Provider"),
     config: isObject(config) ? config : {},

@@ -1,12 +1,20 @@
 /** Coordinate.…: the round-trip times between nodes and between datacenters, as places on a map. */
-import type { ClusterApi, DatacenterMap } from "../api/cluster.ts";
+import type { ClusterApi, DatacenterCoordinates } from "../api/cluster.ts";
 import type { WriteOptions } from "../api/store.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { CoordinateEntry } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
 import type { CoordinateBatch } from "./coordinate-batch.ts";
-import { type Call, doneResult, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
+import {
+  type Call,
+  doneResult,
+  type HandlerContext,
+  type NamedHandler,
+  readCall,
+  writeCommandForRpc,
+  writeCall,
+} from "./dispatch/method.ts";
 import { requestDatacenter } from "./wire/query-options.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { encodeSelection } from "./dispatch/selection.ts";
@@ -14,7 +22,7 @@ import { decodeCoordinate, decodeCoordinateEntry, encodeCoordinate, encodeCoordi
 import { decodeStructList, structsField } from "./wire/values.ts";
 import { rejected } from "../types/errors.ts";
 
-export interface CoordinateServer extends HandlerContext {
+export interface CoordinateHandlerContext extends HandlerContext {
   readonly cluster: ClusterApi;
   /** Collects the coordinates that agents of this datacenter send. */
   readonly coordinates: CoordinateBatch;
@@ -25,7 +33,7 @@ export interface CoordinateServer extends HandlerContext {
   readonly aclStore?: (Permits & Pick<HandlerContext, "store">) | undefined;
 }
 
-export function coordinateHandlers(served: CoordinateServer): readonly NamedHandler[] {
+export function coordinateHandlers(served: CoordinateHandlerContext): readonly NamedHandler[] {
   const { config, cluster, coordinates: batch } = served;
   return [
     [
@@ -37,7 +45,7 @@ export function coordinateHandlers(served: CoordinateServer): readonly NamedHand
         if (datacenter === "" || datacenter === config().datacenter) {
           await served.aclStore?.permit(command, { token: args.text("Token"), cancel: call.cancel });
           batch.add(update);
-        } else await write(served, command, args, call);
+        } else await writeCommandForRpc(served, command, args, call);
         return {};
       },
     ],
@@ -66,7 +74,7 @@ export const coordinate: ReadMethod<"coordinate"> = {
 /** The number of dimensions that Consul's coordinates have. */
 const dimensions = 8;
 
-export function coordinateCall(update: CoordinateEntry): Call<CommandResult> {
+export function updateCoordinateCall(update: CoordinateEntry): Call<CommandResult> {
   return writeCall("Coordinate.Update", encodeCoordinateEntry(update), () => doneResult);
 }
 
@@ -82,13 +90,13 @@ export function decodeCoordinateUpdate(fields: Fields): CoordinateEntry {
 // ---- Coordinate.ListDatacenters
 
 /** Asks for the servers of each datacenter and their coordinates. */
-export const datacenterMapsCall: Call<readonly DatacenterMap[]> = readCall(
+export const datacenterCoordinatesCall: Call<readonly DatacenterCoordinates[]> = readCall(
   "Coordinate.ListDatacenters",
   {},
   decodeDatacenterMaps,
 );
 
-function encodeDatacenterMaps(maps: readonly DatacenterMap[]): Encodable {
+function encodeDatacenterMaps(maps: readonly DatacenterCoordinates[]): Encodable {
   return maps.map(({ datacenter, areaId, coordinates: found }) => ({
     AreaID: areaId,
     Coordinates: found.map(({ node, coordinate: at }) => ({ Coord: encodeCoordinate(at), Node: node, Segment: "" })),
@@ -96,7 +104,7 @@ function encodeDatacenterMaps(maps: readonly DatacenterMap[]): Encodable {
   }));
 }
 
-function decodeDatacenterMaps(reply: Value): readonly DatacenterMap[] {
+function decodeDatacenterMaps(reply: Value): readonly DatacenterCoordinates[] {
   return decodeStructList(reply).map((map) => ({
     datacenter: map.text("Datacenter"),
     areaId: map.text("AreaID"),

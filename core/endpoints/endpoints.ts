@@ -23,11 +23,11 @@ import type { Clock, Logger } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import { autopilotHandlers } from "./autopilot.ts";
 import { catalogHandlers } from "./catalog.ts";
-import { setHistoryHandler } from "./changes.ts";
-import { type CoordinateServer, coordinateHandlers } from "./coordinate.ts";
+import { setKvHistoryRuleHandler } from "./changes.ts";
+import { type CoordinateHandlerContext, coordinateHandlers } from "./coordinate.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
 import { intentionHandlers } from "./intention.ts";
-import { type InternalServer, internalHandlers } from "./internal.ts";
+import { type InternalHandlerContext, internalHandlers } from "./internal.ts";
 import { keyringHandlers } from "./keyring.ts";
 import { kvHandlers } from "./kvs.ts";
 import { type NamedHandler, rejectingHandler } from "./dispatch/method.ts";
@@ -35,13 +35,17 @@ import { withAclCheck, permissionsForMethod } from "./dispatch/needs.ts";
 import { operatorHandlers } from "./operator.ts";
 import { preparedQueryHandlers } from "./prepared-query.ts";
 import { readHandlers } from "./dispatch/read-method.ts";
-import { type SessionServer, sessionHandlers } from "./session.ts";
-import { type StatusServer, statusHandlers } from "./status.ts";
+import { type SessionHandlerContext, sessionHandlers } from "./session.ts";
+import { type StatusHandlerContext, statusHandlers } from "./status.ts";
 import { txnHandlers } from "./txn.ts";
 import { usageHandler } from "./usage.ts";
 import { builtInReads } from "./methods.ts";
 
-export interface RpcEndpointsOptions extends SessionServer, StatusServer, InternalServer, Omit<CoordinateServer, "coordinates"> {
+export interface RpcEndpointsOptions
+  extends SessionHandlerContext,
+    StatusHandlerContext,
+    InternalHandlerContext,
+    Omit<CoordinateHandlerContext, "coordinates"> {
   readonly autopilot: AutopilotApi;
   readonly keyring: KeyringApi;
   readonly clock: Clock;
@@ -72,7 +76,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...internalHandlers(options),
     ...operatorHandlers(cluster),
     ...preparedQueryHandlers(options),
-    setHistoryHandler(options),
+    setKvHistoryRuleHandler(options),
     usageHandler(options, cluster),
     ...statusHandlers(options),
     ...autopilotHandlers(autopilot),

@@ -1,8 +1,8 @@
 /** Catalog.GatewayServices and Internal.GatewayServiceDump: the services behind a gateway. */
-import type { GatewayInstance, GatewayLinkRecord } from "../catalog/model/connect-records.ts";
+import type { InstanceBehindGateway, GatewayLinkRecord } from "../catalog/model/connect-records.ts";
 import type { Fields } from "../codec/fields.ts";
 import { Malformed } from "../codec/msgpack.ts";
-import { type GatewayLink, linkShape } from "../connect/gateways.ts";
+import { type GatewayServiceLink, gatewayServiceShape } from "../connect/gateways.ts";
 import { decodeWithShape, encodeWithShape } from "./wire/config-entry.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeCheckServiceNode, encodeCheckServiceNode } from "./wire/records.ts";
@@ -21,7 +21,7 @@ export const gatewayDump: ReadMethod<"gatewayDump"> = {
   kind: "gatewayDump",
   encode: ({ gateway }) => ({ ServiceName: gateway }),
   decode: (fields) => ({ kind: "gatewayDump", gateway: fields.text("ServiceName") }),
-  ...listResultCodec<GatewayInstance>(
+  ...listResultCodec<InstanceBehindGateway>(
     "Dump",
     (item) => ({ ...(item.instance && encodeCheckServiceNode(item.instance)), GatewayService: encodeLink(item) }),
     (fields) => ({
@@ -32,11 +32,11 @@ export const gatewayDump: ReadMethod<"gatewayDump"> = {
 };
 
 function encodeLink({ link, createIndex, modifyIndex }: GatewayLinkRecord): Struct {
-  return { ...encodeWithShape(linkShape, link), CreateIndex: createIndex, ModifyIndex: modifyIndex };
+  return { ...encodeWithShape(gatewayServiceShape, link), CreateIndex: createIndex, ModifyIndex: modifyIndex };
 }
 
 function decodeLink(fields: Fields): GatewayLinkRecord {
-  const link = decodeWithShape(linkShape, fields.map) as GatewayLink;
+  const link = decodeWithShape(gatewayServiceShape, fields.map) as GatewayServiceLink;
   if (link.Service === undefined) throw new Malformed("a gateway-service mapping has no Service");
   return { link, createIndex: fields.unsigned("CreateIndex"), modifyIndex: fields.unsigned("ModifyIndex") };
 }

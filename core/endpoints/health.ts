@@ -1,6 +1,6 @@
 /** Health.…: checks, and the instances of services with their checks. */
 import { passingInstances } from "../catalog/query/instances.ts";
-import type { CheckSince } from "../catalog/model/records.ts";
+import type { CheckStatusSince } from "../catalog/model/records.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeFilter,
@@ -44,12 +44,12 @@ export const checksInState: ReadMethod<"checksInState"> = {
 };
 
 /** Consul does not have this method. */
-export const checksSince: ReadMethod<"checksSince"> = {
+export const checkStatusTimesMethod: ReadMethod<"checksSince"> = {
   method: "Health.ChecksSince",
   kind: "checksSince",
   encode: ({ node, service }) => ({ Node: node, ServiceName: service }),
   decode: (fields) => ({ kind: "checksSince", node: fields.text("Node"), service: fields.text("ServiceName") }),
-  ...listResultCodec<CheckSince>(
+  ...listResultCodec<CheckStatusSince>(
     "Checks",
     ({ node, checkId, serviceId, serviceName, status, since = 0 }) => ({
       Node: node,

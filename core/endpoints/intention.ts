@@ -6,22 +6,22 @@ import {
   checkSourceType,
   intentionDelete,
   validateIntentionId,
-  intentionNotFound,
+  intentionNotFoundText,
   intentionPut,
   deleteNotFoundError,
   type IdAndTimeSource,
 } from "../api/intentions.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
-import { checkMatchedNames } from "../catalog/query/intentions.ts";
+import { checkMatchNameLimit } from "../catalog/query/intentions.ts";
 import { type IntentionRecord, type ConnectCommandOf, requireVisible } from "../catalog/model/connect-records.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
-import { encodeList, type Value } from "../codec/msgpack.ts";
+import { encodeListInSteps, type Value } from "../codec/msgpack.ts";
 import { defaultIntentionAction } from "../config/acl.ts";
-import { endFields } from "../connect/intentions.ts";
+import { endsToWireFields } from "../connect/intentions.ts";
 import type { IntentionDraft } from "../connect/intention-rules.ts";
 import type { RpcCall } from "../rpc/server.ts";
 import { rejected } from "../types/errors.ts";
-import { emptyRead } from "./config-entry.ts";
+import { constantReplyReadMethod } from "./config-entry.ts";
 import {
   decodeDraft,
   decodeServiceName,
@@ -30,7 +30,7 @@ import {
   encodeServiceName,
   encodeIntention,
 } from "./wire/intention.ts";
-import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
+import { type Call, type HandlerContext, type NamedHandler, writeCommandForRpc, writeCall } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
 import { decodeFilter } from "./dispatch/selection.ts";
 import { listOrNil, optionalStructField, decodeStructList, structsField } from "./wire/values.ts";
@@ -38,7 +38,7 @@ import { listOrNil, optionalStructField, decodeStructList, structsField } from "
 const intention: ReadMethod<"intention"> = {
   method: "Intention.Get",
   kind: "intention",
-  encode: ({ id, between }) => ({ IntentionID: id, Exact: between ? endFields(between) : null }),
+  encode: ({ id, between }) => ({ IntentionID: id, Exact: between ? endsToWireFields(between) : null }),
   decode(fields) {
     const exact = optionalStructField(fields, "Exact");
     if (exact !== undefined) return { kind: "intention", id: "", between: decodeSourceAndDestination(exact) };
@@ -49,7 +49,7 @@ const intention: ReadMethod<"intention"> = {
   },
   encodeResult(result) {
     const found = requireVisible(result);
-    if (found === undefined) throw rejected(intentionNotFound);
+    if (found === undefined) throw rejected(intentionNotFoundText);
     return { Intentions: [encodeIntention(found)] };
   },
   decodeResult: (fields) => structsField(fields, "Intentions").map(decodeIntention)[0],
@@ -67,7 +67,7 @@ const intentions: ReadMethod<"intentions"> = {
 };
 
 /** A secondary datacenter waits until no intention is left outside the config entries. */
-const unmigrated = emptyRead("Intention.List", { Intentions: [], DataOrigin: "legacy" });
+const unmigrated = constantReplyReadMethod("Intention.List", { Intentions: [], DataOrigin: "legacy" });
 
 const encodeMatched = (found: readonly IntentionRecord[]) => listOrNil(found.map(encodeIntention));
 const decodeMatched = (list: Value) => decodeStructList(list).map(decodeIntention);
@@ -80,7 +80,7 @@ const intentionMatch: ReadMethod<"intentionMatch"> = {
     const match = fields.fields("Match");
     const side = match.text("Type");
     if (side !== "source" && side !== "destination") throw rejected("Match.Type must be one of 'source' or 'destination'");
-    checkMatchedNames(match.list("Entries").length);
+    checkMatchNameLimit(match.list("Entries").length);
     return {
       kind: "intentionMatch",
       side,
@@ -95,7 +95,7 @@ const intentionMatch: ReadMethod<"intentionMatch"> = {
     encodeItem: encodeMatched,
     decodeItem: decodeMatched,
     *encodeLongItem(found) {
-      return found.length === 0 ? null : (yield* encodeList(found, { encodeItem: encodeIntention })).list;
+      return found.length === 0 ? null : (yield* encodeListInSteps(found, { encodeItem: encodeIntention })).list;
     },
   },
 };
@@ -104,7 +104,7 @@ const intentionMatch: ReadMethod<"intentionMatch"> = {
 const intentionCheck: ReadMethod<"intentionCheck"> = {
   method: "Intention.Check",
   kind: "intentionCheck",
-  encode: (query) => ({ Check: endFields(query) }),
+  encode: (query) => ({ Check: endsToWireFields(query) }),
   decode(fields) {
     const check = optionalStructField(fields, "Check");
     if (check === undefined) throw rejected("Check must be specified on args");
@@ -135,9 +135,9 @@ export function intentionApplyHandler(served: HandlerContext & IdAndTimeSource):
 
 type IntentionCommand = ConnectCommandOf<"intentionPut" | "intentionDelete" | "intentionDeleteBetween">;
 
-export function intentionCall(command: IntentionCommand): Call<CommandResult> {
+export function intentionApplyCall(command: IntentionCommand): Call<CommandResult> {
   if (command.kind !== "intentionPut") {
-    const Intention = command.kind === "intentionDelete" ? { ID: command.id } : endFields(command);
+    const Intention = command.kind === "intentionDelete" ? { ID: command.id } : endsToWireFields(command);
     return writeCall("Intention.Apply", { Op: "delete", Intention }, () => ({ kind: "took", effect: true }));
   }
   const { mode, intention } = command;
@@ -148,7 +148,7 @@ export function intentionCall(command: IntentionCommand): Call<CommandResult> {
 /** Returns the ID of the intention, if it has one. */
 async function apply(served: HandlerContext & IdAndTimeSource, args: Fields, call: RpcCall): Promise<string> {
   const draft = decodeDraft(args.fields("Intention"));
-  const result = await write(served, commandOf(served, args.text("Op"), draft), args, call);
+  const result = await writeCommandForRpc(served, commandOf(served, args.text("Op"), draft), args, call);
   if (result.kind === "took" && !result.effect && draft.id !== "") throw deleteNotFoundError(draft.id);
   return result.kind === "stored" ? result.id : draft.id;
 }

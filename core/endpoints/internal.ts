@@ -3,13 +3,13 @@
  */
 import type { NodeInfo } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
-import { encodeList } from "../codec/msgpack.ts";
+import { encodeListInSteps } from "../codec/msgpack.ts";
 import type { Steps } from "../types/steps.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { type Call, type NamedHandler, readCall, type HandlerContext } from "./dispatch/method.ts";
 import { encodeQueryMeta } from "./wire/query-options.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
-import { decodeFilter, encodeSelection, encodeSource } from "./dispatch/selection.ts";
+import { decodeFilter, encodeSelection, encodeNearSource } from "./dispatch/selection.ts";
 import {
   decodeCheck,
   decodeCheckServiceNode,
@@ -20,14 +20,14 @@ import {
 } from "./wire/records.ts";
 import { listOrNil, type Struct, structsField } from "./wire/values.ts";
 import { wireReader, wireWriter } from "./wire/record-codec.ts";
-import { nodeInfoHead } from "../catalog/model/record-variants.ts";
+import { nodeInfoNodeShape } from "../catalog/model/record-variants.ts";
 
-export interface InternalServer extends HandlerContext {
+export interface InternalHandlerContext extends HandlerContext {
   /** Gossips a user event. `name` is without prefix, and `payload` is encoded for agents. */
   readonly fireEvent: (name: string, payload: Uint8Array) => Promise<void>;
 }
 
-export function internalHandlers(served: InternalServer): readonly NamedHandler[] {
+export function internalHandlers(served: InternalHandlerContext): readonly NamedHandler[] {
   return [
     [
       "Internal.EventFire",
@@ -73,7 +73,7 @@ export const serviceDump: ReadMethod<"serviceDump"> = {
   method: "Internal.ServiceDump",
   kind: "serviceDump",
   encode: ({ serviceKind }, datacenter) => ({
-    ...encodeSource(undefined, datacenter),
+    ...encodeNearSource(undefined, datacenter),
     ServiceKind: serviceKind ?? "",
     UseServiceKind: serviceKind !== undefined,
   }),
@@ -99,12 +99,12 @@ function encodeNodeInfo({ node, services, checks }: NodeInfo): Struct {
 function* encodeLongNodeInfo({ node, services, checks }: NodeInfo): Steps<Struct> {
   return {
     ...encodeNodeHead(node),
-    Services: services.length === 0 ? null : (yield* encodeList(services, { encodeItem: encodeService })).list,
-    Checks: checks.length === 0 ? null : (yield* encodeList(checks, { encodeItem: encodeCheck })).list,
+    Services: services.length === 0 ? null : (yield* encodeListInSteps(services, { encodeItem: encodeService })).list,
+    Checks: checks.length === 0 ? null : (yield* encodeListInSteps(checks, { encodeItem: encodeCheck })).list,
   };
 }
 
-const [encodeNodeHead, decodeNodeHead] = [wireWriter(nodeInfoHead), wireReader(nodeInfoHead)];
+const [encodeNodeHead, decodeNodeHead] = [wireWriter(nodeInfoNodeShape), wireReader(nodeInfoNodeShape)];
 
 function decodeNodeInfo(fields: Fields): NodeInfo {
   const node = decodeNodeHead(fields);

@@ -5,16 +5,16 @@ import { type Fields, textOf } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import { rejected, unreachable } from "../types/errors.ts";
-import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
+import { type Call, type HandlerContext, type NamedHandler, writeCommandForRpc, writeCall } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeKv, encodeKv } from "./wire/records.ts";
-import { exactTextField, listOrNil, type Struct, structsField } from "./wire/values.ts";
+import { strictUtf8Field, listOrNil, type Struct, structsField } from "./wire/values.ts";
 
 export const kvGet: ReadMethod<"kvGet"> = {
   method: "KVS.Get",
   kind: "kvGet",
   encode: ({ key }) => ({ Key: key }),
-  decode: (fields) => ({ kind: "kvGet", key: exactTextField(fields, "Key") }),
+  decode: (fields) => ({ kind: "kvGet", key: strictUtf8Field(fields, "Key") }),
   encodeResult: (record) => ({ Entries: record === undefined ? null : [encodeKv(record)] }),
   decodeResult: (fields) => structsField(fields, "Entries").map(decodeKv)[0],
 };
@@ -23,7 +23,7 @@ export const kvList: ReadMethod<"kvList"> = {
   method: "KVS.List",
   kind: "kvList",
   encode: ({ prefix }) => ({ Key: prefix }),
-  decode: (fields) => ({ kind: "kvList", prefix: exactTextField(fields, "Key") }),
+  decode: (fields) => ({ kind: "kvList", prefix: strictUtf8Field(fields, "Key") }),
   ...listResultCodec("Entries", encodeKv, decodeKv),
 };
 
@@ -34,8 +34,8 @@ export const kvKeys: ReadMethod<"kvKeys"> = {
   encode: ({ prefix, separator }) => ({ Prefix: prefix, Seperator: separator }),
   decode: (fields) => ({
     kind: "kvKeys",
-    prefix: exactTextField(fields, "Prefix"),
-    separator: exactTextField(fields, "Seperator"),
+    prefix: strictUtf8Field(fields, "Prefix"),
+    separator: strictUtf8Field(fields, "Seperator"),
   }),
   encodeResult: (keys) => ({ Keys: listOrNil(keys) }),
   decodeResult: (fields) => fields.texts("Keys"),
@@ -48,13 +48,13 @@ export function kvHandlers(served: HandlerContext): readonly NamedHandler[] {
       "KVS.Apply",
       async (args, call) => {
         const op = decodeKvOp(args);
-        return encodeKvResult(op, await write(served, { kind: "kv", op, now: served.store.now() }, args, call));
+        return encodeKvResult(op, await writeCommandForRpc(served, { kind: "kv", op, now: served.store.now() }, args, call));
       },
     ],
   ];
 }
 
-export function kvCall(op: KvOp): Call<CommandResult> {
+export function kvApplyCall(op: KvOp): Call<CommandResult> {
   return writeCall("KVS.Apply", encodeKvOp(op), (reply) => decodeKvResult(op, reply));
 }
 

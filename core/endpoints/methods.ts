@@ -4,17 +4,17 @@ import { AgentError } from "../types/errors.ts";
 import { aclReadMethods } from "./acl-reads.ts";
 import { caRoots } from "./connect-ca.ts";
 import { deregisterCall, nodes, nodeServices, registerCall, serviceInstances, services } from "./catalog.ts";
-import { changes, kvHistory, kvHistoryRules, setHistoryCall } from "./changes.ts";
+import { changes, kvHistory, kvHistoryRules, setKvHistoryRuleCall } from "./changes.ts";
 import { configEntries, configEntry, deleteEntryCalls, putEntryCall, serviceConfig } from "./config-entry.ts";
-import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
+import { coordinate, updateCoordinateCall, coordinates } from "./coordinate.ts";
 import { discoveryChain } from "./discovery-chain.ts";
 import { gatewayDump, gatewayServices } from "./gateways.ts";
-import { checkServiceNodes, checksInState, checksSince, nodeChecks, serviceChecks } from "./health.ts";
-import { intentionCall, intentionReadMethods } from "./intention.ts";
+import { checkServiceNodes, checksInState, checkStatusTimesMethod, nodeChecks, serviceChecks } from "./health.ts";
+import { intentionApplyCall, intentionReadMethods } from "./intention.ts";
 import { nodeDump, nodeInfo, serviceDump } from "./internal.ts";
-import { kvCall, kvGet, kvKeys, kvList } from "./kvs.ts";
+import { kvApplyCall, kvGet, kvKeys, kvList } from "./kvs.ts";
 import type { Call } from "./dispatch/method.ts";
-import { preparedQueryCall, preparedReadMethods } from "./prepared-query.ts";
+import { preparedQueryApplyCall, preparedReadMethods } from "./prepared-query.ts";
 import type { AnyReadMethod, ReadMethod } from "./dispatch/read-method.ts";
 import { createSessionCall, destroySessionCall, nodeSessions, session, sessions } from "./session.ts";
 import { txnCall, txnRead } from "./txn.ts";
@@ -45,7 +45,7 @@ export const readMethods: {
   nodeChecks,
   serviceChecks,
   checksInState,
-  checksSince,
+  checksSince: checkStatusTimesMethod,
   checkedInstances: checkServiceNodes,
   discoveryChain,
   gatewayServices,
@@ -82,7 +82,7 @@ export function readMethodOf(kind: Exclude<QueryKind, "byAddress">): ReadMethod 
  * The calls must be made in this order, and the last one gives the result. The list is empty for
  * commands that only servers propose.
  */
-export function callsFor(command: Command): readonly Call<CommandResult>[] {
+export function rpcCallsForCommand(command: Command): readonly Call<CommandResult>[] {
   switch (command.kind) {
     case "register":
       return [registerCall(command)];
@@ -95,14 +95,14 @@ export function callsFor(command: Command): readonly Call<CommandResult>[] {
     case "intentionPut":
     case "intentionDelete":
     case "intentionDeleteBetween":
-      return [intentionCall(command)];
+      return [intentionApplyCall(command)];
     case "kv":
-      return [kvCall(command.op)];
+      return [kvApplyCall(command.op)];
     case "kvHistorySet":
-      return [setHistoryCall(command)];
+      return [setKvHistoryRuleCall(command)];
     case "preparedQueryPut":
     case "preparedQueryDelete":
-      return [preparedQueryCall(command)];
+      return [preparedQueryApplyCall(command)];
     case "sessionCreate":
       return [createSessionCall(command.session)];
     case "sessionDestroy":
@@ -110,7 +110,7 @@ export function callsFor(command: Command): readonly Call<CommandResult>[] {
     case "txn":
       return [txnCall(command.ops)];
     case "coordinates":
-      return command.updates.map(coordinateCall);
+      return command.updates.map(updateCoordinateCall);
     default:
       return [];
   }

@@ -1,7 +1,7 @@
 /** PreparedQuery.…: keeping and explaining queries. A plugin executes them. */
-import { applyPreparedQuery, requirePreparedQuery, queryById } from "../api/prepared-queries.ts";
+import { applyPreparedQuery, requirePreparedQuery, preparedQueryLookup } from "../api/prepared-queries.ts";
 import type { CommandResult } from "../catalog/model/commands.ts";
-import { failoverDatacenters, queryFields, queryFrom } from "../catalog/model/prepared-query-fields.ts";
+import { failoverDatacenters, preparedQueryToJson, preparedQueryFromJson } from "../catalog/model/prepared-query-fields.ts";
 import type { PreparedQuery, PreparedQueryRecord, ConnectCommandOf } from "../catalog/model/connect-records.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
 import type { Crypto } from "../ports/mod.ts";
@@ -9,13 +9,13 @@ import type { RpcHandler } from "../rpc/server.ts";
 import { type Call, type NamedHandler, type HandlerContext, writeCall } from "./dispatch/method.ts";
 import { requestDatacenter } from "./wire/query-options.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
-import { decodeJson, type Struct, structsField } from "./wire/values.ts";
+import { msgpackValueToJson, type Struct, structsField } from "./wire/values.ts";
 
 const preparedQuery: ReadMethod<"preparedQuery"> = {
   method: "PreparedQuery.Get",
   kind: "preparedQuery",
   encode: ({ id }) => ({ QueryID: id }),
-  decode: (fields) => queryById(fields.text("QueryID")),
+  decode: (fields) => preparedQueryLookup(fields.text("QueryID")),
   encodeResult: (result) => ({ Queries: [encodeQuery(requirePreparedQuery(result))] }),
   decodeResult: (fields) => structsField(fields, "Queries").map(decodeQueryRecord)[0],
 };
@@ -48,7 +48,9 @@ export function preparedQueryHandlers(served: HandlerContext & { readonly crypto
   return [["PreparedQuery.Apply", apply]];
 }
 
-export function preparedQueryCall(command: ConnectCommandOf<"preparedQueryPut" | "preparedQueryDelete">): Call<CommandResult> {
+export function preparedQueryApplyCall(
+  command: ConnectCommandOf<"preparedQueryPut" | "preparedQueryDelete">,
+): Call<CommandResult> {
   if (command.kind === "preparedQueryDelete")
     return writeCall("PreparedQuery.Apply", { Op: "delete", Query: { ID: command.id } }, () => ({ kind: "took", effect: true }));
   const { mode, query } = command;
@@ -58,11 +60,11 @@ export function preparedQueryCall(command: ConnectCommandOf<"preparedQueryPut" |
 
 /** Consul 1.8 ignores `Targets`, so they also travel as `Datacenters`, which mean the same. */
 export function encodeQuery(query: PreparedQuery): Struct {
-  return queryFields(withDatacenters(query, failoverDatacenters(query.service.Failover)));
+  return preparedQueryToJson(withDatacenters(query, failoverDatacenters(query.service.Failover)));
 }
 
 export function decodeQuery(fields: Fields): PreparedQuery {
-  const query = queryFrom(decodeJson(fields.map));
+  const query = preparedQueryFromJson(msgpackValueToJson(fields.map));
   return query.service.Failover.Targets === undefined ? query : withDatacenters(query, null);
 }
 

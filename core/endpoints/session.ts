@@ -4,7 +4,15 @@ import { validateSession } from "../catalog/model/validate-session.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import type { RpcCall } from "../rpc/server.ts";
-import { type Call, doneResult, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
+import {
+  type Call,
+  doneResult,
+  type HandlerContext,
+  type NamedHandler,
+  readCall,
+  writeCommandForRpc,
+  writeCall,
+} from "./dispatch/method.ts";
 import { encodeQueryMeta, requestDatacenter } from "./wire/query-options.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeSession, encodeSession, withoutIndexes } from "./wire/records.ts";
@@ -45,12 +53,12 @@ export const nodeSessions: ReadMethod<"nodeSessions"> = {
   ...listResultCodec("Sessions", encodeSession, decodeSession),
 };
 
-export interface SessionServer extends HandlerContext {
+export interface SessionHandlerContext extends HandlerContext {
   /** Creates the IDs of new sessions. */
   readonly crypto: Crypto;
 }
 
-export function sessionHandlers(served: SessionServer): readonly NamedHandler[] {
+export function sessionHandlers(served: SessionHandlerContext): readonly NamedHandler[] {
   return [
     ["Session.Apply", (args, call) => apply(served, args, call)],
     ["Session.Renew", (args, call) => renew(served, args, call)],
@@ -81,17 +89,17 @@ const noSession: NewSession = {
 };
 
 /** Returns the ID of the created session, or "" after a session was destroyed. */
-async function apply(served: SessionServer, args: Fields, call: RpcCall): Promise<string> {
+async function apply(served: SessionHandlerContext, args: Fields, call: RpcCall): Promise<string> {
   const { store, config, crypto } = served;
   const request = decodeSessionOp(args);
   if (request.op === "destroy") {
-    await write(served, { kind: "sessionDestroy", id: request.id, now: store.now() }, args, call);
+    await writeCommandForRpc(served, { kind: "sessionDestroy", id: request.id, now: store.now() }, args, call);
     return "";
   }
   const error = validateSession(request.session, config().sessionTtlMin);
   if (error !== undefined) throw rejected(error);
   const created = { ...request.session, id: uuid(crypto) };
-  const result = await write(served, { kind: "sessionCreate", session: created, now: store.now() }, args, call);
+  const result = await writeCommandForRpc(served, { kind: "sessionCreate", session: created, now: store.now() }, args, call);
   return result.kind === "session" ? result.id : created.id;
 }
 
@@ -121,7 +129,7 @@ export function renewSessionCall(id: string): Call<boolean> {
   return { ...call, repeatable: false };
 }
 
-async function renew({ store }: SessionServer, args: Fields, call: RpcCall): Promise<Struct> {
+async function renew({ store }: SessionHandlerContext, args: Fields, call: RpcCall): Promise<Struct> {
   const where = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel: call.cancel };
   const id = decodeId(args);
   const { result, meta } = await store.read<"session">({ kind: "session", id }, { consistency: "default", ...where });

@@ -22,12 +22,12 @@ export interface RaftStats {
   readonly writeFailure?: string;
 }
 
-export interface StatusServer {
+export interface StatusHandlerContext {
   readonly cluster: ClusterApi;
   readonly raftStats: () => RaftStats;
 }
 
-export function statusHandlers({ cluster, raftStats }: StatusServer): readonly NamedHandler[] {
+export function statusHandlers({ cluster, raftStats }: StatusHandlerContext): readonly NamedHandler[] {
   return [
     ["Status.Ping", async () => ({})],
     ["Status.Leader", async () => cluster.leader()],

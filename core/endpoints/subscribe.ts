@@ -1,8 +1,8 @@
 /**
- * Health.Subscribe and Health.ServiceIndex, which Consul lacks. The first carries the events of
- * Consul's gRPC method `Subscribe` on the connection that a client agent has anyway, and with the
- * structs of Health.ServiceNodes. So both methods give the same records: Consul's protobuf messages
- * cannot tell an empty map from none.
+ * Health.Subscribe and Health.ServiceIndex, which Consul lacks. The first carries the events
+ * of Consul's gRPC method `Subscribe` on the connection that a client agent has anyway, and with
+ * the structs of Health.ServiceNodes. So both methods give the same records: Consul's protobuf
+ * messages cannot tell an empty map from none.
  *
  *   request ──► reply: a part of the snapshot … ──► reply: its end ──► reply: an update … ──► Ending
  */
@@ -30,7 +30,7 @@ export interface SubscriptionKey {
   readonly isMesh: boolean;
 }
 
-export interface InstanceName {
+export interface ServiceInstanceIdentity {
   readonly node: string;
   readonly id: string;
   readonly service: string;
@@ -58,13 +58,13 @@ export interface SubscriptionEvents {
   readonly permissions: string;
 }
 
-export interface ServiceIndex {
+export interface ServiceIndexReply {
   readonly meta: ReadMeta;
   /** As in {@link SubscriptionEvents}. */
   readonly permissions: string;
 }
 
-export function queryOf({ service, isMesh }: SubscriptionKey): QueryOf<"checkedInstances"> {
+export function healthQueryForSubscription({ service, isMesh }: SubscriptionKey): QueryOf<"checkedInstances"> {
   return { kind: "checkedInstances", service, passingOnly: false, ...(isMesh && { through: "connect" }) };
 }
 
@@ -86,7 +86,7 @@ export function decodeRegistration(encoded: Bytes): CheckServiceNode {
   return decodeCheckServiceNode(new Fields(decode(encoded)));
 }
 
-export function encodeRemoval({ node, id }: InstanceName): Bytes {
+export function encodeRemoval({ node, id }: ServiceInstanceIdentity): Bytes {
   return encode({ ID: id, Node: node });
 }
 
@@ -123,12 +123,12 @@ export function decodeEvents(reply: Value): SubscriptionEvents | CloseReason {
   };
 }
 
-export function encodeServiceIndex({ meta, permissions }: ServiceIndex): Struct {
+export function encodeServiceIndex({ meta, permissions }: ServiceIndexReply): Struct {
   return { ...encodeQueryMeta(meta), Permissions: permissions };
 }
 
 /** Asks for the index that a view must have to be current, and for the state of the leader. */
-export function serviceIndexCall(subject: SubscriptionKey): Call<ServiceIndex> {
+export function serviceIndexCall(subject: SubscriptionKey): Call<ServiceIndexReply> {
   return readCall(serviceIndexMethod, encodeSubscriptionKey(subject), (reply) => {
     const fields = new Fields(reply);
     return { meta: decodeQueryMeta(fields), permissions: fields.text("Permissions") };

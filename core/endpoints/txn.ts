@@ -7,7 +7,7 @@ import type { Command, CommandResult, TxnKvVerb, TxnOp, TxnResult, TxnVerb } fro
 import type { KvRecord, LeaderTime } from "../catalog/model/records.ts";
 import { truncatedResultsMessage, type TxnOutcome, txnOpsMax } from "../catalog/apply/txn.ts";
 import { AgentError, rejected, unreachable } from "../types/errors.ts";
-import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
+import { type Call, type HandlerContext, type NamedHandler, writeCommandForRpc, writeCall } from "./dispatch/method.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeCheck,
@@ -25,7 +25,10 @@ import { listOrNil, optionalStructField, type Struct, structsField } from "./wir
 
 export function txnHandlers(served: HandlerContext): readonly NamedHandler[] {
   return [
-    ["Txn.Apply", async (args, call) => encodeTxnResult(await write(served, decodeTxn(args, served.store.now()), args, call))],
+    [
+      "Txn.Apply",
+      async (args, call) => encodeTxnResult(await writeCommandForRpc(served, decodeTxn(args, served.store.now()), args, call)),
+    ],
   ];
 }
 

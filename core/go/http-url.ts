@@ -22,11 +22,11 @@ export interface HttpUrl {
 
 /** Hides the password as Go's errors do, and the secret of an ACL token. */
 export function redactUrl(url: string): string {
-  return withoutToken(url.replace(/^([a-z]+:\/\/[^/?#:]*):[^/?#]*@/i, "$1:***@"));
+  return redactTokenParameter(url.replace(/^([a-z]+:\/\/[^/?#:]*):[^/?#]*@/i, "$1:***@"));
 }
 
 /** Hides the value of `token=` in a URL or in the target of a request. */
-export function withoutToken(url: string): string {
+export function redactTokenParameter(url: string): string {
   return url.replace(/([?&;]token=)[^&;#]*/gi, "$1<hidden>");
 }
 

@@ -83,7 +83,7 @@ export const struct = (name: string, fields: GoFields, later: UnsupportedFields 
   fields,
   later,
 });
-export const custom = (inner: GoType, finish?: (value: Decoded) => Decoded): GoType => ({
+export const customUnmarshaler = (inner: GoType, finish?: (value: Decoded) => Decoded): GoType => ({
   kind: "custom",
   inner,
   ...(finish === undefined ? {} : { finish }),
@@ -91,9 +91,9 @@ export const custom = (inner: GoType, finish?: (value: Decoded) => Decoded): GoT
 
 export const pointer = (to: GoType): GoType => ({ kind: "pointer", to });
 /** A type whose own decoder passes over unknown fields. */
-export const lenient = (inner: GoType): GoType => ({ kind: "custom", inner, unknownFields: "ignore" });
+export const allowUnknownFields = (inner: GoType): GoType => ({ kind: "custom", inner, unknownFields: "ignore" });
 /** A type whose own decoder refuses unknown fields, also inside a lenient one. */
-export const strict = (inner: GoType): GoType => ({ kind: "custom", inner, unknownFields: "refuse" });
+export const disallowUnknownFields = (inner: GoType): GoType => ({ kind: "custom", inner, unknownFields: "refuse" });
 
 interface Context {
   /** The struct whose field is being decoded, and the names of the fields down to it. */

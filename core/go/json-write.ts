@@ -43,13 +43,13 @@ export function jsonArray<Item>(items: readonly Item[], write: (item: Item) => s
 
 /**
  * An object with long lists, in parts. Each part but the last ends after a comma in a list or map
- * that is a field of the object; see {@link listParts}.
+ * that is a field of the object; see {@link jsonListFieldParts}.
  */
-export type JsonParts = Iterable<string>;
+export type JsonTextParts = Iterable<string>;
 
-/** A list that is written as it comes; see {@link jsonPieces}. */
-export interface JsonList<Item> {
-  readonly write: (item: Item) => string | JsonParts;
+/** A list that is written as it comes; see {@link jsonArrayPieces}. */
+export interface JsonListEncoding<Item> {
+  readonly write: (item: Item) => string | JsonTextParts;
   /** Braces where `write` gives names with their values. */
   readonly brackets?: "[]" | "{}";
   /** How deep the items are indented where the list is a part of something. 1 when left out. */
@@ -86,9 +86,9 @@ class Pieces {
  * As {@link jsonArray}, encoded in pieces, for lists too long to be made in one go. Yields after
  * each piece, and wherever an item is undefined.
  */
-export function* jsonPieces<Item>(
+export function* jsonArrayPieces<Item>(
   items: Iterable<Item | undefined>,
-  { write, brackets = "[]", level = 1 }: JsonList<Item>,
+  { write, brackets = "[]", level = 1 }: JsonListEncoding<Item>,
   pretty: boolean,
 ): Generator<undefined, Bytes[], undefined> {
   const pieces = new Pieces();
@@ -111,8 +111,8 @@ export function* jsonPieces<Item>(
   return pieces.finish();
 }
 
-/** As {@link jsonPieces}, but with nothing around or between the items. */
-export function* textPieces<Item>(
+/** As {@link jsonArrayPieces}, but with nothing around or between the items. */
+export function* concatenatedItemPieces<Item>(
   items: Iterable<Item | undefined>,
   write: (item: Item) => string,
 ): Generator<undefined, Bytes[], undefined> {
@@ -122,14 +122,19 @@ export function* textPieces<Item>(
 }
 
 /** One object, encoded in pieces. Yields after each. */
-export function* jsonObjectPieces(options: JsonParts, pretty: boolean): Generator<undefined, Bytes[], undefined> {
+export function* jsonObjectPieces(options: JsonTextParts, pretty: boolean): Generator<undefined, Bytes[], undefined> {
   const pieces = new Pieces();
   yield* addParts(pieces, options, pretty, 0);
   if (pretty) pieces.add("\n");
   return pieces.finish();
 }
 
-function* addParts(pieces: Pieces, options: JsonParts, pretty: boolean, level: number): Generator<undefined, void, undefined> {
+function* addParts(
+  pieces: Pieces,
+  options: JsonTextParts,
+  pretty: boolean,
+  level: number,
+): Generator<undefined, void, undefined> {
   let partLevel = level;
   for (const part of options) {
     if (pieces.add(pretty ? indentJson(part, "    ", partLevel) : part)) yield;
@@ -143,9 +148,9 @@ const itemsPerPart = 16;
 
 /**
  * Writes a list that is a field of an object: `before` and the items with commas between them.
- * Yields {@link JsonParts}, and returns the text that follows the last one.
+ * Yields {@link JsonTextParts}, and returns the text that follows the last one.
  */
-export function* listParts<Item>(
+export function* jsonListFieldParts<Item>(
   before: string,
   items: readonly Item[],
   write: (item: Item) => string,
@@ -196,21 +201,21 @@ export function sortByBytes(keys: string[]): void {
 }
 
 /** Anything, with map keys sorted, as Go writes a `map[string]interface{}`. */
-export function jsonValue(value: ExactJson): string {
+export function jsonWithSortedKeys(value: ExactJson): string {
   if (typeof value === "string") return jsonString(value);
   if (typeof value !== "object" || value === null) return String(value);
-  return isObject(value) ? jsonMap(value, jsonValue) : jsonArray(value, jsonValue);
+  return isObject(value) ? jsonMap(value, jsonWithSortedKeys) : jsonArray(value, jsonWithSortedKeys);
 }
 
 /** Anything, with keys in the order that they have, as Go writes the fields of a struct. */
-export function jsonInOrder(value: ExactJson): string {
+export function jsonInInsertionOrder(value: ExactJson): string {
   if (typeof value === "string") return jsonString(value);
   if (typeof value !== "object" || value === null) return String(value);
-  return isObject(value) ? jsonFields(value, Object.keys(value), jsonInOrder) : jsonArray(value, jsonInOrder);
+  return isObject(value) ? jsonFields(value, Object.keys(value), jsonInInsertionOrder) : jsonArray(value, jsonInInsertionOrder);
 }
 
 /** Base64 in quotes; `null` when empty, as Go writes a nil slice. */
-export function jsonBytes(bytes: Bytes): string {
+export function jsonBase64(bytes: Bytes): string {
   return bytes.length === 0 ? "null" : `"${toBase64(bytes)}"`;
 }
 

@@ -6,7 +6,7 @@
 import { type Bytes, text } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { ExactJson, Json } from "../types/json.ts";
-import { type JsonLimits, jsonBodyMax } from "../types/work-limits.ts";
+import { type JsonLimits, jsonBodyLimits } from "../types/work-limits.ts";
 import { stringEnd } from "./json-write.ts";
 import { goQuote, setOwnProperty, toWellFormed } from "./text.ts";
 
@@ -69,8 +69,8 @@ export function parseExactJson(text: string, options: JsonOptions = { extent: "d
 }
 
 /** The first JSON value of a body, within limits, numbers as written. Throws {@link JsonError}. */
-export function readJson(body: Bytes): LiteralJson {
-  return parseLiteralJson(text(body), { extent: "first", limits: jsonBodyMax });
+export function parseLiteralJsonBody(body: Bytes): LiteralJson {
+  return parseLiteralJson(text(body), { extent: "first", limits: jsonBodyLimits });
 }
 
 /** As {@link parseJson}, leaving it to the caller what a number may be. */

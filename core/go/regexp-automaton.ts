@@ -10,7 +10,7 @@
  * the same and calls it a lazy DFA. When the tables are full, everything is forgotten, and restarts
  * from the current state.
  */
-import type { Budget } from "../types/budget.ts";
+import type { StepBudget } from "../types/budget.ts";
 import type { Assertion, CodeSet } from "./regexp-parser.ts";
 import type { Instruction } from "./regexp-program.ts";
 import { hasCodePoint } from "./regexp-sets.ts";
@@ -93,7 +93,7 @@ export class Automaton {
   }
 
   /** Whether the program matches somewhere in `text`. */
-  test(text: string, budget: Budget | undefined): boolean {
+  test(text: string, budget: StepBudget | undefined): boolean {
     budget?.spend(text.length + 1);
     let state = this.#stateOf([], none);
     for (let at = 0; ; at++) {
@@ -110,7 +110,7 @@ export class Automaton {
     }
   }
 
-  #advance(state: State, characters: number, budget: Budget | undefined): State {
+  #advance(state: State, characters: number, budget: StepBudget | undefined): State {
     const { kind, inSet } = this.#classes[characters] as CharacterClass;
     const open = this.#follow(state, kind, budget);
     let next: State;
@@ -133,7 +133,7 @@ export class Automaton {
    * The instructions that need a character, from those of `state` and from the beginning. Undefined
    * on a match.
    */
-  #follow({ pcs, before }: State, after: CharacterKind, budget: Budget | undefined): number[] | undefined {
+  #follow({ pcs, before }: State, after: CharacterKind, budget: StepBudget | undefined): number[] | undefined {
     const step = ++this.#step;
     const open: number[] = [];
     // A match may begin anywhere, so the beginning is followed, too.
@@ -165,7 +165,7 @@ export class Automaton {
   }
 
   /** Returns the class of a character that has none yet. */
-  #classify(code: number, budget: Budget | undefined): number {
+  #classify(code: number, budget: StepBudget | undefined): number {
     budget?.spend(stepsPerInstruction * this.#sets.length);
     const kind = kindOf(code, this.#marksWords);
     const inSet = this.#sets.map((set) => code !== endCode && hasCodePoint(set, code));

@@ -3,7 +3,7 @@
  * their priority, and never tries an instruction twice at one position. So time and memory are at
  * most the size of the program times the length of the text: this is for short texts.
  */
-import type { Budget } from "../types/budget.ts";
+import type { StepBudget } from "../types/budget.ts";
 import { assertionHolds } from "./regexp-automaton.ts";
 import type { Instruction } from "./regexp-program.ts";
 import { hasCodePoint } from "./regexp-sets.ts";
@@ -24,7 +24,7 @@ interface Way {
 }
 
 /** The texts of the leftmost match by the number of their group; 0 is the whole. Empty for none. */
-export function findGroups(program: readonly Instruction[], text: string, budget?: Budget): ReadonlyMap<number, string> {
+export function findGroups(program: readonly Instruction[], text: string, budget?: StepBudget): ReadonlyMap<number, string> {
   const codes = Array.from(text, (character) => character.codePointAt(0) as number);
   const tried = new Uint8Array(program.length * (codes.length + 1));
   const ways: Way[] = [];

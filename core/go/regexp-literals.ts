@@ -4,10 +4,10 @@
  *
  *   ^web-[0-9]+$    "web-"           (api|db)-\d    "api" or "db"          [a-z]+    nothing is known
  */
-import type { Pattern } from "./regexp-parser.ts";
+import type { RegexSyntaxTree } from "./regexp-parser.ts";
 import { singleCodePoint } from "./regexp-sets.ts";
 
-export interface Literals {
+export interface RequiredLiterals {
   /** Every match contains at least one of them. */
   readonly anyOf: readonly string[];
   /** The pattern matches these texts and no other. */
@@ -18,7 +18,7 @@ export interface Literals {
 const alternativesMax = 8;
 
 /** Undefined when nothing is known. */
-export function literalsOf(pattern: Pattern): Literals | undefined {
+export function requiredLiteralsOf(pattern: RegexSyntaxTree): RequiredLiterals | undefined {
   switch (pattern.kind) {
     case "set": {
       const code = singleCodePoint(pattern.set);
@@ -34,7 +34,7 @@ export function literalsOf(pattern: Pattern): Literals | undefined {
     case "choice":
       return ofChoice(pattern.parts);
     case "repeat": {
-      const inner = pattern.min > 0 ? literalsOf(pattern.inner) : undefined;
+      const inner = pattern.min > 0 ? requiredLiteralsOf(pattern.inner) : undefined;
       return inner === undefined
         ? undefined
         : { anyOf: inner.anyOf, isExact: inner.isExact && pattern.min === 1 && pattern.max === 1 };
@@ -43,7 +43,7 @@ export function literalsOf(pattern: Pattern): Literals | undefined {
 }
 
 /** Of all that a match must contain, the text that is probably the rarest: the longest. */
-function ofSequence(parts: readonly Pattern[]): Literals | undefined {
+function ofSequence(parts: readonly RegexSyntaxTree[]): RequiredLiterals | undefined {
   let best: readonly string[] | undefined;
   /** The characters before the current part, as far as they are known. */
   let run = "";
@@ -52,7 +52,7 @@ function ofSequence(parts: readonly Pattern[]): Literals | undefined {
     if (shortest(found) > shortest(best ?? [])) best = found;
   };
   for (const part of parts) {
-    const found = literalsOf(part);
+    const found = requiredLiteralsOf(part);
     const [only] = found?.anyOf ?? [];
     if (found?.isExact === true && found.anyOf.length === 1 && only !== undefined) {
       run += only;
@@ -68,11 +68,11 @@ function ofSequence(parts: readonly Pattern[]): Literals | undefined {
   return best === undefined ? undefined : { anyOf: best, isExact };
 }
 
-function ofChoice(parts: readonly Pattern[]): Literals | undefined {
+function ofChoice(parts: readonly RegexSyntaxTree[]): RequiredLiterals | undefined {
   const anyOf = new Set<string>();
   let isExact = true;
   for (const part of parts) {
-    const found = literalsOf(part);
+    const found = requiredLiteralsOf(part);
     if (found === undefined) return undefined;
     for (const text of found.anyOf) anyOf.add(text);
     isExact &&= found.isExact;

@@ -3,16 +3,16 @@
  * Consul's errors show them.
  */
 
-export type Pattern =
+export type RegexSyntaxTree =
   | { readonly kind: "set"; readonly set: CodeSet }
   | { readonly kind: "assert"; readonly at: Assertion }
-  | { readonly kind: "sequence" | "choice"; readonly parts: readonly Pattern[] }
+  | { readonly kind: "sequence" | "choice"; readonly parts: readonly RegexSyntaxTree[] }
   /** Group n begins at the slot 2n, and ends at 2n + 1. */
   | { readonly kind: "mark"; readonly slot: number }
   /** `counted`: written `{n,m}`. `isLazy`: prefers few repetitions. */
   | {
       readonly kind: "repeat";
-      readonly inner: Pattern;
+      readonly inner: RegexSyntaxTree;
       readonly min: number;
       readonly max: number;
       readonly counted: boolean;
@@ -103,7 +103,10 @@ const controlEscapes: Readonly<Record<string, number>> = { a: 7, f: 12, n: 10, r
 class RegexSyntaxError extends Error {}
 
 /** With `marksGroups`, the tree tells where groups begin and end. */
-export function parseRegex(source: string, marksGroups = false): { readonly pattern: Pattern } | { readonly error: string } {
+export function parseRegex(
+  source: string,
+  marksGroups = false,
+): { readonly pattern: RegexSyntaxTree } | { readonly error: string } {
   try {
     return { pattern: new Parser(source, marksGroups).parse() };
   } catch (error) {
@@ -129,25 +132,25 @@ class Parser {
     this.#source = source;
   }
 
-  parse(): Pattern {
+  parse(): RegexSyntaxTree {
     const pattern = this.#choice();
     if (this.#at < this.#source.length) throw syntaxError("unexpected )", this.#source);
     return this.#marked(pattern, 0);
   }
 
-  #marked(inner: Pattern, group: number | undefined): Pattern {
+  #marked(inner: RegexSyntaxTree, group: number | undefined): RegexSyntaxTree {
     if (!this.#marksGroups || group === undefined) return inner;
     return { kind: "sequence", parts: [{ kind: "mark", slot: 2 * group }, inner, { kind: "mark", slot: 2 * group + 1 }] };
   }
 
-  #choice(): Pattern {
+  #choice(): RegexSyntaxTree {
     const parts = [this.#sequence()];
     while (this.#take("|")) parts.push(this.#sequence());
-    return parts.length === 1 ? (parts[0] as Pattern) : { kind: "choice", parts };
+    return parts.length === 1 ? (parts[0] as RegexSyntaxTree) : { kind: "choice", parts };
   }
 
-  #sequence(): Pattern {
-    const parts: Pattern[] = [];
+  #sequence(): RegexSyntaxTree {
+    const parts: RegexSyntaxTree[] = [];
     let lastRepeat: number | undefined;
     for (;;) {
       const next = this.#source[this.#at];
@@ -166,7 +169,7 @@ class Parser {
       // The repetition applies to the last item pushed, also across flags, which push nothing.
       const inner = parts.pop();
       if (inner === undefined) throw syntaxError("missing argument to repetition operator", shown);
-      const repeat: Pattern = { kind: "repeat", inner, ...bounds, isLazy };
+      const repeat: RegexSyntaxTree = { kind: "repeat", inner, ...bounds, isLazy };
       if (bounds.counted && !withinRepeatMax(repeat, repeatMax)) throw syntaxError("invalid repeat count", shown);
       parts.push(repeat);
       lastRepeat = start;
@@ -174,7 +177,7 @@ class Parser {
   }
 
   /** One item; several for a quotation, none for flags. */
-  #atoms(): readonly Pattern[] {
+  #atoms(): readonly RegexSyntaxTree[] {
     if (this.#take("\\Q")) {
       const end = this.#source.indexOf("\\E", this.#at);
       const quoted = this.#source.slice(this.#at, end < 0 ? undefined : end);
@@ -201,7 +204,7 @@ class Parser {
     return { min, max, counted: true };
   }
 
-  #atom(): Pattern | undefined {
+  #atom(): RegexSyntaxTree | undefined {
     const character = this.#next();
     switch (character) {
       case "(":
@@ -228,7 +231,7 @@ class Parser {
     }
   }
 
-  #group(): Pattern | undefined {
+  #group(): RegexSyntaxTree | undefined {
     const start = this.#at - 1;
     const before = this.#flags;
     const kind = this.#take("?") ? this.#groupKind(start) : "capture";
@@ -273,7 +276,7 @@ class Parser {
     }
   }
 
-  #escape(): Pattern {
+  #escape(): RegexSyntaxTree {
     const start = this.#at - 1;
     if (this.#at >= this.#source.length) throw syntaxError("trailing backslash at end of expression", "");
     switch (this.#source[this.#at]) {
@@ -362,7 +365,7 @@ class Parser {
     return code;
   }
 
-  #class(): Pattern {
+  #class(): RegexSyntaxTree {
     const start = this.#at - 1;
     const negated = this.#take("^");
     const ranges: Range[] = [];
@@ -414,7 +417,7 @@ class Parser {
     return true;
   }
 
-  #literal(code: number): Pattern {
+  #literal(code: number): RegexSyntaxTree {
     return setOf([[code, code]], this.#flags.fold);
   }
 
@@ -432,7 +435,7 @@ class Parser {
 }
 
 /** Go refuses counted repetitions that multiply beyond its bound. */
-function withinRepeatMax(pattern: Pattern, max: number): boolean {
+function withinRepeatMax(pattern: RegexSyntaxTree, max: number): boolean {
   switch (pattern.kind) {
     case "set":
     case "assert":
@@ -451,7 +454,7 @@ function withinRepeatMax(pattern: Pattern, max: number): boolean {
   }
 }
 
-function setOf(ranges: readonly Range[], folded = false): Pattern {
+function setOf(ranges: readonly Range[], folded = false): RegexSyntaxTree {
   return { kind: "set", set: { ranges, properties: [], negated: false, folded } };
 }
 

@@ -4,7 +4,7 @@
  *
  *   a(b|c)*    0: a   1: fork 2, 7   2: fork 3, 5   3: b   4: go to 6   5: c   6: go to 1   7: match
  */
-import type { Assertion, CodeSet, Pattern } from "./regexp-parser.ts";
+import type { Assertion, CodeSet, RegexSyntaxTree } from "./regexp-parser.ts";
 
 /** Counted repetitions multiply: `(a{100}){100}` is refused. */
 const instructionsMax = 4000;
@@ -20,7 +20,7 @@ export type Instruction =
   | { readonly kind: "match" };
 
 /** Undefined when the program would grow too large. */
-export function compileProgram(pattern: Pattern): readonly Instruction[] | undefined {
+export function compileProgram(pattern: RegexSyntaxTree): readonly Instruction[] | undefined {
   const program: Instruction[] = [];
   if (!emit(pattern, program)) return undefined;
   program.push({ kind: "match" });
@@ -28,7 +28,7 @@ export function compileProgram(pattern: Pattern): readonly Instruction[] | undef
 }
 
 /** False when the program grows too large. */
-function emit(pattern: Pattern, program: Instruction[]): boolean {
+function emit(pattern: RegexSyntaxTree, program: Instruction[]): boolean {
   if (program.length > instructionsMax) return false;
   switch (pattern.kind) {
     case "set":
@@ -50,7 +50,7 @@ function emit(pattern: Pattern, program: Instruction[]): boolean {
 }
 
 /** fork → first, jump to the end; fork → second … */
-function emitChoice(parts: readonly Pattern[], program: Instruction[]): boolean {
+function emitChoice(parts: readonly RegexSyntaxTree[], program: Instruction[]): boolean {
   const jumps: { a: number; b: number }[] = [];
   for (const [at, part] of parts.entries()) {
     const last = at === parts.length - 1;
@@ -67,7 +67,10 @@ function emitChoice(parts: readonly Pattern[], program: Instruction[]): boolean 
   return true;
 }
 
-function emitRepeat({ inner, min, max, isLazy }: Extract<Pattern, { readonly kind: "repeat" }>, program: Instruction[]): boolean {
+function emitRepeat(
+  { inner, min, max, isLazy }: Extract<RegexSyntaxTree, { readonly kind: "repeat" }>,
+  program: Instruction[],
+): boolean {
   for (let count = 0; count < min; count++) if (!emit(inner, program)) return false;
   if (max === Number.POSITIVE_INFINITY) {
     const fork = { kind: "fork" as const, a: program.length + 1, b: 0, isLazy };

@@ -11,7 +11,7 @@
  *   test(text)   does it contain such a text? ──yes──► the program runs over it (regexp-automaton.ts)
  *
  * Linear is not short: patterns, texts and their lengths multiply. So a test spends the steps of a
- * {@link Budget}, which all tests of a request share.
+ * {@link StepBudget}, which all tests of a request share.
  *
  * The npm package re2js 2.10 is a port of Go's engine. It is not used, for these reasons:
  *
@@ -24,11 +24,11 @@
  *
  * For 80,000 generated patterns and 11 texts both engines gave the same results.
  */
-import type { Budget } from "../types/budget.ts";
+import type { StepBudget } from "../types/budget.ts";
 import { Automaton } from "./regexp-automaton.ts";
 import { findGroups } from "./regexp-groups.ts";
-import { type Literals, literalsOf } from "./regexp-literals.ts";
-import { type Pattern, parseRegex } from "./regexp-parser.ts";
+import { type RequiredLiterals, requiredLiteralsOf } from "./regexp-literals.ts";
+import { type RegexSyntaxTree, parseRegex } from "./regexp-parser.ts";
 import { compileProgram, type Instruction } from "./regexp-program.ts";
 
 export interface LinearRegex {
@@ -36,7 +36,7 @@ export interface LinearRegex {
    * Whether the pattern matches somewhere in `text`. Throws the error of `budget` when that is
    * spent.
    */
-  test(text: string, budget?: Budget): boolean;
+  test(text: string, budget?: StepBudget): boolean;
 }
 
 /**
@@ -48,14 +48,14 @@ export function compileRegex(
 ): { readonly regex: LinearRegex; readonly size: number } | { readonly error: string } {
   const compiled = compile(source, false);
   if ("error" in compiled) return compiled;
-  return { regex: new Compiled(compiled.program, literalsOf(compiled.pattern)), size: compiled.program.length };
+  return { regex: new Compiled(compiled.program, requiredLiteralsOf(compiled.pattern)), size: compiled.program.length };
 }
 
 /** See {@link findGroups}. */
-export type GroupFinder = (text: string, budget?: Budget) => ReadonlyMap<number, string>;
+export type GroupFinder = (text: string, budget?: StepBudget) => ReadonlyMap<number, string>;
 
 /** Compiles for Go's FindStringSubmatch. `error` is as in {@link compileRegex}. */
-export function compileGroups(source: string): GroupFinder | { readonly error: string } {
+export function compileGroupFinder(source: string): GroupFinder | { readonly error: string } {
   const compiled = compile(source, true);
   return "error" in compiled ? compiled : (text, budget) => findGroups(compiled.program, text, budget);
 }
@@ -63,7 +63,7 @@ export function compileGroups(source: string): GroupFinder | { readonly error: s
 function compile(
   source: string,
   marksGroups: boolean,
-): { readonly pattern: Pattern; readonly program: readonly Instruction[] } | { readonly error: string } {
+): { readonly pattern: RegexSyntaxTree; readonly program: readonly Instruction[] } | { readonly error: string } {
   const parsed = parseRegex(source, marksGroups);
   if ("error" in parsed) return parsed;
   const program = compileProgram(parsed.pattern);
@@ -76,15 +76,15 @@ const searchedPerStep = 8;
 
 class Compiled implements LinearRegex {
   readonly #program: readonly Instruction[];
-  readonly #literals: Literals | undefined;
+  readonly #literals: RequiredLiterals | undefined;
   #automaton: Automaton | undefined;
 
-  constructor(program: readonly Instruction[], literals: Literals | undefined) {
+  constructor(program: readonly Instruction[], literals: RequiredLiterals | undefined) {
     this.#program = program;
     this.#literals = literals;
   }
 
-  test(text: string, budget?: Budget): boolean {
+  test(text: string, budget?: StepBudget): boolean {
     const literals = this.#literals;
     if (literals !== undefined) {
       budget?.spend(literals.anyOf.length * (1 + text.length / searchedPerStep));

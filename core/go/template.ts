@@ -23,7 +23,7 @@ export interface TemplateOptions {
 /** Says what is wrong with a template. */
 export class TemplateError extends Error {}
 
-export function fail(message: string): never {
+export function throwTemplateError(message: string): never {
   throw new TemplateError(message);
 }
 
@@ -34,7 +34,7 @@ const textLengthMax = 65_536;
 /** Throws {@link TemplateError}. */
 export function executeTemplate(text: string, options: TemplateOptions): string {
   const { nodes, end } = parseList(split(text));
-  if (end !== undefined) fail(`unexpected {{${end[0]?.text}}}`);
+  if (end !== undefined) throwTemplateError(`unexpected {{${end[0]?.text}}}`);
   return new Execution(options).list(nodes, { dot: options.data, variables: new Map([["$", { value: options.data }]]) });
 }
 
@@ -52,7 +52,7 @@ function split(text: string): Piece[] {
   let rest = text;
   for (let open = rest.indexOf("{{"); open >= 0; open = rest.indexOf("{{")) {
     const action = /^\{\{(-\s)?(\/\*.*?\*\/|(?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^"`}]|\}(?!\}))*?)(\s-)?\}\}/s.exec(rest.slice(open));
-    const [whole, trimsBefore, inside = "", trimsAfter] = action ?? fail("unclosed action");
+    const [whole, trimsBefore, inside = "", trimsAfter] = action ?? throwTemplateError("unclosed action");
     pieces.push(trimsBefore === undefined ? rest.slice(0, open) : rest.slice(0, open).trimEnd());
     if (!/^\/\*.*\*\/$/s.test(inside.trim())) pieces.push(tokensOf(inside));
     rest = rest.slice(open + whole.length);
@@ -67,7 +67,8 @@ function tokensOf(inside: string): Token[] {
   const end = inside.trimEnd().length;
   while (pattern.lastIndex < end) {
     const at = pattern.lastIndex;
-    const [, mark, quoted, raw, word] = pattern.exec(inside) ?? fail(`cannot read ${goQuote(inside.slice(at).trim())}`);
+    const [, mark, quoted, raw, word] =
+      pattern.exec(inside) ?? throwTemplateError(`cannot read ${goQuote(inside.slice(at).trim())}`);
     if (mark !== undefined) tokens.push({ kind: "mark", text: mark });
     else if (word !== undefined) tokens.push({ kind: "word", text: word });
     else tokens.push({ kind: "string", text: raw ?? unquoted(quoted as string) });
@@ -80,7 +81,7 @@ function unquoted(quoted: string): string {
   return quoted.replace(/\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|(.))/g, (sequence, byte, unit, letter) =>
     letter === undefined
       ? String.fromCharCode(Number.parseInt(byte ?? unit, 16))
-      : (plain[letter] ?? fail(`unknown escape sequence ${sequence}: double the backslash, or use \`backquotes\``)),
+      : (plain[letter] ?? throwTemplateError(`unknown escape sequence ${sequence}: double the backslash, or use \`backquotes\``)),
   );
 }
 
@@ -99,13 +100,13 @@ function parseList(pieces: Piece[]): { readonly nodes: Node[]; readonly end: rea
 }
 
 function parseBranches(pieces: Piece[]): { readonly body: Node[]; readonly other: Node[] } {
-  const { nodes: body, end: [keyword, chained, ...tokens] = fail("missing {{end}}") } = parseList(pieces);
+  const { nodes: body, end: [keyword, chained, ...tokens] = throwTemplateError("missing {{end}}") } = parseList(pieces);
   if (keyword?.text === "else" && (chained?.text === "if" || chained?.text === "with"))
     return { body, other: [{ kind: chained.text, tokens, ...parseBranches(pieces) }] };
-  if (chained !== undefined) fail(`unexpected ${goQuote(chained.text)} in ${keyword?.text}`);
+  if (chained !== undefined) throwTemplateError(`unexpected ${goQuote(chained.text)} in ${keyword?.text}`);
   if (keyword?.text === "end") return { body, other: [] };
   const { nodes: other, end } = parseList(pieces);
-  return end?.length === 1 && end[0]?.text === "end" ? { body, other } : fail("missing {{end}}");
+  return end?.length === 1 && end[0]?.text === "end" ? { body, other } : throwTemplateError("missing {{end}}");
 }
 
 interface Scope {
@@ -134,9 +135,9 @@ class Execution {
     const markAt = tokens.findIndex((token) => isMark(token, ":=") || isMark(token, "="));
     const declaration = tokens.splice(0, markAt + 1);
     const value = this.#pipeline(tokens, scope);
-    if (tokens.length > 0) fail(`unexpected ${tokens[0]?.text} in command`);
+    if (tokens.length > 0) throwTemplateError(`unexpected ${tokens[0]?.text} in command`);
     if (node.kind === "range") {
-      const items = Array.isArray(value) ? (value as TemplateValue[]) : fail("range needs a list");
+      const items = Array.isArray(value) ? (value as TemplateValue[]) : throwTemplateError("range needs a list");
       if (items.length === 0) return this.list(node.other, scope);
       return items
         .map((dot, index) => {
@@ -163,9 +164,9 @@ class Execution {
 
   #command(tokens: Token[], scope: Scope, piped: readonly TemplateValue[]): TemplateValue {
     const head = tokens[0];
-    if (head === undefined || !isOperand(head)) return fail("missing value for command");
+    if (head === undefined || !isOperand(head)) return throwTemplateError("missing value for command");
     if (head.kind !== "word" || !isFunctionName(head.text))
-      return piped.length === 0 ? this.#operand(tokens, scope) : fail(`${goQuote(head.text)} is not a function`);
+      return piped.length === 0 ? this.#operand(tokens, scope) : throwTemplateError(`${goQuote(head.text)} is not a function`);
     tokens.shift();
     const args: TemplateValue[] = [];
     while (isOperand(tokens[0])) args.push(this.#operand(tokens, scope));
@@ -180,14 +181,14 @@ class Execution {
       const closing = tokens.shift();
       return closing?.kind === "mark" && closing.text[0] === ")"
         ? this.#fields(value, closing.text)
-        : fail("unclosed left paren");
+        : throwTemplateError("unclosed left paren");
     }
     if (isFunctionName(text)) return this.#call(text, []);
     if (text === "true" || text === "false") return text === "true";
     if (text.startsWith(".")) return text === "." ? scope.dot : this.#fields(scope.dot, text);
     if (!text.startsWith("$")) return Number(text);
     const name = text.split(".")[0] as string;
-    return this.#fields((scope.variables.get(name) ?? fail(`undefined variable ${goQuote(name)}`)).value, text);
+    return this.#fields((scope.variables.get(name) ?? throwTemplateError(`undefined variable ${goQuote(name)}`)).value, text);
   }
 
   /** Follows the names after the first dot of `path`. */
@@ -195,7 +196,7 @@ class Execution {
     let value = start;
     for (const name of path.split(".").slice(1)) {
       const found = typeof value === "object" && !Array.isArray(value) ? this.#options.field(value, name) : undefined;
-      value = found ?? fail(`can't evaluate field ${name}`);
+      value = found ?? throwTemplateError(`can't evaluate field ${name}`);
     }
     return value;
   }
@@ -203,16 +204,17 @@ class Execution {
   #call(name: string, args: readonly TemplateValue[]): TemplateValue {
     this.#step();
     if (Object.hasOwn(builtIns, name)) return (builtIns[name] as BuiltIn)(args, (value) => this.#printed(value));
-    if (["define", "template", "block", "break", "continue"].includes(name)) return fail(`${goQuote(name)} is not supported`);
-    return (this.#options.functionNamed(name) ?? fail(`function ${goQuote(name)} not defined`))(args);
+    if (["define", "template", "block", "break", "continue"].includes(name))
+      return throwTemplateError(`${goQuote(name)} is not supported`);
+    return (this.#options.functionNamed(name) ?? throwTemplateError(`function ${goQuote(name)} not defined`))(args);
   }
 
   #printed(value: TemplateValue): string {
-    return typeof value === "object" ? fail(this.#options.unprintable) : String(value);
+    return typeof value === "object" ? throwTemplateError(this.#options.unprintable) : String(value);
   }
 
   #step(): void {
-    if (++this.#steps > stepsMax) fail(`the template takes more than ${stepsMax} steps`);
+    if (++this.#steps > stepsMax) throwTemplateError(`the template takes more than ${stepsMax} steps`);
   }
 }
 
@@ -221,11 +223,11 @@ function declare(tokens: readonly Token[], values: readonly TemplateValue[], { v
   if (tokens.length === 0) return;
   const written = tokens.map(({ text }) => text).join(" ");
   const names = /^\$\w*(?: , \$\w*)? :?=$/.test(written) ? (written.match(/\$\w*/g) as string[]) : [];
-  if (names.length === 0 || names.length > values.length) fail(`cannot declare ${goQuote(written)}`);
+  if (names.length === 0 || names.length > values.length) throwTemplateError(`cannot declare ${goQuote(written)}`);
   for (const [at, name] of names.entries()) {
     const value = values.at(at - names.length) as TemplateValue;
     if (written.endsWith(":=")) variables.set(name, { value });
-    else (variables.get(name) ?? fail(`undefined variable ${goQuote(name)}`)).value = value;
+    else (variables.get(name) ?? throwTemplateError(`undefined variable ${goQuote(name)}`)).value = value;
   }
 }
 
@@ -235,7 +237,7 @@ const isFunctionName = (word: string): boolean => !/^[.$]|^(?:[+-]?\d+|true|fals
 const isTrue = (value: TemplateValue): boolean => (Array.isArray(value) ? value.length > 0 : Boolean(value));
 
 function bounded(text: string): string {
-  return text.length > textLengthMax ? fail(`the result is longer than ${textLengthMax} characters`) : text;
+  return text.length > textLengthMax ? throwTemplateError(`the result is longer than ${textLengthMax} characters`) : text;
 }
 
 type BuiltIn = (args: readonly TemplateValue[], printed: (value: TemplateValue) => string) => TemplateValue;
@@ -244,21 +246,24 @@ function comparison(holds: (left: TemplateValue, right: TemplateValue) => boolea
   return ([left, ...others]) =>
     left !== undefined && others.length > 0 && others.every((right) => typeof right === typeof left && typeof right !== "object")
       ? others.some((right) => holds(left, right))
-      : fail("incompatible types for comparison");
+      : throwTemplateError("incompatible types for comparison");
 }
 
 const builtIns: Readonly<Record<string, BuiltIn>> = {
-  and: (args) => args.find((value) => !isTrue(value)) ?? args.at(-1) ?? fail("and needs an argument"),
-  or: (args) => args.find(isTrue) ?? args.at(-1) ?? fail("or needs an argument"),
-  not: ([value, ...more]) => (value === undefined || more.length > 0 ? fail("not needs one argument") : !isTrue(value)),
+  and: (args) => args.find((value) => !isTrue(value)) ?? args.at(-1) ?? throwTemplateError("and needs an argument"),
+  or: (args) => args.find(isTrue) ?? args.at(-1) ?? throwTemplateError("or needs an argument"),
+  not: ([value, ...more]) =>
+    value === undefined || more.length > 0 ? throwTemplateError("not needs one argument") : !isTrue(value),
   eq: comparison((left, right) => left === right),
   ne: comparison((left, right) => left !== right),
   lt: comparison((left, right) => left < right),
   le: comparison((left, right) => left <= right),
   gt: comparison((left, right) => left > right),
   ge: comparison((left, right) => left >= right),
-  len: ([value]) => (typeof value === "string" || Array.isArray(value) ? value.length : fail("len needs a list or a text")),
-  index: ([list, at]) => (Array.isArray(list) && typeof at === "number" ? list[at] : undefined) ?? fail("index out of range"),
+  len: ([value]) =>
+    typeof value === "string" || Array.isArray(value) ? value.length : throwTemplateError("len needs a list or a text"),
+  index: ([list, at]) =>
+    (Array.isArray(list) && typeof at === "number" ? list[at] : undefined) ?? throwTemplateError("index out of range"),
   print(args, printed) {
     const isSpaced = (at: number): boolean => at > 0 && typeof args[at] !== "string" && typeof args[at - 1] !== "string";
     return bounded(args.map((value, at) => (isSpaced(at) ? " " : "") + printed(value)).join(""));
@@ -267,10 +272,10 @@ const builtIns: Readonly<Record<string, BuiltIn>> = {
   printf([format = "", ...args], printed) {
     const text = printed(format).replace(/%(.?)/g, (_, verb: string) => {
       if (verb === "%") return "%";
-      if (!/[sdvq]/.test(verb)) return fail(`printf has %s, %d, %v and %q, but not %${verb}`);
-      const value = printed(args.shift() ?? fail("printf has too few arguments"));
+      if (!/[sdvq]/.test(verb)) return throwTemplateError(`printf has %s, %d, %v and %q, but not %${verb}`);
+      const value = printed(args.shift() ?? throwTemplateError("printf has too few arguments"));
       return verb === "q" ? goQuote(value) : value;
     });
-    return args.length > 0 ? fail("printf has too many arguments") : bounded(text);
+    return args.length > 0 ? throwTemplateError("printf has too many arguments") : bounded(text);
   },
 };

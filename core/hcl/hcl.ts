@@ -121,7 +121,7 @@ function literal(token: HclToken): HclValue {
     case "FLOAT":
       return float(token.text);
     default:
-      return stringOf(token);
+      return stringTokenValue(token);
   }
 }
 
@@ -131,11 +131,11 @@ function literalLike(before: HclValue, node: HclNode & { readonly kind: "literal
   if (typeof before === "string") {
     if (token.kind === "NUMBER") return token.text;
     refuseUnless(token.kind === "STRING" || token.kind === "HEREDOC", node, name, before);
-    return stringOf(token);
+    return stringTokenValue(token);
   }
   if (typeof before === "number") {
     refuseUnless(token.kind !== "BOOL" && token.kind !== "HEREDOC", node, name, before);
-    if (token.kind === "STRING") return integer(stringOf(token));
+    if (token.kind === "STRING") return integer(stringTokenValue(token));
     return literal(token);
   }
   refuseUnless(token.kind === "BOOL", node, name, before);
@@ -151,11 +151,11 @@ function refuseUnless(fits: boolean, node: HclNode, name: string, before: HclVal
 }
 
 function keyOf(token: HclToken): string {
-  return token.kind === "STRING" ? stringOf(token) : token.text;
+  return token.kind === "STRING" ? stringTokenValue(token) : token.text;
 }
 
 /** The value of a STRING or HEREDOC. Throws `bad-request` if an escape is malformed. */
-export function stringOf(token: HclToken): string {
+export function stringTokenValue(token: HclToken): string {
   const value = unquoteHcl(token);
   if (value === undefined) throw badRequest(formatParseError(token, `string cannot be unquoted: ${token.text}`));
   return value;

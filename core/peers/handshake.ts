@@ -10,7 +10,7 @@ import { encode, tryDecode } from "../codec/cbor.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { AgentError, type ErrorCode, rejected } from "../types/errors.ts";
-import { checkedInteger, type LogIndex, type NodeId } from "../types/ids.ts";
+import { asNonNegativeInteger, type LogIndex, type NodeId } from "../types/ids.ts";
 import { encodeFrame, type FrameReader, frameType } from "./frames.ts";
 
 /** The first byte on the server port. core/rpc/first-byte.ts calls it `ownRaft`. */
@@ -18,7 +18,7 @@ const protocolByte = 16;
 export const protocolVersion = 2;
 export const helloBytesMax = 4096;
 /** How many bytes may wait to be sent to one server. */
-export const sendBytesMax = 48 * 1024 * 1024;
+export const sendQueueBytesMax = 48 * 1024 * 1024;
 
 const textLengthMax = 256;
 
@@ -32,11 +32,11 @@ export interface Hello {
   readonly bootId: string;
   /** The data format of the sender's release. */
   readonly format: number;
-  readonly report: ServerStatus;
+  readonly report: ServerSelfReport;
 }
 
 /** A server's own report about itself, which overrides gossip. Handshakes and pongs carry it. */
-export interface ServerStatus {
+export interface ServerSelfReport {
   readonly name: string;
   /** The server port that it advertises, as "ip:port". */
   readonly address: string;
@@ -71,27 +71,27 @@ export function decodeHello(bytes: Bytes): Hello | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;
   const { version, datacenter, from, to, bootId, format, report } = value as Readonly<Record<string, unknown>>;
-  const versionNumber = checkedInteger(version);
+  const versionNumber = asNonNegativeInteger(version);
   if (versionNumber === undefined || !isText(datacenter) || !isText(from) || !isText(to) || !isText(bootId)) return undefined;
-  const [formatNumber, status] = [checkedInteger(format), reportOf(report)];
+  const [formatNumber, status] = [asNonNegativeInteger(format), reportOf(report)];
   if (formatNumber === undefined || status === undefined) return undefined;
   return { version: versionNumber, datacenter, from, to, bootId, format: formatNumber, report: status };
 }
 
-export function encodePong(report: ServerStatus): Bytes {
+export function encodePong(report: ServerSelfReport): Bytes {
   return encodeFrame(frameType.pong, encode(report));
 }
 
 /** Returns undefined for bytes that are no report. */
-export function decodePong(body: Bytes): ServerStatus | undefined {
+export function decodePong(body: Bytes): ServerSelfReport | undefined {
   return reportOf(tryDecode(body)?.value);
 }
 
-function reportOf(value: unknown): ServerStatus | undefined {
+function reportOf(value: unknown): ServerSelfReport | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const fields = value as Readonly<Record<string, unknown>>;
   const { name, address, isLoaded, isLeaving } = fields;
-  const [lastIndex, keptIndex] = [checkedInteger(fields["lastIndex"]), checkedInteger(fields["keptIndex"])];
+  const [lastIndex, keptIndex] = [asNonNegativeInteger(fields["lastIndex"]), asNonNegativeInteger(fields["keptIndex"])];
   if (typeof name !== "string" || !isText(address) || lastIndex === undefined || keptIndex === undefined) return undefined;
   const report = { name, address, isLoaded: isLoaded === true, lastIndex, keptIndex, isLeaving: isLeaving === true };
   return fields["isReadReplica"] === true ? { ...report, isReadReplica: true } : report;

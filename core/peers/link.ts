@@ -21,7 +21,7 @@ import type { Bytes } from "../types/bytes.ts";
 import { AgentError, badRequest, messageOf, rejected } from "../types/errors.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
 import { encodeFrame, FrameReader, frameType, Outbox, splitRequestId } from "./frames.ts";
-import { decodeFailure, decodePong, exchangeHello, type Hello, type ServerStatus, sendBytesMax } from "./handshake.ts";
+import { decodeFailure, decodePong, exchangeHello, type Hello, type ServerSelfReport, sendQueueBytesMax } from "./handshake.ts";
 
 const dialTimeout: Millis = 10_000;
 /** How long {@link Link.ping} waits. It is shorter than the time that a handshake may take. */
@@ -50,7 +50,7 @@ export interface LinkOptions {
   /** Returns why the process that answered at that address is not accepted as the server. */
   readonly rejectReason: (at: Address, hello: Hello) => string | undefined;
   /** Called with each report of the process at the other end. */
-  readonly onReport: (report: ServerStatus, bootId: string) => void;
+  readonly onReport: (report: ServerSelfReport, bootId: string) => void;
   /** Called when the process at the other end has ended. */
   readonly onGone: () => void;
   /** Called when the process at the other end has stopped answering, but may still run. */
@@ -81,7 +81,7 @@ export class Link {
   /** The `bootId` of the process that the link was last connected to. */
   #bootId: string | undefined;
   #format: number | undefined;
-  #report: ServerStatus | undefined;
+  #report: ServerSelfReport | undefined;
   /** Ends the attempt to connect. */
   #dialing = new CancelSource();
   #pong: { readonly ended: Promise<void>; readonly end: () => void } | undefined;
@@ -111,7 +111,7 @@ export class Link {
   }
 
   /** The latest report of that process. Undefined unless the link is open. */
-  get report(): ServerStatus | undefined {
+  get report(): ServerSelfReport | undefined {
     return this.isOpen ? this.#report : undefined;
   }
 
@@ -238,7 +238,7 @@ export class Link {
     }
   }
 
-  #onReport(report: ServerStatus | undefined): void {
+  #onReport(report: ServerSelfReport | undefined): void {
     this.#report = report;
     if (report !== undefined) this.#options.onReport(report, this.#bootId as string);
   }
@@ -248,7 +248,7 @@ export class Link {
     this.#complained = false;
     this.#heardAt = this.#options.clock.monotonic();
     this.#openedAt = this.#heardAt;
-    const outbox = new Outbox(stream, sendBytesMax, this.#options.clock);
+    const outbox = new Outbox(stream, sendQueueBytesMax, this.#options.clock);
     this.#outbox = outbox;
     for (const frame of this.#kept) outbox.push(frame, true);
     this.#kept = [];

@@ -23,7 +23,7 @@ import type { ByteStream } from "../ports/streams.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { FrameReader } from "./frames.ts";
-import { exchangeHello, type Hello, type ServerStatus } from "./handshake.ts";
+import { exchangeHello, type Hello, type ServerSelfReport } from "./handshake.ts";
 import { Link, type LinkOptions } from "./link.ts";
 
 const probeTimeout: Millis = 5000;
@@ -41,7 +41,7 @@ const duplicateProcessesMax = 16;
 const reportsOfOverlap = 2;
 
 /** Where a server may be. At least one address must be given. */
-export interface Location {
+export interface CandidateAddresses {
   /** Its address in the Raft configuration, or of a bootstrap attempt. */
   readonly configured?: Address | undefined;
   /** True if its vote rests on a log. */
@@ -50,22 +50,22 @@ export interface Location {
   readonly claimed?: readonly Address[];
 }
 
-export interface LocatorOptions extends Omit<LinkOptions, "at" | "rejectReason" | "onReport" | "onTimeout"> {
+export interface PeerAddressSelectorOptions extends Omit<LinkOptions, "at" | "rejectReason" | "onReport" | "onTimeout"> {
   /** The last committed entry that the server is known to have acknowledged. */
   readonly knownIndex: () => LogIndex;
 }
 
-export class Locator {
+export class PeerAddressSelector {
   readonly link: Link;
-  readonly #options: LocatorOptions;
-  #location: Location;
+  readonly #options: PeerAddressSelectorOptions;
+  #location: CandidateAddresses;
   /** The process that last dialed this server and sent a handshake, and its address. */
   #caller: { readonly bootId: string; readonly at: Address } | undefined;
   /** The highest `keptIndex` that the server has reported. */
   #keptIndex: LogIndex = 0;
   /** The process that last reported, and the index that the ones before it had reached. */
   #process = { bootId: "", indexBefore: 0 };
-  #lastReport: ServerStatus | undefined;
+  #lastReport: ServerSelfReport | undefined;
   #isReplaced = false;
   /** The address at which the server has stopped answering, until there is news from there. */
   #timedOutAt: Address | undefined;
@@ -79,7 +79,7 @@ export class Locator {
   #reported = "";
   #isClosed = false;
 
-  constructor(options: LocatorOptions, location: Location) {
+  constructor(options: PeerAddressSelectorOptions, location: CandidateAddresses) {
     this.#options = options;
     this.#location = location;
     this.link = new Link({
@@ -131,7 +131,7 @@ export class Locator {
     return this.#timedOutAt !== undefined && isSame(this.#timedOutAt, this.#location.configured);
   }
 
-  update(location: Location): void {
+  update(location: CandidateAddresses): void {
     const before = this.#addresses().map(formatAddress).join();
     this.#location = location;
     const { configured, needsLog } = location;
@@ -170,7 +170,7 @@ export class Locator {
     for (const stream of this.#probes.values()) stream?.abort(probeEnded());
   }
 
-  #onReport(report: ServerStatus, bootId: string): void {
+  #onReport(report: ServerSelfReport, bootId: string): void {
     const { knownIndex, logger, to } = this.#options;
     const wasWarned = this.#reported === bootId;
     this.#lastReport = report;

@@ -17,7 +17,7 @@
  * the server named in the handshake. While the link to a server is open, no other process speaks
  * for it.
  */
-import { type Clock, timeoutCutoff, type Timer } from "../ports/clock.ts";
+import { type Clock, missedDeadlineCutoff, type Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { Random } from "../ports/random.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
@@ -35,11 +35,11 @@ import {
   type Hello,
   helloBytesMax,
   protocolVersion,
-  type ServerStatus,
-  sendBytesMax,
+  type ServerSelfReport,
+  sendQueueBytesMax,
 } from "./handshake.ts";
 import { type Link, pingInterval } from "./link.ts";
-import { type Location, Locator } from "./locator.ts";
+import { type CandidateAddresses, PeerAddressSelector } from "./locator.ts";
 
 const greetingTimeout: Millis = 5000;
 /** For this long the log does not repeat that servers are rejected for the same reason. */
@@ -81,7 +81,7 @@ export interface PeerEvents {
   /** Messages to that server may have been lost. */
   readonly onUnreachable: (peer: NodeId) => void;
   /** Describes this server. */
-  readonly report: () => ServerStatus;
+  readonly report: () => ServerSelfReport;
   /** The last committed entry that the other server is known to have acknowledged. */
   readonly knownIndexOf: (peer: NodeId) => LogIndex;
 }
@@ -99,8 +99,8 @@ const nobody: PeerEvents = {
 export class Peers {
   readonly #options: PeersOptions;
   #events: PeerEvents = nobody;
-  readonly #locators = new Map<NodeId, Locator>();
-  #wanted: ReadonlyMap<NodeId, Location> = new Map();
+  readonly #locators = new Map<NodeId, PeerAddressSelector>();
+  #wanted: ReadonlyMap<NodeId, CandidateAddresses> = new Map();
   /** Counts the unproven servers that were dialed, so that each one gets a turn. */
   #turnsGiven = 0;
   #turnTimer: Timer | undefined;
@@ -119,12 +119,12 @@ export class Peers {
   }
 
   /** Keeps a connection to each of these servers from now on, and closes all others. */
-  connectTo(peers: ReadonlyMap<NodeId, Location>): void {
+  connectTo(peers: ReadonlyMap<NodeId, CandidateAddresses>): void {
     const { streams, nodeId } = this.#options;
     if (this.#stopped || streams === undefined) return;
     this.#wanted = peers;
     for (const id of this.#locators.keys()) if (!peers.has(id)) this.#disconnect(id);
-    const waiting: (readonly [NodeId, Location])[] = [];
+    const waiting: (readonly [NodeId, CandidateAddresses])[] = [];
     for (const [id, location] of peers) {
       if (id === nodeId) continue;
       const locator = this.#locators.get(id);
@@ -147,7 +147,7 @@ export class Peers {
   }
 
   /** Undefined unless that server is connected, and of a release that reports. */
-  reportOf(peer: NodeId): ServerStatus | undefined {
+  reportOf(peer: NodeId): ServerSelfReport | undefined {
     return this.#link(peer)?.report;
   }
 
@@ -207,7 +207,7 @@ export class Peers {
     const hello = await this.#greeted(stream, reader);
     if (hello === undefined) return;
     const silence = new Silence(this.#options.clock, stream);
-    const outbox = new Outbox(stream, sendBytesMax, this.#options.clock);
+    const outbox = new Outbox(stream, sendQueueBytesMax, this.#options.clock);
     this.#callers.add(outbox);
     try {
       await this.#serve(hello, reader, outbox, silence);
@@ -276,7 +276,7 @@ export class Peers {
     return this.#locators.get(peer)?.link;
   }
 
-  #locator(streams: Streams, to: NodeId, location: Location): Locator {
+  #locator(streams: Streams, to: NodeId, location: CandidateAddresses): PeerAddressSelector {
     const { clock, random, logger } = this.#options;
     const events = {
       hello: () => this.#hello(to),
@@ -284,7 +284,7 @@ export class Peers {
       onGone: () => this.#events.onGone(to),
       onReset: () => this.#events.onUnreachable(to),
     };
-    return new Locator({ clock, random, streams, logger, to, ...events }, location);
+    return new PeerAddressSelector({ clock, random, streams, logger, to, ...events }, location);
   }
 
   #hello(to: NodeId): Hello {
@@ -382,7 +382,7 @@ class Silence {
 
   #watch(left: Millis): Timer {
     return this.#clock.after(left, () => {
-      const still = this.#since + silenceMax - timeoutCutoff(this.#clock);
+      const still = this.#since + silenceMax - missedDeadlineCutoff(this.#clock);
       if (still > 0) this.#timer = this.#watch(still);
       else this.#stream.abort(new AgentError("timeout", { message: "i/o timeout" }));
     });

@@ -125,7 +125,7 @@ export class PluginHost {
 }
 
 /** The top-level keys of the configuration that belong to these plugins. */
-export function sectionKeys(plugins: readonly AnyPlugin[]): readonly string[] {
+export function pluginConfigKeys(plugins: readonly AnyPlugin[]): readonly string[] {
   return plugins.flatMap(({ name, config }) => (config === undefined ? [] : [config.key ?? name]));
 }
 

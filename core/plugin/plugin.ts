@@ -16,7 +16,7 @@ import type { Logger, MetricListener } from "../ports/telemetry.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import type { AgentApi } from "../api/agent.ts";
-import type { AddressSourceFactory } from "../api/discovery.ts";
+import type { AutoJoinSourceFactory } from "../api/discovery.ts";
 import type { QueryExecutor } from "../api/prepared-queries.ts";
 import type { Settings } from "../config/schema/decode.ts";
 import type { ConfigSources } from "../config/load.ts";
@@ -122,7 +122,7 @@ export interface ExtensionPoint<Extension> {
 }
 
 /** The agent owns this point. It asks the first extension about entries that name a provider. */
-export const addressSources: ExtensionPoint<AddressSourceFactory> = { name: "address-sources" };
+export const addressSources: ExtensionPoint<AutoJoinSourceFactory> = { name: "address-sources" };
 
 /** Adds a listener that the agent calls with every measurement that passes its filters. */
 export const metricSinks: ExtensionPoint<MetricListener> = { name: "metric-sinks" };

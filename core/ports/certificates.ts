@@ -8,16 +8,16 @@ export interface Certificates {
   /** Finds the public half of a private key. Rejects if the key is weak. */
   readKey(privateKey: string): Promise<KeyPair>;
   /** Makes a self-signed certificate that may sign others. Default: with new keys. */
-  createAuthority(fields: AuthorityFields, keys?: KeyPair): Promise<Credential>;
+  createAuthority(fields: CaCertificateFields, keys?: KeyPair): Promise<CertificateWithKey>;
   /**
    * Signs a certificate that may not sign others. The CA's key is ECDSA or RSA. Rejects if
    * that key does not belong to the CA's certificate.
    */
-  issue(authority: Credential, publicKey: string, fields: LeafFields): Promise<string>;
+  issue(authority: CertificateWithKey, publicKey: string, fields: LeafFields): Promise<string>;
   /** Like `issue`, for a certificate that may sign leaves, but no further CAs. */
-  issueIntermediate(authority: Credential, publicKey: string, fields: AuthorityFields): Promise<string>;
+  issueIntermediate(authority: CertificateWithKey, publicKey: string, fields: CaCertificateFields): Promise<string>;
   /** Cross-signs another CA (subject, key, limits), so its leaf certificates chain to both. */
-  crossSign(authority: Credential, cert: string, validity: Validity): Promise<string>;
+  crossSign(authority: CertificateWithKey, cert: string, validity: Validity): Promise<string>;
   /** Makes a certificate signing request (PKCS #10). */
   createRequest(keys: KeyPair, fields: SubjectAltNames & { readonly commonName: string }): Promise<string>;
   /**
@@ -41,7 +41,7 @@ export interface KeyPair {
 }
 
 /** A certificate and its private key. */
-export interface Credential {
+export interface CertificateWithKey {
   readonly cert: string;
   readonly key: string;
 }
@@ -67,7 +67,7 @@ interface CommonFields extends Partial<SubjectAltNames>, Validity {
   readonly serial?: string;
 }
 
-export interface AuthorityFields extends CommonFields {
+export interface CaCertificateFields extends CommonFields {
   /** Limits the DNS names in all certificates of the CA. Default: no limit. */
   readonly permittedDomains?: readonly string[];
 }

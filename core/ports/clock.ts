@@ -45,7 +45,7 @@ export function pauseAwareClock(clock: Clock): Clock {
 }
 
 /** The latest deadline that may count as missed. For owners of one timer for many deadlines. */
-export function timeoutCutoff(clock: Clock): Millis {
+export function missedDeadlineCutoff(clock: Clock): Millis {
   return clock.readUntil?.() ?? clock.monotonic();
 }
 

@@ -29,11 +29,11 @@ export interface Datagrams {
    * that were sent to its port directly. Rejects as `bind` does, and with `not-supported` if the
    * interface cannot join. Left out where there is no multicast.
    */
-  joinGroup?(group: Address, via: GroupInterface, receive: (packet: Packet) => void): Promise<DatagramSocket>;
+  joinGroup?(group: Address, via: MulticastInterface, receive: (packet: Packet) => void): Promise<DatagramSocket>;
 }
 
 /** An interface, and one of its addresses in the group's family. */
-export type GroupInterface = Pick<NetworkAddress, "name" | "address">;
+export type MulticastInterface = Pick<NetworkAddress, "name" | "address">;
 
 interface BindOptions {
   /**

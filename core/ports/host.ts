@@ -74,7 +74,7 @@ export interface Host {
    * Tells the service manager (systemd) that started this process what it does. Does nothing if
    * there is none. Throws if it cannot be told.
    */
-  notifyServiceManager(state: ServiceState): void;
+  notifyServiceManager(state: SystemdNotifyState): void;
   /**
    * Writes a line to the machine's log daemon. `priority` is syslog's: eight times the facility,
    * plus the severity. Throws if no daemon takes it.
@@ -107,7 +107,7 @@ export interface NetworkAddress {
 }
 
 /** "alive" changes no state: it is the keep-alive ping that a watchdog waits for. */
-export type ServiceState = "ready" | "alive" | "reloading" | "stopping";
+export type SystemdNotifyState = "ready" | "alive" | "reloading" | "stopping";
 
 /** Values under the names that Consul gives them. Sizes are in bytes. */
 export interface HostReport {

@@ -24,7 +24,7 @@ export interface HttpServer {
 }
 
 /** Of the file of a Unix socket. "" keeps what the system gives it. */
-export interface SocketAccess {
+export interface UnixSocketPermissions {
   /** A name or a number. */
   readonly user: string;
   readonly group: string;
@@ -36,7 +36,7 @@ export interface HttpServeOptions {
   /** An address, or the path of a Unix socket. Port 0 picks a free port. */
   readonly at: Address | { readonly path: string };
   /** Used if `at` is a Unix socket. */
-  readonly socketAccess?: SocketAccess;
+  readonly socketAccess?: UnixSocketPermissions;
   /** Called for each handshake, so certificates can change while the listener runs. */
   readonly tls?: () => TlsOptions;
   /** Called before the body is read for `fetch`. If it gives an answer, `fetch` is not called. */

@@ -18,17 +18,17 @@ export interface ProcessRunner {
    * Like `start`, in a process group of its own that does not outlive this process. The caller must
    * call `allow` at once. Left out where there are no process groups.
    */
-  startGroup?(command: GroupCommand): RunningGroup;
+  startGroup?(command: ProcessGroupCommand): RunningProcessGroup;
 }
 
 /** A command that writes to this process's own output. It has no controlling terminal. */
-export interface GroupCommand extends Omit<StreamingCommand, "output"> {
+export interface ProcessGroupCommand extends Omit<StreamingCommand, "output"> {
   /** If this process dies, the group gets SIGTERM, and at most this much later SIGKILL. */
   readonly grace: Millis;
 }
 
 /** A command with the processes that it starts. `signal` reaches all of them. */
-export interface RunningGroup extends RunningCommand {
+export interface RunningProcessGroup extends RunningCommand {
   /**
    * Lets the group run for `time` from now. It is killed when all such times are over, even if this
    * process is stopped or dead by then.

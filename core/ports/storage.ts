@@ -119,7 +119,7 @@ export interface FileStore {
 }
 
 /** The `cause` of the `storage-failed` for a data directory that another process has open. */
-export const directoryInUse = "directory-in-use";
+export const directoryInUseCause = "directory-in-use";
 
 /** The three stores of one data directory. A lock file keeps it from being opened twice. */
 export interface Storage {

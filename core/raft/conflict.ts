@@ -21,13 +21,16 @@ import type { RaftState } from "./state.ts";
 type Follower = Pick<RaftState, "log" | "knownCommitted">;
 
 /** Adds the checksum of the previous entry to a probe, if the log still has that entry. */
-export function withChecksum(log: RaftLog, append: Append): Append {
+export function withPreviousEntryChecksum(log: RaftLog, append: Append): Append {
   const previous = log.entryAt(append.previousIndex);
   return previous === undefined ? append : { ...append, previousChecksum: crc32(previous.data) };
 }
 
 /** Throws `log-conflict`. The sender must be the leader of this server's term. */
-export function checkAppend(raft: Follower, { from, previousIndex, previousTerm, previousChecksum, entries }: Append): void {
+export function throwOnAppendConflict(
+  raft: Follower,
+  { from, previousIndex, previousTerm, previousChecksum, entries }: Append,
+): void {
   const { log } = raft;
   checkTerm(raft, from, { index: previousIndex, term: previousTerm });
   const previous = previousChecksum === undefined ? undefined : log.entryAt(previousIndex);
@@ -40,8 +43,10 @@ export function checkAppend(raft: Follower, { from, previousIndex, previousTerm,
   }
 }
 
-/** Like {@link checkAppend}. A snapshot shows only the index and term of its last entry. */
-export function checkSnapshot(raft: Follower, { from, point }: SnapshotChunk): void {
+/**
+ * Like {@link throwOnAppendConflict}. A snapshot shows only the index and term of its last entry.
+ */
+export function throwOnSnapshotConflict(raft: Follower, { from, point }: SnapshotChunk): void {
   checkTerm(raft, from, point);
 }
 

@@ -115,12 +115,12 @@ export function onWriteFailed(raft: RaftState, ticket: WriteTicket): void {
   raft.written = Math.min(raft.written, failed.after);
   raft.truncateFrom = Math.min(raft.written + 1, raft.truncateFrom ?? Infinity, failed.truncateFrom ?? Infinity);
   raft.compactTo ??= failed.compactTo;
-  skipPurged(raft);
-  stopParticipating(raft);
+  skipWritingPurgedEntries(raft);
+  enterCannotWriteState(raft);
 }
 
 /** If entries were purged that the store lacks, it must begin again after them. */
-export function skipPurged(raft: RaftState): void {
+export function skipWritingPurgedEntries(raft: RaftState): void {
   const { purged } = raft.log;
   if (raft.written >= purged) return;
   raft.written = purged;
@@ -129,7 +129,7 @@ export function skipPurged(raft: RaftState): void {
 }
 
 /** Called when a write has failed, or when the store could only be read at the start. */
-export function stopParticipating(raft: RaftState): void {
+export function enterCannotWriteState(raft: RaftState): void {
   const { leadership, log } = raft;
   transferImmediately(raft);
   raft.cannotWrite = true;

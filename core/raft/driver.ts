@@ -37,11 +37,11 @@ import {
 import { RaftMetrics } from "./metrics.ts";
 import { RaftMachine, type RaftMachineOptions } from "./raft.ts";
 import type { StoredState, RecoveryRecord } from "./recovery.ts";
-import { Requests, waitMax } from "./requests.ts";
-import { beginCapture, type Sender, type SnapshotContent, SnapshotTransfer } from "./snapshot-transfer.ts";
+import { PendingRequests, waitMax } from "./requests.ts";
+import { captureFsmSnapshot, type SendingLeader, type SnapshottableFsm, SnapshotTransfer } from "./snapshot-transfer.ts";
 import { addressOf, type RaftStatus, statusOf } from "./status.ts";
 import type { AppliedProposal } from "./waiters.ts";
-import { WriteFailures } from "./write-failures.ts";
+import { WriteFailureBackoff } from "./write-failures.ts";
 
 /**
  * The state machine is given at most so many entries at once. When it has worked for
@@ -103,7 +103,7 @@ export interface RaftDriverOptions {
    * Saves and replaces the state machine's content. Without it no snapshot is taken, and the log
    * only grows.
    */
-  readonly content?: SnapshotContent;
+  readonly content?: SnapshottableFsm;
 }
 
 /**
@@ -145,9 +145,9 @@ export class RaftDriver {
   readonly #machine: RaftMachine;
   readonly #clock: Clock;
   readonly #transfer: SnapshotTransfer;
-  readonly #requests: Requests;
+  readonly #requests: PendingRequests;
   readonly #metrics: RaftMetrics;
-  readonly #failures: WriteFailures;
+  readonly #failures: WriteFailureBackoff;
 
   #running = false;
   #turnQueued = false;
@@ -170,8 +170,8 @@ export class RaftDriver {
     this.#machine = options.machine;
     this.#clock = options.clock;
     this.#metrics = new RaftMetrics(options.metrics);
-    this.#requests = new Requests(options.clock, (took) => this.#metrics.commitTime.observe(took));
-    this.#failures = new WriteFailures({
+    this.#requests = new PendingRequests(options.clock, (took) => this.#metrics.commitTime.observe(took));
+    this.#failures = new WriteFailureBackoff({
       clock: options.clock,
       logger: options.logger,
       pauseMax: options.machine.timing.election,
@@ -568,7 +568,7 @@ export class RaftDriver {
     try {
       logger.log(isRetry ? "debug" : "info", "starting snapshot up to", { index: this.#machine.appliedIndex });
       const started = this.#clock.monotonic();
-      const captured = beginCapture(content);
+      const captured = captureFsmSnapshot(content);
       const capturedAt = this.#clock.monotonic();
       const meta = await snapshots.save(this.#machine.snapshotPoint(), captured).finally(() => captured.release());
       const savedAt = this.#clock.monotonic();
@@ -588,7 +588,12 @@ export class RaftDriver {
    * Replaces the state machine by a leader's snapshot. `saved` is undefined if that is not on the
    * disk. False when the snapshot is no longer needed, or another one is being installed.
    */
-  async #install(point: SnapshotPoint, read: () => AsyncIterable<Bytes>, sender: Sender, saved?: SnapshotMeta): Promise<boolean> {
+  async #install(
+    point: SnapshotPoint,
+    read: () => AsyncIterable<Bytes>,
+    sender: SendingLeader,
+    saved?: SnapshotMeta,
+  ): Promise<boolean> {
     const { content } = this.#options;
     if (!this.#running || content === undefined || this.#replacing || point.index <= this.#machine.appliedIndex) return false;
     this.#replacing = true;

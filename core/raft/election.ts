@@ -11,9 +11,9 @@
  * within the heartbeat timeout refuses both kinds of vote (4.2.3). The leader's lease depends on
  * that.
  */
-import type { PreVote, PreVoteReply, Vote, VoteReply } from "./messages.ts";
-import { reachedByQuorum } from "./quorum.ts";
-import { readLeaseOf } from "./reads.ts";
+import type { PreVoteRequest, PreVoteReply, VoteRequest, VoteReply } from "./messages.ts";
+import { highestQuorumValue } from "./quorum.ts";
+import { readLeaseDuration } from "./reads.ts";
 import { beginLeadership } from "./replication.ts";
 import type { RaftState } from "./state.ts";
 
@@ -74,7 +74,7 @@ export function onOwnVoteDurable(raft: RaftState): void {
   countVotes(raft);
 }
 
-export function onPreVote(raft: RaftState, request: PreVote): void {
+export function onPreVote(raft: RaftState, request: PreVoteRequest): void {
   const granted = request.term > raft.term && !hearsLeader(raft) && raft.log.isUpToDate(request.lastIndex, request.lastTerm);
   if (raft.role === "preCandidate" && raft.isFirstRound && request.term === raft.term + 1) breakPreVoteTie(raft, request);
   // The answer promises nothing, so it need not wait for the disk.
@@ -97,7 +97,7 @@ export function onPreVote(raft: RaftState, request: PreVote): void {
  * Both hold for the first round only. Later rounds must begin at random times, or a server that is
  * cut off from too many others could spoil each round of one that can win.
  */
-function breakPreVoteTie(raft: RaftState, { from, lastIndex, lastTerm }: PreVote): void {
+function breakPreVoteTie(raft: RaftState, { from, lastIndex, lastTerm }: PreVoteRequest): void {
   const { log, timing } = raft;
   if (!log.isUpToDate(lastIndex, lastTerm))
     raft.electionDeadline = Math.min(raft.electionDeadline, raft.now + timing.heartbeat / turnsPerTimeout);
@@ -118,7 +118,7 @@ export function onPreVoteReply(raft: RaftState, reply: PreVoteReply): void {
  * The caller has checked that the request's term is not below this server's, and has stepped down
  * if it is higher.
  */
-export function onVote(raft: RaftState, request: Vote): void {
+export function onVote(raft: RaftState, request: VoteRequest): void {
   const free = raft.votedFor === undefined || raft.votedFor === request.from;
   const granted =
     free && raft.role === "follower" && raft.leader === undefined && raft.log.isUpToDate(request.lastIndex, request.lastTerm);
@@ -152,7 +152,7 @@ export function onTimeoutNow(raft: RaftState): void {
 export function onLeaderGone(raft: RaftState): void {
   const { leader } = raft;
   raft.becomeFollower(raft.term, undefined);
-  const leaseEnd = raft.leaderContact + readLeaseOf(raft);
+  const leaseEnd = raft.leaderContact + readLeaseDuration(raft);
   // Makes `hearsLeader` false from the end of the lease on.
   raft.leaderContact = leaseEnd - raft.timing.heartbeat;
   if (!raft.isVoter) return;
@@ -176,7 +176,7 @@ function countVotes(raft: RaftState): void {
 
 /** True with the votes of a quorum, if this server's own is among them. */
 function hasWon(raft: RaftState): boolean {
-  return raft.votes.has(raft.id) && reachedByQuorum(raft, (voter) => Number(raft.votes.has(voter))) === 1;
+  return raft.votes.has(raft.id) && highestQuorumValue(raft, (voter) => Number(raft.votes.has(voter))) === 1;
 }
 
 /**
@@ -185,6 +185,6 @@ function hasWon(raft: RaftState): boolean {
  * this server has meanwhile learned of the new term in another way. To adopt the request's term
  * would let a returning server unseat a good leader.
  */
-export function mayVote(raft: RaftState, vote: Vote): boolean {
+export function mayConsiderVoteRequest(raft: RaftState, vote: VoteRequest): boolean {
   return vote.transfer || !hearsLeader(raft);
 }

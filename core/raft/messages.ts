@@ -62,7 +62,7 @@ interface Envelope {
  * Asks "would you vote for me?" and changes nobody's term. `term` is the one in which the sender
  * would campaign (dissertation section 9.6).
  */
-export interface PreVote extends Envelope {
+export interface PreVoteRequest extends Envelope {
   readonly kind: "preVote";
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
@@ -72,7 +72,7 @@ export interface PreVoteReply extends Envelope {
   readonly kind: "preVoteReply";
   readonly granted: boolean;
 }
-export interface Vote extends Envelope {
+export interface VoteRequest extends Envelope {
   readonly kind: "vote";
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
@@ -172,9 +172,9 @@ export interface SnapshotChunkReply extends Envelope {
 }
 
 export type RaftMessage =
-  | PreVote
+  | PreVoteRequest
   | PreVoteReply
-  | Vote
+  | VoteRequest
   | VoteReply
   | Append
   | AppendReply
@@ -266,7 +266,7 @@ export type RaftInput =
 
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
 
-export type DropReason =
+export type ProposalDropReason =
   | "not-leader"
   /** A leadership transfer is under way. */
   | "transferring"
@@ -294,7 +294,7 @@ export type RaftEvent =
       readonly stepDown?: StepDownReason;
     }
   | { readonly kind: "accepted"; readonly id: number; readonly index: LogIndex; readonly count: number; readonly term: Term }
-  | { readonly kind: "dropped"; readonly id: number; readonly reason: DropReason }
+  | { readonly kind: "dropped"; readonly id: number; readonly reason: ProposalDropReason }
   /** A read may be answered once the state machine has applied `index`. */
   | { readonly kind: "readReady"; readonly id: number; readonly index: LogIndex }
   | { readonly kind: "readDropped"; readonly id: number }

@@ -52,7 +52,7 @@ export function splitIntoPieces(command: Bytes, pieceBytes: number = pieceBytesM
 }
 
 /** Whether the entry is a piece of a command, and not its last one. */
-export function isInnerPiece(entry: LogEntry | undefined): boolean {
+export function isNonFinalPiece(entry: LogEntry | undefined): boolean {
   if (entry?.type !== entryPiece || entry.data.length <= headBytes) return false;
   const view = new DataView(entry.data.buffer, entry.data.byteOffset, headBytes);
   return view.getUint32(4) + entry.data.length - headBytes < view.getUint32(0);

@@ -30,7 +30,7 @@ export function majority(voters: number): number {
  * The highest value that a quorum has reached. Given match indexes, this is the highest index that
  * a quorum holds. 0 without voters.
  */
-export function reachedByQuorum(raft: RaftState, reachedBy: (voter: NodeId) => number): number {
+export function highestQuorumValue(raft: RaftState, reachedBy: (voter: NodeId) => number): number {
   const { membership, addresses } = raft;
   const byUnmoved: number[] = [];
   const mayHaveThird = membership.voters.length === 2 && membership.hasLostVoterSince(raft.knownCommitted);
@@ -39,13 +39,13 @@ export function reachedByQuorum(raft: RaftState, reachedBy: (voter: NodeId) => n
     if (!server.voter) continue;
     const value = reachedBy(server.id);
     byAll = Math.min(byAll, value);
-    byUnmoved.push(hasMoved(server, addresses.get(server.id)) ? Number.NEGATIVE_INFINITY : value);
+    byUnmoved.push(hasUnconfirmedAddress(server, addresses.get(server.id)) ? Number.NEGATIVE_INFINITY : value);
   }
   return byUnmoved.length === 0 ? 0 : Math.max(byAll, reachedByMajority(byUnmoved));
 }
 
 /** True if the configuration does not confirm the address from which a server answers. */
-export function hasMoved(server: RaftServer, address: string = server.address): boolean {
+export function hasUnconfirmedAddress(server: RaftServer, address: string = server.address): boolean {
   return server.isStaging === true || address !== server.address;
 }
 

@@ -32,12 +32,12 @@ import type { Random } from "../ports/random.ts";
 import type { HardState, LogEntry } from "../ports/storage.ts";
 import { AgentError, assert, unreachable } from "../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
-import { checkSnapshot } from "./conflict.ts";
-import { onWriteFailed, onWriteProgress, onWritten, stopParticipating, type TakenWrite, takeWrite } from "./disk.ts";
+import { throwOnSnapshotConflict } from "./conflict.ts";
+import { onWriteFailed, onWriteProgress, onWritten, enterCannotWriteState, type TakenWrite, takeWrite } from "./disk.ts";
 import {
   onElectionTimeout,
   onLeaderGone,
-  mayVote,
+  mayConsiderVoteRequest,
   onPreVote,
   onPreVoteReply,
   onTimeoutNow,
@@ -58,17 +58,17 @@ import {
   type Role,
   type SnapshotPoint,
 } from "./messages.ts";
-import { isInnerPiece } from "./pieces.ts";
-import { flushReads, leaseValid, hasLostQuorumContact, requestRead, sendHeartbeats } from "./reads.ts";
+import { isNonFinalPiece } from "./pieces.ts";
+import { sendReadIndexHeartbeats, leaseValid, hasLostQuorumContact, requestRead, sendHeartbeats } from "./reads.ts";
 import { type RecoveryRecord, restoredMembership } from "./recovery.ts";
 import {
-  configurationChanged,
+  onConfigurationChanged,
   onAppend,
   onAppendReply,
   onHeartbeat,
   onHeartbeatReply,
   propose,
-  proposeChange,
+  proposeMembershipChange,
   replicate,
 } from "./replication.ts";
 import {
@@ -165,7 +165,7 @@ export class RaftMachine implements Machine<RaftInput> {
     this.#raft.drawElectionDeadline(timing.heartbeat);
     // The survivors of a lost cluster may agree on a log without some committed entries.
     if (options.recovered === undefined) this.#raft.committedBefore = restored.committed ?? 0;
-    if (restored.cannotWrite === true) stopParticipating(this.#raft);
+    if (restored.cannotWrite === true) enterCannotWriteState(this.#raft);
   }
 
   /** Throws `log-conflict` when a leader contradicts a committed entry; see conflict.ts. */
@@ -188,7 +188,7 @@ export class RaftMachine implements Machine<RaftInput> {
         propose(raft, input.id, input.entries);
         break;
       case "change":
-        proposeChange(raft, input.id, input.change);
+        proposeMembershipChange(raft, input.id, input.change);
         break;
       case "read":
         requestRead(raft, input.id);
@@ -253,7 +253,7 @@ export class RaftMachine implements Machine<RaftInput> {
   takeMessages(): readonly RaftMessage[] {
     const raft = this.#raft;
     if (raft.leadership !== undefined && raft.leadership.progress.size > 0) {
-      flushReads(raft);
+      sendReadIndexHeartbeats(raft);
       replicate(raft);
     }
     if (raft.messages.length === 0) return nothing;
@@ -333,7 +333,7 @@ export class RaftMachine implements Machine<RaftInput> {
     let index = log.applicable;
     // No snapshot can be saved within a command. If the leader were lost there, this server could
     // neither write again nor help to elect the leader whose first entry ends the command.
-    while (lacksSnapshot && index > log.applied && isInnerPiece(log.entryAt(index))) index--;
+    while (lacksSnapshot && index > log.applied && isNonFinalPiece(log.entryAt(index))) index--;
     return index;
   }
   get durableIndex(): LogIndex {
@@ -448,7 +448,7 @@ export class RaftMachine implements Machine<RaftInput> {
     const raft = this.#raft;
     if (raft.log.last > 0 || raft.leader !== undefined) return;
     this.#bootstrap(configuration);
-    configurationChanged(raft);
+    onConfigurationChanged(raft);
     if (raft.isVoter) onElectionTimeout(raft);
   }
 
@@ -504,7 +504,7 @@ export class RaftMachine implements Machine<RaftInput> {
         onPreVoteReply(raft, message);
         return;
       case "vote":
-        if (message.term >= raft.term && !mayVote(raft, message)) return;
+        if (message.term >= raft.term && !mayConsiderVoteRequest(raft, message)) return;
         break;
     }
     if (message.term < raft.term) {
@@ -542,7 +542,7 @@ export class RaftMachine implements Machine<RaftInput> {
         onTimeoutNow(raft);
         return;
       case "snapshotChunk":
-        checkSnapshot(raft, message); // the driver stores it
+        throwOnSnapshotConflict(raft, message); // the driver stores it
         return;
       case "snapshotChunkReply":
         return; // handled by the driver; only the sender's contact time matters here

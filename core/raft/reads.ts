@@ -23,7 +23,7 @@
  */
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { Progress } from "./progress.ts";
-import { reachedByQuorum } from "./quorum.ts";
+import { highestQuorumValue } from "./quorum.ts";
 import type { Leadership, RaftState } from "./state.ts";
 
 /** Heartbeat rounds that a leader sends per heartbeat timeout. */
@@ -74,7 +74,7 @@ export function onRoundAcknowledged(raft: RaftState, progress: Progress, round: 
 }
 
 /** Called when the configuration has changed, so that different servers form a majority. */
-export function recountRounds(raft: RaftState): void {
+export function recountHeartbeatQuorum(raft: RaftState): void {
   const { leadership } = raft;
   if (leadership === undefined) return;
   // A lease that the leader had as the only voter is over. The next round renews it.
@@ -100,13 +100,13 @@ export function requestRead(raft: RaftState, id: number): void {
  * Sends one heartbeat round for all reads of the turn, unless a round for reads is already under
  * way. Called when the network lane is pulled.
  */
-export function flushReads(raft: RaftState): void {
+export function sendReadIndexHeartbeats(raft: RaftState): void {
   const { leadership } = raft;
   const first = leadership?.reads[0];
   if (leadership !== undefined && first !== undefined && first.round > leadership.round) sendHeartbeats(raft);
 }
 
-export function readLeaseOf({ timing }: RaftState): Millis {
+export function readLeaseDuration({ timing }: RaftState): Millis {
   return timing.readLease ?? timing.lease;
 }
 
@@ -131,7 +131,7 @@ function clocksAgree(leadership: Leadership, now: Millis, wall: EpochMillis): bo
 function majorityContact(raft: RaftState): Millis {
   const { leadership } = raft;
   if (leadership === undefined || raft.isSoleVoter) return raft.now;
-  return reachedByQuorum(raft, (id) => (id === raft.id ? raft.now : (leadership.progress.get(id)?.lastContact ?? 0)));
+  return highestQuorumValue(raft, (id) => (id === raft.id ? raft.now : (leadership.progress.get(id)?.lastContact ?? 0)));
 }
 
 /**
@@ -156,7 +156,7 @@ export function hasLostQuorumContact(raft: RaftState): boolean {
 }
 
 function advanceRound(raft: RaftState, leadership: Leadership): void {
-  const acknowledged = reachedByQuorum(raft, (id) =>
+  const acknowledged = highestQuorumValue(raft, (id) =>
     id === raft.id ? leadership.round : (leadership.progress.get(id)?.round ?? 0),
   );
   if (acknowledged <= leadership.roundAcknowledged) return;
@@ -164,7 +164,7 @@ function advanceRound(raft: RaftState, leadership: Leadership): void {
   const oldest = leadership.round - leadership.roundTimes.length + 1;
   const sentAt = leadership.roundTimes[acknowledged - oldest];
   if (sentAt !== undefined && !leadership.handedOver) {
-    leadership.leaseUntil = sentAt + readLeaseOf(raft) * leaseShare;
+    leadership.leaseUntil = sentAt + readLeaseDuration(raft) * leaseShare;
     leadership.leaseLead = leadership.roundLeads[acknowledged - oldest] ?? Number.NEGATIVE_INFINITY;
   }
   releaseReads(raft, leadership, acknowledged);

@@ -15,7 +15,7 @@
 import { encode, tryDecode } from "../codec/cbor.ts";
 import type { HardState, LogEntry } from "../ports/storage.ts";
 import type { Bytes } from "../types/bytes.ts";
-import { checkedInteger, type Term } from "../types/ids.ts";
+import { asNonNegativeInteger, type Term } from "../types/ids.ts";
 import { decodeConfiguration, encodeConfiguration, Membership, serversMax } from "./membership.ts";
 import type { Configuration, SnapshotPoint } from "./messages.ts";
 
@@ -57,7 +57,7 @@ export function isEmptyState({ hardState, entries, snapshot }: StoredState): boo
 }
 
 /** True when a later snapshot contains the new configuration. */
-export function isOutdated(recovered: RecoveryRecord, held: StoredState): boolean {
+export function isRecoverySuperseded(recovered: RecoveryRecord, held: StoredState): boolean {
   return held.snapshot !== undefined && held.snapshot.term >= recovered.term;
 }
 
@@ -65,7 +65,7 @@ export function isOutdated(recovered: RecoveryRecord, held: StoredState): boolea
 export function restoredMembership(held: StoredState, recovered: RecoveryRecord | undefined): Membership | undefined {
   const { snapshot } = held;
   const index = snapshot?.configurationIndex ?? 0;
-  if (recovered !== undefined && !isOutdated(recovered, held))
+  if (recovered !== undefined && !isRecoverySuperseded(recovered, held))
     return new Membership(recovered.configuration, index, recovered.term);
   const base = snapshot === undefined ? { servers: [] } : decodeConfiguration(snapshot.configuration);
   return base === undefined ? undefined : new Membership(base, index);
@@ -111,7 +111,7 @@ export function decodeRecoveryRecord(bytes: Bytes): RecoveryRecord | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;
   const fields = value as Readonly<Record<string, unknown>>;
-  const term = checkedInteger(fields["term"]);
+  const term = asNonNegativeInteger(fields["term"]);
   const configuration = fields["configuration"] instanceof Uint8Array ? decodeConfiguration(fields["configuration"]) : undefined;
   return term === undefined || configuration === undefined ? undefined : { configuration, term };
 }

@@ -13,13 +13,13 @@
 import type { LogEntry } from "../ports/storage.ts";
 import { assert } from "../types/errors.ts";
 import type { LogIndex, NodeId } from "../types/ids.ts";
-import { checkAppend, withChecksum } from "./conflict.ts";
+import { throwOnAppendConflict, withPreviousEntryChecksum } from "./conflict.ts";
 import { nextConfiguration, encodeConfiguration } from "./membership.ts";
 import {
   type Append,
   type AppendReply,
   type Configuration,
-  type DropReason,
+  type ProposalDropReason,
   entryConfiguration,
   entryNoop,
   type Heartbeat,
@@ -28,10 +28,10 @@ import {
   type Proposal,
 } from "./messages.ts";
 import type { Progress } from "./progress.ts";
-import { reachedByQuorum } from "./quorum.ts";
-import { recountRounds, onRoundAcknowledged, sendHeartbeats } from "./reads.ts";
+import { highestQuorumValue } from "./quorum.ts";
+import { recountHeartbeatQuorum, onRoundAcknowledged, sendHeartbeats } from "./reads.ts";
 import type { RaftState } from "./state.ts";
-import { continueTransfer } from "./transfer.ts";
+import { sendTimeoutNowIfCaughtUp } from "./transfer.ts";
 
 /**
  * Begins the term of a newly elected leader with an empty entry, since a leader may commit by
@@ -56,7 +56,7 @@ export function propose(raft: RaftState, id: number, proposals: readonly Proposa
   for (const proposal of proposals) appendEntry(raft, proposal.type, proposal.data);
 }
 
-export function proposeChange(raft: RaftState, id: number, change: MembershipChange): void {
+export function proposeMembershipChange(raft: RaftState, id: number, change: MembershipChange): void {
   const configuration = nextConfiguration(raft.membership.configuration, change);
   const rejectReason = mayPropose(raft, 0) ?? mayChange(raft) ?? (configuration === undefined ? "change-refused" : undefined);
   if (rejectReason !== undefined || configuration === undefined) {
@@ -69,10 +69,10 @@ export function proposeChange(raft: RaftState, id: number, change: MembershipCha
 
 function writeConfiguration(raft: RaftState, configuration: Configuration): void {
   const entry = appendEntry(raft, entryConfiguration, encodeConfiguration(configuration));
-  if (raft.membership.appended([entry])) configurationChanged(raft);
+  if (raft.membership.appended([entry])) onConfigurationChanged(raft);
 }
 
-function mayPropose(raft: RaftState, bytes: number): DropReason | undefined {
+function mayPropose(raft: RaftState, bytes: number): ProposalDropReason | undefined {
   const { leadership } = raft;
   if (leadership === undefined) return "not-leader";
   if (leadership.transfer !== undefined) return "transferring";
@@ -81,7 +81,7 @@ function mayPropose(raft: RaftState, bytes: number): DropReason | undefined {
   return overloaded ? "overloaded" : undefined;
 }
 
-function mayChange(raft: RaftState): DropReason | undefined {
+function mayChange(raft: RaftState): ProposalDropReason | undefined {
   const { leadership, log, membership } = raft;
   // Until a leader has committed an entry of its own term, an earlier leader's change may still be
   // under way without its knowing (Ongaro, raft-dev 2015).
@@ -97,10 +97,10 @@ function appendEntry(raft: RaftState, type: number, data: Uint8Array): LogEntry 
 }
 
 /** Called when an append, a truncation or a snapshot has changed the current configuration. */
-export function configurationChanged(raft: RaftState): void {
+export function onConfigurationChanged(raft: RaftState): void {
   raft.events.push({ kind: "configuration", configuration: raft.membership.configuration, index: raft.membership.index });
   raft.followServers();
-  if (raft.leadership !== undefined) recountRounds(raft);
+  if (raft.leadership !== undefined) recountHeartbeatQuorum(raft);
   else if (raft.role === "follower") raft.drawElectionDeadline(raft.timing.heartbeat);
 }
 
@@ -142,7 +142,7 @@ function sendAppend(raft: RaftState, to: NodeId, progress: Progress): void {
     previousIndex < log.last ? log.slice(previousIndex, log.last, limits.appendEntriesMax, limits.appendBytesMax) : [];
   const { id: from, term } = raft;
   const append: Append = { kind: "append", from, to, term, previousIndex, previousTerm, commit: log.committed, entries };
-  if (progress.state === "probe") raft.send(withChecksum(log, append));
+  if (progress.state === "probe") raft.send(withPreviousEntryChecksum(log, append));
   else raft.send(entries.length === 0 ? { ...append, isCommitOnly: true } : append);
   progress.commitSent = log.committed;
   if (progress.state === "probe") {
@@ -167,7 +167,7 @@ export function onAppend(raft: RaftState, message: Append): void {
   const { log } = raft;
   const { previousIndex, previousTerm, entries } = message;
   if (!isConsecutive(message)) return;
-  checkAppend(raft, message);
+  throwOnAppendConflict(raft, message);
   if (previousIndex < log.committed) {
     // An old message: up to the commit index, this log cannot differ from any leader's.
     raft.matched = Math.max(raft.matched, log.committed);
@@ -195,7 +195,7 @@ export function onAppend(raft: RaftState, message: Append): void {
     const first = fresh[0] as LogEntry;
     if (first.index <= log.last) truncate(raft, first.index);
     for (const entry of fresh) log.append(entry);
-    if (raft.membership.appended(fresh)) configurationChanged(raft);
+    if (raft.membership.appended(fresh)) onConfigurationChanged(raft);
   }
   raft.matched = Math.max(raft.matched, previousIndex + entries.length);
   // Only the part of the log that this message covers is known to equal the leader's.
@@ -206,7 +206,7 @@ export function onAppend(raft: RaftState, message: Append): void {
 /** Removes entries that are not committed, such as those that a new leader does not have. */
 export function truncate(raft: RaftState, from: LogIndex): void {
   raft.log.truncate(from);
-  if (raft.membership.truncated(from)) configurationChanged(raft);
+  if (raft.membership.truncated(from)) onConfigurationChanged(raft);
   if (raft.written >= from) {
     raft.written = from - 1;
     raft.truncateFrom = Math.min(raft.truncateFrom ?? from, from);
@@ -283,7 +283,7 @@ export function onAppendReply(raft: RaftState, reply: AppendReply): void {
     progress.becomeReplicate();
   if (!news) return;
   advanceCommit(raft);
-  continueTransfer(raft);
+  sendTimeoutNowIfCaughtUp(raft);
 }
 
 function onRefused(raft: RaftState, progress: Progress, reply: AppendReply): void {
@@ -309,7 +309,7 @@ export function advanceCommit(raft: RaftState): void {
   if (leadership === undefined) return;
   const reached = raft.isSoleVoter
     ? log.durable
-    : reachedByQuorum(raft, (id) => (id === raft.id ? log.durable : (leadership.progress.get(id)?.match ?? 0)));
+    : highestQuorumValue(raft, (id) => (id === raft.id ? log.durable : (leadership.progress.get(id)?.match ?? 0)));
   if (reached <= log.committed || log.termAt(reached) !== raft.term) return;
   commitTo(raft, reached);
   // A leader that removed itself from the configuration leads until that change is committed, and

@@ -12,9 +12,9 @@
  */
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { LogEntry } from "../ports/storage.ts";
-import { AgentError, assert, type ErrorCode, leadershipLost } from "../types/errors.ts";
+import { AgentError, assert, type ErrorCode, leadershipLostMessage } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
-import type { DropReason, MembershipChange, Proposal, RaftEvent, RaftInput } from "./messages.ts";
+import type { ProposalDropReason, MembershipChange, Proposal, RaftEvent, RaftInput } from "./messages.ts";
 import { proposalDroppedError, type AppliedProposal, Waiter, WaiterQueue } from "./waiters.ts";
 
 /** How long a proposal or read may wait. Consul 1.8: 30 s to enter the log. */
@@ -27,7 +27,7 @@ interface Behind {
   readonly timer: Timer;
 }
 
-export class Requests {
+export class PendingRequests {
   readonly #clock: Clock;
   readonly #onResult: (took: Millis) => void;
   /** Not given to the machine yet. */
@@ -155,7 +155,7 @@ export class Requests {
     }
   }
 
-  dropped(id: number, reason: DropReason): void {
+  dropped(id: number, reason: ProposalDropReason): void {
     for (const waiter of take(this.#submittedProposals, id)) waiter.reject(proposalDroppedError(reason));
   }
 
@@ -175,7 +175,10 @@ export class Requests {
    * committed.
    */
   leadershipLost(reason?: string): void {
-    this.#proposed.rejectAll("leadership-lost", reason === undefined ? leadershipLost : `${leadershipLost}: ${reason}`);
+    this.#proposed.rejectAll(
+      "leadership-lost",
+      reason === undefined ? leadershipLostMessage : `${leadershipLostMessage}: ${reason}`,
+    );
   }
 
   /** Resolves the proposals whose entries were applied by `now`, with these results. */
@@ -231,7 +234,7 @@ export class Requests {
       if (first.index === entry.index && first.term === entry.term) {
         this.#onResult(now - (first.deadline - waitMax));
         first.resolve({ index: entry.index, result });
-      } else first.reject(new AgentError("leadership-lost", { message: leadershipLost }));
+      } else first.reject(new AgentError("leadership-lost", { message: leadershipLostMessage }));
     }
   }
 

@@ -56,7 +56,7 @@ const idleMax: Millis = 300_000;
 const unsavedIdleMax: Millis = 3 * replyTimeout;
 
 /** The part of the state machine that snapshots need. */
-export interface SnapshotContent {
+export interface SnapshottableFsm {
   /**
    * The state as it is now. Later changes must not appear in it, however late the content is read.
    */
@@ -71,7 +71,7 @@ export interface SnapshotContent {
 }
 
 /** The leader that offers a snapshot, and the term in which it last did. */
-export interface Sender {
+export interface SendingLeader {
   readonly from: NodeId;
   readonly term: Term;
 }
@@ -88,7 +88,7 @@ export interface SnapshotTransferOptions {
    */
   readonly install: (meta: SnapshotMeta, from: NodeId, term: Term) => Promise<boolean>;
   /** Like `install`, for a snapshot that is not saved here. */
-  readonly installUnsaved: (point: SnapshotPoint, content: AsyncIterable<Bytes>, incoming: Sender) => Promise<boolean>;
+  readonly installUnsaved: (point: SnapshotPoint, content: AsyncIterable<Bytes>, incoming: SendingLeader) => Promise<boolean>;
   /** False while it is no use to save a snapshot. */
   readonly canWrite: () => boolean;
   /** Saves a new snapshot, because the newest one was found corrupt. */
@@ -437,7 +437,7 @@ class Incoming {
 }
 
 /** The state at one moment, ready to be read by a store. */
-export interface Capture extends AsyncIterable<Bytes> {
+export interface FsmSnapshotStream extends AsyncIterable<Bytes> {
   /**
    * Releases the state. Every change of the state machine costs more while it is held. Always call
    * this at the end: a store that fails early may not have begun to read, and then cannot end the
@@ -450,7 +450,7 @@ export interface Capture extends AsyncIterable<Bytes> {
  * Captures the state as it is now. It asks for the first part at once, because a generator does
  * nothing before that, and would capture the state only when the store begins to read.
  */
-export function beginCapture(content: SnapshotContent): Capture {
+export function captureFsmSnapshot(content: SnapshottableFsm): FsmSnapshotStream {
   const iterator = content.capture()[Symbol.asyncIterator]();
   const first = iterator.next();
   first.catch(() => undefined); // the reader gets this error

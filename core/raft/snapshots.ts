@@ -15,12 +15,12 @@
  */
 import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
-import { skipPurged, stopParticipating } from "./disk.ts";
+import { skipWritingPurgedEntries, enterCannotWriteState } from "./disk.ts";
 import { decodeConfiguration } from "./membership.ts";
 import type { RaftInput } from "./messages.ts";
-import { isInnerPiece } from "./pieces.ts";
+import { isNonFinalPiece } from "./pieces.ts";
 import type { Progress } from "./progress.ts";
-import { acknowledge, configurationChanged } from "./replication.ts";
+import { acknowledge, onConfigurationChanged } from "./replication.ts";
 import type { RaftState } from "./state.ts";
 
 /** The share of the limit in bytes by which the jitter can bring a snapshot forward. */
@@ -57,14 +57,14 @@ function dropApplied(raft: RaftState): void {
   const many = log.applied - stored >= unwrittenThresholdsMax * limits.snapshotThreshold;
   const bytesMax = limits.snapshotBytesThreshold;
   if (!many && (raft.appliedBytes < bytesMax || log.bytesBetween(stored, log.applied, bytesMax) < bytesMax)) return;
-  if (isInnerPiece(log.entryAt(log.applied))) return;
+  if (isNonFinalPiece(log.entryAt(log.applied))) return;
   raft.lacksSnapshot = true;
   raft.appliedBytes = 0;
   log.snapshotTo(log.applied);
   log.purge(log.applied);
   raft.membership.compacted(log.purged);
   raft.compactTo = log.purged;
-  skipPurged(raft);
+  skipWritingPurgedEntries(raft);
 }
 
 function jitterOf(raft: RaftState): number {
@@ -160,11 +160,11 @@ export function onSnapshotInstalled(raft: RaftState, input: Extract<RaftInput, {
     raft.truncateFrom = 1;
     raft.compactTo = point.index;
     if (raft.inFlight !== undefined) raft.inFlight.through = 0;
-    configurationChanged(raft);
+    onConfigurationChanged(raft);
   }
   raft.appliedBytes = 0;
   raft.lacksSnapshot = input.isUnsaved === true;
-  if (raft.lacksSnapshot) stopParticipating(raft);
+  if (raft.lacksSnapshot) enterCannotWriteState(raft);
   if (raft.role !== "follower" || raft.term !== input.term || raft.leader !== input.from) return;
   raft.matched = Math.max(raft.matched, point.index);
   // The acknowledgement leaves only after the store has recorded that the log begins at this

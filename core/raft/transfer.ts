@@ -15,11 +15,11 @@ export function beginTransfer(raft: RaftState, wanted: NodeId | undefined): void
   const to = wanted ?? longestLog(raft);
   if (to === undefined || to === raft.id || !raft.membership.isVoter(to) || !leadership.progress.has(to)) return;
   leadership.transfer = { to, deadline: raft.now + raft.timing.election };
-  continueTransfer(raft);
+  sendTimeoutNowIfCaughtUp(raft);
 }
 
 /** Tells the successor to campaign as soon as it has the whole log. */
-export function continueTransfer(raft: RaftState): void {
+export function sendTimeoutNowIfCaughtUp(raft: RaftState): void {
   const { leadership } = raft;
   const transfer = leadership?.transfer;
   if (leadership === undefined || transfer === undefined) return;

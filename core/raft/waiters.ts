@@ -4,7 +4,7 @@
  */
 import { AgentError, type ErrorCode, unreachable } from "../types/errors.ts";
 import type { LogIndex, Millis, Term } from "../types/ids.ts";
-import type { DropReason } from "./messages.ts";
+import type { ProposalDropReason } from "./messages.ts";
 
 /** The answer to a proposer: the index of its entry, and the result of applying it. */
 export interface AppliedProposal {
@@ -74,7 +74,7 @@ export class WaiterQueue<Value> {
 }
 
 /** The error for a proposal that the machine has dropped. */
-export function proposalDroppedError(reason: DropReason): AgentError {
+export function proposalDroppedError(reason: ProposalDropReason): AgentError {
   switch (reason) {
     case "not-leader":
       return new AgentError("no-leader", { message: "No cluster leader" });

@@ -13,7 +13,7 @@ import { encode, tryDecodeZeroCopy } from "../codec/cbor.ts";
 import type { LogEntry } from "../ports/storage.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
-import { checkedInteger } from "../types/ids.ts";
+import { asNonNegativeInteger } from "../types/ids.ts";
 import type { RaftMessage, SnapshotChunkReply, SnapshotPoint } from "./messages.ts";
 
 /** Longest server ID accepted. Real ones are UUIDs of 36 characters. */
@@ -175,7 +175,7 @@ class Fields {
     return this.#at < this.#items.length;
   }
   integer(): number {
-    return checkedInteger(this.#items[this.#at++]) ?? this.#break(0);
+    return asNonNegativeInteger(this.#items[this.#at++]) ?? this.#break(0);
   }
   boolean(): boolean {
     const item = this.#items[this.#at++];

@@ -9,7 +9,7 @@ import type { Millis } from "../types/ids.ts";
 /** The first pause is this share of `pauseMax`. Each further failure doubles it. */
 const firstPauseShare = 1 / 32;
 
-export interface WriteFailuresOptions {
+export interface WriteFailureBackoffOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly pauseMax: Millis;
@@ -18,14 +18,14 @@ export interface WriteFailuresOptions {
   readonly onPauseEnd: () => void;
 }
 
-export class WriteFailures {
-  readonly #options: WriteFailuresOptions;
+export class WriteFailureBackoff {
+  readonly #options: WriteFailureBackoffOptions;
   #reason: string | undefined;
   #pause: Millis = 0;
   #timer: Timer | undefined;
   #stopped = false;
 
-  constructor(options: WriteFailuresOptions) {
+  constructor(options: WriteFailureBackoffOptions) {
     this.#options = options;
   }
 

@@ -13,7 +13,7 @@ const headerBytesMax = 64 * 1024;
 /** The limit for a request's header, which contains a sequence number and a method name. */
 const requestHeaderBytesMax = 4096;
 /** The limit for an answer that is decoded. Answers can be large lists. */
-export const bodyBytesMax: number = 64 * 1024 * 1024;
+export const responseBodyBytesMax: number = 64 * 1024 * 1024;
 /** The limit for an answer that is forwarded without being decoded. */
 const passedBytesMax = 256 * 1024 * 1024;
 /**
@@ -105,7 +105,7 @@ export async function readResponse<Body = never>(
  * Reads the body of a reply, and then the further replies of the same call, while `take` resolves
  * with true. Throws `Malformed`, also if the call fails or its stream ends before the last reply.
  */
-export async function readReplies(reader: ValueReader, take: (body: Value) => Promise<boolean>): Promise<void> {
+export async function readStreamedReplies(reader: ValueReader, take: (body: Value) => Promise<boolean>): Promise<void> {
   let hasMore = await take(await readDecodedBody(reader));
   // No variable holds a body while the next one is awaited, which may take minutes.
   const takeNext = (reply: RpcResponse | undefined): Promise<boolean> => {
@@ -122,7 +122,7 @@ export function readRawBody(reader: ValueReader): Promise<Encoded> {
 
 /** Reads and decodes a whole body. */
 export async function readDecodedBody(reader: ValueReader): Promise<Value> {
-  const body = await reader.value(bodyBytesMax);
+  const body = await reader.value(responseBodyBytesMax);
   if (body === undefined) throw new Malformed("a response ends after its header");
   return body;
 }

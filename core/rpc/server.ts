@@ -27,7 +27,7 @@ import {
   handshakeCost,
   capSlotsByDescriptors,
   UnauthenticatedSlots,
-  unauthenticatedShare,
+  unauthenticatedCpuShare,
   TimeBudget,
 } from "../time/unauthenticated.ts";
 import { SharedTurns } from "../time/turns.ts";
@@ -149,7 +149,7 @@ class Server implements RpcServer {
     this.#turns = new SharedTurns(options.clock);
     this.#semaphore = new FairSemaphore(limits.connectionsMax ?? connectionsMaxDefault, limits.connectionsPerClientMax);
     this.#unauthenticated = new UnauthenticatedSlots(capSlotsByDescriptors(limits.descriptorsMax, unverifiedConnectionsMax));
-    this.#unauthenticatedTime = new TimeBudget(options.clock, unauthenticatedShare);
+    this.#unauthenticatedTime = new TimeBudget(options.clock, unauthenticatedCpuShare);
     this.#accepted = metrics.counter("rpc.accept_conn");
     this.#requests = metrics.counter("rpc.request");
     this.#requestErrors = metrics.counter("rpc.request_error");

@@ -1,5 +1,5 @@
 /** Builds records from Consul's structs. Call these functions once, and keep what they return. */
-import { isEmpty, isObject, type Json, type JsonObject } from "../types/json.ts";
+import { isZeroValue, isObject, type Json, type JsonObject } from "../types/json.ts";
 import { type Shape, snakeCase, zeroOf } from "./schema.ts";
 import type { RecordShape } from "./table.ts";
 
@@ -24,7 +24,7 @@ export function recordReader<Row, Source>(
     const row: Record<string, unknown> = template === undefined ? {} : { ...template };
     for (const { key, read, finish, dropsEmpty, keepsUnset } of steps) {
       const value = finish === undefined ? read(source) : finish(read(source) as never);
-      if (value !== undefined && !(dropsEmpty && isEmpty(value as Json))) row[key] = value;
+      if (value !== undefined && !(dropsEmpty && isZeroValue(value as Json))) row[key] = value;
       else if (keepsUnset) row[key] = undefined;
     }
     return row as Row;

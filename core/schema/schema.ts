@@ -81,10 +81,10 @@ export const struct = (fields: Fields): StructShape => ({ kind: "struct", fields
 export const pointer = (shape: Shape): Shape => ({ ...shape, isOptional: true });
 export const optional = (fields: Fields): Shape => pointer(struct(fields));
 export const emitEmpty = (shape: Shape): Shape => ({ ...shape, isAlwaysShown: true });
-export const sparse = (shape: Shape): Shape => ({ ...shape, isSparse: true });
+export const undefinedIfEmpty = (shape: Shape): Shape => ({ ...shape, isSparse: true });
 /** A field that Consul 1.8 does not have. Records and the wire have it only if it is set. */
-export const addedField = (shape: Shape): Shape => ({ ...sparse(shape), isSentOnlyIfSet: true, isRare: true });
-export const unfiltered = (shape: Shape): Shape => ({ ...shape, isUnfiltered: true });
+export const addedAfterConsul18 = (shape: Shape): Shape => ({ ...undefinedIfEmpty(shape), isSentOnlyIfSet: true, isRare: true });
+export const unfilterable = (shape: Shape): Shape => ({ ...shape, isUnfiltered: true });
 export const required = (shape: Shape): Shape => ({ ...shape, demand: "required" });
 export const enterprise = (shape: Shape): Shape => ({ ...shape, demand: "enterprise" });
 export const unsigned = (shape: Shape, max = 2 ** 32): Shape => ({ ...shape, max });

@@ -19,7 +19,7 @@ export const field = (name: string, shape: Shape): Column => [name, { ...shape, 
 /** The same, but JSON leaves it out if it is empty. */
 export const omitEmpty = (name: string, shape: Shape): Column => [name, shape];
 /** A property that Consul's struct does not have. Readers do not set it. */
-export const internal = (shape: Shape): Column => [undefined, shape];
+export const internalColumn = (shape: Shape): Column => [undefined, shape];
 
 /** The order of the columns is the order in JSON. */
 export function table<Row>(goName: string, columns: Columns<Row>): RecordShape<Row> {
@@ -38,7 +38,7 @@ export function table<Row>(goName: string, columns: Columns<Row>): RecordShape<R
  * In `changes`, options alter a field, a shape can also add one, and null removes one. `order` has
  * names separated by spaces, and "..." stands for all others.
  */
-export function variant<Row>(
+export function shapeVariant<Row>(
   base: RecordShape<Row>,
   changes: Readonly<Record<string, Shape | FieldOptions | null>>,
   order = "...",
@@ -74,13 +74,16 @@ export function fieldGetter({ get, key }: Shape, name: string): (row: AnyRecord)
 }
 
 /** The properties of a table whose shapes pass `test`. */
-export function keysOf<Row>({ properties = {} }: RecordShape<Row>, test: (shape: Shape) => unknown = () => true) {
+export function propertyNamesWhere<Row>({ properties = {} }: RecordShape<Row>, test: (shape: Shape) => unknown = () => true) {
   return Object.keys(properties).filter((key) => test(properties[key] as Shape)) as (keyof Row & string)[];
 }
 
 /** Returns a function that compares all properties of two records, except `ignored`. */
-export function equality<Row, Ignored extends keyof Row = never>(shape: RecordShape<Row>, ...ignored: readonly Ignored[]) {
-  const keys = keysOf(shape).filter((key) => !ignored.includes(key as never));
+export function recordEqualityFor<Row, Ignored extends keyof Row = never>(
+  shape: RecordShape<Row>,
+  ...ignored: readonly Ignored[]
+) {
+  const keys = propertyNamesWhere(shape).filter((key) => !ignored.includes(key as never));
   return (left: Omit<Row, Ignored>, right: Omit<Row, Ignored>): boolean => {
     for (const key of keys) if (!deepEqual((left as Row)[key], (right as Row)[key])) return false;
     return true;

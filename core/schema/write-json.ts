@@ -1,6 +1,6 @@
 /** Writes records as Consul's JSON. */
-import { jsonArray, jsonMap, jsonStrings, jsonValue } from "../go/json-write.ts";
-import { isEmpty, isObject, type Json } from "../types/json.ts";
+import { jsonArray, jsonMap, jsonStrings, jsonWithSortedKeys } from "../go/json-write.ts";
+import { isZeroValue, isObject, type Json } from "../types/json.ts";
 import { type Shape, zeroOf } from "./schema.ts";
 import { type AnyRecord, fieldGetter, type RecordShape } from "./table.ts";
 
@@ -22,7 +22,7 @@ export function jsonWriter<Row>(struct: RecordShape<Row>, emptyList: "[]" | "nul
     let json = "";
     for (const step of steps) {
       const value = (step.get(row as AnyRecord) ?? null) as Json;
-      if (step.omitsEmpty && isEmpty(value)) continue;
+      if (step.omitsEmpty && isZeroValue(value)) continue;
       json += json === "" ? step.first : step.next;
       json += value === null ? step.absent : step.write(value);
     }
@@ -37,7 +37,7 @@ function valueWriter(shape: Shape, emptyList: "[]" | "null"): (value: Json) => s
       const write = jsonWriter<Json>(shape);
       if (shape.properties !== undefined) return write;
       const empty = write({});
-      return (value) => (isEmpty(value) ? empty : write(value));
+      return (value) => (isZeroValue(value) ? empty : write(value));
     }
     case "list": {
       const write = valueWriter(shape.of, "[]");
@@ -54,7 +54,7 @@ function valueWriter(shape: Shape, emptyList: "[]" | "null"): (value: Json) => s
     case "millis":
       return (value) => nanoseconds(value as number);
     default:
-      return jsonValue;
+      return jsonWithSortedKeys;
   }
 }
 

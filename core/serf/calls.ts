@@ -48,7 +48,7 @@ export type CallOutcome =
    */
   | { readonly kind: "foreign" | "busy" | "unreached" | "lost" };
 
-export interface CallsOptions {
+export interface MemberCallsOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly crypto: Crypto;
@@ -83,14 +83,14 @@ interface Called extends End {
   stage: "receiving" | "working" | "responding";
 }
 
-export class Calls {
-  readonly #options: CallsOptions;
+export class MemberCalls {
+  readonly #options: MemberCallsOptions;
   readonly #calling = new Map<string, Calling>();
   /** Oldest first. */
   readonly #called = new Map<string, Called>();
   #count: number;
 
-  constructor(options: CallsOptions) {
+  constructor(options: MemberCallsOptions) {
     this.#options = options;
     // A callee may still remember the IDs that this member used before a restart.
     this.#count = randomBelow(options.random, callIdMin - 1);

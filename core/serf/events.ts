@@ -1,6 +1,6 @@
 import { type Bytes, emptyBytes, equalBytes } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
-import type { EventSlot, UserEvent } from "./messages.ts";
+import type { UserEventsAtLamportTime, UserEvent } from "./messages.ts";
 
 /** An event is remembered until this many Lamport times later, as in Serf. */
 const slotsMax = 512;
@@ -21,11 +21,11 @@ const ringBytesMax = 4 * 1024 * 1024;
 /** Roughly the memory that an event takes besides its bytes. */
 const eventOverhead = 32;
 
-type Event = EventSlot["events"][number];
+type Event = UserEventsAtLamportTime["events"][number];
 type Slot = { readonly time: number; readonly events: Event[] };
 
 /** Remembers which user events were seen, so that each is delivered and passed on once. */
-export class EventRing {
+export class SeenUserEvents {
   readonly #slots: (Slot | undefined)[] = new Array(slotsMax).fill(undefined);
   #timeMin = 0;
   #bytes = 0;
@@ -58,7 +58,7 @@ export class EventRing {
   }
 
   /** All slots, for a push-pull exchange. Unused ones are undefined. */
-  slots(): readonly (EventSlot | undefined)[] {
+  slots(): readonly (UserEventsAtLamportTime | undefined)[] {
     return this.#slots;
   }
 

@@ -6,7 +6,7 @@ import type { SuspicionRecord } from "../swim/evidence.ts";
 import type { SwimMachine } from "../swim/swim.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 
-export interface Evidence {
+export interface FailureDetectorReport {
   /** This agent's own health score: 0 is healthy. */
   readonly health: number;
   /** The latest few hundred suspicions, oldest first. */
@@ -49,13 +49,13 @@ export type SuspicionReportCause =
   | { readonly kind: "gossip" | "exchange" };
 
 /** The evidence of an agent that is in no pool. */
-export const noEvidence: Evidence = { health: 0, suspicions: [], stalls: [] };
+export const emptyFailureDetectorReport: FailureDetectorReport = { health: 0, suspicions: [], stalls: [] };
 
 /**
  * SWIM's evidence, with wall-clock times. `toWall` is the current wall time minus the current
  * monotonic time.
  */
-export function evidenceOf(swim: SwimMachine, node: string | undefined, toWall: number): Evidence {
+export function failureDetectorReportOf(swim: SwimMachine, node: string | undefined, toWall: number): FailureDetectorReport {
   const { evidence, healthScore } = swim;
   return {
     health: healthScore,

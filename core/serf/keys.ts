@@ -7,12 +7,12 @@ import { decode, Malformed } from "../codec/msgpack.ts";
 import type { Keyring } from "../swim/keyring.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
-import { messageLimits, serfType, encodeWithType } from "./wire.ts";
+import { messageDecodeLimits, serfMessageType, encodeWithType } from "./wire.ts";
 
 export type KeyOperation = "install" | "use" | "remove" | "list";
 
 /** By the query's name. */
-export const keyQueries: ReadonlyMap<string, KeyOperation> = new Map([
+export const keyOperationsByQueryName: ReadonlyMap<string, KeyOperation> = new Map([
   ["_serf_install-key", "install"],
   ["_serf_use-key", "use"],
   ["_serf_remove-key", "remove"],
@@ -47,7 +47,7 @@ export interface KeySummary {
 const listedKeysMax = 40;
 
 export function encodeKeyRequest(key: Bytes): Bytes {
-  return encodeWithType(serfType.keyRequest, { Key: key });
+  return encodeWithType(serfMessageType.keyRequest, { Key: key });
 }
 
 /** Carries out a request. `changed`: the keyring may have changed and must be stored. */
@@ -69,7 +69,7 @@ export function applyKeyRequest(
   let key: Bytes;
   try {
     // Serf ignores the type byte, too.
-    key = new Fields(decode((payload ?? emptyBytes).subarray(1), messageLimits)).bytes("Key") ?? emptyBytes;
+    key = new Fields(decode((payload ?? emptyBytes).subarray(1), messageDecodeLimits)).bytes("Key") ?? emptyBytes;
   } catch (error) {
     if (!(error instanceof Malformed)) throw error;
     return refused(`Failed to decode key request: ${error.message}`);
@@ -144,7 +144,7 @@ function change(operation: "install" | "use" | "remove", key: Bytes, keyring: Ke
 }
 
 function encodeWhole(response: KeyResponse): Bytes {
-  return encodeWithType(serfType.keyResponse, {
+  return encodeWithType(serfMessageType.keyResponse, {
     Keys: response.keys ?? null,
     Message: response.message,
     PrimaryKey: response.primaryKey,
@@ -153,9 +153,10 @@ function encodeWhole(response: KeyResponse): Bytes {
 }
 
 function decodeKeyResponse(payload: Bytes): KeyResponse {
-  if (payload[0] !== serfType.keyResponse) return keyErrorResponse(`Invalid key query response type: ${payload[0] ?? "none"}`);
+  if (payload[0] !== serfMessageType.keyResponse)
+    return keyErrorResponse(`Invalid key query response type: ${payload[0] ?? "none"}`);
   try {
-    const fields = new Fields(decode(payload.subarray(1), messageLimits));
+    const fields = new Fields(decode(payload.subarray(1), messageDecodeLimits));
     return {
       result: fields.flag("Result"),
       message: fields.text("Message"),

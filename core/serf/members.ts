@@ -16,7 +16,7 @@
  */
 import type { Member } from "./member.ts";
 import { isSameMeta, type MemberState } from "../swim/members.ts";
-import { type Roster, RosterTable } from "../swim/roster.ts";
+import { type SharedMemberStates, RosterTable } from "../swim/roster.ts";
 import { type Bytes, equalBytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
 import type { JoinIntent, LeaveIntent } from "./messages.ts";
@@ -67,7 +67,7 @@ export class SerfMembers {
   readonly #members: RosterTable<SerfMember>;
   readonly #intents = new Map<string, RecentIntent>();
 
-  constructor(roster: Roster<SerfMember>) {
+  constructor(roster: SharedMemberStates<SerfMember>) {
     this.#members = new RosterTable(roster);
   }
 
@@ -104,7 +104,9 @@ export class SerfMembers {
     const agreed = this.#members.interned(state.name, (other) => isAlike(other, found));
     // A spread with further fields would give each member a shape of its own in Node 20, and every
     // look at all members would take many times as long.
-    return this.#put(agreed ?? Object.assign(memberOf(state, ownPort), found, { goneAt: 0, pruneAt: Number.POSITIVE_INFINITY }));
+    return this.#put(
+      agreed ?? Object.assign(memberFromSwimState(state, ownPort), found, { goneAt: 0, pruneAt: Number.POSITIVE_INFINITY }),
+    );
   }
 
   updated(state: MemberState, ownPort: number): SerfMember | undefined {
@@ -112,7 +114,7 @@ export class SerfMembers {
     if (member === undefined) return undefined;
     const { status } = member;
     const { meta, version } = state;
-    return this.#put({ ...member, ...memberOf(state, ownPort), status, meta, version });
+    return this.#put({ ...member, ...memberFromSwimState(state, ownPort), status, meta, version });
   }
 
   /**
@@ -195,7 +197,7 @@ export class SerfMembers {
 }
 
 /** Converts SWIM's description of a member. */
-export function memberOf(state: Omit<MemberState, "incarnation" | "condition" | "goneAt">, ownPort: number): Member {
+export function memberFromSwimState(state: Omit<MemberState, "incarnation" | "condition" | "goneAt">, ownPort: number): Member {
   const [protocolMin = 0, protocolMax = 0, protocolCur = 0, delegateMin = 0, delegateMax = 0, delegateCur = 0] = state.version;
   return {
     name: state.name,

@@ -72,17 +72,17 @@ export interface Relay {
 export type SerfMessage = LeaveIntent | JoinIntent | UserEvent | Query | QueryResponse | Relay;
 
 /** Serf's whole state, for a push-pull exchange. */
-export interface SerfState {
+export interface SerfPushPullState {
   readonly time: number;
   readonly statusTimes: ReadonlyMap<string, number>;
   readonly leftMembers: readonly string[];
   readonly eventTime: number;
   /** The recent events by their time, in as many slots as the ring has. */
-  readonly events: readonly (EventSlot | undefined)[];
+  readonly events: readonly (UserEventsAtLamportTime | undefined)[];
   readonly queryTime: number;
 }
 
-export interface EventSlot {
+export interface UserEventsAtLamportTime {
   readonly time: number;
   readonly events: readonly { readonly name: string; readonly payload: Bytes | undefined }[];
 }

@@ -3,7 +3,7 @@
  * same series, as in Consul.
  */
 import { type Counter, type Metrics, noMetrics, type Sample } from "../ports/telemetry.ts";
-import { BoundedSeries } from "../structures/bounded-series.ts";
+import { BoundedSeriesByName } from "../structures/bounded-series.ts";
 import type { MemberEventKind } from "./members.ts";
 
 /** The maximum number of names of user events that are counted separately. */
@@ -16,7 +16,7 @@ const eventNamesMax = 128;
  *  - `rejected`: a member's coordinate, or the time that its answer took, cannot be right
  *  - `flap`: a member came back soon after it had failed
  */
-export type SerfMeasure = "adjustment" | "received" | "sent" | "rejected" | "flap";
+export type SerfMetricKind = "adjustment" | "received" | "sent" | "rejected" | "flap";
 
 export class SerfMetrics {
   readonly snapshotAppend: Sample;
@@ -26,7 +26,7 @@ export class SerfMetrics {
   readonly #flaps: Counter;
   readonly #members: Readonly<Record<MemberEventKind, Counter>>;
   readonly #events: Counter;
-  readonly #eventsByName: BoundedSeries<Counter>;
+  readonly #eventsByName: BoundedSeriesByName<Counter>;
   readonly #queries: Counter;
   readonly #queues: { readonly event: Sample; readonly intent: Sample; readonly query: Sample };
 
@@ -48,7 +48,7 @@ export class SerfMetrics {
       reap: metrics.counter("serf.member.reap"),
     };
     this.#events = metrics.counter("serf.events");
-    this.#eventsByName = new BoundedSeries(eventNamesMax, (name) => metrics.counter(`serf.events.${name}`));
+    this.#eventsByName = new BoundedSeriesByName(eventNamesMax, (name) => metrics.counter(`serf.events.${name}`));
     this.#queries = metrics.counter("serf.queries");
     this.#queues = {
       event: metrics.sample("serf.queue.Event"),
@@ -57,7 +57,7 @@ export class SerfMetrics {
     };
   }
 
-  onMeasure(what: SerfMeasure, value: number): void {
+  onMeasure(what: SerfMetricKind, value: number): void {
     if (what === "rejected") this.#rejected.add(value);
     else if (what === "flap") this.#flaps.add(value);
     else this.#measures[what].observe(value);

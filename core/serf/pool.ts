@@ -10,21 +10,21 @@ import type { FileStore } from "../ports/storage.ts";
 import type { Streams } from "../ports/streams.ts";
 import type { Logger, Metrics } from "../ports/telemetry.ts";
 import type { Member } from "./member.ts";
-import { type Evidence, evidenceOf } from "./evidence.ts";
+import { type FailureDetectorReport, failureDetectorReportOf } from "./evidence.ts";
 import { GossipDriver } from "../swim/driver.ts";
 import { parseSocketIp } from "../go/ip.ts";
 import { Keyring } from "../swim/keyring.ts";
 import { metaBytesMax } from "../swim/messages.ts";
-import { type SwimMeasure, SwimMetrics } from "../swim/metrics.ts";
+import { type SwimMetricKind, SwimMetrics } from "../swim/metrics.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { mapConcurrently } from "../time/map-concurrently.ts";
-import { type CallOutcome, Calls } from "./calls.ts";
+import { type CallOutcome, MemberCalls } from "./calls.ts";
 import { consulProtocolVersions, serfDefaults, type SerfConfig } from "./config.ts";
-import { encodeKeyRequest, type KeyOperation, keyQueries, type KeySummary, summarizeKeyResponses } from "./keys.ts";
+import { encodeKeyRequest, type KeyOperation, keyOperationsByQueryName, type KeySummary, summarizeKeyResponses } from "./keys.ts";
 import type { SerfEvent, SerfInput } from "./inputs.ts";
-import { type SerfMeasure, SerfMetrics } from "./metrics.ts";
+import { type SerfMetricKind, SerfMetrics } from "./metrics.ts";
 import { SerfMachine, toPublicMember } from "./serf.ts";
 import type { SnapshotContent } from "./snapshot.ts";
 import { loadSnapshot, SnapshotFile } from "./snapshot-file.ts";
@@ -129,7 +129,7 @@ export interface Pool {
    * The suspicions that members have failed: who reported them, and on what evidence. If `node` is
    * given, only suspicions about that member.
    */
-  evidence(node?: string): Evidence;
+  evidence(node?: string): FailureDetectorReport;
   /**
    * The coordinate that another member sent or, for its own name, this member's. Undefined when it
    * is not known yet.
@@ -191,7 +191,7 @@ class GossipPool implements Pool {
   #stopped = false;
   readonly #waiters = new Set<() => void>();
   readonly #pendingQueries = new Map<number, PendingQuery>();
-  readonly #calls: Calls;
+  readonly #calls: MemberCalls;
   #nextToken = 1;
   #snapshot: SnapshotFile | undefined;
   #rejoining: Promise<void> = Promise.resolve();
@@ -215,7 +215,7 @@ class GossipPool implements Pool {
     this.#swimMetrics = new SwimMetrics(options.metrics);
     this.#serfMetrics = new SerfMetrics(options.metrics);
     const { onCall } = options;
-    this.#calls = new Calls({
+    this.#calls = new MemberCalls({
       ...options,
       random: options.random.fork(`calls ${options.kind}`),
       send: (fragment) => this.#feed(fragment),
@@ -425,7 +425,7 @@ class GossipPool implements Pool {
 
   async keys(operation: KeyOperation, key: Bytes = emptyBytes, options: QueryOptions = {}): Promise<KeySummary> {
     const nodes = this.#running().members.count("alive");
-    const name = [...keyQueries].find(([, known]) => known === operation)?.[0] as string;
+    const name = [...keyOperationsByQueryName].find(([, known]) => known === operation)?.[0] as string;
     const summary = summarizeKeyResponses(await this.query(name, encodeKeyRequest(key), options), nodes);
     const { errors, responses } = summary;
     if (errors > 0) throw new AgentError("rejected", { message: `${errors}/${nodes} nodes reported failure`, cause: summary });
@@ -451,8 +451,8 @@ class GossipPool implements Pool {
     return name === this.#options.name ? this.coordinate() : this.#running().coordinates.of(name);
   }
 
-  evidence(node?: string): Evidence {
-    return evidenceOf(this.#running().swim, node, this.#options.clock.wall() - this.#driver.now());
+  evidence(node?: string): FailureDetectorReport {
+    return failureDetectorReportOf(this.#running().swim, node, this.#options.clock.wall() - this.#driver.now());
   }
 
   emitMetrics(): void {
@@ -500,7 +500,7 @@ class GossipPool implements Pool {
     this.#driver.nudge();
   }
 
-  #onMeasure(what: SwimMeasure | SerfMeasure, value: number): void {
+  #onMeasure(what: SwimMetricKind | SerfMetricKind, value: number): void {
     if (what === "gossip") this.#gossipBegunAt = this.#driver.now();
     else if (what === "probe") this.#swimMetrics.probeNode.observe(value);
     else if (what === "degradedProbe" || what === "degradedTimeout") this.#swimMetrics[what].add(value);

@@ -22,12 +22,19 @@ import type { Millis } from "../types/ids.ts";
 import { callIdMin } from "./calls.ts";
 import type { SerfConfig } from "./config.ts";
 import type { CallFragment, SerfEvent, SerfInput } from "./inputs.ts";
-import { applyKeyRequest, encodeKeyResponse, type KeyOperation, type KeyResponse, keyQueries, keyErrorResponse } from "./keys.ts";
+import {
+  applyKeyRequest,
+  encodeKeyResponse,
+  type KeyOperation,
+  type KeyResponse,
+  keyOperationsByQueryName,
+  keyErrorResponse,
+} from "./keys.ts";
 import type { LamportClock } from "./lamport.ts";
 import type { SerfMembers } from "./members.ts";
 import { type Query, type QueryResponse, queryFlags, type Relay, responseFlags } from "./messages.ts";
 import { passesFilters, QueryRing } from "./query-ring.ts";
-import { encodeConflict, encodeSerf } from "./wire.ts";
+import { encodeNameConflictResponse, encodeSerf } from "./wire.ts";
 
 /**
  * The maximum number of bytes of an encoded query, of an encoded answer, and of a relayed answer.
@@ -156,7 +163,7 @@ export class Queries {
       this.#respondToConflict(query);
       return;
     }
-    const operation = keyQueries.get(query.name);
+    const operation = keyOperationsByQueryName.get(query.name);
     if (operation !== undefined) {
       this.#changeKeys(operation, query);
       return;
@@ -217,7 +224,7 @@ export class Queries {
   #respondToConflict(query: Query): void {
     const node = text(query.payload ?? emptyBytes);
     if (node === this.#options.config.name) return;
-    this.#respond(query, encodeConflict(this.#options.members.get(node), this.#options.addressOf(node)), 0);
+    this.#respond(query, encodeNameConflictResponse(this.#options.members.get(node), this.#options.addressOf(node)), 0);
   }
 
   #response(query: Query, payload: Bytes | undefined, flags: number): Bytes {

@@ -20,14 +20,14 @@ import type { LogLevel } from "../ports/telemetry.ts";
 import type { Member } from "./member.ts";
 import type { SwimConfig } from "../swim/config.ts";
 import type { SwimDelegate } from "../swim/delegate.ts";
-import type { SwimMeasure } from "../swim/metrics.ts";
-import type { SerfMeasure } from "./metrics.ts";
+import type { SwimMetricKind } from "../swim/metrics.ts";
+import type { SerfMetricKind } from "./metrics.ts";
 import { GossipQueue } from "../swim/gossip-queue.ts";
 import { formatIp } from "../go/ip.ts";
 import { Keyring } from "../swim/keyring.ts";
 import type { MemberState } from "../swim/members.ts";
 import type { PushNodeState, Ping, PushPull } from "../swim/messages.ts";
-import { Roster } from "../swim/roster.ts";
+import { SharedMemberStates } from "../swim/roster.ts";
 import { type GossipMachine, type OutgoingPacket, type StreamRequest, SwimMachine } from "../swim/swim.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
@@ -35,11 +35,11 @@ import type { Millis } from "../types/ids.ts";
 import { Reaper } from "./reaper.ts";
 import type { SerfConfig } from "./config.ts";
 import { CoordinateClient, distance } from "./coordinates.ts";
-import { EventRing } from "./events.ts";
+import { SeenUserEvents } from "./events.ts";
 import type { SerfEvent, SerfInput } from "./inputs.ts";
 import { LamportClock } from "./lamport.ts";
-import { type MemberEventKind, memberOf, type SerfMember, SerfMembers } from "./members.ts";
-import type { JoinIntent, LeaveIntent, SerfMessage, SerfState, UserEvent } from "./messages.ts";
+import { type MemberEventKind, memberFromSwimState, type SerfMember, SerfMembers } from "./members.ts";
+import type { JoinIntent, LeaveIntent, SerfMessage, SerfPushPullState, UserEvent } from "./messages.ts";
 import { Queries } from "./queries.ts";
 import { decodeCoordinate, decodeSerf, decodeState, encodeCoordinate, encodeSerf, encodeState, encodeTags } from "./wire.ts";
 
@@ -52,9 +52,9 @@ const flapMax: Millis = 60_000;
 /**
  * Member states that a machine can share with others of this process. By default it shares none.
  */
-export interface SerfRosters {
-  readonly swim: Roster<MemberState>;
-  readonly serf: Roster<SerfMember>;
+export interface SharedMemberRosters {
+  readonly swim: SharedMemberStates<MemberState>;
+  readonly serf: SharedMemberStates<SerfMember>;
 }
 
 export class SerfMachine implements GossipMachine {
@@ -65,14 +65,14 @@ export class SerfMachine implements GossipMachine {
   readonly #clock = new LamportClock();
   readonly #eventClock = new LamportClock();
   readonly #queryClock = new LamportClock();
-  readonly #eventRing = new EventRing();
+  readonly #eventRing = new SeenUserEvents();
   readonly #queries: Queries;
   readonly #reaper: Reaper;
   readonly #coordinates: CoordinateClient;
   readonly #intentQueue: GossipQueue;
   readonly #queryQueue: GossipQueue;
   readonly #eventQueue: GossipQueue;
-  readonly #measured: (what: SwimMeasure | SerfMeasure, value: number) => void;
+  readonly #measured: (what: SwimMetricKind | SerfMetricKind, value: number) => void;
   #meta: Bytes;
   #events: SerfEvent[] = [];
   #now: Millis = 0;
@@ -92,16 +92,16 @@ export class SerfMachine implements GossipMachine {
     readonly keyring?: Keyring;
     /** See SwimMachine. */
     readonly known?: readonly PushNodeState[];
-    readonly rosters?: SerfRosters;
+    readonly rosters?: SharedMemberRosters;
     /** Lamport times from before a restart. Anything seen until then is not news now. */
     readonly resume?: { readonly clock: number; readonly eventClock: number; readonly queryClock: number };
     /** For metrics. Called within a step, so it must not step the machine. */
-    readonly measured?: (what: SwimMeasure | SerfMeasure, value: number) => void;
+    readonly measured?: (what: SwimMetricKind | SerfMetricKind, value: number) => void;
   }) {
     this.#config = parts.serf;
     this.#measured = parts.measured ?? (() => {});
     this.#ownPort = parts.swim.port;
-    this.#members = new SerfMembers(parts.rosters?.serf ?? new Roster());
+    this.#members = new SerfMembers(parts.rosters?.serf ?? new SharedMemberStates());
     if (parts.resume !== undefined) {
       const { clock, eventClock, queryClock } = parts.resume;
       this.#clock.witness(clock);
@@ -296,7 +296,7 @@ export class SerfMachine implements GossipMachine {
 
   #claimed(claim: PushNodeState): Member {
     const { name, address, port, meta, version, condition } = claim;
-    const member = memberOf({ name, address, port, meta, version, host: formatIp(address) ?? "" }, this.#ownPort);
+    const member = memberFromSwimState({ name, address, port, meta, version, host: formatIp(address) ?? "" }, this.#ownPort);
     return { ...member, status: condition === "left" ? "left" : condition === "dead" ? "failed" : "alive" };
   }
 
@@ -454,7 +454,7 @@ export class SerfMachine implements GossipMachine {
     return taken;
   }
 
-  #state(): SerfState {
+  #state(): SerfPushPullState {
     const statusTimes = new Map<string, number>();
     const leftMembers: string[] = [];
     for (const member of this.#members.values()) {
@@ -472,7 +472,7 @@ export class SerfMachine implements GossipMachine {
   }
 
   #merge(bytes: Bytes, joining: boolean): void {
-    let state: SerfState;
+    let state: SerfPushPullState;
     try {
       state = decodeState(bytes);
     } catch (error) {

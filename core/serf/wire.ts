@@ -19,9 +19,9 @@ import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import { isValid } from "./coordinates.ts";
 import type { Member } from "./member.ts";
-import type { EventSlot, Query, QueryFilter, SerfMessage, SerfState } from "./messages.ts";
+import type { UserEventsAtLamportTime, Query, QueryFilter, SerfMessage, SerfPushPullState } from "./messages.ts";
 
-export const serfType = {
+export const serfMessageType = {
   leave: 0,
   join: 1,
   pushPull: 2,
@@ -35,7 +35,7 @@ export const serfType = {
 } as const;
 
 /** The maximum number of values in one message. The names in a query's filter need the most. */
-export const messageLimits: DecodeLimits = { valuesMax: 4096 };
+export const messageDecodeLimits: DecodeLimits = { valuesMax: 4096 };
 /**
  * The maximum number of values in a member's whole state: two for each possible member, one more
  * for each that left, and the recent events.
@@ -51,20 +51,20 @@ const coordinateVersion = 1;
 export function encodeSerf(message: SerfMessage): Bytes {
   switch (message.kind) {
     case "leave":
-      return encodeWithType(serfType.leave, { LTime: message.time, Node: message.node, Prune: message.prune });
+      return encodeWithType(serfMessageType.leave, { LTime: message.time, Node: message.node, Prune: message.prune });
     case "join":
-      return encodeWithType(serfType.join, { LTime: message.time, Node: message.node });
+      return encodeWithType(serfMessageType.join, { LTime: message.time, Node: message.node });
     case "userEvent":
-      return encodeWithType(serfType.userEvent, {
+      return encodeWithType(serfMessageType.userEvent, {
         CC: message.coalesce,
         LTime: message.time,
         Name: message.name,
         Payload: message.payload ?? null,
       });
     case "query":
-      return encodeWithType(serfType.query, queryFields(message));
+      return encodeWithType(serfMessageType.query, queryFields(message));
     case "queryResponse":
-      return encodeWithType(serfType.queryResponse, {
+      return encodeWithType(serfMessageType.queryResponse, {
         Flags: message.flags,
         From: message.from,
         ID: message.id,
@@ -73,7 +73,7 @@ export function encodeSerf(message: SerfMessage): Bytes {
       });
     case "relay": {
       const header = { DestAddr: { IP: message.address, Port: message.port, Zone: "" }, DestName: message.node };
-      return concat([Uint8Array.of(serfType.relay), encode(header), message.inner]);
+      return concat([Uint8Array.of(serfMessageType.relay), encode(header), message.inner]);
     }
     default:
       return unreachable(message);
@@ -83,14 +83,14 @@ export function encodeSerf(message: SerfMessage): Bytes {
 /** Throws `Malformed`. Byte fields of the result point into `bytes`. */
 export function decodeSerf(bytes: Bytes): SerfMessage {
   const body = bytes.subarray(1);
-  if (bytes[0] === serfType.relay) return relayOf(body);
-  const fields = new Fields(decode(body, messageLimits));
+  if (bytes[0] === serfMessageType.relay) return relayOf(body);
+  const fields = new Fields(decode(body, messageDecodeLimits));
   switch (bytes[0]) {
-    case serfType.leave:
+    case serfMessageType.leave:
       return { kind: "leave", time: timeOf(fields, "LTime"), node: nameOf(fields, "Node"), prune: fields.flag("Prune") };
-    case serfType.join:
+    case serfMessageType.join:
       return { kind: "join", time: timeOf(fields, "LTime"), node: nameOf(fields, "Node") };
-    case serfType.userEvent:
+    case serfMessageType.userEvent:
       return {
         kind: "userEvent",
         time: timeOf(fields, "LTime"),
@@ -98,9 +98,9 @@ export function decodeSerf(bytes: Bytes): SerfMessage {
         payload: fields.bytes("Payload"),
         coalesce: fields.flag("CC"),
       };
-    case serfType.query:
+    case serfMessageType.query:
       return queryOf(fields);
-    case serfType.queryResponse:
+    case serfMessageType.queryResponse:
       return {
         kind: "queryResponse",
         time: timeOf(fields, "LTime"),
@@ -114,8 +114,8 @@ export function decodeSerf(bytes: Bytes): SerfMessage {
   }
 }
 
-export function encodeState(state: SerfState): Bytes {
-  return encodeWithType(serfType.pushPull, {
+export function encodeState(state: SerfPushPullState): Bytes {
+  return encodeWithType(serfMessageType.pushPull, {
     EventLTime: state.eventTime,
     Events: state.events.map((slot) => (slot === undefined ? null : slotFields(slot))),
     LTime: state.time,
@@ -126,8 +126,9 @@ export function encodeState(state: SerfState): Bytes {
 }
 
 /** Throws `Malformed`. */
-export function decodeState(bytes: Bytes): SerfState {
-  if (bytes[0] !== serfType.pushPull) throw new Malformed(`remote Serf state has message type ${bytes[0]} instead of push/pull`);
+export function decodeState(bytes: Bytes): SerfPushPullState {
+  if (bytes[0] !== serfMessageType.pushPull)
+    throw new Malformed(`remote Serf state has message type ${bytes[0]} instead of push/pull`);
   const fields = new Fields(decode(bytes.subarray(1), stateLimits));
   const times = fields.fields("StatusLTimes");
   const statusTimes = new Map<string, number>();
@@ -179,7 +180,7 @@ export function encodeCoordinate(coordinate: Coordinate): Bytes {
 export function decodeCoordinate(payload: Bytes): Coordinate | undefined {
   if (payload[0] !== coordinateVersion) return undefined;
   try {
-    const fields = new Fields(decode(payload.subarray(1), messageLimits));
+    const fields = new Fields(decode(payload.subarray(1), messageDecodeLimits));
     const vec = fields.list("Vec").map((value) => (typeof value === "number" ? value : Number.NaN));
     const coordinate = {
       vec,
@@ -200,9 +201,9 @@ const statusNumbers: Readonly<Record<Member["status"], number>> = { none: 0, ali
  * Encodes what this member knows about a disputed name: nil when no member has it. `address` is the
  * member's address as it was announced.
  */
-export function encodeConflict(member: Member | undefined, address: Bytes | undefined): Bytes {
-  if (member === undefined) return concat([Uint8Array.of(serfType.conflictResponse), encode(null)]);
-  return encodeWithType(serfType.conflictResponse, {
+export function encodeNameConflictResponse(member: Member | undefined, address: Bytes | undefined): Bytes {
+  if (member === undefined) return concat([Uint8Array.of(serfMessageType.conflictResponse), encode(null)]);
+  return encodeWithType(serfMessageType.conflictResponse, {
     Addr: address ?? null,
     DelegateCur: member.delegateCur,
     DelegateMax: member.delegateMax,
@@ -273,19 +274,19 @@ function encodeFilter(filter: QueryFilter): Bytes {
 function filterOf(value: Value): QueryFilter {
   if (!(value instanceof Uint8Array)) throw new Malformed("a Serf query has a filter that is not bytes");
   if (value[0] === filterType.nodes) {
-    const names = decode(value.subarray(1), messageLimits);
+    const names = decode(value.subarray(1), messageDecodeLimits);
     const fields = new Fields(new Map([["nodes", names]]));
     return { kind: "nodes", nodes: fields.texts("nodes") };
   }
   if (value[0] === filterType.tag) {
-    const fields = new Fields(decode(value.subarray(1), messageLimits));
+    const fields = new Fields(decode(value.subarray(1), messageDecodeLimits));
     return { kind: "tag", tag: fields.text("Tag"), expression: fields.text("Expr") };
   }
   return { kind: "unknown", encoded: value };
 }
 
 function relayOf(body: Bytes): SerfMessage {
-  const { value, end } = decodeFirst(body, 0, messageLimits);
+  const { value, end } = decodeFirst(body, 0, messageDecodeLimits);
   const fields = new Fields(value);
   const destination = fields.fields("DestAddr");
   return {
@@ -297,11 +298,11 @@ function relayOf(body: Bytes): SerfMessage {
   };
 }
 
-function slotFields(slot: EventSlot): Encodable {
+function slotFields(slot: UserEventsAtLamportTime): Encodable {
   return { Events: slot.events.map(({ name, payload }) => ({ Name: name, Payload: payload ?? null })), LTime: slot.time };
 }
 
-function slotOf(value: Value): EventSlot | undefined {
+function slotOf(value: Value): UserEventsAtLamportTime | undefined {
   if (value === null) return undefined;
   const fields = new Fields(value);
   const events = fields.list("Events").map((item) => {

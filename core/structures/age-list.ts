@@ -6,7 +6,7 @@
 /** The fields of a slot. Slot 0 closes the ring, and the number `id` has slot `id + 1`. */
 const [older, newer, weighs, slotLength] = [0, 1, 2, 3];
 
-export class AgeList {
+export class WeightedIdQueue {
   #slots = new Uint32Array(4 * slotLength);
   #weight = 0;
 

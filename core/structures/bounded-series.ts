@@ -2,7 +2,7 @@
  * A series for each name that users choose, up to a maximum. Beyond that, the series that was
  * created first is dropped.
  */
-export class BoundedSeries<Series> {
+export class BoundedSeriesByName<Series> {
   readonly #make: (name: string) => Series;
   readonly #max: number;
   readonly #series = new Map<string, Series>();

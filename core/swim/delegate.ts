@@ -3,7 +3,7 @@ import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
 import type { MemberState } from "./members.ts";
 import type { Alive, PushNodeState } from "./messages.ts";
-import type { SwimMeasure } from "./metrics.ts";
+import type { SwimMetricKind } from "./metrics.ts";
 
 /**
  * The layer above SWIM, as SWIM sees it. SWIM calls these methods within a step. So they must
@@ -46,6 +46,6 @@ export interface SwimDelegate {
    * For metrics. `value` is the milliseconds that a probe took, whatever its result; for a round of
    * gossip, the number of members that are told; otherwise 1.
    */
-  measured?(what: SwimMeasure, value: number): void;
+  measured?(what: SwimMetricKind, value: number): void;
   log(level: LogLevel, message: string, fields?: Readonly<Record<string, unknown>>): void;
 }

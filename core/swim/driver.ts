@@ -2,7 +2,7 @@
  * Runs a gossip machine over ports: one datagram socket and one listener on the same port, a timer
  * for the machine's `wakeAt`, and the exchanges over streams. The machine decides everything else.
  */
-import { ByteBudget, MeteredSource } from "../codec/byte-budget.ts";
+import { ByteBudget, BudgetedByteSource } from "../codec/byte-budget.ts";
 import { Malformed } from "../codec/msgpack.ts";
 import { type Clock, runInMicrotask, type Timer } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
@@ -21,7 +21,7 @@ import type { Keyring } from "./keyring.ts";
 import { SwimMetrics } from "./metrics.ts";
 import { openPacket, packPacket, decryptFailedMessage } from "./packets.ts";
 import type { PushPull } from "./messages.ts";
-import type { StreamOutcome, StreamPing } from "./probe.ts";
+import type { StreamPingOutcome, StreamPing } from "./probe.ts";
 import { encodeStream, readStream, type StreamMessage, type StreamOptions } from "./streams.ts";
 import type { GossipMachine, StreamRequest, SwimInput } from "./swim.ts";
 
@@ -259,9 +259,9 @@ export class GossipDriver {
   }
 
   /** Gives a new stream a slot and memory, if need be those of others that have proved nothing. */
-  #admit(stream: ByteStream): MeteredSource {
+  #admit(stream: ByteStream): BudgetedByteSource {
     let isEvicted = false;
-    const source = new MeteredSource(stream, {
+    const source = new BudgetedByteSource(stream, {
       take: (length) => {
         while (!isEvicted) {
           if (this.#inboundBytes.take(length)) return true;
@@ -288,7 +288,7 @@ export class GossipDriver {
     this.#inbound.set(stream, () => this.#semaphore.leave(host));
   }
 
-  async #serveStream(stream: ByteStream, source: MeteredSource): Promise<void> {
+  async #serveStream(stream: ByteStream, source: BudgetedByteSource): Promise<void> {
     try {
       await this.#handleStreamMessage(stream, source);
     } finally {
@@ -298,7 +298,7 @@ export class GossipDriver {
     }
   }
 
-  async #handleStreamMessage(stream: ByteStream, source: MeteredSource): Promise<void> {
+  async #handleStreamMessage(stream: ByteStream, source: BudgetedByteSource): Promise<void> {
     const machine = this.#machine as GossipMachine;
     let message: StreamMessage | undefined;
     try {
@@ -346,7 +346,7 @@ export class GossipDriver {
     }
   }
 
-  async #pingByStream(request: StreamPing): Promise<StreamOutcome> {
+  async #pingByStream(request: StreamPing): Promise<StreamPingOutcome> {
     try {
       const reply = await this.#exchange(request.to, request.ping, request.timeout);
       return reply?.kind === "ack" && reply.sequence === request.ping.sequence ? "reached" : "failed";

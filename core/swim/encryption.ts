@@ -13,7 +13,7 @@ const sentVersion = 1;
 /** Bytes that encryption adds to a packet. */
 export const encryptionOverhead: number = 1 + nonceLength + tagLength;
 
-export interface Sealer {
+export interface EncryptionContext {
   readonly crypto: Pick<Crypto, "randomBytes" | "seal" | "open">;
   readonly keyring: Keyring;
   /**
@@ -24,7 +24,7 @@ export interface Sealer {
 }
 
 /** The key that encrypts outgoing messages; undefined when they are sent as plain text. */
-export function sendingKey(sealer: Sealer): Bytes | undefined {
+export function sendingKey(sealer: EncryptionContext): Bytes | undefined {
   return sealer.verifyOutgoing === false ? undefined : sealer.keyring.primary;
 }
 
@@ -32,7 +32,7 @@ export function sendingKey(sealer: Sealer): Bytes | undefined {
  * `extra` is authenticated with the content. It is empty for packets, and the frame's head for
  * streams.
  */
-export function seal(sealer: Sealer, key: Bytes, plain: Bytes, extra: Bytes): Bytes {
+export function seal(sealer: EncryptionContext, key: Bytes, plain: Bytes, extra: Bytes): Bytes {
   const nonce = sealer.crypto.randomBytes(nonceLength);
   return concat([Uint8Array.of(sentVersion), nonce, sealer.crypto.seal(key, nonce, plain, extra)]);
 }
@@ -41,7 +41,7 @@ export function seal(sealer: Sealer, key: Bytes, plain: Bytes, extra: Bytes): By
  * Tries each key, the primary one first. Undefined when no key decrypts it, or when it is
  * malformed.
  */
-export function open(sealer: Sealer, sealed: Bytes, extra: Bytes): Bytes | undefined {
+export function open(sealer: EncryptionContext, sealed: Bytes, extra: Bytes): Bytes | undefined {
   const version = sealed[0];
   if (version === undefined || version > 1 || sealed.length < encryptionOverhead) return undefined;
   const nonce = sealed.subarray(1, 1 + nonceLength);

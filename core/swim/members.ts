@@ -3,7 +3,7 @@ import { randomBelow, type Random, shuffle } from "../ports/random.ts";
 import { type Bytes, emptyBytes, equalBytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Alive, PushNodeState, MemberCondition } from "./messages.ts";
-import { type Roster, RosterTable } from "./roster.ts";
+import { type SharedMemberStates, RosterTable } from "./roster.ts";
 
 /**
  * One member as this member knows it, and as it describes it in a push-pull exchange. The state and
@@ -21,7 +21,7 @@ export function addressOf(member: MemberState, ownPort: number): Address {
   return { host: member.host, port: member.port === 0 ? ownPort : member.port };
 }
 
-export function isGone(member: { readonly condition: MemberCondition }): boolean {
+export function isDeadOrLeft(member: { readonly condition: MemberCondition }): boolean {
   return member.condition === "dead" || member.condition === "left";
 }
 
@@ -31,10 +31,10 @@ export function protocolMax(member: MemberState): number {
 }
 
 /** The facts that a member announces about itself, besides its name. */
-export type MemberInfo = Omit<Alive, "kind" | "node">;
+export type AliveFields = Omit<Alive, "kind" | "node">;
 
 /** True when `said` equals what is known about a member, apart from its incarnation. */
-function isSameAs(known: MemberState, said: MemberInfo): boolean {
+function isSameAs(known: MemberState, said: AliveFields): boolean {
   return (
     known.port === said.port &&
     equalBytes(known.address, said.address) &&
@@ -68,7 +68,7 @@ export class MemberTable {
   #order = new Uint32Array(capacityMin);
   #probeAt = 0;
 
-  constructor(random: Random, membersMax: number, roster: Roster<MemberState>) {
+  constructor(random: Random, membersMax: number, roster: SharedMemberStates<MemberState>) {
     this.#random = random;
     this.#membersMax = membersMax;
     this.#states = new RosterTable(roster);
@@ -108,7 +108,7 @@ export class MemberTable {
    * A state equal to `said` that this member or another one in this process holds already, if there
    * is one. Using it saves memory.
    */
-  agreed(name: string, said: MemberInfo): MemberState | undefined {
+  agreed(name: string, said: AliveFields): MemberState | undefined {
     return this.#states.interned(name, (state) => state.incarnation === said.incarnation && isSameAs(state, said));
   }
 
@@ -194,7 +194,7 @@ export class MemberTable {
     let longestAt = 0;
     for (let at = 0; at < this.size; at++) {
       const member = this.#inOrder(at);
-      if (!isGone(member) || (longest !== undefined && member.goneAt >= longest.goneAt)) continue;
+      if (!isDeadOrLeft(member) || (longest !== undefined && member.goneAt >= longest.goneAt)) continue;
       longest = member;
       longestAt = at;
     }

@@ -25,7 +25,7 @@ import type { SwimDelegate } from "./delegate.ts";
 import { EvidenceLog, type SuspicionCause } from "./evidence.ts";
 import type { GossipQueue } from "./gossip-queue.ts";
 import { formatIp, isIpLength } from "../go/ip.ts";
-import { isGone, isSameMeta, type MemberState, type MemberTable, type MemberInfo } from "./members.ts";
+import { isDeadOrLeft, isSameMeta, type MemberState, type MemberTable, type AliveFields } from "./members.ts";
 import type { Alive, Dead, PushNodeState, Suspect } from "./messages.ts";
 import { Suspicion } from "./suspicion.ts";
 import { encodeMessage } from "./wire.ts";
@@ -234,7 +234,7 @@ export class Membership {
     if (member === undefined || dead.incarnation < member.incarnation) return;
     if (!isCredible(dead.incarnation, member, this.#room(member))) return;
     this.#clearSuspicion(member.name);
-    if (isGone(member)) return;
+    if (isDeadOrLeft(member)) return;
     this.evidence.gone(now, dead);
     if (member.name === this.#config.name && !this.#leaving) {
       this.evidence.refuted(now, member.name);
@@ -256,11 +256,11 @@ export class Membership {
   leave(now: Millis, sent: () => void): void {
     this.#leaving = true;
     const self = this.#table.get(this.#config.name);
-    if (self === undefined || isGone(self)) {
+    if (self === undefined || isDeadOrLeft(self)) {
       sent();
       return;
     }
-    const hasPeers = this.#table.all().some((member) => member !== self && !isGone(member));
+    const hasPeers = this.#table.all().some((member) => member !== self && !isDeadOrLeft(member));
     this.dead(
       now,
       { kind: "dead", node: self.name, incarnation: self.incarnation, from: self.name },
@@ -320,7 +320,7 @@ export class Membership {
     this.#clearSuspicion(member.name);
     this.#broadcast(member.name, alive);
     if (known !== undefined) this.evidence.refuted(now, member.name);
-    if (known === undefined || isGone(known)) this.#delegate.joined(member);
+    if (known === undefined || isDeadOrLeft(known)) this.#delegate.joined(member);
     else if (!isSameMeta(known.meta, member.meta)) this.#delegate.updated(member);
   }
 
@@ -397,7 +397,7 @@ function isCredible(incarnation: Incarnation, known: MemberState | undefined, st
   return incarnation <= Math.max(incarnationMax, known?.incarnation ?? 0) + step;
 }
 
-function stateOf(name: string, said: MemberInfo): MemberState | undefined {
+function stateOf(name: string, said: AliveFields): MemberState | undefined {
   const { address, port, incarnation, meta, version } = said;
   const host = formatIp(address);
   if (host === undefined) return undefined;

@@ -3,7 +3,7 @@ import type { Bytes } from "../types/bytes.ts";
 import type { Incarnation } from "../types/ids.ts";
 
 /** Where to send the answer, if not to the packet's source. */
-export interface Origin {
+export interface ReplyTo {
   readonly address: Bytes;
   readonly port: number;
   readonly node: string;
@@ -15,7 +15,7 @@ export interface Ping {
   readonly sequence: number;
   /** Name of the member that should answer; "" for whichever member receives the ping. */
   readonly node: string;
-  readonly origin: Origin | undefined;
+  readonly origin: ReplyTo | undefined;
 }
 
 /** Asks the receiver to ping `node` on behalf of the sender. */
@@ -27,7 +27,7 @@ export interface IndirectPing {
   readonly port: number;
   /** Asks for a nack when the target does not answer (Lifeguard). */
   readonly nack: boolean;
-  readonly origin: Origin | undefined;
+  readonly origin: ReplyTo | undefined;
 }
 
 export interface Ack {

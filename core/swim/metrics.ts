@@ -13,7 +13,7 @@ import type { PushNodeState, SwimMessage } from "./messages.ts";
  *  - `degradedTimeout`: a member is declared dead although fewer others have confirmed it than
  *    could
  */
-export type SwimMeasure = "probe" | "gossip" | "degradedProbe" | "degradedTimeout";
+export type SwimMetricKind = "probe" | "gossip" | "degradedProbe" | "degradedTimeout";
 
 export class SwimMetrics {
   readonly tcpAccept: Counter;

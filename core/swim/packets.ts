@@ -10,9 +10,9 @@ import { lzwDecode, lzwEncode } from "../codec/lzw.ts";
 import { decode, encode, Malformed } from "../codec/msgpack.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
-import { open, type Sealer, seal, sendingKey } from "./encryption.ts";
+import { open, type EncryptionContext, seal, sendingKey } from "./encryption.ts";
 import type { SwimMessage } from "./messages.ts";
-import { decodeMessage, messageLimits, messageType } from "./wire.ts";
+import { decodeMessage, messageDecodeLimits, messageType } from "./wire.ts";
 
 /** memberlist's text for a packet or frame that no installed key can decrypt. */
 export const decryptFailedMessage = "No installed keys could decrypt the message";
@@ -45,7 +45,7 @@ export interface PackOptions {
   /** True when the receiver is known to check checksums. */
   readonly checksum: boolean;
   readonly compress: boolean;
-  readonly sealer: Sealer;
+  readonly sealer: EncryptionContext;
 }
 
 /** Packs encoded messages into one datagram. Takes 1 to 255 parts, each below 64 KiB. */
@@ -67,7 +67,7 @@ export interface OpenedPacket {
 }
 
 export interface OpenOptions {
-  readonly sealer: Sealer;
+  readonly sealer: EncryptionContext;
   /** If true, a packet that does not decrypt is dropped; otherwise it is read as plain text. */
   readonly verifyIncoming: boolean;
 }
@@ -92,11 +92,11 @@ export function openPacket(payload: Bytes, options: OpenOptions): OpenedPacket {
 
 /** `payload` in a compress layer, even if that makes it larger. */
 export function compressPayload(payload: Bytes): Bytes {
-  return compressLayer(lzwEncode(payload));
+  return wrapCompressedPayload(lzwEncode(payload));
 }
 
 /** Wraps content that is compressed already. */
-export function compressLayer(packed: Bytes): Bytes {
+export function wrapCompressedPayload(packed: Bytes): Bytes {
   return concat([Uint8Array.of(messageType.compress), encode({ Algo: 0, Buf: packed })]);
 }
 
@@ -140,7 +140,7 @@ class PacketDecoder {
     if (content[0] === messageType.compound) {
       for (const part of compoundParts(content, this.errors)) this.unwrap(part, depth + 1);
     } else if (content[0] === messageType.compress) {
-      const plain = decompressPayload(new Fields(decode(content.subarray(1), messageLimits)), this.#bytesLeft);
+      const plain = decompressPayload(new Fields(decode(content.subarray(1), messageDecodeLimits)), this.#bytesLeft);
       this.#bytesLeft -= plain.length;
       this.unwrap(plain, depth + 1);
     } else this.#take(decodeMessage(content));

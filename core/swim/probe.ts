@@ -14,8 +14,8 @@ import type { SwimConfig } from "./config.ts";
 import type { SwimDelegate } from "./delegate.ts";
 import type { SuspicionCause, IndirectProbeResult } from "./evidence.ts";
 import { formatIp } from "../go/ip.ts";
-import { addressOf, isGone, type MemberState, type MemberTable, protocolMax } from "./members.ts";
-import type { Ack, IndirectPing, Nack, Origin, Ping, Suspect, SwimMessage } from "./messages.ts";
+import { addressOf, isDeadOrLeft, type MemberState, type MemberTable, protocolMax } from "./members.ts";
+import type { Ack, IndirectPing, Nack, ReplyTo, Ping, Suspect, SwimMessage } from "./messages.ts";
 import { postponementsMax } from "./stall.ts";
 
 /**
@@ -39,7 +39,7 @@ export interface StreamPing {
   readonly timeout: Millis;
 }
 
-export type StreamOutcome = "reached" | "failed";
+export type StreamPingOutcome = "reached" | "failed";
 
 export interface ProbeOptions {
   readonly config: SwimConfig;
@@ -70,7 +70,7 @@ interface Running {
   helpers: readonly Helper[];
   nacksExpected: number;
   nacks: number;
-  stream: "unasked" | "silence" | StreamOutcome;
+  stream: "unasked" | "silence" | StreamPingOutcome;
   /**
    * How often this process has been paused since the ping. After a pause, the time that the answer
    * took says nothing about the network.
@@ -88,7 +88,7 @@ interface Relay {
 
 export class Probe {
   readonly #options: ProbeOptions;
-  readonly #origin: Origin;
+  readonly #origin: ReplyTo;
   #running: Running | undefined;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #sequence = 0;
@@ -189,7 +189,7 @@ export class Probe {
     if (helper !== undefined) helper.nacked = true;
   }
 
-  onStreamOutcome(sequence: number, outcome: StreamOutcome): void {
+  onStreamOutcome(sequence: number, outcome: StreamPingOutcome): void {
     if (this.#running?.ping.sequence === sequence) this.#running.stream = outcome;
   }
 
@@ -244,7 +244,7 @@ export class Probe {
   }
 
   #mayBeProbed(member: MemberState): boolean {
-    return member.name !== this.#options.config.name && !isGone(member);
+    return member.name !== this.#options.config.name && !isDeadOrLeft(member);
   }
 
   #nextUrgent(): MemberState | undefined {
@@ -317,7 +317,7 @@ export class Probe {
     // If a helper did not even send a nack, this member did not hear it at all. The fault may then
     // lie with this member.
     awareness.apply(running.nacksExpected > 0 ? Math.max(0, running.nacksExpected - running.nacks) : 1);
-    if (target === undefined || isGone(target) || target.incarnation !== running.target.incarnation) return;
+    if (target === undefined || isDeadOrLeft(target) || target.incarnation !== running.target.incarnation) return;
     delegate.log("info", `memberlist: Suspect ${target.name} has failed, no acks received`);
     const cause: SuspicionCause = {
       kind: "probe",
@@ -346,7 +346,7 @@ function resultOf({ name, nackExpected, nacked }: Helper): IndirectProbeResult {
  * packet. If both are the same, this is `from` itself, so that the answer can leave from where the
  * request arrived.
  */
-export function replyAddress(origin: Origin | undefined, from: Address): Address {
+export function replyAddress(origin: ReplyTo | undefined, from: Address): Address {
   const host = origin === undefined ? undefined : formatIp(origin.address);
   if (origin === undefined || host === undefined || (host === from.host && origin.port === from.port)) return from;
   return { host, port: origin.port };

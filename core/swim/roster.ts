@@ -27,7 +27,7 @@ interface InternedStates<State> {
   next: number;
 }
 
-export class Roster<State extends { readonly name: string }> {
+export class SharedMemberStates<State extends { readonly name: string }> {
   readonly #numbers = new Map<string, number>();
   /** The next three arrays are indexed by number. */
   readonly #names: string[] = [];
@@ -96,12 +96,12 @@ export class Roster<State extends { readonly name: string }> {
 
 /** One member's knowledge of all others. */
 export class RosterTable<State extends { readonly name: string }> {
-  readonly #roster: Roster<State>;
+  readonly #roster: SharedMemberStates<State>;
   /** Indexed by number. */
   readonly #states: (State | undefined)[] = [];
   #size = 0;
 
-  constructor(roster: Roster<State>) {
+  constructor(roster: SharedMemberStates<State>) {
     this.#roster = roster;
   }
 

@@ -39,7 +39,7 @@ export interface StallAdjustment {
 const probeCountedMin: Millis = 1000;
 
 /** `dueAt` is when the machine asked to be woken. Undefined when it was woken nearly on time. */
-export function stallOf(of: {
+export function detectStall(of: {
   readonly dueAt: Millis;
   readonly now: Millis;
   readonly config: Pick<SwimConfig, "stallTolerance" | "probeInterval" | "probeTimeout">;

@@ -6,14 +6,14 @@
 import { Fields } from "../codec/fields.ts";
 import { lzwEncodeInSteps } from "../codec/lzw.ts";
 import { encode, Malformed } from "../codec/msgpack.ts";
-import { type ByteSource, sourceOf, ValueReader } from "../codec/value-stream.ts";
+import { type ByteSource, sourceFromBytes, ValueReader } from "../codec/value-stream.ts";
 import type { Turns } from "../time/turns.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
-import { encryptionOverhead, open, type Sealer, seal, sendingKey } from "./encryption.ts";
+import { encryptionOverhead, open, type EncryptionContext, seal, sendingKey } from "./encryption.ts";
 import type { Ack, PushNodeState, Ping, PushPull, ErrorResponse, UserMessage } from "./messages.ts";
-import { compressLayer, decompressPayload, decryptFailedMessage } from "./packets.ts";
-import { decodePushNodeState, decodePing, encodePushNodeState, encodeMessage, messageLimits, messageType } from "./wire.ts";
+import { wrapCompressedPayload, decompressPayload, decryptFailedMessage } from "./packets.ts";
+import { decodePushNodeState, decodePing, encodePushNodeState, encodeMessage, messageDecodeLimits, messageType } from "./wire.ts";
 
 /** memberlist has this limit for encrypted state only; here it applies to all streams. */
 const streamBytesMax = 20 * 1024 * 1024;
@@ -27,7 +27,7 @@ const frameHeadLength = 5;
 export type StreamMessage = ({ readonly kind: "pushPull" } & PushPull) | Ping | Ack | UserMessage | ErrorResponse;
 
 export interface StreamOptions {
-  readonly sealer: Sealer;
+  readonly sealer: EncryptionContext;
   readonly compress: boolean;
   /** Refuses plain text when there are keys. */
   readonly verifyIncoming: boolean;
@@ -43,7 +43,7 @@ export interface StreamOptions {
 /** Pauses, because the state of a large pool has megabytes. */
 export function* encodeStream(message: StreamMessage, options: Pick<StreamOptions, "sealer" | "compress">): Steps<Bytes> {
   const plain = yield* encodePlain(message);
-  const content = options.compress ? compressLayer(yield* lzwEncodeInSteps(plain)) : plain;
+  const content = options.compress ? wrapCompressedPayload(yield* lzwEncodeInSteps(plain)) : plain;
   const key = sendingKey(options.sealer);
   if (key === undefined) return content;
   const head = new Uint8Array(frameHeadLength);
@@ -63,21 +63,21 @@ export async function readStream(source: ByteSource, options: StreamOptions): Pr
   const encrypted = options.sealer.keyring.primary !== undefined;
   if (type === messageType.encrypt) {
     if (!encrypted) throw new Malformed("Remote state is encrypted and encryption is not configured");
-    reader = new ValueReader(sourceOf(await decryptedFrame(reader, options.sealer)));
+    reader = new ValueReader(sourceFromBytes(await decryptedFrame(reader, options.sealer)));
     type = await reader.byte();
   } else if (encrypted && options.verifyIncoming)
     throw new Malformed("Encryption is configured but remote state is not encrypted");
   if (type === messageType.compress) {
-    const fields = new Fields((await reader.value(streamBytesMax, messageLimits)) ?? null);
+    const fields = new Fields((await reader.value(streamBytesMax, messageDecodeLimits)) ?? null);
     const plain = decompressPayload(fields, streamBytesMax);
     options.charge?.(plain.length);
-    reader = new ValueReader(sourceOf(plain));
+    reader = new ValueReader(sourceFromBytes(plain));
     type = await reader.byte();
   }
   return readPlain(type, reader, options.turns);
 }
 
-async function decryptedFrame(reader: ValueReader, sealer: Sealer): Promise<Bytes> {
+async function decryptedFrame(reader: ValueReader, sealer: EncryptionContext): Promise<Bytes> {
   const lengthBytes = await reader.exactly(4);
   const length = new DataView(lengthBytes.buffer, lengthBytes.byteOffset, 4).getUint32(0);
   if (length > streamBytesMax) throw new Malformed(`Remote node state is larger than limit (${length})`);
@@ -96,7 +96,7 @@ async function readPlain(type: number | undefined, reader: ValueReader, turns: T
       return { kind: "user", payload: await reader.exactly(length) };
     }
     case messageType.ping:
-      return decodePing((await reader.value(smallValueBytesMax, messageLimits)) ?? null);
+      return decodePing((await reader.value(smallValueBytesMax, messageDecodeLimits)) ?? null);
     case messageType.ack:
       return { kind: "ack", sequence: (await readFields(reader)).unsigned("SeqNo"), payload: undefined };
     case messageType.error:
@@ -114,7 +114,7 @@ async function readPushPull(reader: ValueReader, turns: Turns | undefined): Prom
   let bytesLeft = streamBytesMax;
   let { taken } = reader;
   for (let index = 0; index < count; index++) {
-    const value = await reader.value(smallValueBytesMax, messageLimits);
+    const value = await reader.value(smallValueBytesMax, messageDecodeLimits);
     if (value === undefined) throw new Malformed("connection ended before the last member");
     bytesLeft -= Math.max(claimBytesMin, reader.taken - taken);
     taken = reader.taken;
@@ -133,7 +133,7 @@ async function readPushPull(reader: ValueReader, turns: Turns | undefined): Prom
 const claimBytesMin = 128;
 
 async function readFields(reader: ValueReader): Promise<Fields> {
-  return new Fields((await reader.value(smallValueBytesMax, messageLimits)) ?? null);
+  return new Fields((await reader.value(smallValueBytesMax, messageDecodeLimits)) ?? null);
 }
 
 function* encodePlain(message: StreamMessage): Steps<Bytes> {

@@ -36,7 +36,7 @@ export class Suspicion {
   /** `memberCount` includes dead members that are still remembered. */
   constructor(config: SuspicionConfig, memberCount: number, reporter: string, now: Millis) {
     this.#start = now;
-    this.#min = suspicionMin(config, memberCount);
+    this.#min = suspicionTimeoutMin(config, memberCount);
     this.#max = config.suspicionMaxMult * this.#min;
     const expected = config.suspicionMult - 2;
     this.#expected = memberCount - 2 < expected ? 0 : Math.max(0, expected);
@@ -86,7 +86,7 @@ export class Suspicion {
  * The shortest time to refute: suspicionMult × max(1, log10 n) × probe interval. The logarithm is
  * cut to thousandths, as in memberlist.
  */
-export function suspicionMin(config: SuspicionConfig, memberCount: number): Millis {
+export function suspicionTimeoutMin(config: SuspicionConfig, memberCount: number): Millis {
   const scale = Math.max(1, log10(Math.max(1, memberCount)));
   // The small addition keeps exact powers of ten from being cut to the thousandth below.
   return (config.suspicionMult * Math.floor(scale * 1000 + 1e-6) * config.probeInterval) / 1000;

@@ -31,10 +31,10 @@ import { GossipQueue } from "./gossip-queue.ts";
 import { addressOf, type MemberState, MemberTable, protocolMax } from "./members.ts";
 import { Membership } from "./membership.ts";
 import type { PushNodeState, Ping, PushPull, SwimMessage } from "./messages.ts";
-import { Probe, replyAddress, type StreamOutcome, type StreamPing } from "./probe.ts";
-import { Roster } from "./roster.ts";
+import { Probe, replyAddress, type StreamPingOutcome, type StreamPing } from "./probe.ts";
+import { SharedMemberStates } from "./roster.ts";
 import { pushPullInterval, versionConflict } from "./push-pull.ts";
-import { type StallAdjustment, stallOf } from "./stall.ts";
+import { type StallAdjustment, detectStall } from "./stall.ts";
 import { encodeMessage, messageType } from "./wire.ts";
 
 export type SwimInput =
@@ -43,7 +43,7 @@ export type SwimInput =
   /** `receivedAt`: when the packet arrived, at most the step's `now`. Used for round-trip times. */
   | { readonly kind: "datagram"; readonly from: Address; readonly message: SwimMessage; readonly receivedAt?: Millis }
   /** The result of a ping over a stream. */
-  | { readonly kind: "streamProbe"; readonly sequence: number; readonly outcome: StreamOutcome }
+  | { readonly kind: "streamProbe"; readonly sequence: number; readonly outcome: StreamPingOutcome }
   /**
    * The other side's state from a push-pull exchange, after `mergeRejectReason` had nothing against
    * it. `joining`: this member asked to join.
@@ -136,14 +136,14 @@ export class SwimMachine implements GossipMachine {
      * Holds the states that this machine can share with others of the same process. By default it
      * shares with none.
      */
-    readonly roster?: Roster<MemberState>;
+    readonly roster?: SharedMemberStates<MemberState>;
   }) {
     const { config, random, delegate } = parts;
     this.#known = parts.known ?? [];
     this.#config = config;
     this.#random = random;
     this.#delegate = delegate;
-    this.#table = new MemberTable(random, config.membersMax, parts.roster ?? new Roster());
+    this.#table = new MemberTable(random, config.membersMax, parts.roster ?? new SharedMemberStates());
     this.#awareness = new Awareness(config.awarenessMax);
     this.#queue = new GossipQueue({
       retransmitMult: config.retransmitMult,
@@ -229,7 +229,7 @@ export class SwimMachine implements GossipMachine {
   }
 
   step(now: Millis, input: SwimInput): void {
-    const stall = now > this.#dueAt ? stallOf({ dueAt: this.#dueAt, now, config: this.#config }) : undefined;
+    const stall = now > this.#dueAt ? detectStall({ dueAt: this.#dueAt, now, config: this.#config }) : undefined;
     if (stall !== undefined) this.#stalled(now, stall);
     this.#handle(now, input);
     // An overdue timer stays overdue until it fires, however many packets are handled before that.

@@ -13,7 +13,7 @@ import {
   type MemberCondition,
   metaBytesMax,
   nameBytesMax,
-  type Origin,
+  type ReplyTo,
   type SwimMessage,
 } from "./messages.ts";
 
@@ -39,7 +39,7 @@ export const messageType = {
  * The maximum number of values in a message or a member's claim. They have a dozen fields, and
  * later versions may add some.
  */
-export const messageLimits: DecodeLimits = { valuesMax: 256 };
+export const messageDecodeLimits: DecodeLimits = { valuesMax: 256 };
 const uint16Max = 0xffff;
 const uint32Max = 0xffffffff;
 const conditions: readonly MemberCondition[] = ["alive", "suspect", "dead", "left"];
@@ -88,7 +88,7 @@ export function decodeMessage(bytes: Bytes): SwimMessage {
   const type = bytes[0];
   const body = bytes.subarray(1);
   if (type === messageType.user) return { kind: "user", payload: body };
-  return decodeBody(type, new Fields(decode(body, messageLimits)));
+  return decodeBody(type, new Fields(decode(body, messageDecodeLimits)));
 }
 
 function decodeBody(type: number | undefined, fields: Fields): SwimMessage {
@@ -192,7 +192,7 @@ function metaOf(fields: Fields): Bytes | undefined {
   return meta;
 }
 
-function originFields(origin: Origin | undefined): { readonly [field: string]: Encodable | undefined } {
+function originFields(origin: ReplyTo | undefined): { readonly [field: string]: Encodable | undefined } {
   if (origin === undefined) return {};
   return {
     SourceAddr: origin.address.length === 0 ? undefined : origin.address,
@@ -205,7 +205,7 @@ function originFields(origin: Origin | undefined): { readonly [field: string]: E
  * Undefined unless the message names an address and a port. The answer then goes to the packet's
  * source.
  */
-function originOf(fields: Fields): Origin | undefined {
+function originOf(fields: Fields): ReplyTo | undefined {
   const address = fields.bytes("SourceAddr");
   const port = fields.unsigned("SourcePort", uint16Max);
   if (address === undefined || address.length === 0 || port === 0) return undefined;

@@ -14,7 +14,7 @@ import { Heap } from "../structures/heap.ts";
 import type { Millis } from "../types/ids.ts";
 
 /** An entry that waits until its deadline. */
-export interface Deadline {
+export interface DeadlineEntry {
   /** On the monotonic clock. */
   readonly deadline: Millis;
   heapAt: number;
@@ -25,7 +25,7 @@ export interface Deadline {
  * deadline. It may fire too early, when that entry was removed; then nothing is due, and the timer
  * is set again.
  */
-export class Deadlines<Waiter extends Deadline> {
+export class DeadlineQueue<Waiter extends DeadlineEntry> {
   readonly #clock: Clock;
   readonly #onDue: (now: Millis) => void;
   readonly #heap = new Heap<Waiter>((left, right) => left.deadline < right.deadline);

@@ -14,11 +14,11 @@
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Millis } from "../types/ids.ts";
 
-export const ttlDefault: Millis = 15_000;
+export const sessionTtlDefault: Millis = 15_000;
 /** The end of a lock-delay wakes no query, so a free key is tried at this interval. */
-export const retryInterval: Millis = 500;
+export const lockRetryInterval: Millis = 500;
 /** Marks a key as a lock for Consul's Go client. A number cannot hold it. */
-export const lockFlags = "3304740253564472344";
+export const lockFlagValue = "3304740253564472344";
 
 /** The rest of the TTL is for the work to stop, and for clocks that differ in speed. */
 const trustedShare = 0.8;
@@ -26,15 +26,15 @@ const trustedShare = 0.8;
 const renewalShare = 0.2;
 
 /** Wraps each single request that creates or renews the session. Its success extends the lease. */
-export type LeaseExtender = <Result>(request: () => Promise<Result>) => Promise<Result>;
+export type LeaseRequestWrapper = <Result>(request: () => Promise<Result>) => Promise<Result>;
 
 export interface LeaseOptions {
   readonly clock: Pick<Clock, "monotonic" | "after">;
   readonly ttl: Millis;
   /** Creates a session with these fields, and resolves with its ID. */
-  create(extend: LeaseExtender, fields: object): Promise<string>;
+  create(extend: LeaseRequestWrapper, fields: object): Promise<string>;
   /** A rejection ends the lease, so this resolves after a failure that may pass. */
-  renew(extend: LeaseExtender, session: string, timeout: Millis): Promise<unknown>;
+  renew(extend: LeaseRequestWrapper, session: string, timeout: Millis): Promise<unknown>;
   /** Receives the monotonic time before which nobody else can get the session's locks. */
   onExtended?(exclusiveUntil: Millis): void;
   onEnded(why: unknown): void;
@@ -67,7 +67,7 @@ export async function startLease({ clock, ttl, create, renew, onExtended, onEnde
   const verify = (): void => {
     if (clock.monotonic() >= endsAt) end();
   };
-  const extend: LeaseExtender = async (request) => {
+  const extend: LeaseRequestWrapper = async (request) => {
     const start = clock.monotonic();
     sentAt = start;
     const result = await request();

@@ -7,7 +7,7 @@
 import type { ByteStream } from "../ports/streams.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
-import type { Charge } from "./unauthenticated.ts";
+import type { TimeBudgetCharge } from "./unauthenticated.ts";
 
 /** This holds a ClientHello and eight certificates with RSA keys of 4,096 bits. */
 const handshakeBytesMax = 16 * 1024;
@@ -20,7 +20,7 @@ const costPerByte: Millis = 0.006;
  */
 export async function meteredHandshake<Result>(
   stream: ByteStream,
-  charge: Pick<Charge, "add" | "isWaived">,
+  charge: Pick<TimeBudgetCharge, "add" | "isWaived">,
   handshake: (stream: ByteStream) => Promise<Result>,
 ): Promise<Result> {
   if (charge.isWaived) return handshake(stream);

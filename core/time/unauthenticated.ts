@@ -14,9 +14,9 @@ import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 
 /** The share of the thread's time that unauthenticated callers get at one listener or method. */
-export const unauthenticatedShare = 0.2;
+export const unauthenticatedCpuShare = 0.2;
 /** The share at a listener that asks for no certificate, where every client is unauthenticated. */
-export const publicShare = 0.4;
+export const publicListenerCpuShare = 0.4;
 /** The time of a TLS handshake, which cannot be measured. metered-handshake.ts adds to it. */
 export const handshakeCost: Millis = 2;
 
@@ -89,7 +89,7 @@ export class UnauthenticatedSlots {
 }
 
 /** The time that one piece of work is charged. */
-export interface Charge {
+export interface TimeBudgetCharge {
   /** True if the work began without waiting, because its source authenticated the last time. */
   readonly isWaived: boolean;
   /** Waits until the budget has `time` more for this work. Rejects with `rate-limited`. */
@@ -126,7 +126,7 @@ export class TimeBudget {
    * Runs `work` when the budget allows it. `estimate` is reserved until the work is measured, so it
    * bounds how many run at once. Rejects with `rate-limited` if the work cannot begin in time.
    */
-  async spend<Result>(source: string, estimate: Millis, work: (charge: Charge) => Promise<Result>): Promise<Result> {
+  async spend<Result>(source: string, estimate: Millis, work: (charge: TimeBudgetCharge) => Promise<Result>): Promise<Result> {
     const isWaived = this.#proven.has(source);
     let paid = isWaived ? 0 : estimate;
     if (paid > 0) await this.#reserve(source, paid);

@@ -15,7 +15,7 @@ import { randomBetween, type Random } from "../ports/random.ts";
 import { type Cancel, cancelledError } from "../types/cancel.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
-import { type Deadline, Deadlines } from "./deadlines.ts";
+import { type DeadlineEntry, DeadlineQueue } from "./deadlines.ts";
 import { Turns } from "./turns.ts";
 
 /**
@@ -38,7 +38,7 @@ export interface WaitOptions {
   readonly cancel: Cancel | undefined;
 }
 
-export interface Waiter<Entry, Wanted extends WaitOptions, Result> extends Deadline {
+export interface Waiter<Entry, Wanted extends WaitOptions, Result> extends DeadlineEntry {
   readonly entry: Entry;
   readonly options: Wanted;
   readonly resolve: (result: Result | Promise<Result>) => void;
@@ -63,12 +63,12 @@ export interface WaitersOptions<Entry, Wanted extends WaitOptions, Result> {
 
 export class Waiters<Entry extends Waitable<Entry, Wanted, Result>, Wanted extends WaitOptions, Result> {
   readonly #max: number;
-  readonly #deadlines: Deadlines<Waiter<Entry, Wanted, Result>>;
+  readonly #deadlines: DeadlineQueue<Waiter<Entry, Wanted, Result>>;
   readonly #onCancelled: (entry: Entry) => void;
 
   constructor({ clock, waitersMax = waitersMaxDefault, onDue, onCancelled }: WaitersOptions<Entry, Wanted, Result>) {
     this.#max = waitersMax;
-    this.#deadlines = new Deadlines(clock, (now) => {
+    this.#deadlines = new DeadlineQueue(clock, (now) => {
       // Thousands may be due together if this process was paused.
       const turns = new Turns(clock);
       for (let due = this.#deadlines.firstExpired(now); due !== undefined && !turns.over; due = this.#deadlines.firstExpired(now))

@@ -2,9 +2,9 @@
 import type { Clock, Logger, Metrics } from "../ports/mod.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
-import { autoEncryptExpiryNotice, expiryNotice } from "../types/thresholds.ts";
-import { localTime, utc } from "../types/time-zone.ts";
-import type { Certificate, LoadedTlsConfig } from "./files.ts";
+import { autoEncryptWarningWindow, certExpiryWarningWindow } from "../types/thresholds.ts";
+import { formatLocalTimestamp, utc } from "../types/time-zone.ts";
+import type { PemWithExpiry, LoadedTlsConfig } from "./files.ts";
 
 const hour: Millis = 3_600_000;
 const day: Millis = 24 * hour;
@@ -33,19 +33,19 @@ export class ExpiryMonitor {
   }
 
   /** Follows these certificates from now on. Of several CAs, the first to expire counts. */
-  follow({ config, rpc, https }: LoadedTlsConfig, adopted: Certificate | undefined): void {
+  follow({ config, rpc, https }: LoadedTlsConfig, adopted: PemWithExpiry | undefined): void {
     const all: Lifetime[] = [];
     const add = (
       name: Lifetime["name"],
       source: string,
-      of: readonly (Certificate | undefined)[],
-      before = expiryNotice,
+      of: readonly (PemWithExpiry | undefined)[],
+      before = certExpiryWarningWindow,
     ): void => {
       const expiresAt = Math.min(...of.map((certificate) => certificate?.expiresAt ?? Infinity));
       if (expiresAt < Infinity && !all.some((known) => known.source === source))
         all.push({ name, source, expiresAt, notice: before });
     };
-    if (rpc.identity === undefined) add("cert", "auto_encrypt", [adopted], autoEncryptExpiryNotice);
+    if (rpc.identity === undefined) add("cert", "auto_encrypt", [adopted], autoEncryptWarningWindow);
     else add("cert", config.rpc.certFile, [rpc.identity]);
     add("https_cert", config.https.certFile, [https.identity]);
     add("ca", config.rpc.caFile || config.rpc.caPath, rpc.authorities);
@@ -82,5 +82,5 @@ export class ExpiryMonitor {
 function describe(expiresAt: EpochMillis, now: EpochMillis): string {
   const left = expiresAt - now;
   const span = left >= 2 * day ? `${Math.floor(left / day)} days` : `${Math.floor(left / hour)} h`;
-  return `${localTime(expiresAt, utc).slice(0, 19)}Z (${left > 0 ? `in ${span}` : "expired"})`;
+  return `${formatLocalTimestamp(expiresAt, utc).slice(0, 19)}Z (${left > 0 ? `in ${span}` : "expired"})`;
 }

@@ -10,29 +10,29 @@ import { text } from "../types/bytes.ts";
 import { messageOf } from "../types/errors.ts";
 import type { EpochMillis } from "../types/ids.ts";
 
-export interface Certificate {
+export interface PemWithExpiry {
   readonly pem: string;
   readonly expiresAt: EpochMillis;
 }
 
 /** A chain, the agent's own certificate first. It expires with the first of its links. */
-export interface Identity extends Certificate {
+export interface CertificateChainWithKey extends PemWithExpiry {
   readonly keyPem: string;
 }
 
-export interface ProtocolFiles {
-  readonly authorities: readonly Certificate[];
-  readonly identity: Identity | undefined;
+export interface LoadedCertificates {
+  readonly authorities: readonly PemWithExpiry[];
+  readonly identity: CertificateChainWithKey | undefined;
 }
 
 /** A configuration with the content of its files. */
 export interface LoadedTlsConfig {
   readonly config: TlsConfig;
-  readonly rpc: ProtocolFiles;
-  readonly https: ProtocolFiles;
+  readonly rpc: LoadedCertificates;
+  readonly https: LoadedCertificates;
 }
 
-export const noFiles: ProtocolFiles = { authorities: [], identity: undefined };
+export const noLoadedCertificates: LoadedCertificates = { authorities: [], identity: undefined };
 
 /** The settings that decide where an agent shows its certificates. */
 type Uses = Pick<AgentConfig, "server" | "autoEncrypt" | "httpsAddrs" | "dnsTlsAddrs">;
@@ -62,7 +62,7 @@ export async function loadFiles(runtime: Runtime, config: TlsConfig, agent: Uses
 }
 
 /** Throws `config-invalid` if an expired certificate would replace one that peers still accept. */
-export function requireNotExpired(next: LoadedTlsConfig, current: LoadedTlsConfig, now: EpochMillis): void {
+export function rejectExpiredReplacement(next: LoadedTlsConfig, current: LoadedTlsConfig, now: EpochMillis): void {
   for (const protocol of ["rpc", "https"] as const) {
     const [before, after] = [current[protocol].identity, next[protocol].identity];
     if (before !== undefined && after !== undefined && before.expiresAt > now && after.expiresAt <= now)
@@ -77,7 +77,10 @@ export function pathsOf({ caFile, caPath, certFile, keyFile }: ProtocolTls): rea
 }
 
 /** Throws if the chain cannot be read, or if the key is not that of its first certificate. */
-export function identityOf(tls: Tls, pair: { readonly certificatePem: string; readonly keyPem: string }): Identity {
+export function parseChainWithKey(
+  tls: Tls,
+  pair: { readonly certificatePem: string; readonly keyPem: string },
+): CertificateChainWithKey {
   const chain = certificatesIn(tls, pair.certificatePem);
   if (!tls.isPair(pair)) throw configError("tls: private key does not match public key");
   return { pem: pair.certificatePem, keyPem: pair.keyPem, expiresAt: Math.min(...chain.map((link) => link.expiresAt)) };
@@ -87,12 +90,12 @@ async function loadProtocol(
   { name, host, tls }: Runtime,
   config: ProtocolTls,
   sides: readonly TlsSide[],
-): Promise<ProtocolFiles> {
-  if (pathsOf(config).length === 0) return noFiles;
+): Promise<LoadedCertificates> {
+  if (pathsOf(config).length === 0) return noLoadedCertificates;
   if (host === undefined || tls === undefined)
     throw configError(`The runtime "${name}" has no TLS of its own: remove the certificates from the configuration`);
   const { caFile, caPath, certFile, keyFile } = config;
-  const authorities: Certificate[] = [];
+  const authorities: PemWithExpiry[] = [];
   const caFiles = caFile
     ? [caFile]
     : caPath
@@ -102,7 +105,7 @@ async function loadProtocol(
     authorities.push(...(await doing(`Error loading from ${path}`, async () => certificatesIn(tls, await read(host, path)))));
   if (certFile === "" || keyFile === "") return { authorities, identity: undefined };
   const identity = await doing("Failed to load cert/key pair", async () =>
-    identityOf(tls, { certificatePem: await read(host, certFile), keyPem: await read(host, keyFile) }),
+    parseChainWithKey(tls, { certificatePem: await read(host, certFile), keyPem: await read(host, keyFile) }),
   );
   const trusted = authorities.map(({ pem }) => pem);
   const error = await doing(`Error loading from ${certFile}`, () => tls.validateKeyUsage(identity.pem, trusted, sides));
@@ -111,7 +114,7 @@ async function loadProtocol(
 }
 
 /** Unlike Consul's, the error does not quote the text, which may be a key in the wrong place. */
-function certificatesIn(tls: Tls, content: string): readonly Certificate[] {
+function certificatesIn(tls: Tls, content: string): readonly PemWithExpiry[] {
   const found = splitCertificates(content);
   if (found.length === 0) throw configError("Couldn't parse PEM: the file holds no certificate");
   // A file that is half written would drop a CA, or a link of the chain.

@@ -2,11 +2,11 @@
 import type { ProtocolTls } from "../config/tls.ts";
 import { parseSpiffe } from "../connect/spiffe.ts";
 import type { PeerCertificate, TlsOptions } from "../ports/streams.ts";
-import type { Certificate, Identity, LoadedTlsConfig } from "./files.ts";
+import type { PemWithExpiry, CertificateChainWithKey, LoadedTlsConfig } from "./files.ts";
 
 /** The servers' answer to a client with auto_encrypt. */
 interface Adopted {
-  readonly identity: Identity;
+  readonly identity: CertificateChainWithKey;
   readonly roots: readonly string[];
   readonly verifyServerHostname: boolean;
 }
@@ -22,11 +22,11 @@ export interface Policy {
   /** For connections to servers. Its CAs alone vouch for servers. */
   readonly dialing: TlsOptions & { readonly caPem: readonly string[] };
   readonly verifyServerHostname: boolean;
-  readonly serving: Readonly<Record<TlsProtocol, TlsOptions>>;
+  readonly serving: Readonly<Record<TlsListenerKind, TlsOptions>>;
 }
 
 /** "unverified" is for agents that call the server port before they have a certificate. */
-export type TlsProtocol = "rpc" | "unverified" | "https" | "dns";
+export type TlsListenerKind = "rpc" | "unverified" | "https" | "dns";
 
 export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Policy {
   const { config } = loaded;
@@ -50,7 +50,7 @@ export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Polic
         ...https,
         caPem: [...httpsRoots, ...callerRoots],
         verifyPeer: config.https.verifyIncoming,
-        rejectReason: (peer) => meshRejectReason(peer, callerRoots.length > 0 ? httpsRoots : undefined),
+        rejectReason: (peer) => serviceCertRejectReason(peer, callerRoots.length > 0 ? httpsRoots : undefined),
       },
       dns: https,
     },
@@ -61,32 +61,36 @@ export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Polic
  * Returns the reason why the server port turns a caller away, or undefined. `serverName` is given
  * if the caller speaks as a server of the cluster, which may write anything (CVE-2021-37219).
  */
-export function rejectReasonOf(policy: Policy, peer: PeerCertificate | undefined, serverName?: string): string | undefined {
+export function rpcCallerRejectReason(
+  policy: Policy,
+  peer: PeerCertificate | undefined,
+  serverName?: string,
+): string | undefined {
   const { verifyPeer, caPem = [] } = policy.serving.rpc;
   if (!verifyPeer) return undefined;
   if (peer === undefined) return "Non-TLS connection attempted with VerifyIncoming set";
   if (serverName === undefined)
     return peer.isFrom(caPem)
-      ? meshRejectReason(peer, policy.dialing.caPem)
+      ? serviceCertRejectReason(peer, policy.dialing.caPem)
       : "refused a caller without a certificate of a known CA";
   if (!peer.isFrom(policy.dialing.caPem)) return "refused a Raft connection: its certificate is not from ca_file or ca_path";
   if (policy.verifyServerHostname && !peer.isFor(serverName))
     return `refused a Raft connection: its certificate is not valid for ${serverName}`;
-  return meshRejectReason(peer, undefined);
+  return serviceCertRejectReason(peer, undefined);
 }
 
 /**
  * The servers' own CA also signs for services, which must not pass for agents. `manualRoots`
  * are the CAs in files. Undefined says that the peer is known to be from one of them.
  */
-export function meshRejectReason(peer: PeerCertificate, manualRoots: readonly string[] | undefined): string | undefined {
+export function serviceCertRejectReason(peer: PeerCertificate, manualRoots: readonly string[] | undefined): string | undefined {
   const kinds = peer.uris().map((uri) => parseSpiffe(uri)?.kind);
   if (kinds.includes("service")) return "refused a peer with the certificate of a service";
   if (manualRoots === undefined || (kinds.length === 1 && kinds[0] === "agent") || peer.isFrom(manualRoots)) return undefined;
   return "refused a caller whose certificate from the CA of Connect names no agent";
 }
 
-function showing({ versionMin, cipherSuites }: ProtocolTls, identity: Identity | undefined): TlsOptions {
+function showing({ versionMin, cipherSuites }: ProtocolTls, identity: CertificateChainWithKey | undefined): TlsOptions {
   return {
     versionMin,
     cipherSuites,
@@ -95,6 +99,6 @@ function showing({ versionMin, cipherSuites }: ProtocolTls, identity: Identity |
   };
 }
 
-function pemsOf(certificates: readonly Certificate[]): readonly string[] {
+function pemsOf(certificates: readonly PemWithExpiry[]): readonly string[] {
   return certificates.map(({ pem }) => pem);
 }

@@ -17,8 +17,22 @@ import type { TlsAcceptor } from "../rpc/tls-acceptor.ts";
 import { AgentError, assert, messageOf } from "../types/errors.ts";
 import { deepEqual } from "../types/same.ts";
 import { ExpiryMonitor } from "./expiry.ts";
-import { identityOf, type LoadedTlsConfig, loadFiles, noFiles, pathsOf, requireNotExpired } from "./files.ts";
-import { meshRejectReason, type Policy, policyOf, type PolicySources, rejectReasonOf, type TlsProtocol } from "./policy.ts";
+import {
+  parseChainWithKey,
+  type LoadedTlsConfig,
+  loadFiles,
+  noLoadedCertificates,
+  pathsOf,
+  rejectExpiredReplacement,
+} from "./files.ts";
+import {
+  serviceCertRejectReason,
+  type Policy,
+  policyOf,
+  type PolicySources,
+  rpcCallerRejectReason,
+  type TlsListenerKind,
+} from "./policy.ts";
 
 /** The servers that connections lead to. */
 interface Purpose {
@@ -53,7 +67,11 @@ export class AgentTls {
     this.#config = config;
     this.#logger = logger.child("tls");
     this.expiry = new ExpiryMonitor({ clock: runtime.clock, metrics: runtime.metrics, logger: this.#logger });
-    this.#sources = { loaded: { config: config.tls, rpc: noFiles, https: noFiles }, adopted: undefined, callerRoots: [] };
+    this.#sources = {
+      loaded: { config: config.tls, rpc: noLoadedCertificates, https: noLoadedCertificates },
+      adopted: undefined,
+      callerRoots: [],
+    };
     this.#policy = policyOf(this.#sources);
   }
 
@@ -69,7 +87,7 @@ export class AgentTls {
   /** Reads the files for {@link use}, and changes nothing. Rejects with `config-invalid`. */
   async load(config: TlsConfig): Promise<LoadedTlsConfig> {
     const loaded = await loadFiles(this.#runtime, config, this.#config);
-    requireNotExpired(loaded, this.#sources.loaded, this.#runtime.clock.wall());
+    rejectExpiredReplacement(loaded, this.#sources.loaded, this.#runtime.clock.wall());
     return loaded;
   }
 
@@ -89,7 +107,7 @@ export class AgentTls {
 
   /** Shows a certificate of auto_encrypt wherever no file names one. Throws if it is unusable. */
   adopt({ cert, key, roots, verifyServerHostname }: Issued): void {
-    const identity = identityOf(this.#port, { certificatePem: cert, keyPem: key });
+    const identity = parseChainWithKey(this.#port, { certificatePem: cert, keyPem: key });
     this.#change({ adopted: { identity, roots, verifyServerHostname } });
   }
 
@@ -104,7 +122,7 @@ export class AgentTls {
   }
 
   /** The options for a listener's next handshake. */
-  serving(protocol: TlsProtocol): TlsOptions {
+  serving(protocol: TlsListenerKind): TlsOptions {
     return this.#policy.serving[protocol];
   }
 
@@ -137,7 +155,7 @@ export class AgentTls {
         return options.certificatePem === undefined ? undefined : this.#port.wrap(stream, "server", options);
       },
       rejectReason: ({ protocol, peer }) =>
-        rejectReasonOf(this.#policy, peer, protocol === firstByte.ownRaft ? serverName : undefined),
+        rpcCallerRejectReason(this.#policy, peer, protocol === firstByte.ownRaft ? serverName : undefined),
       onChange: (changed) => {
         this.#onChange = changed;
       },
@@ -154,7 +172,7 @@ export class AgentTls {
       verifyPeer: true,
       endsWithoutAlert,
       // An operator may give Connect the CA that is in ca_file.
-      rejectReason: (peer) => meshRejectReason(peer, undefined),
+      rejectReason: (peer) => serviceCertRejectReason(peer, undefined),
       ...(verifyServerHostname && { serverName }),
     });
     // Some runtimes are content with the name in the subject. The server port is not.

@@ -3,9 +3,9 @@
  * spent. The limits are in work-limits.ts.
  */
 import { type AgentError, badRequest, rejected } from "./errors.ts";
-import { eventFilterLimits, longFilterLimits, shortFilterLimits, type StepLimits } from "./work-limits.ts";
+import { eventFilterLimits, multiTurnFilterLimits, singleTurnFilterLimits, type StepLimits } from "./work-limits.ts";
 
-export class Budget {
+export class StepBudget {
   readonly #stepsAtOnce: number;
   readonly #refuse: () => Error;
   #left: number;
@@ -32,13 +32,13 @@ export class Budget {
 }
 
 /** Throws `bad-request` when it is spent. */
-export function filterBudget(isInTurns: boolean): Budget {
-  return new Budget(isInTurns ? longFilterLimits : shortFilterLimits, filterTooCostly);
+export function filterBudget(isInTurns: boolean): StepBudget {
+  return new StepBudget(isInTurns ? multiTurnFilterLimits : singleTurnFilterLimits, filterTooCostly);
 }
 
 /** Throws `rejected` when it is spent. */
-export function eventBudget(): Budget {
-  return new Budget(eventFilterLimits, () => rejected("the event filter's regular expressions take too long"));
+export function userEventFilterBudget(): StepBudget {
+  return new StepBudget(eventFilterLimits, () => rejected("the event filter's regular expressions take too long"));
 }
 
 function filterTooCostly(): AgentError {

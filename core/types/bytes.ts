@@ -22,7 +22,7 @@ export function text(bytes: Bytes): string {
 }
 
 /** Like {@link text}, for a field of a message: a name with a byte order mark is another name. */
-export function fieldText(bytes: Bytes): string {
+export function textKeepingBom(bytes: Bytes): string {
   return fieldDecoder.decode(bytes);
 }
 
@@ -201,7 +201,7 @@ function rank(unit: number): number {
 }
 
 /** Returns the UTF-8 bytes of a text as a string with one character for each byte. */
-export function byteString(value: string): string {
+export function utf8BinaryString(value: string): string {
   for (let at = 0; at < value.length; at++)
     if (value.charCodeAt(at) > 127) return Array.from(utf8(value), (byte) => String.fromCharCode(byte)).join("");
   return value;

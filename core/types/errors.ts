@@ -104,10 +104,10 @@ export function messageOf(error: unknown): string {
 }
 
 /** Ends a stream that has done its work. It is made once, because a stack trace is costly. */
-export const closedByUs = new AgentError("closed", { message: "use of closed network connection" });
+export const closedLocallyError = new AgentError("closed", { message: "use of closed network connection" });
 
 /** Consul's text when a client agent has no server to ask. */
-export const noKnownServers = "No known Consul servers";
+export const noKnownServersMessage = "No known Consul servers";
 
 /** Consul's text for the code `leadership-lost`. */
-export const leadershipLost = "leadership lost while committing log";
+export const leadershipLostMessage = "leadership lost while committing log";

@@ -2,7 +2,8 @@
  * Names for numbers and strings that must not be confused.
  *
  * Each is its base type with an optional tag. A literal fits, but a `Term` is not accepted in place
- * of a `LogIndex`. Numbers are exact up to 2^53; codecs check that with {@link checkedInteger}.
+ * of a `LogIndex`. Numbers are exact up to 2^53; codecs check that with
+ * {@link asNonNegativeInteger}.
  */
 
 /** Milliseconds on the monotonic clock, or a duration in milliseconds. */
@@ -26,12 +27,12 @@ export function isNodeId(value: unknown): value is NodeId {
 }
 
 /** `value` when it is a list of IDs with `countMax` at most, undefined otherwise. */
-export function checkedIds(value: unknown, countMax: number): readonly NodeId[] | undefined {
+export function asNodeIdList(value: unknown, countMax: number): readonly NodeId[] | undefined {
   return Array.isArray(value) && value.length <= countMax && value.every(isNodeId) ? value : undefined;
 }
 
 /** `value` when it is a whole number in [0, 2^53), undefined otherwise. */
-export function checkedInteger(value: unknown): number | undefined {
+export function asNonNegativeInteger(value: unknown): number | undefined {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= 0 ? value : undefined;
 }
 

@@ -33,11 +33,11 @@ export function isDeeperThan(levels: number, value: Json | undefined): boolean {
 
 /** Leaves out the fields that Go's JSON leaves out with "omitempty". */
 export function withoutEmpty(object: JsonObject): JsonObject {
-  return Object.fromEntries(Object.entries(object).filter(([, value]) => !isEmpty(value)));
+  return Object.fromEntries(Object.entries(object).filter(([, value]) => !isZeroValue(value)));
 }
 
 /** True for null, and for the zero value of each type. */
-export function isEmpty(value: Json): boolean {
+export function isZeroValue(value: Json): boolean {
   if (value === null || value === "" || value === 0 || value === false) return true;
   if (typeof value !== "object") return false;
   return Array.isArray(value) ? value.length === 0 : Object.keys(value).length === 0;

@@ -2,10 +2,10 @@
 import type { Millis } from "./ids.ts";
 
 /** A server warns from the first share of its limit on, and refuses writes from the second. */
-export const memoryShares = { warning: 0.7, full: 0.85 } as const;
+export const memoryUsageThresholds = { warning: 0.7, full: 0.85 } as const;
 
 const hour: Millis = 3_600_000;
 /** A certificate with less time left is reported as expiring. */
-export const expiryNotice: Millis = 30 * 24 * hour;
+export const certExpiryWarningWindow: Millis = 30 * 24 * hour;
 /** A certificate of auto_encrypt lives three days, and is renewed before it has this long left. */
-export const autoEncryptExpiryNotice: Millis = 6 * hour;
+export const autoEncryptWarningWindow: Millis = 6 * hour;

@@ -24,7 +24,7 @@ export const utc: TimeZone = { at: () => noOffset };
  * The local time with its offset, as logs have it: "2026-11-20T19:31:40.304+0800". In UTC the
  * offset is "Z". `colon` is what stands between the offset's hours and minutes.
  */
-export function localTime(moment: EpochMillis, zone: TimeZone, colon: "" | ":" = ""): string {
+export function formatLocalTimestamp(moment: EpochMillis, zone: TimeZone, colon: "" | ":" = ""): string {
   const { seconds } = zone.at(moment);
   return writtenTime(moment + seconds * 1000) + (seconds === 0 ? "Z" : writtenOffset(seconds, colon));
 }

@@ -15,18 +15,18 @@ export const turnMax: Millis = 2;
 // ---- Reads
 
 /** Answers up to this size are short: they are evaluated and rendered within a few milliseconds. */
-export const shortRowsMax = 2000;
-export const shortBytesMax = 1024 * 1024;
-export const shortLinksMax = 500;
+export const singleTurnRowsMax = 2000;
+export const singleTurnBytesMax = 1024 * 1024;
+export const singleTurnGatewayLinksMax = 500;
 
 /** An answer with the changes after a cursor ends at this size. A slow reader holds on to it. */
 export const changesPageBytes = 4 * 1024 * 1024;
 
 /** The names in one match of intentions. */
-export const matchedNamesMax = 64;
+export const intentionMatchNamesMax = 64;
 
 /** Room for trees of keys. `bytes` counts all values together. */
-export interface TreeLimits {
+export interface KvTreeLimits {
   readonly rows: number;
   readonly bytes: number;
 }
@@ -35,7 +35,7 @@ export interface TreeLimits {
  * The trees that a transaction may read if it does not write. It could name the whole table 64
  * times, and the answer is held in memory.
  */
-export const readTxnTreesMax: TreeLimits = { rows: 1_000_000, bytes: 256 * 1024 * 1024 };
+export const readTxnTreesMax: KvTreeLimits = { rows: 1_000_000, bytes: 256 * 1024 * 1024 };
 
 // ---- Requests
 
@@ -51,7 +51,7 @@ export interface JsonLimits {
    */
   readonly fields: number;
 }
-export const jsonBodyMax: JsonLimits = { values: 50_000, fields: 8000 };
+export const jsonBodyLimits: JsonLimits = { values: 50_000, fields: 8000 };
 
 /**
  * The levels of free-form data, such as the `Config` of a proxy. With the answer around it, it must
@@ -70,20 +70,20 @@ export interface StepLimits {
 /** About ten milliseconds, for compiling a filter and for each row. */
 const stepsAtOnce = 2_000_000;
 /** About a second, in turns. */
-export const longFilterLimits: StepLimits = { steps: 200_000_000, stepsAtOnce };
+export const multiTurnFilterLimits: StepLimits = { steps: 200_000_000, stepsAtOnce };
 /** For short answers, which are evaluated in a single turn. */
-export const shortFilterLimits: StepLimits = { steps: 8_000_000, stepsAtOnce };
+export const singleTurnFilterLimits: StepLimits = { steps: 8_000_000, stepsAtOnce };
 /** For the filters of a user event, which every agent applies to each of its services. */
 export const eventFilterLimits: StepLimits = { steps: 4_000_000, stepsAtOnce };
 
 // ---- Prepared queries
 
 /** One query as JSON. Anybody who knows a session may create queries for it. */
-export const queryCharactersMax = 16 * 1024;
+export const preparedQueryJsonLengthMax = 16 * 1024;
 /** They all end with the entry that ends the session. */
-export const queriesPerSessionMax = 64;
+export const preparedQueriesPerSessionMax = 64;
 /** A name that is stored or asked for. Twice the longest name in DNS. */
-export const queryNameLengthMax = 512;
+export const preparedQueryNameLengthMax = 512;
 /** The expression of a template is compiled at once, before the writer's permissions are known. */
 export const queryRegexpLengthMax = 1024;
 /** For filling in one template. */
@@ -93,41 +93,41 @@ export const queryTemplateLimits: StepLimits = { steps: stepsAtOnce, stepsAtOnce
 
 export const policyCharactersMax = 256 * 1024;
 /** All policies and identities of a token and its roles. About a second, in turns. */
-export const tokenCharactersMax = 4 * 1024 * 1024;
+export const tokenRulesCharactersMax = 4 * 1024 * 1024;
 /** An identity or a templated policy counts as a text of this length. */
-export const identityCharacters = 256;
+export const aclIdentityCharacterCost = 256;
 /** The rules of a token up to this size are compiled without a pause. */
-export const shortRulesCharactersMax = 4096;
+export const singleTurnAclRulesLengthMax = 4096;
 /** Different sets of longer rules that wait to be compiled. */
-export const compilationsMax = 4096;
+export const pendingAclCompilationsMax = 4096;
 
 // ---- Entries of the log. Numbers alone bound them, never time or memory, because every server and
 // every replay must come to the same result.
 
 /** The trees that a transaction may read if it also writes. They are read while it is applied. */
-export const writeTxnTreesMax: TreeLimits = { rows: shortRowsMax, bytes: 8 * 1024 * 1024 };
+export const writeTxnTreesMax: KvTreeLimits = { rows: singleTurnRowsMax, bytes: 8 * 1024 * 1024 };
 /** Services, checks and locks that go with what a transaction deletes. About 50 ms. */
-export const effectsPerTxnMax = 5000;
+export const cascadedDeletesPerTxnMax = 5000;
 /** The work for one discovery chain. A route, split or failover target takes about five steps. */
 export const chainStepsMax = 5000;
 export const splitterDepthMax = 16;
 /** The work for all chains that one change of a config entry affects. About 100 ms. */
-export const entryCheckStepsMax = 50_000;
+export const chainRevalidationStepsMax = 50_000;
 /** Checks in one registration. */
-export const checksPerEntryMax = 1000;
+export const checksPerRegistrationMax = 1000;
 /** The keys of a check repeat the names of its node and service. For all checks of one entry. */
-export const copiedNamesLengthMax = 1024 * 1024;
+export const checkKeyNamesTotalLengthMax = 1024 * 1024;
 /** The intentions of one destination, which one entry replaces. */
 export const intentionsPerDestinationMax = 1000;
 export const intentionsBytesMax = 512 * 1024;
 /** Locks of a session that are released with one entry. */
-export const locksPerEntryMax = 500;
+export const lockReleasesPerLogEntryMax = 500;
 /** Rows that are deleted with one entry, where a node or check has many. */
-export const rowsPerEntryMax = 100;
+export const rowDeletesPerLogEntryMax = 100;
 /** Deleted trees whose keys are remembered one by one. A larger tree is a single change. */
-export const itemizedTreeDeleteMax: TreeLimits = { rows: 1000, bytes: 2 * 1024 * 1024 };
+export const itemizedTreeDeleteMax: KvTreeLimits = { rows: 1000, bytes: 2 * 1024 * 1024 };
 /** Old changes, and old versions, that one entry forgets after their limit was lowered. */
-export const prunedPerEntryMax = 10_000;
+export const historyPrunedPerLogEntryMax = 10_000;
 /**
  * The agent's cache keeps so many watched answers, and as many fetched ones (docs/guides/cache.md).
  */
@@ -142,10 +142,10 @@ export const changeBytesMax = 16 * 1024 * 1024;
 export const versionsPerKeyMax = 1000;
 /** The largest memory that can be configured. Each snapshot copies a pointer for each row. */
 export const retainedChangesMax = 1_000_000;
-export const retainedBytesMax = 512 * 1024 * 1024;
+export const retainedHistoryBytesMax = 512 * 1024 * 1024;
 /** Each write of a key is compared with all prefixes that have their own number of versions. */
 export const historyPrefixesMax = 256;
 export const historyPrefixLengthMax = 1024;
 
 /** The longest output with which a check may change its status while the memory is full. */
-export const statusOutputLengthMax = 128;
+export const memoryFullCheckOutputMax = 128;

@@ -1,10 +1,10 @@
 /** Permissions under the names of the API, and the answers of `explain` and `suggest`. */
-import { type Action, goQuote, isNamedResource, resources } from "../../core/agent/internal.ts";
+import { type Action, goQuote, isNamedResource, aclResources } from "../../core/agent/internal.ts";
 import { AgentError, type Permission } from "../../core/plugin/mod.ts";
 
 export type AuthorizationRequest = { readonly Resource: string; readonly Access: string; readonly Segment: string };
 
-export interface Explanation extends AuthorizationRequest {
+export interface AclDecisionExplanation extends AuthorizationRequest {
   readonly AccessorID: string;
   readonly Allow: boolean;
   readonly Reason: string;
@@ -34,7 +34,7 @@ export function authorizationRequestOf({ resource, action, name = "" }: Permissi
 /** Throws `bad-request`, in Consul's words. */
 export function permissionOf({ Resource, Access, Segment }: AuthorizationRequest): Permission {
   const resource =
-    resources.find((known) => known === Resource) ?? refuse(`Invalid ACL resource requested: ${goQuote(Resource)}`);
+    aclResources.find((known) => known === Resource) ?? refuse(`Invalid ACL resource requested: ${goQuote(Resource)}`);
   const actions: readonly Action[] = resource === "key" ? ["read", "list", "write", "write-prefix"] : ["read", "write"];
   const action =
     actions.find((known) => known === Access.toLowerCase()) ?? refuse(`Invalid access level for ${resource} resource: ${Access}`);

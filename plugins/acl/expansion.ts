@@ -1,13 +1,13 @@
 /** The expansion of a token: the records that it links to, and the settings that apply. */
 import {
-  type AclRecordKind,
+  type AclRecordQueryKind,
   aclRecordQuery,
-  type AclRecords,
+  type AclRecordByTable,
   type Call,
   decodeAclRecord,
   encodeAclRecord,
   Fields,
-  type Link,
+  type PolicyOrRoleLink,
   readCall,
   type ReadOptions,
   type Struct,
@@ -17,9 +17,9 @@ import {
 import type { AgentConfig, StoreApi } from "../../core/plugin/mod.ts";
 
 interface Expansion {
-  readonly roles: readonly AclRecords["roles"][];
+  readonly roles: readonly AclRecordByTable["roles"][];
   /** Those of the token and of its roles. */
-  readonly policies: readonly AclRecords["policies"][];
+  readonly policies: readonly AclRecordByTable["policies"][];
   readonly defaultPolicy: string;
   readonly downPolicy: string;
   /** The name of the agent that has these two settings. */
@@ -32,11 +32,11 @@ export async function expandToken(
   { store, config }: { readonly store: StoreApi; readonly config: AgentConfig },
   options: ReadOptions,
 ): Promise<Expansion> {
-  const linked = async <Table extends "policies" | "roles">(table: Table, links: readonly Link[]) => {
-    const found: AclRecords[Table][] = [];
+  const linked = async <Table extends "policies" | "roles">(table: Table, links: readonly PolicyOrRoleLink[]) => {
+    const found: AclRecordByTable[Table][] = [];
     for (const id of new Set(links.map((link) => link.id))) {
-      const { result } = await store.read<AclRecordKind>(aclRecordQuery(table, id), options);
-      if (result !== undefined) found.push(result as AclRecords[Table]);
+      const { result } = await store.read<AclRecordQueryKind>(aclRecordQuery(table, id), options);
+      if (result !== undefined) found.push(result as AclRecordByTable[Table]);
     }
     return found;
   };

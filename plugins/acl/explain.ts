@@ -9,15 +9,15 @@ import {
   mergeRules,
   permits,
   type Rule,
-  rulesOf,
-  type GrantSource,
-  sourcesOf,
+  tokenRulesInDatacenter,
+  type TokenRuleSource,
+  ruleSourcesOf,
   ruleKeyOf,
   visitAll,
   withImpliedIntentions,
 } from "../../core/agent/internal.ts";
 import type { Permission, Steps } from "../../core/plugin/mod.ts";
-import { type Explanation, authorizationRequestOf, type PolicySuggestion } from "./authorization.ts";
+import { type AclDecisionExplanation, authorizationRequestOf, type PolicySuggestion } from "./authorization.ts";
 
 const notesMax = 20;
 /** Added to a prefix, this gives a name that has no rule of its own. */
@@ -25,13 +25,13 @@ const unnamed = "\uffff";
 
 export class AclExplainer {
   readonly #subject: Caller;
-  readonly #counting: readonly GrantSource[];
-  readonly #remote: readonly GrantSource[];
+  readonly #counting: readonly TokenRuleSource[];
+  readonly #remote: readonly TokenRuleSource[];
   /** The merged rules by their subject, as they were written. */
   readonly #written = new Map<string, Rule>();
   readonly #effective: readonly Rule[];
 
-  private constructor(subject: Caller, datacenter: string, sources: readonly GrantSource[], effective: readonly Rule[]) {
+  private constructor(subject: Caller, datacenter: string, sources: readonly TokenRuleSource[], effective: readonly Rule[]) {
     this.#subject = subject;
     this.#counting = sources.filter((source) => appliesInDatacenter(source, datacenter));
     this.#remote = sources.filter((source) => !appliesInDatacenter(source, datacenter));
@@ -40,14 +40,14 @@ export class AclExplainer {
 
   static *about(subject: Caller, datacenter: string): Steps<AclExplainer> {
     const { grants } = subject;
-    const merged = grants === undefined ? [] : yield* mergeRules(yield* rulesOf(grants, datacenter));
+    const merged = grants === undefined ? [] : yield* mergeRules(yield* tokenRulesInDatacenter(grants, datacenter));
     const effective = merged.filter(({ resource }) => resource !== "intention").concat(yield* withImpliedIntentions(merged));
-    const advice = new AclExplainer(subject, datacenter, grants === undefined ? [] : yield* sourcesOf(grants), effective);
+    const advice = new AclExplainer(subject, datacenter, grants === undefined ? [] : yield* ruleSourcesOf(grants), effective);
     yield* visitAll(merged, (rule) => advice.#written.set(ruleKeyOf(rule), rule));
     return advice;
   }
 
-  *explain(permission: Permission): Steps<Explanation> {
+  *explain(permission: Permission): Steps<AclDecisionExplanation> {
     const { isAllowed, rule } = this.#subject.authorizer.decide(permission);
     const decision = { AccessorID: this.#subject.accessor, ...authorizationRequestOf(permission), Allow: isAllowed };
     const [unreadable] = this.#unreadable();
@@ -147,7 +147,7 @@ export class AclExplainer {
     );
   }
 
-  #sourcesOf(written: Rule): readonly GrantSource[] {
+  #sourcesOf(written: Rule): readonly TokenRuleSource[] {
     const isSame = (rule: Rule): boolean => rule.level === written.level && ruleKeyOf(rule) === ruleKeyOf(written);
     return this.#counting.filter(({ rules }) => rules?.some(isSame));
   }
@@ -183,7 +183,7 @@ function covers(rule: Rule, { resource, name }: Pick<Rule, "resource" | "name">)
   return rule.resource === resource && (rule.isPrefix ? requested.startsWith(ruled) : requested === ruled);
 }
 
-function sourceText({ kind, name, role }: GrantSource): string {
+function sourceText({ kind, name, role }: TokenRuleSource): string {
   return `${kind.replace("-", " ")} "${name}"${role === "" ? "" : ` of role "${role}"`}`;
 }
 

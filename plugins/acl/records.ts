@@ -1,9 +1,9 @@
 /** Finds and completes records, and has those with which every cluster begins. */
 import {
-  type AclFields,
-  type AclRecordKind,
+  type UnindexedAclRecord,
+  type AclRecordQueryKind,
   aclRecordQuery,
-  type AclRecords,
+  type AclRecordByTable,
   type AclTable,
   type Catalog,
   hashSecret,
@@ -14,7 +14,7 @@ import {
 import type { Clock, Crypto } from "../../core/plugin/mod.ts";
 
 /** The parts of a server against which a record is checked. */
-export interface RecordOptions {
+export interface AclRecordDependencies {
   readonly catalog: Pick<Catalog, "evaluate">;
   readonly clock: Clock;
   readonly crypto: Crypto;
@@ -51,7 +51,7 @@ function rulesForEverything(level: "read" | "write"): string {
   ].join("\n");
 }
 
-const globalManagement: AclFields<"policies"> = {
+const globalManagement: UnindexedAclRecord<"policies"> = {
   id: `${reservedIdPrefix}01`,
   name: "global-management",
   description: "A built-in policy that grants read and write access to all Consul features",
@@ -60,7 +60,7 @@ const globalManagement: AclFields<"policies"> = {
   hash: "",
 };
 
-const globalReadOnly: AclFields<"policies"> = {
+const globalReadOnly: UnindexedAclRecord<"policies"> = {
   ...globalManagement,
   id: readOnlyPolicyId,
   name: "builtin/global-read-only",
@@ -69,29 +69,32 @@ const globalReadOnly: AclFields<"policies"> = {
 };
 
 /** By ID. Users may change only their names and descriptions. */
-export const builtInPolicies: ReadonlyMap<string, AclFields<"policies">> = new Map(
+export const builtInPolicies: ReadonlyMap<string, UnindexedAclRecord<"policies">> = new Map(
   [globalManagement, globalReadOnly].map((policy) => [policy.id, policy]),
 );
 
 /** Also finds a token that has expired and is not deleted yet. */
 export function findRecord<Table extends AclTable>(
-  { catalog }: RecordOptions,
+  { catalog }: AclRecordDependencies,
   table: Table,
   id: string,
-): AclRecords[Table] | undefined {
-  return catalog.evaluate<AclRecordKind>(aclRecordQuery(table, id)).result as AclRecords[Table] | undefined;
+): AclRecordByTable[Table] | undefined {
+  return catalog.evaluate<AclRecordQueryKind>(aclRecordQuery(table, id)).result as AclRecordByTable[Table] | undefined;
 }
 
-export function findByName({ catalog }: RecordOptions, table: "policies" | "roles", name: string) {
+export function findByName({ catalog }: AclRecordDependencies, table: "policies" | "roles", name: string) {
   return catalog.evaluate<"aclPolicy" | "aclRole">({ kind: table === "roles" ? "aclRole" : "aclPolicy", by: "name", value: name })
     .result;
 }
 
-export function findBySecret({ catalog, crypto }: RecordOptions, secret: string): TokenRecord | undefined {
+export function findBySecret({ catalog, crypto }: AclRecordDependencies, secret: string): TokenRecord | undefined {
   return catalog.evaluate<"aclGrants">({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) }).result?.token;
 }
 
-export function managementToken(options: RecordOptions, fields: Partial<AclFields<"tokens">>): AclFields<"tokens"> {
+export function newManagementToken(
+  options: AclRecordDependencies,
+  fields: Partial<UnindexedAclRecord<"tokens">>,
+): UnindexedAclRecord<"tokens"> {
   const policies = [{ id: globalManagement.id, name: globalManagement.name }];
   return newToken(options, { legacy: { type: "management", rules: "" }, ...fields, policies });
 }

@@ -1,36 +1,39 @@
 /** Changes tokens, policies, roles, auth methods and binding rules. The store reads them. */
 import type {
-  AclDraft,
-  AclRecords,
+  AclRecordInput,
+  AclRecordByTable,
   AclTable,
   BlockingOptions,
   Consistency,
-  Grants,
+  TokenWithRolesAndPolicies,
   LogIndex,
   ReadOptions,
   TokenRecord,
 } from "../../core/agent/internal.ts";
 import type { EpochMillis, Permission, StringMap } from "../../core/plugin/mod.ts";
 import type { LegacyDraft, LegacyToken } from "./legacy.ts";
-import type { Explanation, PolicySuggestion } from "./authorization.ts";
+import type { AclDecisionExplanation, PolicySuggestion } from "./authorization.ts";
 
 export interface AclAdminApi {
   /**
    * Carries a request out in the datacenter that owns its record. Rejects like a write of the
    * store, with `permission-denied`, and with `rejected` and Consul's text for an invalid record.
    */
-  perform<Request extends AclRequest>(request: Request, options?: Partial<ReadOptions>): Promise<AclResults[Request["kind"]]>;
+  perform<Request extends AclRequest>(
+    request: Request,
+    options?: Partial<ReadOptions>,
+  ): Promise<AclResultsByRequestKind[Request["kind"]]>;
 }
 
-export interface GrantsSource {
+export interface TokenGrantsResolver {
   /** Undefined unless a token that is valid here has this secret. */
-  grants(secret: string, consistency: Consistency): Promise<Grants | undefined>;
+  grants(secret: string, consistency: Consistency): Promise<TokenWithRolesAndPolicies | undefined>;
 }
 
 /** The first three need "acl:write", and the next five no permission. */
 export type AclRequest =
   /** Creates a record, or replaces it as a whole. */
-  | ({ readonly kind: "put" } & AclDraft)
+  | ({ readonly kind: "put" } & AclRecordInput)
   /** A missing record is no error. */
   | { readonly kind: "delete"; readonly table: AclTable; readonly id: string }
   /** With "", the new token keeps the description. */
@@ -71,8 +74,8 @@ export type PermissionQuery =
 
 export type AclRequestOf<Kind extends AclRequest["kind"]> = Extract<AclRequest, { readonly kind: Kind }>;
 
-export interface AclResults {
-  readonly put: AclRecords[AclTable];
+export interface AclResultsByRequestKind {
+  readonly put: AclRecordByTable[AclTable];
   readonly delete: undefined;
   readonly clone: TokenRecord;
   readonly bootstrap: TokenRecord;
@@ -85,7 +88,7 @@ export interface AclResults {
   readonly legacyDelete: undefined;
   readonly legacyList: { readonly tokens: readonly LegacyToken[]; readonly index: LogIndex };
   readonly authorize: readonly boolean[];
-  readonly explain: Explanation;
+  readonly explain: AclDecisionExplanation;
   readonly suggest: PolicySuggestion;
   readonly denials: readonly Permission[];
 }

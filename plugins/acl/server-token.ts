@@ -18,9 +18,9 @@ import {
   type StoreApi,
   type Timer,
 } from "../../core/plugin/mod.ts";
-import { findRecord, type RecordOptions } from "./records.ts";
+import { findRecord, type AclRecordDependencies } from "./records.ts";
 
-interface IssuerOptions extends RecordOptions {
+interface IssuerOptions extends AclRecordDependencies {
   readonly catalog: Pick<Catalog, "evaluate" | "watches">;
   readonly config: Pick<AgentConfig, "acl" | "datacenter" | "nodeName" | "snapshotCopy">;
   readonly store: Pick<StoreApi, "write"> & { fresh(consistency: Consistency): Promise<void>; hasLeader(): boolean };

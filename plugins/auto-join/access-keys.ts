@@ -12,7 +12,7 @@ export const credentialOptionKeys: Readonly<Record<string, DiscoveryKey>> = {
 };
 
 /** Rejects if a file cannot be read. */
-export async function credentialsOf(
+export async function loadAuthHeadersAndTls(
   options: DiscoveryOptions,
   runtime: Runtime,
 ): Promise<Pick<ProviderRequest, "headers" | "tls">> {

@@ -1,11 +1,15 @@
 /** The keys of an entry, as its provider declares them. */
-import { type InterfaceSource, expandEmbeddedAddress } from "../../core/config/addresses/addresses.ts";
+import { type NetworkInterfaceSource, expandEmbeddedAddress } from "../../core/config/addresses/addresses.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { StringMap } from "../../core/types/json.ts";
 import type { DiscoveryOptions, DiscoveryProvider } from "../../core/plugin/discovery.ts";
 
 /** Fills in the defaults and address templates. Throws `config-invalid`, which names the key. */
-export function resolveProviderOptions({ keys }: DiscoveryProvider, given: StringMap, host?: InterfaceSource): DiscoveryOptions {
+export function resolveProviderOptions(
+  { keys }: DiscoveryProvider,
+  given: StringMap,
+  host?: NetworkInterfaceSource,
+): DiscoveryOptions {
   const options = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== ""));
   if (keys === undefined) return options;
   const unknown = Object.keys(given).find((name) => !Object.hasOwn(keys, name));

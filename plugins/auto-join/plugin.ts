@@ -22,12 +22,14 @@
  */
 import { addressSources, awsCredentialSources, type Plugin } from "../../core/plugin/plugin.ts";
 import { discoveryProviders } from "../../core/plugin/discovery.ts";
-import { openSource } from "./source.ts";
+import { openJoinAddressSource } from "./source.ts";
 
 export const autoJoinPlugin: Plugin = {
   name: "auto-join",
   setup({ agent, runtime, logger, extend, extensions }) {
-    extend(addressSources, (entry, pool) => openSource(entry, extensions(discoveryProviders), { runtime, logger, pool, agent }));
+    extend(addressSources, (entry, pool) =>
+      openJoinAddressSource(entry, extensions(discoveryProviders), { runtime, logger, pool, agent }),
+    );
     extend(awsCredentialSources, async (region, signal) =>
       (await import("./cloud/aws-credentials.ts")).awsCredentials({ runtime, signal, region }, {}),
     );

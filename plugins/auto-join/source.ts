@@ -1,6 +1,6 @@
 /** Asks a provider. It may throw, hang or return anything; callers see addresses or an error. */
-import type { AddressSource } from "../../core/api/discovery.ts";
-import { parseDiscovery } from "../../core/config/discovery-text.ts";
+import type { AutoJoinSource } from "../../core/api/discovery.ts";
+import { parseAutoJoinEntry } from "../../core/config/discovery-text.ts";
 import { parseSocketIp } from "../../core/go/ip.ts";
 import { type Clock, pause } from "../../core/ports/clock.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
@@ -19,8 +19,12 @@ const watchAgainMin: Millis = 1000;
 const watchAgainMax: Millis = 60_000;
 
 /** `added` are the providers of plugins. Throws `config-invalid` if the entry is malformed. */
-export function openSource(entry: string, added: readonly DiscoveryProvider[], context: DiscoveryContext): AddressSource {
-  const { provider: name, options: given } = parseDiscovery(entry);
+export function openJoinAddressSource(
+  entry: string,
+  added: readonly DiscoveryProvider[],
+  context: DiscoveryContext,
+): AutoJoinSource {
+  const { provider: name, options: given } = parseAutoJoinEntry(entry);
   const { clock } = context.runtime;
   let keys: DiscoveryProvider["keys"];
   const loaded = loadProvider(name, added).then((provider) => {

@@ -3,7 +3,7 @@
  * certificates, whose fields are Consul's.
  */
 import { isDnsName, validityForDays } from "../../core/connect/connect.ts";
-import type { Certificates, Credential, SubjectAltNames, Validity } from "../../core/ports/certificates.ts";
+import type { Certificates, CertificateWithKey, SubjectAltNames, Validity } from "../../core/ports/certificates.ts";
 import { toHex, utf8 } from "../../core/types/bytes.ts";
 import { CommandError, orFail, printLine } from "./command.ts";
 import type { CliContext } from "./context.ts";
@@ -22,7 +22,7 @@ export const certificateFlags = {
   domain: { kind: "string", initial: "consul", placeholder: "name", help: "Domain of the cluster." },
 } as const;
 
-export function certificatesOf({ certificates }: CliContext): Certificates {
+export function requireCertificatesPort({ certificates }: CliContext): Certificates {
   if (certificates === undefined) throw new CommandError("This runtime cannot make certificates. Use Node, Bun or Deno.");
   return certificates;
 }
@@ -48,7 +48,7 @@ export async function findExistingFile({ host }: CliContext, stem: string): Prom
 }
 
 /** Writes `STEM.pem` and `STEM-key.pem`. */
-export async function saveCredential(context: CliContext, stem: string, { cert, key }: Credential): Promise<void> {
+export async function saveCredential(context: CliContext, stem: string, { cert, key }: CertificateWithKey): Promise<void> {
   await save(context, { path: `${stem}.pem`, content: cert, mode: publicMode });
   await save(context, { path: `${stem}-key.pem`, content: key, mode: secretMode });
 }
@@ -59,7 +59,7 @@ export async function save(context: CliContext, file: { path: string; content: s
 }
 
 /** The names are added to those that the role always has. */
-export interface RoleFields extends Partial<Omit<SubjectAltNames, "uris">>, Validity {
+export interface AgentCertificateFields extends Partial<Omit<SubjectAltNames, "uris">>, Validity {
   readonly role: keyof typeof usages;
   readonly datacenter: string;
   readonly domain: string;
@@ -79,13 +79,17 @@ const usages = { server: ["serverAuth", "clientAuth"], client: ["clientAuth", "s
 export function createAgentAuthority(
   { certificates, crypto }: { readonly certificates: Certificates; readonly crypto: Crypto },
   fields: Validity & { readonly permittedDomains?: readonly string[] },
-): Promise<Credential> {
+): Promise<CertificateWithKey> {
   const serial = toHex(crypto.randomBytes(serialBytes));
   return certificates.createAuthority({ ...fields, serial, subject, commonName: `Consul Agent CA ${BigInt(`0x${serial}`)}` });
 }
 
 /** Makes a key, and a certificate for `ROLE.DATACENTER.DOMAIN`. */
-export async function issueForRole(certificates: Certificates, authority: Credential, fields: RoleFields): Promise<Credential> {
+export async function issueAgentCertificate(
+  certificates: Certificates,
+  authority: CertificateWithKey,
+  fields: AgentCertificateFields,
+): Promise<CertificateWithKey> {
   const { role, notBefore, notAfter, dnsNames = [], ipAddresses = [] } = fields;
   const commonName = `${role}.${fields.datacenter}.${fields.domain}`;
   const names =

@@ -42,7 +42,7 @@ export interface CliContext {
   /** For `consul rendezvous`. Warnings go to standard error. */
   readonly openStorage?: (dataDirectory: string) => Promise<Storage>;
   /** For `consul migrate in` and `back`, which fail with an error without it. */
-  readonly dataFiles?: () => Promise<DataFiles>;
+  readonly dataFiles?: () => Promise<DataDirectoryAccess>;
   /**
    * Loads the configuration, runs an agent until it stops, and resolves with the exit code. The
    * agent's code is imported only here, so that other commands start quickly. Rejects with
@@ -50,7 +50,7 @@ export interface CliContext {
    */
   readonly runAgent: (invocation: AgentInvocation) => Promise<number>;
   /** Loads the providers for `consul discover` and `consul join`. */
-  readonly discovery?: (plugins: readonly PluginEntry[]) => Promise<CliDiscovery>;
+  readonly discovery?: (plugins: readonly PluginEntry[]) => Promise<AutoJoinProviders>;
   /** The plugins of `consul agent`. Some have a section of the configuration. */
   readonly builtInPlugins?: () => Promise<readonly AnyPlugin[]>;
   /** Imports plugins and lets them read their sections. Rejects with `config-invalid`. */
@@ -58,7 +58,7 @@ export interface CliContext {
 }
 
 /** Access to the data directory of a stopped server, beyond what `Host` offers. */
-export interface DataFiles {
+export interface DataDirectoryAccess {
   /** Keeps Proconsul out. Rejects if it runs there. A dry run only checks, and writes nothing. */
   lock(dataDirectory: string, options: { readonly isDryRun: boolean }): Promise<{ release(): Promise<void> }>;
   /** The ID of a process that has locked the file with flock(2), if the system shows one. */
@@ -90,7 +90,7 @@ interface ProxyPorts {
   readonly startLog: (options: { readonly level: LogLevel; readonly json: boolean }) => void;
 }
 
-export interface CliDiscovery {
+export interface AutoJoinProviders {
   readonly names: readonly string[];
   /** Rejects if there is none of this name. */
   readonly provider: (name: string) => Promise<DiscoveryProvider>;

@@ -2,14 +2,17 @@
 import { pluginOfFlag } from "../../core/config/plugins.ts";
 import { goQuote } from "../../core/go/text.ts";
 import { type Call, CommandError, orFail } from "./command.ts";
-import type { CliDiscovery } from "./context.ts";
+import type { AutoJoinProviders } from "./context.ts";
 import { listFlag } from "./flags.ts";
 
 export const pluginFlags = {
   plugin: listFlag("A plugin with a provider: a JavaScript or TypeScript file, or an installed package.", "file"),
 } as const;
 
-export function openDiscovery({ context, flags }: Pick<Call<typeof pluginFlags>, "context" | "flags">): Promise<CliDiscovery> {
+export function loadAutoJoinProviders({
+  context,
+  flags,
+}: Pick<Call<typeof pluginFlags>, "context" | "flags">): Promise<AutoJoinProviders> {
   if (context.discovery === undefined) throw new CommandError("This runtime has no auto-join providers. Give addresses instead.");
   return orFail("Error loading plugins", context.discovery(flags.plugin.map(pluginOfFlag)));
 }
@@ -17,9 +20,9 @@ export function openDiscovery({ context, flags }: Pick<Call<typeof pluginFlags>,
 /** Puts an entry together that the shell has split, and restores the quotes that it has removed. */
 export function joinDiscoveryArguments(words: readonly string[]): string {
   const quoted = (word: string): string => word.replace(/=((?!").*[\s"\\].*)/s, (_, value: string) => `=${goQuote(value)}`);
-  return words.map((word) => (namesProvider(word) ? word : quoted(word))).join(" ");
+  return words.map((word) => (hasProviderKey(word) ? word : quoted(word))).join(" ");
 }
 
-export function namesProvider(word: string): boolean {
+export function hasProviderKey(word: string): boolean {
   return /(^|\s)provider\s*=/.test(word);
 }

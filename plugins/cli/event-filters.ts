@@ -3,8 +3,8 @@ import { compileRegex } from "../../core/go/regexp.ts";
 import { CommandError } from "./command.ts";
 import { textFlag } from "./flags.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { type Api, readBody } from "./api/api.ts";
-import { field } from "./api/fields.ts";
+import { type Api, parseJsonBody } from "./api/api.ts";
+import { fieldText } from "./api/fields.ts";
 
 export const filterFlags = {
   node: textFlag("Only agents whose node name matches.", "regexp"),
@@ -38,5 +38,5 @@ function filterQuery({ node, service, tag }: Filters): Readonly<Record<string, s
 
 /** Fires an event and returns its ID. Rejects with `ApiError`. */
 export async function fireEvent(api: Api, name: string, payload: Bytes, filters: Filters): Promise<string> {
-  return field(readBody(await api.put(`/v1/event/fire/${name}`, filterQuery(filters), payload)), "ID");
+  return fieldText(parseJsonBody(await api.put(`/v1/event/fire/${name}`, filterQuery(filters), payload)), "ID");
 }

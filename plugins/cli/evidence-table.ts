@@ -4,24 +4,24 @@
  */
 import { type ExactJson, isObject } from "../../core/types/json.ts";
 import { formatTable } from "./table.ts";
-import { fieldsOf, listOf } from "./api/fields.ts";
+import { fieldsOf, recordListOf } from "./api/fields.ts";
 
-export function evidenceTable(response: ExactJson): string {
+export function formatSuspicionEvidence(response: ExactJson): string {
   const found = fieldsOf(response);
-  const suspicions = listOf(found["Accusations"]).map((one) => [
+  const suspicions = recordListOf(found["Accusations"]).map((one) => [
     textOf(one["Time"]),
     textOf(one["Node"]),
     textOf(one["By"]),
     causeText(one["Grounds"]),
-    listOf(one["Confirmations"])
+    recordListOf(one["Confirmations"])
       .map((confirmation) => textOf(confirmation["By"]))
       .join(",") || "-",
     outcomeOf(one),
   ]);
   const lines = [`Own health score: ${textOf(found["HealthScore"])} (0 is healthy)`];
-  for (const stall of listOf(found["Stalls"]))
+  for (const stall of recordListOf(found["Stalls"]))
     lines.push(`This agent was paused for ${textOf(stall["LateMillis"])} ms until ${textOf(stall["Time"])}`);
-  for (const { Provider, Time, Addresses, Error: error } of listOf(found["Discovered"])) {
+  for (const { Provider, Time, Addresses, Error: error } of recordListOf(found["Discovered"])) {
     if (Array.isArray(Addresses) && Addresses.length > 0) lines.push(`provider=${textOf(Provider)} found ${Addresses.join(" ")}`);
     if (error !== "") lines.push(`${textOf(error)} (${textOf(Time)})`);
   }
@@ -33,7 +33,7 @@ export function evidenceTable(response: ExactJson): string {
 function causeText(cause: ExactJson | undefined): string {
   if (!isObject(cause)) return "-";
   if (cause["Kind"] !== "probe") return `heard by ${textOf(cause["Kind"])}`;
-  const helpers = listOf(cause["Indirect"]).map((helper) => `${textOf(helper["Via"])}:${textOf(helper["Answer"])}`);
+  const helpers = recordListOf(cause["Indirect"]).map((helper) => `${textOf(helper["Via"])}:${textOf(helper["Answer"])}`);
   return `no answer in ${textOf(cause["TotalMillis"])} ms, via ${helpers.join(",") || "nobody"}, TCP ${textOf(cause["TCP"])}`;
 }
 

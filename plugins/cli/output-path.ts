@@ -9,7 +9,7 @@ const systemLink = /^\/(?:dev\/(?!shm\/|mqueue\/)|proc\/self\/fd\/)/;
  * True for a pipe, a device or an open descriptor, which is written to. Anything else is to be
  * replaced by a new file. That includes a link, because another user may have chosen its target.
  */
-export async function isStream(host: Pick<Host, "isLink" | "stat">, path: string): Promise<boolean> {
+export async function isPipeOrDevice(host: Pick<Host, "isLink" | "stat">, path: string): Promise<boolean> {
   if (await host.isLink(path)) return systemLink.test(path);
   const found = await host.stat(path);
   if (found?.isForeignPipe)

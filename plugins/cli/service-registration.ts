@@ -4,19 +4,19 @@
  */
 import { formatDuration } from "../../core/go/duration.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../core/config/definitions/definitions.ts";
-import { isEmpty, type Json, type JsonObject, withoutEmpty } from "../../core/types/json.ts";
+import { isZeroValue, type Json, type JsonObject, withoutEmpty } from "../../core/types/json.ts";
 import { checkDefinitionTable, serviceDefinitionTable } from "../../core/config/definitions/tables.ts";
-import { portTable } from "../../core/catalog/model/record-tables.ts";
+import { servicePortShape } from "../../core/catalog/model/record-tables.ts";
 import { list } from "../../core/schema/schema.ts";
-import { mapFields, renameFields, variant } from "../../core/schema/table.ts";
+import { mapFields, renameFields, shapeVariant } from "../../core/schema/table.ts";
 import { jsonWriter } from "../../core/schema/write-json.ts";
 
 // Consul's own command drops the token of a definition. If ACLs require a token, the agent then
 // cannot register the service in the catalog. So the token stays.
 const writeService = jsonWriter(
-  variant(
+  shapeVariant(
     serviceDefinitionTable,
-    { Ports: list(variant(portTable, { Default: { isAlwaysShown: false } })), Proxy: null, Connect: null },
+    { Ports: list(shapeVariant(servicePortShape, { Default: { isAlwaysShown: false } })), Proxy: null, Connect: null },
     "Kind ID Name Tags Address TaggedAddresses Meta Port Ports SocketPath Locality ...",
   ),
 );
@@ -32,7 +32,7 @@ export function registrationBody(service: ServiceDefinition): JsonObject {
 }
 
 const serviceCheck = renameFields(
-  variant(checkDefinitionTable, { ServiceID: null, Token: null }),
+  shapeVariant(checkDefinitionTable, { ServiceID: null, Token: null }),
   (name) => ({ ID: "CheckID", ScriptArgs: "Args" })[name] ?? name,
 );
 
@@ -42,6 +42,7 @@ function checkBody(check: CheckDefinition): JsonObject {
     return kind === "millis" && value ? formatDuration(value as number) : value;
   });
   // TLS is the default for H2PING, so only its absence must be said.
-  const isSent = ([name, value]: [string, Json]) => (name === "H2PingUseTLS" ? check.h2ping !== "" && !value : !isEmpty(value));
+  const isSent = ([name, value]: [string, Json]) =>
+    name === "H2PingUseTLS" ? check.h2ping !== "" && !value : !isZeroValue(value);
   return Object.fromEntries(Object.entries(fields).filter(isSent));
 }

@@ -32,7 +32,7 @@ import {
   randomBetween,
   type StoreApi,
 } from "../../core/plugin/mod.ts";
-import { leafNames, unknownTrustDomain } from "./ca/names.ts";
+import { leafSubjectNames, placeholderTrustDomain } from "./ca/names.ts";
 import { autoEncryptSignCall, type AutoEncryptResponse } from "./ca/rpc.ts";
 import { renewalDelay } from "./leaf-holder.ts";
 
@@ -96,7 +96,7 @@ export class AutoEncrypt {
       }
       const server = known[randomBelow(random, known.length)] as Address;
       try {
-        await this.#hold(await this.#enrol(server), store);
+        await this.#hold(await this.#enroll(server), store);
         retry = retryMin;
       } catch (error) {
         if (this.#stopping.aborted) return;
@@ -113,13 +113,13 @@ export class AutoEncrypt {
     this.#waiting.abort();
   }
 
-  async #enrol(server: Address): Promise<Held> {
+  async #enroll(server: Address): Promise<Held> {
     const { certificates, config, clock, random, tls, logger, callServer, onAdopted } = this.#options;
     const { dnsSan, ipSan } = config.autoEncrypt;
-    const id = { trustDomain: unknownTrustDomain, datacenter: config.datacenter, node: config.nodeName };
+    const id = { trustDomain: placeholderTrustDomain, datacenter: config.datacenter, node: config.nodeName };
     const names = { dnsNames: ["localhost", ...dnsSan], ipAddresses: ["127.0.0.1", "::1", ...ipSan] };
     const keys = await certificates.createKeys();
-    const request = await certificates.createRequest(keys, leafNames(id, names));
+    const request = await certificates.createRequest(keys, leafSubjectNames(id, names));
     const { cert, roots, manualRoots, verifyServerHostname } = await callServer(server, autoEncryptSignCall(request));
     const validity = await certificates.describe(cert);
     if (this.#stopping.aborted) throw new AgentError("closed", { message: "The agent has stopped" });

@@ -9,25 +9,25 @@ import {
   type ConfigEntry,
   type ConfigEntryRecord,
   entryKinds,
-  idOf,
+  storedOrDerivedId,
   type Intention,
   intentionsKind,
   isEntryKind,
   isPrimaryDatacenter,
   type LeaderRoutine,
   unsupportedEntryKinds,
-  Replication,
-  type ReplicationOptions,
+  SecondaryReplicator,
+  type SecondaryReplicatorOptions,
 } from "../../core/agent/internal.ts";
 import { type AgentConfig, messageOf } from "../../core/plugin/mod.ts";
 import { supportsIntentionEntries } from "./supported-kinds.ts";
-import { type ReplicatedList, tableReplicator, type TableReplicatorOptions } from "./table-copy.ts";
+import { type TableReplicationSpec, tableReplicator, type TableReplicatorOptions } from "./table-copy.ts";
 
-interface ConfigEntryRoutineOptions extends ReplicationOptions, TableReplicatorOptions {
+interface ConfigEntryRoutineOptions extends SecondaryReplicatorOptions, TableReplicatorOptions {
   readonly currentConfig: () => Pick<AgentConfig, "bootstrapEntries">;
 }
 
-export function configEntryRoutine(options: ConfigEntryRoutineOptions): LeaderRoutine {
+export function configEntryLeaderRoutine(options: ConfigEntryRoutineOptions): LeaderRoutine {
   if (isPrimaryDatacenter(options.config)) return { initialize: () => bootstrap(options), reconfigure: () => bootstrap(options) };
   const named = new Set<string>();
   const copied = copiedEntries([...entryKinds.filter((kind) => kind !== intentionsKind), ...unsupportedEntryKinds], (kind) => {
@@ -40,7 +40,7 @@ export function configEntryRoutine(options: ConfigEntryRoutineOptions): LeaderRo
       },
     );
   });
-  return new Replication(options, "Config entry", (readOptions) => tableReplicator(options, copied, readOptions));
+  return new SecondaryReplicator(options, "Config entry", (readOptions) => tableReplicator(options, copied, readOptions));
 }
 
 /** A faulty entry is logged, because it must not keep a leader from work. */
@@ -65,7 +65,7 @@ async function bootstrap({ currentConfig, store, raft, logger }: ConfigEntryRout
   }
 }
 
-function copiedEntries(kinds: readonly string[], onOmitted?: (kind: string) => void): ReplicatedList<"configEntries"> {
+function copiedEntries(kinds: readonly string[], onOmitted?: (kind: string) => void): TableReplicationSpec<"configEntries"> {
   return {
     query: { kind: "configEntries", entryKinds: kinds },
     keyOf: ({ entry: { Kind, Name } }) => caseInsensitiveKey(Kind, Name),
@@ -93,14 +93,14 @@ function foundationsFirst(entries: readonly ConfigEntry[]): ConfigEntry[] {
  * A secondary datacenter copies the primary's intentions: as entries, or one by one from Consul
  * 1.8.
  */
-export function intentionReplicationRoutine(options: ReplicationOptions & TableReplicatorOptions): LeaderRoutine {
-  return new Replication<"rows">(options, "Intention", (readOptions) => {
+export function intentionReplicationRoutine(options: SecondaryReplicatorOptions & TableReplicatorOptions): LeaderRoutine {
+  return new SecondaryReplicator<"rows">(options, "Intention", (readOptions) => {
     let copy = tableReplicator(options, copiedEntries([intentionsKind]), readOptions);
     return {
       tables: copy.tables,
       async update() {
         if (!(await supportsIntentionEntries(options.datacenters.store(readOptions.datacenter), readOptions)))
-          copy = tableReplicator(options, replicatedIntentions, readOptions);
+          copy = tableReplicator(options, intentionReplicationSpec, readOptions);
         return copy.update();
       },
       changeOf: (table, minIndex) => copy.changeOf(table, minIndex),
@@ -109,12 +109,12 @@ export function intentionReplicationRoutine(options: ReplicationOptions & TableR
 }
 
 /** Denials come first and go last, so that a half-made copy errs towards denying. */
-export const replicatedIntentions: ReplicatedList<"intentions"> = {
+export const intentionReplicationSpec: TableReplicationSpec<"intentions"> = {
   query: { kind: "intentions" },
-  keyOf: idOf,
+  keyOf: storedOrDerivedId,
   commandsFor: ({ changed, gone }) => [
     ...beginningWith("deny", changed).map((intention): Command => ({ kind: "intentionPut", mode: "copy", intention })),
-    ...beginningWith("allow", gone).map((row): Command => ({ kind: "intentionDelete", id: idOf(row) })),
+    ...beginningWith("allow", gone).map((row): Command => ({ kind: "intentionDelete", id: storedOrDerivedId(row) })),
   ],
 };
 

@@ -30,7 +30,7 @@ import {
   toHex,
   utf8,
 } from "../../core/plugin/mod.ts";
-import { leafNames, csrError } from "./ca/names.ts";
+import { leafSubjectNames, csrError } from "./ca/names.ts";
 import type { CaApi, IssuedCert } from "./ca/rpc.ts";
 import { LeafRenewer, type Leaf } from "./leaf-holder.ts";
 
@@ -143,7 +143,7 @@ export class LeafCertificates {
       const made = this.#made.then(async () => {
         await new Turns(clock).next();
         const keys = await certificates.createKeys();
-        return { key: keys.privateKey, request: await certificates.createRequest(keys, leafNames(id)) };
+        return { key: keys.privateKey, request: await certificates.createRequest(keys, leafSubjectNames(id)) };
       });
       this.#made = made.catch(() => {});
       const { key, request } = await made;

@@ -34,11 +34,11 @@ import { CaProvider } from "./ca/provider.ts";
 import { Ca } from "./ca/ca.ts";
 import { CaLeaderRoutine } from "./ca/leader.ts";
 import { type CaApi, caMethods, remoteCa } from "./ca/rpc.ts";
-import { configEntryRoutine, intentionReplicationRoutine } from "./config-entries.ts";
+import { configEntryLeaderRoutine, intentionReplicationRoutine } from "./config-entries.ts";
 import { LeafCertificates } from "./leaf-certificates.ts";
 import { authorizeRoutes } from "./routes/authorize.ts";
 import { caRoutes } from "./routes/ca.ts";
-import { configRoutes } from "./routes/config.ts";
+import { configEntryRoutes } from "./routes/config.ts";
 import { discoveryChainRoutes } from "./routes/discovery-chain.ts";
 import { intentionRoutes } from "./routes/intentions.ts";
 
@@ -67,7 +67,7 @@ export function connectRoutes(context: ApiContext, { ca, leafCertificates }: Con
   return [
     ...authorizeRoutes(context),
     ...caRoutes(context, ca, leafCertificates),
-    ...configRoutes(context),
+    ...configEntryRoutes(context),
     ...discoveryChainRoutes(context),
     ...intentionRoutes(context),
   ];
@@ -84,7 +84,7 @@ function setUpServer({ agent, runtime, logger, rpc, extend }: PluginContext<unkn
   extend(queryPrerequisites, provider);
 
   const leading = { clock, crypto, config, currentConfig, tokens, logger, catalog, store, datacenters, provider, raft };
-  for (const routine of [intentionReplicationRoutine(leading), new CaLeaderRoutine(leading), configEntryRoutine(leading)])
+  for (const routine of [intentionReplicationRoutine(leading), new CaLeaderRoutine(leading), configEntryLeaderRoutine(leading)])
     extend(leaderRoutines, routine);
 
   const served = { acl: rpc.acl, store: rpc.store, config: currentConfig };

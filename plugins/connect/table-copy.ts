@@ -1,26 +1,26 @@
 /** A round of replication for a table whose list has the whole records. */
 import {
-  waitForChange,
+  waitForPrimaryChange,
   type Command,
   type Indexed,
-  type ItemOf,
+  type ResultItemOf,
   type LogIndex,
   type QueryOf,
-  type ReplicationReadOptions,
+  type PrimaryReadOptions,
   type ReplicationRound,
   type ServerContext,
   Turns,
-  writeAll,
+  writeReplicatedRecords,
 } from "../../core/agent/internal.ts";
 import { AgentError, type Clock, deepEqual, type StoreApi } from "../../core/plugin/mod.ts";
 
 type ListKind = "configEntries" | "intentions";
 
-export interface ReplicatedList<Kind extends ListKind> {
+export interface TableReplicationSpec<Kind extends ListKind> {
   readonly query: QueryOf<Kind>;
-  keyOf(row: ItemOf<Kind>): string;
+  keyOf(row: ResultItemOf<Kind>): string;
   /** The commands that make the copy equal, in the order in which they must be applied. */
-  commandsFor(difference: Readonly<Record<"changed" | "gone", readonly ItemOf<Kind>[]>>): readonly Command[];
+  commandsFor(difference: Readonly<Record<"changed" | "gone", readonly ResultItemOf<Kind>[]>>): readonly Command[];
 }
 
 export interface TableReplicatorOptions {
@@ -33,8 +33,8 @@ export interface TableReplicatorOptions {
 
 export function tableReplicator<Kind extends ListKind>(
   options: TableReplicatorOptions,
-  list: ReplicatedList<Kind>,
-  readOptions: ReplicationReadOptions,
+  list: TableReplicationSpec<Kind>,
+  readOptions: PrimaryReadOptions,
 ): ReplicationRound<"rows"> {
   const primary = options.datacenters.store(readOptions.datacenter);
 
@@ -45,25 +45,29 @@ export function tableReplicator<Kind extends ListKind>(
       throw new AgentError("rejected", { message: 'The replication token needs "read" on all services and their intentions' });
     const ours = await options.store.read<Kind>(list.query, { consistency: "stale" });
     const turns = new Turns(options.clock);
-    const unmatched = new Map<string, ItemOf<Kind>>();
-    for (const row of ours.result as readonly ItemOf<Kind>[]) {
+    const unmatched = new Map<string, ResultItemOf<Kind>>();
+    for (const row of ours.result as readonly ResultItemOf<Kind>[]) {
       unmatched.set(list.keyOf(row), row);
       if (turns.over) await turns.next();
     }
-    const changed: ItemOf<Kind>[] = [];
-    for (const row of theirs.result as readonly ItemOf<Kind>[]) {
+    const changed: ResultItemOf<Kind>[] = [];
+    for (const row of theirs.result as readonly ResultItemOf<Kind>[]) {
       const key = list.keyOf(row);
       if (!deepEqual(contentOf(unmatched.get(key)), contentOf(row))) changed.push(row);
       unmatched.delete(key);
       if (turns.over) await turns.next();
     }
     const commands = list.commandsFor({ changed, gone: [...unmatched.values()] });
-    const error = await writeAll(options, commands, (command) => command, readOptions.cancel);
+    const error = await writeReplicatedRecords(options, commands, (command) => command, readOptions.cancel);
     if (error !== undefined) throw new AgentError("rejected", { message: error });
     return { rows: theirs.meta.index };
   }
 
-  return { tables: ["rows"], update, changeOf: (_, minIndex) => waitForChange(primary, list.query, minIndex, readOptions) };
+  return {
+    tables: ["rows"],
+    update,
+    changeOf: (_, minIndex) => waitForPrimaryChange(primary, list.query, minIndex, readOptions),
+  };
 }
 
 /** Each datacenter has indexes of its own. */

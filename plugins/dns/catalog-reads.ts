@@ -6,12 +6,17 @@
  * The keys of the shared views are made here. Those of `readKey` are longer, and each question has
  * to build and hash one.
  */
-import { unknownToken } from "../../core/acl/denial.ts";
-import { type ExecuteResponse, type ExecuteRequest, executionKey, type QueryExecutor } from "../../core/api/prepared-queries.ts";
+import { unknownTokenError } from "../../core/acl/denial.ts";
+import {
+  type ExecuteResponse,
+  type ExecuteRequest,
+  executionCacheKey,
+  type QueryExecutor,
+} from "../../core/api/prepared-queries.ts";
 import {
   type QueryResults,
   resultFromItems,
-  type ItemOf,
+  type ResultItemOf,
   type QueryKind,
   type QueryOf,
 } from "../../core/catalog/model/queries.ts";
@@ -28,7 +33,7 @@ import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodeNodeMetaTxt, ServiceRecords } from "./instances.ts";
 import type { ServiceTarget } from "./names.ts";
 import type { Settings } from "./settings.ts";
-import type { Freshness } from "./stale.ts";
+import type { StaleReadFlag } from "./stale.ts";
 
 export interface CatalogReadsOptions {
   readonly agent: AgentApi;
@@ -52,7 +57,7 @@ interface AddressRecords {
 }
 
 /** The names with dots among those of nodes or prepared queries. */
-export interface DottedNames {
+export interface DottedNodeOrQueryNames {
   /** In lower case. */
   readonly names: readonly string[];
   /** Whether a template takes names with dots, of which there is no list. */
@@ -68,7 +73,7 @@ interface Read<Kind extends QueryKind, Records> {
   readonly make: (result: QueryResults[Kind]) => Records;
   /** Whether the name does not exist. */
   readonly isNegative?: (records: Records) => boolean;
-  readonly freshness: Freshness;
+  readonly freshness: StaleReadFlag;
 }
 
 type Mutable<Fields> = { -readonly [Name in keyof Fields]: Fields[Name] };
@@ -99,12 +104,12 @@ export class CatalogReads {
   }
 
   /** The instances of a service that may appear in answers: those without a critical check. */
-  serviceRecords(target: ServiceTarget, settings: Settings, freshness: Freshness): MaybePromise<ServiceRecords> {
+  serviceRecords(target: ServiceTarget, settings: Settings, freshness: StaleReadFlag): MaybePromise<ServiceRecords> {
     const found = this.#serviceRecords(target, settings, freshness);
     return target.port === "" ? found : then(found, (records) => records.atPort(target.port));
   }
 
-  #serviceRecords(target: ServiceTarget, settings: Settings, freshness: Freshness): MaybePromise<ServiceRecords> {
+  #serviceRecords(target: ServiceTarget, settings: Settings, freshness: StaleReadFlag): MaybePromise<ServiceRecords> {
     const { onlyPassing } = settings.config.dns;
     const { service, tag, through } = target;
     let query: QueryOf<"checkedInstances"> = { kind: "checkedInstances", service, passingOnly: onlyPassing };
@@ -118,19 +123,19 @@ export class CatalogReads {
     if (through === undefined || !(records instanceof Promise)) return records;
     // These lists are denied without `service:read`. SERVFAIL would make resolvers ask again.
     return records.catch((error: unknown) => {
-      if (hasErrorCode(error, "permission-denied") && !messageOf(error).endsWith(unknownToken().message))
+      if (hasErrorCode(error, "permission-denied") && !messageOf(error).endsWith(unknownTokenError().message))
         return this.#noInstances;
       throw error;
     });
   }
 
-  nodeRecords(name: string, datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<NodeRecords> {
+  nodeRecords(name: string, datacenter: string, settings: Settings, freshness: StaleReadFlag): MaybePromise<NodeRecords> {
     const query: QueryOf<"nodeServices"> = { kind: "nodeServices", node: name };
     const isNegative = ({ node }: NodeRecords) => node === undefined;
     return this.#read({ key: `dns node ${name}`, query, datacenter, make: nodeRecordsOf, isNegative, freshness }, settings);
   }
 
-  addressRecords(address: string, settings: Settings, freshness: Freshness): MaybePromise<AddressRecords> {
+  addressRecords(address: string, settings: Settings, freshness: StaleReadFlag): MaybePromise<AddressRecords> {
     const query: QueryOf<"byAddress"> = { kind: "byAddress", address };
     const isNegative = ({ prefix }: AddressRecords) => prefix === undefined;
     return this.#read(
@@ -140,15 +145,15 @@ export class CatalogReads {
   }
 
   /** At least one node of each domain. All questions share this read, whatever their names. */
-  dottedNodes(datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<DottedNames> {
+  dottedNodes(datacenter: string, settings: Settings, freshness: StaleReadFlag): MaybePromise<DottedNodeOrQueryNames> {
     const query: QueryOf<"nodes"> = { kind: "nodes", filter: '"." in Node', onePerDomain: true };
     const make = (nodes: QueryResults["nodes"]) => dottedNamesOf(nodes.map(({ node }) => node));
     return this.#read({ key: "dns dotted nodes", query, datacenter, make, freshness }, settings);
   }
 
-  dottedQueries(datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<DottedNames> {
+  dottedQueries(datacenter: string, settings: Settings, freshness: StaleReadFlag): MaybePromise<DottedNodeOrQueryNames> {
     const query: QueryOf<"preparedQueries"> = { kind: "preparedQueries" };
-    const make = (queries: QueryResults["preparedQueries"]): DottedNames => ({
+    const make = (queries: QueryResults["preparedQueries"]): DottedNodeOrQueryNames => ({
       ...dottedNamesOf(queries.map(({ name }) => name)),
       isOpen: queries.some(
         ({ name, template }) => template.type !== "" && (name.includes(".") || literalDot.test(template.regexp)),
@@ -175,7 +180,7 @@ export class CatalogReads {
     execution: ExecuteRequest,
     datacenter: string,
     settings: Settings,
-    freshness: Freshness,
+    freshness: StaleReadFlag,
   ): Promise<ExecuteResponse["result"] | undefined> {
     const { cache } = this.#options.agent;
     const { useCache, cacheMaxAge, allowStale, maxStale, serveStaleMaxAge } = settings.config.dns;
@@ -197,7 +202,7 @@ export class CatalogReads {
       staleIfError: allowStale ? Math.min(maxStale, serveStaleMaxAge || maxStale) : 0,
       waitMax: executionTimeout,
     };
-    const { value, age } = await cache.fetch(`dns ${executionKey(execution, options)}`, cacheOptions, load);
+    const { value, age } = await cache.fetch(`dns ${executionCacheKey(execution, options)}`, cacheOptions, load);
     if (age >= cacheOptions.maxAge && serveStaleMaxAge > 0) freshness.isStale = true;
     return value;
   }
@@ -260,7 +265,7 @@ function isPastMaxAge({ age = 0 }: CachedResult<object> & { readonly age?: numbe
 function noted<Records extends object>(
   found: CachedResult<Records> & { readonly age?: number },
   settings: Settings,
-  freshness: Freshness,
+  freshness: StaleReadFlag,
 ): Records {
   if (found.meta.isStale || ((found.age ?? 0) > 0 && settings.config.dns.serveStaleMaxAge > 0)) freshness.isStale = true;
   return found.rendered;
@@ -271,7 +276,7 @@ function nodeRecordsOf(found: QueryResults["nodeServices"]): NodeRecords {
   return { node: found?.node, texts, bytes: texts.reduce((sum, text) => sum + text.length, viewBytes) };
 }
 
-function dottedNamesOf(all: readonly string[]): DottedNames {
+function dottedNamesOf(all: readonly string[]): DottedNodeOrQueryNames {
   const names = all.flatMap((name) => (name.includes(".") ? [name.toLowerCase()] : []));
   return { names, isOpen: false, bytes: viewBytes + sizeOf(names) };
 }
@@ -296,8 +301,8 @@ function* fromItems<Kind extends QueryKind, Records>({ make }: Read<Kind, Record
 function sizedEncoders<Kind extends QueryKind, Records extends object>({ query, make }: Read<Kind, Records>) {
   return {
     render: (result: QueryResults[Kind]) => Object.assign(make(result), { bytes: sizeOf(result) }),
-    *renderLong(items: Iterable<ItemOf<Kind> | undefined>): Steps<Records & { readonly bytes: number }> {
-      const list: ItemOf<Kind>[] = [];
+    *renderLong(items: Iterable<ResultItemOf<Kind> | undefined>): Steps<Records & { readonly bytes: number }> {
+      const list: ResultItemOf<Kind>[] = [];
       let bytes = 0;
       for (const item of items) {
         if (item !== undefined) list.push(item);

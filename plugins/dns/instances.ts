@@ -11,15 +11,15 @@ import { inTurns } from "../../core/time/turns.ts";
 import { BoundedMap } from "../../core/types/bounded-map.ts";
 import { type Bytes, toHex } from "../../core/types/bytes.ts";
 import { finish, rowsBetweenPauses, type Steps, visitAll } from "../../core/types/steps.ts";
-import { shortRowsMax } from "../../core/types/work-limits.ts";
+import { singleTurnRowsMax } from "../../core/types/work-limits.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
-import { encodeTxt, nameFits } from "./message.ts";
-import { addressRecord, type DnsRecord, metaTexts, type OwnerName, recordTypes, wantsAddress } from "./records.ts";
+import { encodeTxt, isNameLengthValid } from "./message.ts";
+import { addressRecord, type DnsRecord, metaTexts, type OwnerName, recordTypes, addressMatchesQueryType } from "./records.ts";
 import type { Settings } from "./settings.ts";
 import { memoizeByRow } from "../../core/catalog/model/memoize-by-row.ts";
 
-export interface AnswerEntry {
+export interface InstanceAnswer {
   /** Entries with equal keys count as one answer. */
   readonly key: string;
   readonly answer: DnsRecord;
@@ -30,17 +30,17 @@ export interface AnswerEntry {
    */
   readonly host: string;
   /** The entry that uses the address of the instance's node instead. Set only if `host` is. */
-  readonly ofNode?: AnswerEntry;
+  readonly ofNode?: InstanceAnswer;
 }
 
 /** Entries from which some are drawn. */
 export interface AnswerPool {
-  readonly list: readonly AnswerEntry[];
+  readonly list: readonly InstanceAnswer[];
   /** The number of different keys. */
   readonly distinct: number;
 }
 
-export interface AnswerEntries {
+export interface InstanceAnswerPools {
   readonly all: AnswerPool;
   /** Those with an IP address. */
   readonly addresses: AnswerPool;
@@ -62,7 +62,7 @@ export class ServiceRecords {
   readonly instances: readonly CheckServiceNode[];
   readonly #clock: Clock;
   #settings: Settings | undefined;
-  #entries = new Map<EntryKind, MaybePromise<AnswerEntries>>();
+  #entries = new Map<EntryKind, MaybePromise<InstanceAnswerPools>>();
   #nameservers: readonly Nameserver[] | undefined;
   readonly #byPort = new Map<string, ServiceRecords>();
   #selected: { readonly by: unknown; readonly view: ServiceRecords } | undefined;
@@ -98,14 +98,14 @@ export class ServiceRecords {
    * `service` and `datacenter` are those of the question. They are always the same for one view. If
    * there are many instances, their entries are made in turns.
    */
-  entries(type: number, service: string, datacenter: string, settings: Settings): MaybePromise<AnswerEntries> {
+  entries(type: number, service: string, datacenter: string, settings: Settings): MaybePromise<InstanceAnswerPools> {
     this.#follow(settings);
     const kind = entryKind(type);
     const known = this.#entries.get(kind);
     if (known !== undefined) return known;
-    const steps = buildAnswerEntries(this.instances, type, { datacenter, ttl: settings.serviceTtl(service), settings });
+    const steps = buildAnswerPools(this.instances, type, { datacenter, ttl: settings.serviceTtl(service), settings });
     const all = this.#entries;
-    const made = this.instances.length > shortRowsMax ? inTurns(this.#clock, steps) : finish(steps);
+    const made = this.instances.length > singleTurnRowsMax ? inTurns(this.#clock, steps) : finish(steps);
     all.set(kind, made);
     return then(made, (entries) => {
       all.set(kind, entries);
@@ -122,7 +122,7 @@ export class ServiceRecords {
     this.#nameservers ??= this.instances.flatMap(({ node }): Nameserver[] => {
       const target = `${node.node}.node.${datacenter}.${domain}`.toLowerCase();
       const ip = parseUnmappedIp(nodeAddress(node, recordTypes.ANY, false));
-      if (!/^[A-Za-z0-9-]+$/.test(node.node) || !nameFits(target) || ip === undefined) return [];
+      if (!/^[A-Za-z0-9-]+$/.test(node.node) || !isNameLengthValid(target) || ip === undefined) return [];
       return [
         { server: { kind: "name", type: recordTypes.NS, owner: domain, ttl, target }, address: addressRecord(target, ttl, ip) },
       ];
@@ -173,21 +173,21 @@ function entryKind(type: number): EntryKind {
   }
 }
 
-export function* buildAnswerEntries(
+export function* buildAnswerPools(
   instances: readonly CheckServiceNode[],
   type: number,
   view: RecordContext,
-): Steps<AnswerEntries> {
-  const list: AnswerEntry[] = [];
+): Steps<InstanceAnswerPools> {
+  const list: InstanceAnswer[] = [];
   const encode = encoderFor(type, view);
   yield* visitAll(instances, (instance) => {
     const entry = encode(instance);
     if (entry !== undefined) list.push(entry);
   });
-  return yield* entriesOf(list);
+  return yield* groupIntoAnswerPools(list);
 }
 
-type Encoder = (instance: CheckServiceNode) => AnswerEntry | undefined;
+type Encoder = (instance: CheckServiceNode) => InstanceAnswer | undefined;
 /** By all else on which an entry depends: the settings, and its type, TTL and datacenter. */
 const encoders = new WeakMap<Settings, BoundedMap<string, Encoder>>();
 const variantsMax = 64;
@@ -201,8 +201,8 @@ function encoderFor(type: number, view: RecordContext): Encoder {
   return encode;
 }
 
-function entryOf(instance: CheckServiceNode, type: number, view: RecordContext): AnswerEntry | undefined {
-  const make = (one: CheckServiceNode): AnswerEntry | undefined =>
+function entryOf(instance: CheckServiceNode, type: number, view: RecordContext): InstanceAnswer | undefined {
+  const make = (one: CheckServiceNode): InstanceAnswer | undefined =>
     type === recordTypes.SRV ? srvEntry(one, view) : addressEntry(one, type, view);
   const entry = make(instance);
   if (entry === undefined || entry.host === "") return entry;
@@ -210,8 +210,8 @@ function entryOf(instance: CheckServiceNode, type: number, view: RecordContext):
   return ofNode === undefined || ofNode.host !== "" ? entry : { ...entry, ofNode };
 }
 
-export function* entriesOf(list: readonly AnswerEntry[]): Steps<AnswerEntries> {
-  const addresses: AnswerEntry[] = [];
+export function* groupIntoAnswerPools(list: readonly InstanceAnswer[]): Steps<InstanceAnswerPools> {
+  const addresses: InstanceAnswer[] = [];
   const hosts = new Set<string>();
   for (const entry of list) {
     if (entry.host === "") addresses.push(entry);
@@ -222,7 +222,7 @@ export function* entriesOf(list: readonly AnswerEntry[]): Steps<AnswerEntries> {
   return { all, addresses: hosts.size === 0 ? all : yield* poolOf(addresses), hosts };
 }
 
-function* poolOf(list: readonly AnswerEntry[]): Steps<AnswerPool> {
+function* poolOf(list: readonly InstanceAnswer[]): Steps<AnswerPool> {
   const keys = new Set<string>();
   for (const [at, { key }] of list.entries()) {
     if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
@@ -236,19 +236,19 @@ function byNode({ node, service, checks }: CheckServiceNode): CheckServiceNode {
   return { node, checks, service: { ...service, address: "", taggedAddresses: undefined } };
 }
 
-function addressEntry(instance: CheckServiceNode, type: number, view: RecordContext): AnswerEntry | undefined {
+function addressEntry(instance: CheckServiceNode, type: number, view: RecordContext): InstanceAnswer | undefined {
   const remote = isRemote(view);
   const address = serviceAddress(instance, type, remote) || nodeAddress(instance.node, type, remote);
   if (address === "") return undefined;
   const ip = parseUnmappedIp(address);
   if (ip === undefined) return hostEntry(address, view.ttl);
-  if (!wantsAddress(type, ip)) return undefined;
+  if (!addressMatchesQueryType(type, ip)) return undefined;
   return { key: toHex(ip), answer: addressRecord(undefined, view.ttl, ip), additionals: [], host: "" };
 }
 
-function hostEntry(address: string, ttl: number): AnswerEntry | undefined {
+function hostEntry(address: string, ttl: number): InstanceAnswer | undefined {
   const host = trimTrailingDot(address);
-  if (!nameFits(host)) return undefined;
+  if (!isNameLengthValid(host)) return undefined;
   return { key: host, answer: cnameRecord(undefined, ttl, host), additionals: [], host };
 }
 
@@ -257,7 +257,7 @@ export function cnameRecord(owner: OwnerName, ttl: number, target: string): DnsR
   return { kind: "name", type: recordTypes.CNAME, owner, ttl, target };
 }
 
-function srvEntry(instance: CheckServiceNode, view: RecordContext): AnswerEntry | undefined {
+function srvEntry(instance: CheckServiceNode, view: RecordContext): InstanceAnswer | undefined {
   const { node, service } = instance;
   const remote = isRemote(view);
   const ofService = serviceAddress(instance, recordTypes.SRV, remote);
@@ -266,7 +266,7 @@ function srvEntry(instance: CheckServiceNode, view: RecordContext): AnswerEntry 
   const port = (remote && service.taggedAddresses?.["wan"]?.port) || service.port;
   const ip = parseUnmappedIp(address);
   const nodeName = `${node.node}.node.${view.datacenter}.${view.settings.domain}`;
-  const nodeNameFits = nameFits(nodeName);
+  const nodeNameFits = isNameLengthValid(nodeName);
   const host = ip === undefined ? trimTrailingDot(address) : "";
   let target = host;
   if (ip !== undefined) {
@@ -276,10 +276,10 @@ function srvEntry(instance: CheckServiceNode, view: RecordContext): AnswerEntry 
     const named = ofService === "" && address === node.address && nodeNameFits;
     target = named ? nodeName : `${toHex(ip)}.addr.${view.datacenter}.${view.settings.domain}`;
   }
-  if (!nameFits(target)) return undefined;
+  if (!isNameLengthValid(target)) return undefined;
   const additionals: DnsRecord[] = ip === undefined ? [] : [addressRecord(target, view.ttl, ip)];
   if (view.settings.config.dns.nodeMetaTxt && nodeNameFits)
-    additionals.push(...metaRecords(nodeName, view.ttl, encodeNodeMetaTxt(node)));
+    additionals.push(...nodeMetaTxtRecords(nodeName, view.ttl, encodeNodeMetaTxt(node)));
   return {
     key: `${node.node}\n${ofService}\n${port}`,
     answer: { kind: "srv", owner: undefined, ttl: view.ttl, priority: 1, weight: weightOf(instance), port, target },
@@ -289,7 +289,7 @@ function srvEntry(instance: CheckServiceNode, view: RecordContext): AnswerEntry 
 }
 
 /** One TXT record for each key of a node's metadata. */
-export function metaRecords(owner: OwnerName, ttl: number, texts: readonly Bytes[]): DnsRecord[] {
+export function nodeMetaTxtRecords(owner: OwnerName, ttl: number, texts: readonly Bytes[]): DnsRecord[] {
   return texts.map((data) => ({ kind: "data", owner, ttl, type: recordTypes.TXT, data }));
 }
 

@@ -13,27 +13,35 @@ import { inTurns } from "../../core/time/turns.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, hasErrorCode, unreachable } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
-import { CatalogReads, type CatalogReadsOptions, type DottedNames, isLocalDatacenter } from "./catalog-reads.ts";
+import { CatalogReads, type CatalogReadsOptions, type DottedNodeOrQueryNames, isLocalDatacenter } from "./catalog-reads.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import {
   cnameRecord,
   trimTrailingDot,
-  type AnswerEntries,
-  entriesOf,
-  type AnswerEntry,
-  metaRecords,
+  type InstanceAnswerPools,
+  groupIntoAnswerPools,
+  type InstanceAnswer,
+  nodeMetaTxtRecords,
   nodeAddress,
   type AnswerPool,
   type ServiceRecords,
   type Nameserver,
 } from "./instances.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
-import { nameFits } from "./message.ts";
-import { insideZones, type ServiceTarget, splitName, type LookupTarget, targetOf } from "./names.ts";
-import { preparedQueryEntries, sourceIpOf } from "./prepared.ts";
-import { addressRecord, type DnsRecord, type OwnerName, rcodes, recordType, recordTypes, wantsAddress } from "./records.ts";
+import { isNameLengthValid } from "./message.ts";
+import { insideZones, type ServiceTarget, splitName, type LookupTarget, parseLookupTarget } from "./names.ts";
+import { preparedQueryAnswerPools, sourceIpOf } from "./prepared.ts";
+import {
+  addressRecord,
+  type DnsRecord,
+  type OwnerName,
+  rcodes,
+  recordType,
+  recordTypes,
+  addressMatchesQueryType,
+} from "./records.ts";
 import type { Settings } from "./settings.ts";
-import { type Freshness, LocalHealth } from "./stale.ts";
+import { type StaleReadFlag, LocallyKnownFailures } from "./stale.ts";
 
 export interface Question {
   readonly labels: readonly string[];
@@ -50,7 +58,7 @@ export interface Question {
   readonly subnet: Bytes | undefined;
   /** How many more host names inside our own zones may be followed. */
   readonly depth: number;
-  readonly freshness: Freshness;
+  readonly freshness: StaleReadFlag;
 }
 
 export interface LookupResult {
@@ -96,12 +104,12 @@ const consulService: ServiceTarget = {
 export class Lookup {
   readonly #options: DnsLookupOptions;
   readonly #catalog: CatalogReads;
-  readonly #localHealth: LocalHealth;
+  readonly #localHealth: LocallyKnownFailures;
 
   constructor(options: DnsLookupOptions) {
     this.#options = options;
     this.#catalog = new CatalogReads(options);
-    this.#localHealth = new LocalHealth(options.agent, options.clock);
+    this.#localHealth = new LocallyKnownFailures(options.agent, options.clock);
   }
 
   /**
@@ -209,8 +217,8 @@ export class Lookup {
   /** If all instances seem to have failed, this agent is more likely cut off from them. */
   #withoutFailed(
     view: ServiceRecords,
-    entriesIn: (view: ServiceRecords) => MaybePromise<AnswerEntries>,
-  ): MaybePromise<AnswerEntries> {
+    entriesIn: (view: ServiceRecords) => MaybePromise<InstanceAnswerPools>,
+  ): MaybePromise<InstanceAnswerPools> {
     return then(entriesIn(view.where(this.#localHealth.filter())), (left) => (left.all.list.length > 0 ? left : entriesIn(view)));
   }
 
@@ -233,11 +241,14 @@ export class Lookup {
     const isStaleHere = question.freshness.isStale && isLocalDatacenter(result.datacenter, settings);
     const up = isStaleHere ? result.instances.filter(this.#localHealth.filter()) : [];
     const instances = up.length > 0 ? up : result.instances;
-    const entries = await inTurns(this.#options.clock, preparedQueryEntries({ ...result, instances }, question.type, settings));
+    const entries = await inTurns(
+      this.#options.clock,
+      preparedQueryAnswerPools({ ...result, instances }, question.type, settings),
+    );
     return this.#instances(withoutLoops(entries, question.labels), question, settings);
   }
 
-  #instances(entries: AnswerEntries, question: Question, settings: Settings): MaybePromise<LookupResult> {
+  #instances(entries: InstanceAnswerPools, question: Question, settings: Settings): MaybePromise<LookupResult> {
     if (question.type === recordTypes.SRV) {
       const drawn = this.#draw(entries.all, question.answersMax, entries.keepsOrder);
       return then(this.#srvAdditionals(drawn.entries, question, settings), (additionals) =>
@@ -254,7 +265,7 @@ export class Lookup {
     return then(this.#addresses(entries, question, settings), (outcome) => this.#withSoaWhenEmpty(outcome, settings));
   }
 
-  #addresses(entries: AnswerEntries, question: Question, settings: Settings): MaybePromise<LookupResult> {
+  #addresses(entries: InstanceAnswerPools, question: Question, settings: Settings): MaybePromise<LookupResult> {
     const { all, addresses, keepsOrder } = entries;
     if (addresses.list.length === 0) {
       const host = all.list[keepsOrder ? 0 : randomBelow(this.#options.random, all.list.length)];
@@ -267,14 +278,14 @@ export class Lookup {
     return someInstances(answers, none, drawn.more && !limited);
   }
 
-  #alias(entry: AnswerEntry, question: Question, settings: Settings): MaybePromise<LookupResult> {
+  #alias(entry: InstanceAnswer, question: Question, settings: Settings): MaybePromise<LookupResult> {
     return then(this.#hostRecords(entry.host, question, settings), (records) => {
       const following = accompanying(records, entry.answer.ttl, question.edns);
       return someInstances([owned(entry.answer, question.owner), ...following], none, false);
     });
   }
 
-  #srvAdditionals(entries: readonly AnswerEntry[], question: Question, settings: Settings): MaybePromise<DnsRecord[]> {
+  #srvAdditionals(entries: readonly InstanceAnswer[], question: Question, settings: Settings): MaybePromise<DnsRecord[]> {
     const additionals: DnsRecord[] = [];
     if (entries.every((entry) => entry.host === "")) {
       for (const entry of entries) additionals.push(...entry.additionals);
@@ -300,17 +311,17 @@ export class Lookup {
     { list, distinct }: AnswerPool,
     count: number,
     keepsOrder = false,
-  ): { readonly entries: readonly AnswerEntry[]; readonly more: boolean } {
+  ): { readonly entries: readonly InstanceAnswer[]; readonly more: boolean } {
     const wanted = Math.min(count, distinct);
-    const drawn: AnswerEntry[] = [];
+    const drawn: InstanceAnswer[] = [];
     const seen = distinct < list.length ? new Set<string>() : undefined;
     // A Fisher–Yates shuffle from the front, which stops when there are enough entries. Instead of
     // copying the list, it remembers the entries that changed their places.
-    const moved = new Map<number, AnswerEntry>();
+    const moved = new Map<number, InstanceAnswer>();
     for (let at = 0; drawn.length < wanted; at++) {
       const other = keepsOrder ? at : at + randomBelow(this.#options.random, list.length - at);
-      const entry = moved.get(other) ?? (list[other] as AnswerEntry);
-      moved.set(other, moved.get(at) ?? (list[at] as AnswerEntry));
+      const entry = moved.get(other) ?? (list[other] as InstanceAnswer);
+      moved.set(other, moved.get(at) ?? (list[at] as InstanceAnswer));
       if (seen?.has(entry.key) === true) continue;
       seen?.add(entry.key);
       drawn.push(entry);
@@ -335,7 +346,7 @@ export class Lookup {
         const inAnswer = type === recordTypes.TXT || type === recordTypes.ANY;
         // A question that follows a host name to this node needs only the addresses.
         const wanted = question.owner === undefined && (inAnswer || settings.config.dns.nodeMetaTxt);
-        const meta = wanted ? metaRecords(question.owner, settings.nodeTtl, texts) : [];
+        const meta = wanted ? nodeMetaTxtRecords(question.owner, settings.nodeTtl, texts) : [];
         return inAnswer ? success([...records, ...meta]) : success(records, { additionals: meta });
       });
     });
@@ -345,9 +356,10 @@ export class Lookup {
     const remote = settings.config.translateWanAddrs && !isLocalDatacenter(datacenter, settings);
     const address = nodeAddress(node, question.type, remote);
     const ip = parseUnmappedIp(address);
-    if (ip !== undefined) return wantsAddress(question.type, ip) ? [addressRecord(question.owner, settings.nodeTtl, ip)] : [];
+    if (ip !== undefined)
+      return addressMatchesQueryType(question.type, ip) ? [addressRecord(question.owner, settings.nodeTtl, ip)] : [];
     const host = trimTrailingDot(address);
-    if (host === "" || !nameFits(host)) return [];
+    if (host === "" || !isNameLengthValid(host)) return [];
     const records = this.#hostRecords(host, question, settings);
     return then(records, (following) => [cnameRecord(question.owner, settings.nodeTtl, host), ...following]);
   }
@@ -356,7 +368,7 @@ export class Lookup {
     if (address === undefined) return undefined;
     return then(this.#catalog.addressRecords(address, settings, question.freshness), ({ prefix }): LookupResult | undefined => {
       const target = `${prefix}.${settings.datacenter}.${settings.domain}`;
-      if (prefix === undefined || !nameFits(target)) return undefined;
+      if (prefix === undefined || !isNameLengthValid(target)) return undefined;
       const authorities = question.type === recordTypes.SOA ? [this.#soa(settings)] : [];
       return success([{ kind: "name", type: recordTypes.PTR, owner: question.owner, ttl: 0, target }], { authorities });
     });
@@ -414,7 +426,7 @@ export class Lookup {
       });
       return [];
     }
-    const target = targetOf(labels, recordTypes.ANY, settings.zones);
+    const target = parseLookupTarget(labels, recordTypes.ANY, settings.zones);
     if (target.kind === "outside" || target.kind === "reverse") return [];
     const answersMax = Math.max(question.answersMax, hostRecordsMax);
     const inner: Question = { ...question, labels, type: recordTypes.ANY, owner: host, answersMax, depth: question.depth - 1 };
@@ -434,7 +446,7 @@ function success(
   return { rcode: rcodes.success, answers, authorities, additionals, more: false, anyFew: false };
 }
 
-function endsAnother(name: string, others: MaybePromise<DottedNames>): MaybePromise<boolean> {
+function endsAnother(name: string, others: MaybePromise<DottedNodeOrQueryNames>): MaybePromise<boolean> {
   const end = `.${name}`;
   return then(others, ({ names, isOpen }) => isOpen || names.some((other) => other.endsWith(end)));
 }
@@ -460,12 +472,12 @@ export function rcodeOf(error: unknown): number {
  * If the address of a service is the very name that was asked for, the answer would lead back to
  * the question. In that case the address of the node is used.
  */
-function withoutLoops(entries: AnswerEntries, queriedLabels: readonly string[]): AnswerEntries {
+function withoutLoops(entries: InstanceAnswerPools, queriedLabels: readonly string[]): InstanceAnswerPools {
   if (entries.hosts.size === 0) return entries;
   const name = queriedLabels.join(".");
   if (!entries.hosts.has(name)) return entries;
   const list = entries.all.list.map((entry) => (entry.host.toLowerCase() === name ? (entry.ofNode ?? entry) : entry));
-  return { ...entries, ...finish(entriesOf(list)) };
+  return { ...entries, ...finish(groupIntoAnswerPools(list)) };
 }
 
 function owned(record: DnsRecord, owner: OwnerName): DnsRecord {

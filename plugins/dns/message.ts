@@ -7,8 +7,8 @@
  * the same cases as in Consul 1.8, which uses miekg/dns.
  */
 import dnsPacket from "dns-packet";
-import { copyOf, headerBytes, readUint16 } from "../../core/dns/packets.ts";
-import { type Bytes, byteString, utf8 } from "../../core/types/bytes.ts";
+import { copyBytes, headerBytes, readUint16 } from "../../core/dns/packets.ts";
+import { type Bytes, utf8BinaryString, utf8 } from "../../core/types/bytes.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { addressRecord, type DnsRecord, rcodes, recordTypes } from "./records.ts";
 
@@ -81,7 +81,7 @@ export function decodeQuery(packet: Bytes): QueryDecodeResult {
 
 /** Copies a query, so that it can be kept. */
 export function cloneQuery(query: DnsQuery): DnsQuery {
-  return { ...query, packet: copyOf(query.packet) };
+  return { ...query, packet: copyBytes(query.packet) };
 }
 
 /** The flags of an answer that are taken from the query. */
@@ -97,7 +97,7 @@ export function questionText(query: DnsQuery): string {
 }
 
 function refuse(packet: Bytes, rcode: number, length: number, opcode = 0): QueryDecodeResult {
-  const reply = copyOf(packet.subarray(0, length));
+  const reply = copyBytes(packet.subarray(0, length));
   const flags = flagResponse | (opcode << 11) | (readUint16(packet, 2) & flagsKeptOnError) | rcode;
   reply.fill(0, 4, headerBytes);
   reply[2] = flags >> 8;
@@ -182,7 +182,7 @@ function readOptions(packet: Bytes, size: number, from: number, end: number): Ed
     const length = readUint16(packet, at + 2);
     if (at + 4 + length > end) return "malformed";
     if (readUint16(packet, at) === subnetOption) {
-      subnet = copyOf(packet.subarray(at + 4, at + 4 + length));
+      subnet = copyBytes(packet.subarray(at + 4, at + 4 + length));
       if (!plausibleSubnet(subnet)) return "malformed";
       subnet[3] = 0;
     }
@@ -240,13 +240,15 @@ export function decodeUpstream(packet: Bytes): UpstreamReply | undefined {
 function upstreamRecord(record: LooseRecord): DnsRecord | undefined {
   const owner = record.name === "." ? "" : record.name;
   const ttl = record.ttl ?? 0;
-  if (!nameFits(owner)) return undefined;
+  if (!isNameLengthValid(owner)) return undefined;
   if ((record.type === "A" || record.type === "AAAA") && typeof record.data === "string") {
     const address = parseUnmappedIp(record.data);
     return address === undefined ? undefined : addressRecord(owner, ttl, address);
   }
   if (record.type === "CNAME" && typeof record.data === "string") {
-    return nameFits(record.data) ? { kind: "name", type: recordTypes.CNAME, owner, ttl, target: record.data } : undefined;
+    return isNameLengthValid(record.data)
+      ? { kind: "name", type: recordTypes.CNAME, owner, ttl, target: record.data }
+      : undefined;
   }
   if (record.type === "TXT" && Array.isArray(record.data))
     return { kind: "data", type: recordTypes.TXT, owner, ttl, data: encodeTxt(record.data) };
@@ -272,9 +274,9 @@ export function encodeTxt(texts: readonly (string | Bytes)[]): Bytes {
  * Whether a message can hold this name: labels have at most 63 bytes, and the whole name at most
  * 255.
  */
-export function nameFits(name: string): boolean {
+export function isNameLengthValid(name: string): boolean {
   if (name === "") return true;
-  const bytes = byteString(name);
+  const bytes = utf8BinaryString(name);
   for (let start = 0, end = 0; start <= bytes.length; start = end + 1) {
     end = bytes.indexOf(".", start);
     if (end < 0) end = bytes.length;

@@ -69,7 +69,7 @@ export function splitName(name: string): string[] {
 }
 
 /** `labels` must be in lower case, from left to right. */
-export function targetOf(labels: readonly string[], type: number, zones: Zones): LookupTarget {
+export function parseLookupTarget(labels: readonly string[], type: number, zones: Zones): LookupTarget {
   const above = zoneLength(labels, zones);
   if (above === undefined) {
     if (labels[labels.length - 1] !== "arpa") return { kind: "outside" };
@@ -83,7 +83,7 @@ export function targetOf(labels: readonly string[], type: number, zones: Zones):
     // SRV questions may leave out the word "service": "_db._tcp.consul".
     if (type === recordTypes.SRV && label.startsWith("_")) return keywordTarget(labels, at + 1, at + 1, above, "service");
   }
-  const ofSrv = type === recordTypes.SRV ? missing : targetOf(labels, recordTypes.SRV, zones);
+  const ofSrv = type === recordTypes.SRV ? missing : parseLookupTarget(labels, recordTypes.SRV, zones);
   if (ofSrv.kind === "service") return { kind: "srvOnly", target: ofSrv };
   return ofSrv.kind === "parent" ? ofSrv : parentOf(labels.slice(0, above));
 }

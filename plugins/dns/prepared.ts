@@ -5,14 +5,18 @@ import { parseDuration } from "../../core/go/duration.ts";
 import { formatIp, parseSocketIp } from "../../core/go/ip.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Steps } from "../../core/types/steps.ts";
-import { type AnswerEntries, buildAnswerEntries } from "./instances.ts";
+import { type InstanceAnswerPools, buildAnswerPools } from "./instances.ts";
 import type { DnsQuery } from "./message.ts";
 import { type Settings, toTtlSeconds } from "./settings.ts";
 
-export function* preparedQueryEntries(result: ExecuteResponse["result"], type: number, settings: Settings): Steps<AnswerEntries> {
+export function* preparedQueryAnswerPools(
+  result: ExecuteResponse["result"],
+  type: number,
+  settings: Settings,
+): Steps<InstanceAnswerPools> {
   const own = parseDuration(result.dnsTtl);
   const ttl = own.kind === "duration" ? toTtlSeconds(own.millis) : settings.serviceTtl(result.service.toLowerCase());
-  const entries = yield* buildAnswerEntries(result.instances, type, { datacenter: result.datacenter, ttl, settings });
+  const entries = yield* buildAnswerPools(result.instances, type, { datacenter: result.datacenter, ttl, settings });
   return { ...entries, keepsOrder: !result.isShuffled };
 }
 

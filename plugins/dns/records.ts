@@ -77,7 +77,7 @@ export function addressRecord(owner: OwnerName, ttl: number, address: Bytes): Dn
  * Whether the answer to a question of this type includes this address. SRV answers have it in their
  * additional section. ANY and TXT answers include it as in Consul 1.8.
  */
-export function wantsAddress(type: number, address: Bytes): boolean {
+export function addressMatchesQueryType(type: number, address: Bytes): boolean {
   if (type === recordTypes.A) return address.length === 4;
   if (type === recordTypes.AAAA) return address.length === 16;
   return type === recordTypes.SRV || type === recordTypes.ANY || type === recordTypes.NS || type === recordTypes.TXT;

@@ -2,8 +2,8 @@
  * Asks other DNS servers (recursors) about names outside our zones, one after the other and over
  * the client's own transport. Answers are forwarded unchanged.
  */
-import { queryServer, type DnsPorts, type DnsRequest } from "../../core/dns/exchange.ts";
-import { copyOf, encodeDnsQuery } from "../../core/dns/packets.ts";
+import { queryServer, type DnsRuntimePorts, type DnsRequest } from "../../core/dns/exchange.ts";
+import { copyBytes, encodeDnsQuery } from "../../core/dns/packets.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { type Clock, type Logger, type Metrics, type Random, shuffle, type Streams } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
@@ -15,7 +15,7 @@ import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { type DnsRecord, rcodes } from "./records.ts";
 import type { Settings } from "./settings.ts";
-import type { Client } from "./size.ts";
+import type { QuerySender } from "./size.ts";
 
 /**
  * How many requests to recursors may be in progress, of which one client can cause half. Further
@@ -25,7 +25,7 @@ const exchangesMax = 512;
 /** Names in the catalog are resolved for nobody in particular. */
 const nobody = "";
 
-export interface RecursorPorts extends DnsPorts {
+export interface RecursorPorts extends DnsRuntimePorts {
   readonly streams: Pick<Streams, "connect" | "resolve">;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -46,7 +46,7 @@ export class Recursors {
    * Returns the first usable reply, with the ID of the client's query. Returns undefined if every
    * recursor failed.
    */
-  async forward(query: DnsQuery, client: Client, settings: Settings): Promise<Bytes | undefined> {
+  async forward(query: DnsQuery, client: QuerySender, settings: Settings): Promise<Bytes | undefined> {
     for (const recursor of this.#inOrder(settings)) {
       const request = { query: query.packet, questionEnd: query.questionEnd, transport: client.transport };
       const reply = await this.#exchange(recursor, client.host, request, settings);
@@ -60,7 +60,7 @@ export class Recursors {
         });
         continue;
       }
-      const response = copyOf(reply);
+      const response = copyBytes(reply);
       response.set(query.packet.subarray(0, 2));
       return response;
     }

@@ -7,12 +7,12 @@ import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { cnameDepthMax, type Lookup, type LookupResult, rcodeOf } from "./lookup.ts";
 import { decodeQuery, type DnsQuery, questionText, replyFlags, cloneQuery } from "./message.ts";
-import { targetOf } from "./names.ts";
+import { parseLookupTarget } from "./names.ts";
 import { withSubnetScope } from "./prepared.ts";
 import { rcodes } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
 import { type Settings, settingsOf } from "./settings.ts";
-import { answersMax, type Client, truncateRecursorReply, encodeReplyToFit, type Transport } from "./size.ts";
+import { answersMax, type QuerySender, truncateRecursorReply, encodeReplyToFit, type Transport } from "./size.ts";
 import { withStaleExtendedError, withStaleTtl } from "./stale.ts";
 
 const flagAuthoritative = 0x0400;
@@ -71,7 +71,7 @@ export class DnsServer {
   async #later(
     reply: Promise<Bytes | undefined>,
     query: DnsQuery,
-    client: Client,
+    client: QuerySender,
     settings: Settings,
   ): Promise<Bytes | undefined> {
     const counts = this.#waiting.take(client.host);
@@ -84,9 +84,9 @@ export class DnsServer {
     }
   }
 
-  #reply(query: DnsQuery, client: Client, settings: Settings, began: number): MaybePromise<Bytes | undefined> {
+  #reply(query: DnsQuery, client: QuerySender, settings: Settings, began: number): MaybePromise<Bytes | undefined> {
     const { transport } = client;
-    const target = targetOf(query.labels, query.type, settings.zones);
+    const target = parseLookupTarget(query.labels, query.type, settings.zones);
     if (target.kind === "outside") {
       // This refusal has no EDNS record, even if the query had one.
       if (settings.recursors.length === 0) return this.#write({ ...query, edns: undefined }, 0, refused, transport, settings);
@@ -130,7 +130,7 @@ export class DnsServer {
   }
 
   /** The recursors do not know the addresses of the catalog, so they cannot deny their parents. */
-  #reverseParent(query: DnsQuery, client: Client, settings: Settings): MaybePromise<Bytes | undefined> {
+  #reverseParent(query: DnsQuery, client: QuerySender, settings: Settings): MaybePromise<Bytes | undefined> {
     const empty = (of: DnsQuery) =>
       this.#write(of, flagAuthoritative, { ...refused, rcode: rcodes.success }, client.transport, settings);
     if (settings.recursors.length === 0) return empty(query);
@@ -140,7 +140,7 @@ export class DnsServer {
     );
   }
 
-  #recurse(query: DnsQuery, client: Client, settings: Settings): MaybePromise<Bytes | undefined> {
+  #recurse(query: DnsQuery, client: QuerySender, settings: Settings): MaybePromise<Bytes | undefined> {
     const { transport } = client;
     const failed = { ...refused, rcode: rcodes.serverFailure };
     if (settings.recursors.length === 0) return this.#write(query, flagRecursionAvailable, failed, transport, settings);
@@ -157,7 +157,7 @@ export class DnsServer {
   /**
    * Copies a query, so that it can wait. Returns undefined if too many queries are waiting already.
    */
-  #wait(query: DnsQuery, client: Client): DnsQuery | undefined {
+  #wait(query: DnsQuery, client: QuerySender): DnsQuery | undefined {
     if (this.#waiting.hasRoom(client.host)) return cloneQuery(query);
     this.#options.metrics.counter("dns.queries_dropped").add(1);
     return undefined;

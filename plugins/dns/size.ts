@@ -18,12 +18,12 @@ import { assert } from "../../core/types/errors.ts";
 import { readUint16 } from "../../core/dns/packets.ts";
 import { type DnsQuery, flagTruncated, messageBytesMax } from "./message.ts";
 import { type DnsRecord, recordTypes } from "./records.ts";
-import { optBytes, uncompressedLength, type Sections, copyWrittenMessage, writeReply } from "./writer.ts";
+import { optRecordLength, uncompressedLength, type Sections, copyWrittenMessage, writeReply } from "./writer.ts";
 
 export type Transport = "udp" | "tcp";
 
 /** The sender of a question. */
-export interface Client {
+export interface QuerySender {
   readonly host: string;
   readonly transport: Transport;
 }
@@ -78,18 +78,18 @@ export function encodeReplyToFit(query: DnsQuery, flags: number, reply: Reply, t
   // If the client stated no size, software between it and us may decode the answer and send it on
   // without compression. So the size is measured without compression.
   const plain = transport === "tcp" || (udpSize(query) === udpBytes && cutByCount);
-  const tcpMax = Math.min(tcpBytesMax, messageBytesMax - optBytes(query));
-  const bytesMax = transport === "tcp" ? tcpMax : udpSize(query) - Math.max(spareBytes, optBytes(query));
+  const tcpMax = Math.min(tcpBytesMax, messageBytesMax - optRecordLength(query));
+  const bytesMax = transport === "tcp" ? tcpMax : udpSize(query) - Math.max(spareBytes, optRecordLength(query));
   const bytes = (candidate: Sections): number =>
     plain
       ? uncompressedLength(query, candidate)
-      : (writeReply(query, wholeFlags, candidate, rules.compress) ?? messageBytesMax) - optBytes(query);
+      : (writeReply(query, wholeFlags, candidate, rules.compress) ?? messageBytesMax) - optRecordLength(query);
 
   if (bytes(whole) <= bytesMax) return plain ? write(query, wholeFlags, whole, rules) : copyWrittenMessage();
   const fewer = whole.answers.length > 1 ? mostAnswers(whole, (candidate) => bytes(candidate) <= bytesMax) : whole;
   const fewerFlags = fewer.answers.length < whole.answers.length ? truncated : wholeFlags;
   // If only one answer is left, it may use the bytes that are otherwise kept free.
-  const hardMax = transport === "tcp" ? tcpMax : udpSize(query) - optBytes(query);
+  const hardMax = transport === "tcp" ? tcpMax : udpSize(query) - optRecordLength(query);
   const fits = (candidate: Sections): boolean => bytes(candidate) <= hardMax;
   const fitted = fits(fewer) ? fewer : mostAdditionals(fewer, fits);
   if (fits(fitted)) return write(query, fewerFlags, fitted, rules);

@@ -21,7 +21,7 @@ const staleNxdomainAnswer = 19;
 const refreshInterval: Millis = 250;
 
 /** Shared by all reads for one question. */
-export interface Freshness {
+export interface StaleReadFlag {
   /** Set if one of them came from the last known state. */
   isStale: boolean;
 }
@@ -45,7 +45,7 @@ export function withStaleTtl<Reply extends Sections>(reply: Reply): Reply {
 }
 
 /** Tells which instances have failed, from gossip and from this agent's own checks. */
-export class LocalHealth {
+export class LocallyKnownFailures {
   readonly #agent: AgentApi;
   readonly #clock: Clock;
   #known: { readonly failedNodes: readonly string[]; readonly healthyHere: readonly string[] } | undefined;

@@ -13,7 +13,7 @@ import { headerBytes } from "../../core/dns/packets.ts";
 import {
   handshakeCost,
   capSlotsByDescriptors,
-  publicShare,
+  publicListenerCpuShare,
   UnauthenticatedSlots,
   TimeBudget,
 } from "../../core/time/unauthenticated.ts";
@@ -28,7 +28,7 @@ const idleMax = 8000;
 /** Answers that are ready together share one write, until they have so many bytes. */
 const batchBytesMax = 4096;
 
-export interface TcpService {
+export interface TcpConnectionsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -42,18 +42,18 @@ export interface TcpService {
 type Secure = (stream: ByteStream) => Promise<ByteStream>;
 
 export class TcpConnections {
-  readonly #service: TcpService;
+  readonly #service: TcpConnectionsOptions;
   readonly #turns: SharedTurns;
   readonly #semaphore = new FairSemaphore(Number.POSITIVE_INFINITY, connectionsPerClientMax);
   /** DNS has no credentials, so every connection is unauthenticated. */
   readonly #unauthenticated: UnauthenticatedSlots;
   readonly #handshakeTime: TimeBudget;
 
-  constructor(service: TcpService) {
+  constructor(service: TcpConnectionsOptions) {
     this.#service = service;
     this.#turns = new SharedTurns(service.clock);
     this.#unauthenticated = new UnauthenticatedSlots(capSlotsByDescriptors(service.descriptorsMax, connectionsMax));
-    this.#handshakeTime = new TimeBudget(service.clock, publicShare);
+    this.#handshakeTime = new TimeBudget(service.clock, publicListenerCpuShare);
   }
 
   accept(stream: ByteStream, secure?: Secure): void {

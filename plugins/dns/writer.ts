@@ -6,7 +6,7 @@
  * `copyWrittenMessage` returns a copy.
  */
 import { assert, unreachable } from "../../core/types/errors.ts";
-import { type Bytes, byteString } from "../../core/types/bytes.ts";
+import { type Bytes, utf8BinaryString } from "../../core/types/bytes.ts";
 import { headerBytes, labelBytesMax, allocateSendBuffer, readUint16 } from "../../core/dns/packets.ts";
 import { type DnsQuery, type Edns, messageBytesMax } from "./message.ts";
 import { type DnsRecord, type OwnerName, recordType, recordTypes } from "./records.ts";
@@ -64,7 +64,7 @@ export function copyWrittenMessage(): Bytes {
 }
 
 /** The size of the answer's OPT record. */
-export function optBytes(query: DnsQuery): number {
+export function optRecordLength(query: DnsQuery): number {
   if (query.edns === undefined) return 0;
   const { subnet, extendedError } = query.edns;
   return 11 + (subnet === undefined ? 0 : 4 + subnet.length) + (extendedError === undefined ? 0 : 6);
@@ -97,7 +97,7 @@ function contentLength(record: DnsRecord): number {
 }
 
 function nameLength(name: string): number {
-  return name === "" ? 1 : byteString(name).length + 2;
+  return name === "" ? 1 : utf8BinaryString(name).length + 2;
 }
 
 /** Returns false if the message has become too long. */
@@ -169,7 +169,7 @@ function writeOwner(query: DnsQuery, owner: OwnerName): void {
  */
 function writeName(name: string, shorten: boolean): void {
   const first = used;
-  if (!writeLabels(name, asciiMax)) writeLabels(byteString(name), 0xff);
+  if (!writeLabels(name, asciiMax)) writeLabels(utf8BinaryString(name), 0xff);
   if (!compressing) return;
   if (!questionKnown) rememberQuestion();
   for (let tail = first; scratch[tail] !== 0; tail = nextLabel(tail)) {

@@ -29,7 +29,7 @@ const lastPageBytesMax = 256 * 1024;
 /** Browsers and Workers open six connections at a time, and the catalog needs one of them. */
 const keyStreamsMax = 4;
 
-export function streamsOf({ kvPrefixes, services }: FollowSettings): readonly ReplicationStream[] {
+export function configuredStreams({ kvPrefixes, services }: FollowSettings): readonly ReplicationStream[] {
   const prefixes = kvPrefixes.length <= keyStreamsMax ? kvPrefixes : [commonPrefix(kvPrefixes)];
   return [...prefixes.map((prefix) => ({ prefix })), ...(services.length > 0 ? [{}] : [])];
 }

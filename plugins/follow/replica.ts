@@ -24,8 +24,8 @@ import {
   toHex,
   utf8,
 } from "../../core/plugin/mod.ts";
-import { type ChangeBatch, type Cursor, type OriginClient, streamsOf } from "./origin.ts";
-import { affectsOtherRows, diffOperations, orderOperations, operationsOf, type ReplicationStream } from "./rows.ts";
+import { type ChangeBatch, type Cursor, type OriginClient, configuredStreams } from "./origin.ts";
+import { affectsOtherRows, diffOperations, orderOperations, changesToTxnOperations, type ReplicationStream } from "./rows.ts";
 import { type FollowSettings, followConfigError } from "./settings.ts";
 
 const fileName = "follow";
@@ -82,7 +82,7 @@ export class Replica {
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
-    this.#streams = streamsOf(options.settings);
+    this.#streams = configuredStreams(options.settings);
     this.#progress = this.#streams.map(() => null);
     this.#starting = new Set(this.#streams.keys());
   }
@@ -227,7 +227,7 @@ export class Replica {
   /** Makes the rows equal to the state in `batch`. Rows that are equal already keep their index. */
   async #load(stream: ReplicationStream, at: number, { changes, cursor }: ChangeBatch, contact: EpochMillis): Promise<void> {
     const { server, settings, runtime } = this.#options;
-    const wanted = await inTurns(runtime.clock, operationsOf(changes(), settings));
+    const wanted = await inTurns(runtime.clock, changesToTxnOperations(changes(), settings));
     const ops = orderOperations(await inTurns(runtime.clock, diffOperations(server.catalogReader, stream, wanted)));
     await this.#apply(at, ops, { ...cursor, contact, compared: this.#now() });
   }
@@ -237,7 +237,7 @@ export class Replica {
     const { server, settings, runtime } = this.#options;
     const changes = batch.changes();
     if (changes.some(affectsOtherRows)) return false;
-    const ops = orderOperations(await inTurns(runtime.clock, operationsOf(changes, settings, server.catalogReader)));
+    const ops = orderOperations(await inTurns(runtime.clock, changesToTxnOperations(changes, settings, server.catalogReader)));
     await this.#apply(at, ops, { ...known, ...batch.cursor, contact: batch.isLast ? contact : known.contact });
     return true;
   }

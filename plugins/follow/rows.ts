@@ -38,7 +38,11 @@ function hasServiceOf(catalog: CatalogReader, { Node: node, ServiceID: serviceId
 }
 
 /** The last state of each changed row. Applying it twice does no harm. A state has no `held`. */
-export function* operationsOf(changes: readonly WireChange[], settings: FollowSettings, held?: CatalogReader): Steps<Operations> {
+export function* changesToTxnOperations(
+  changes: readonly WireChange[],
+  settings: FollowSettings,
+  held?: CatalogReader,
+): Steps<Operations> {
   const operations: Operations = new Map();
   for (const { Kind: kind, Before: before, After: after } of changes) {
     yield;

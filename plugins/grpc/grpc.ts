@@ -21,7 +21,7 @@ export interface Status {
 export const ok: Status = { code: statusCodes.ok, message: "" };
 
 /** A call with one request. An error that it throws becomes the status, with its text. */
-export type Method = (call: Call) => Promise<Status>;
+export type GrpcMethodHandler = (call: Call) => Promise<Status>;
 
 export interface Call {
   readonly request: Bytes;

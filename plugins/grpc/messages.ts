@@ -153,11 +153,14 @@ const checkServiceNode: MessageDescriptor = {
 };
 
 /** The payload of an event. */
-export const serviceHealth: MessageDescriptor = { 1: ["Op", "int32"], 2: ["CheckServiceNode", { required: checkServiceNode }] };
-export const healthOp = { register: 0, deregister: 1 } as const;
+export const serviceHealthDescriptor: MessageDescriptor = {
+  1: ["Op", "int32"],
+  2: ["CheckServiceNode", { required: checkServiceNode }],
+};
+export const healthEventOpCodes = { register: 0, deregister: 1 } as const;
 
 /** Its parts are encoded apart, so that many events can share them. */
-export const event: MessageDescriptor = {
+export const eventDescriptor: MessageDescriptor = {
   1: ["Index", "uint64"],
   2: ["EndOfSnapshot", "bool"],
   3: ["NewSnapshotToFollow", "bool"],
@@ -181,7 +184,7 @@ export const subscribeRequest: MessageDescriptor = {
     { embedded: { 1: ["Key", "string"], 2: ["Namespace", "string"], 3: ["Partition", "string"], 4: ["PeerName", "string"] } },
   ],
 };
-export const topic = { health: 1, mesh: 2 } as const;
+export const subscribeTopicCodes = { health: 1, mesh: 2 } as const;
 
 export const transferLeaderRequest: MessageDescriptor = { 1: ["ID", "string"] };
 export const transferLeaderResponse: MessageDescriptor = { 1: ["Success", "bool"] };

@@ -21,7 +21,7 @@ import {
   parseDuration,
   type Permission,
 } from "../../core/plugin/mod.ts";
-import { type Call, frameMessage, type Method, ok, tokenHeader } from "./grpc.ts";
+import { type Call, frameMessage, type GrpcMethodHandler, ok, tokenHeader } from "./grpc.ts";
 import { peeringRequest, trustBundleResponse } from "./messages.ts";
 import { decodeMessage, encodeMessage } from "./protobuf.ts";
 
@@ -46,7 +46,7 @@ const writeService: Needs = (name) => ({ resource: "service", action: "write", n
 const writeAnyService: Needs = (_name, caller) =>
   caller.authorizer.hasRuleBelow("service", "write", "") ? undefined : writeService("", caller);
 
-export function peeringMethods(options: PeeringOptions): readonly (readonly [path: string, Method])[] {
+export function peeringStubMethods(options: PeeringOptions): readonly (readonly [path: string, GrpcMethodHandler])[] {
   const noBundles = encodeMessage(trustBundleResponse, { Index: index });
   return [
     [`${peering}/PeeringList`, unchanging(options, readPeering, emptyBytes)],
@@ -57,7 +57,7 @@ export function peeringMethods(options: PeeringOptions): readonly (readonly [pat
   ];
 }
 
-function unchanging(options: PeeringOptions, needs: Needs, response: Bytes): Method {
+function unchanging(options: PeeringOptions, needs: Needs, response: Bytes): GrpcMethodHandler {
   const { clock, acl, store } = options;
   return async (call) => {
     const name = decodeMessage(peeringRequest, call.request).text("Name");

@@ -28,7 +28,9 @@ export const grpcPlugin: Plugin = {
     extend(serverProtocols, {
       firstByte: firstByte.grpc,
       async serve(connection) {
-        loading ??= import("./server.ts").then(({ grpcServer }) => grpcServer({ ...context, server, http2 }));
+        loading ??= import("./server.ts").then(({ grpcConnectionHandler }) =>
+          grpcConnectionHandler({ ...context, server, http2 }),
+        );
         return (await loading)(connection);
       },
     });

@@ -4,10 +4,10 @@
  */
 import {
   type CheckServiceNode,
-  type Feed,
-  keyOf,
-  queryOf,
-  readKey,
+  type ServiceHealthFeed,
+  serviceInstanceKey,
+  healthQueryForSubscription,
+  readCacheKey,
   type ReadOptions,
   stateReplacedReason,
   type SharedTurns,
@@ -17,12 +17,12 @@ import type { StoreApi } from "../../core/plugin/mod.ts";
 
 /** Runs until the feed ends. The other datacenter checks the token. Rejects with its errors. */
 export async function fillFromRemote(
-  feed: Feed,
+  feed: ServiceHealthFeed,
   subject: SubscriptionKey,
   { store, options, turns }: { readonly store: StoreApi; readonly options: ReadOptions; readonly turns: SharedTurns },
 ): Promise<void> {
-  const query = queryOf(subject);
-  const key = readKey(query, options, ["subscription"]);
+  const query = healthQueryForSubscription(subject);
+  const key = readCacheKey(query, options, ["subscription"]);
   const read = { key, query, options, render: (instances: readonly CheckServiceNode[]) => ({ instances }) };
   for (let minIndex = 0; !feed.ended.aborted; ) {
     const { meta, rendered } = await store.readShared<"checkedInstances", ReturnType<typeof read.render>>(read, {
@@ -34,8 +34,8 @@ export async function fillFromRemote(
     minIndex = Math.max(meta.index, 1);
     const gone = new Set(feed.instances.keys());
     for (const instance of rendered.instances) {
-      gone.delete(keyOf(instance.service));
-      feed.stage(keyOf(instance.service), instance);
+      gone.delete(serviceInstanceKey(instance.service));
+      feed.stage(serviceInstanceKey(instance.service), instance);
       if (turns.over) await turns.next();
     }
     for (const left of gone) {

@@ -11,8 +11,8 @@ import {
   utf8,
   withTimeout,
 } from "../../core/plugin/mod.ts";
-import { statusCodes, contentType, headerValue, type Method, messagesOf, type Status } from "./grpc.ts";
-import { peeringMethods } from "./peering.ts";
+import { statusCodes, contentType, headerValue, type GrpcMethodHandler, messagesOf, type Status } from "./grpc.ts";
+import { peeringStubMethods } from "./peering.ts";
 import { subscribeMethod, subscribePath } from "./subscribe.ts";
 import { transferLeaderMethod, transferLeaderPath } from "./transfer-leader.ts";
 
@@ -40,17 +40,21 @@ const responseHeaders = [":status", "200", "content-type", contentType];
 type Context = PluginContext<undefined> & { readonly server: ServerContext; readonly http2: Http2 };
 
 /** Returns the function that serves a connection. It rejects if the client breaks a rule. */
-export function grpcServer(context: Context): (connection: ByteStream) => Promise<void> {
+export function grpcConnectionHandler(context: Context): (connection: ByteStream) => Promise<void> {
   const { agent, rpc, server, http2, runtime } = context;
   const { clock, random } = runtime;
-  const methods = new Map<string, Method>([
+  const methods = new Map<string, GrpcMethodHandler>([
     [subscribePath, subscribeMethod({ clock, server, acl: rpc.acl, datacenter: agent.config.datacenter })],
     [transferLeaderPath, transferLeaderMethod(rpc.acl, agent.cluster)],
-    ...peeringMethods({ clock, random, agent, acl: rpc.acl, store: server.store }),
+    ...peeringStubMethods({ clock, random, agent, acl: rpc.acl, store: server.store }),
   ]);
   const semaphore = new FairSemaphore(callsMax, callsPerClientMax);
 
-  async function call(stream: Http2ServerStream, client: string, send: Parameters<Method>[0]["send"]): Promise<Status> {
+  async function call(
+    stream: Http2ServerStream,
+    client: string,
+    send: Parameters<GrpcMethodHandler>[0]["send"],
+  ): Promise<Status> {
     const header = (name: string): string => headerValue(stream.headers, name);
     if (header(":method") !== "POST" || !header("content-type").startsWith(contentType))
       return { code: statusCodes.invalidArgument, message: `A call needs the method POST and the content type ${contentType}` };

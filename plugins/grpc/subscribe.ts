@@ -12,7 +12,7 @@ import {
   type ChangeEncoding,
   encodeCheckServiceNode,
   type CloseReason,
-  enterpriseField,
+  findNonDefaultTenancyField,
   type EventWriter,
   type Fields,
   type InstanceChange,
@@ -23,8 +23,14 @@ import {
   tokenForRemote,
 } from "../../core/agent/internal.ts";
 import { AgentError, type Bytes, type Clock, concat } from "../../core/plugin/mod.ts";
-import { type Call, statusCodes, frameMessage, type Method, type Status } from "./grpc.ts";
-import { event, healthOp, serviceHealth, subscribeRequest, topic } from "./messages.ts";
+import { type Call, statusCodes, frameMessage, type GrpcMethodHandler, type Status } from "./grpc.ts";
+import {
+  eventDescriptor,
+  healthEventOpCodes,
+  serviceHealthDescriptor,
+  subscribeRequest,
+  subscribeTopicCodes,
+} from "./messages.ts";
 import { decodeMessage, encodeMessage } from "./protobuf.ts";
 import { fillFromRemote } from "./remote-feed.ts";
 
@@ -55,10 +61,13 @@ const statuses: Readonly<Record<CloseReason, Status>> = {
 
 const encoding: ChangeEncoding = {
   registration: (instance) =>
-    encodeMessage(serviceHealth, { Op: healthOp.register, CheckServiceNode: encodeCheckServiceNode(instance) }),
+    encodeMessage(serviceHealthDescriptor, {
+      Op: healthEventOpCodes.register,
+      CheckServiceNode: encodeCheckServiceNode(instance),
+    }),
   removal: ({ node, id, service }) =>
-    encodeMessage(serviceHealth, {
-      Op: healthOp.deregister,
+    encodeMessage(serviceHealthDescriptor, {
+      Op: healthEventOpCodes.deregister,
       CheckServiceNode: { Node: { Node: node }, Service: { ID: id, Service: service } },
     }),
 };
@@ -66,7 +75,7 @@ const encoding: ChangeEncoding = {
 /** The frames of an update, which all subscribers share who see all of it. */
 const framesOfUpdate = new WeakMap<readonly InstanceChange[], readonly Bytes[]>();
 
-export function subscribeMethod({ clock, acl, datacenter: own, server }: SubscribeOptions): Method {
+export function subscribeMethod({ clock, acl, datacenter: own, server }: SubscribeOptions): GrpcMethodHandler {
   const subscriptions = new Subscriptions({ clock, acl, catalog: server.catalog, encoding });
   return async (call) => {
     const request = decodeMessage(subscribeRequest, call.request);
@@ -95,7 +104,7 @@ export function subscribeMethod({ clock, acl, datacenter: own, server }: Subscri
 
 /** `hasState` is true if the client has instances from before, which it must forget. */
 function writerOf(call: Call, hasState: boolean): EventWriter {
-  const first = hasState ? [frameMessage(encodeMessage(event, { NewSnapshotToFollow: true }))] : [];
+  const first = hasState ? [frameMessage(encodeMessage(eventDescriptor, { NewSnapshotToFollow: true }))] : [];
   const send = async (instances: readonly InstanceChange[], index: LogIndex, last: readonly Bytes[]): Promise<void> => {
     const frames = [...first.splice(0), ...instances.map((instance) => frameMessage(eventOf(index, instance))), ...last];
     if (frames.length > 0) await call.send(concat(frames));
@@ -104,7 +113,7 @@ function writerOf(call: Call, hasState: boolean): EventWriter {
     cancel: call.cancel,
     instances: (instances, index) => send(instances, index, []),
     endOfSnapshot: (instances, index) =>
-      send(instances, index, [frameMessage(encodeMessage(event, { Index: index, EndOfSnapshot: true }))]),
+      send(instances, index, [frameMessage(encodeMessage(eventDescriptor, { Index: index, EndOfSnapshot: true }))]),
     *update(changes, { before, index }) {
       const frames = framesOfUpdate.get(changes) ?? [...framesOf(changes, before, index)];
       framesOfUpdate.set(changes, frames);
@@ -114,7 +123,7 @@ function writerOf(call: Call, hasState: boolean): EventWriter {
 }
 
 function eventOf(index: LogIndex, { payload }: InstanceChange): Bytes {
-  return encodeMessage(event, { Index: index, ServiceHealth: payload });
+  return encodeMessage(eventDescriptor, { Index: index, ServiceHealth: payload });
 }
 
 /**
@@ -125,20 +134,22 @@ function* framesOf(changes: readonly InstanceChange[], before: LogIndex, index: 
   for (const { batch, isLast } of batchesOf(changes, batchBytesMax)) {
     const Index = isLast ? index : before;
     const events = batch.map((change) => eventOf(Index, change));
-    yield frameMessage(events.length === 1 ? (events[0] as Bytes) : encodeMessage(event, { Index, EventBatch: events }));
+    yield frameMessage(
+      events.length === 1 ? (events[0] as Bytes) : encodeMessage(eventDescriptor, { Index, EventBatch: events }),
+    );
   }
 }
 
 function subjectOf(request: Fields): SubscriptionKey {
   const [requestedTopic, service] = [request.signed("Topic"), request.text("Key")];
   const refuse = (message: string): AgentError => new AgentError("not-supported", { message });
-  if (requestedTopic !== topic.health && requestedTopic !== topic.mesh)
+  if (requestedTopic !== subscribeTopicCodes.health && requestedTopic !== subscribeTopicCodes.mesh)
     throw refuse(`Cannot subscribe to the topic ${requestedTopic}: this server has only 1 (health) and 2 (health in the mesh)`);
   if (request.text("PeerName") !== "")
     throw refuse("Cannot subscribe to the service of a peer: cluster peering is not supported");
-  if (enterpriseField(request) !== undefined)
+  if (findNonDefaultTenancyField(request) !== undefined)
     throw refuse("Cannot subscribe in a namespace or a partition: they are features of Consul Enterprise");
   if (service === "" || request.flag("WildcardSubject"))
     throw new AgentError("bad-request", { message: "A subscription needs the name of one service as its Key" });
-  return { service, isMesh: requestedTopic === topic.mesh };
+  return { service, isMesh: requestedTopic === subscribeTopicCodes.mesh };
 }

@@ -8,13 +8,13 @@ import {
   type WriteOptions,
 } from "../../core/agent/internal.ts";
 import { callUnary, type Dialer } from "./client.ts";
-import { frameMessage, type Method, ok, tokenHeader } from "./grpc.ts";
+import { frameMessage, type GrpcMethodHandler, ok, tokenHeader } from "./grpc.ts";
 import { transferLeaderRequest, transferLeaderResponse } from "./messages.ts";
 import { decodeMessage, encodeMessage } from "./protobuf.ts";
 
 export const transferLeaderPath = "/hashicorp.consul.internal.operator.OperatorService/TransferLeader";
 
-export function transferLeaderMethod(acl: AclApi, cluster: Pick<ClusterApi, "transferLeadership">): Method {
+export function transferLeaderMethod(acl: AclApi, cluster: Pick<ClusterApi, "transferLeadership">): GrpcMethodHandler {
   return async (call) => {
     const id = decodeMessage(transferLeaderRequest, call.request).text("ID");
     const token = call.header(tokenHeader);

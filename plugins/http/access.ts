@@ -5,7 +5,7 @@
 import type { Permission } from "../../core/acl/authorizer.ts";
 import { anonymousToken, type Caller } from "../../core/acl/acl.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
-import { checkPermission } from "../../core/api/local-access.ts";
+import { permissionForLocalCheck } from "../../core/api/local-access.ts";
 import type { HttpRequest, RoutePermissions, Route } from "./route.ts";
 import { readToken } from "./query.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
@@ -31,7 +31,7 @@ export function aclFilteredHeaders(caller: Caller, isFiltered: boolean): readonl
 
 /** `id` must name one of the agent's own checks. */
 export function canReadCheck(agent: AgentApi, { authorizer }: Caller, id: string): boolean {
-  return authorizer.decide(checkPermission(agent, "read", id)).isAllowed;
+  return authorizer.decide(permissionForLocalCheck(agent, "read", id)).isAllowed;
 }
 
 /** The permission to demand before the route runs. Undefined if the route sees to that itself. */
@@ -43,7 +43,7 @@ export function permissionFor({ config }: AgentApi, route: Route, method: string
 }
 
 /** Passes a stream on, and ends it as soon as the request's token lacks the permission. */
-export function authorizedStream(
+export function streamWhileAuthorized(
   agent: AgentApi,
   request: HttpRequest,
   permission: Permission,

@@ -15,22 +15,22 @@ import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { byteString, utf8 } from "../../core/types/bytes.ts";
+import { utf8BinaryString, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { escapePath } from "../../core/go/url.ts";
-import { authorizedStream, callerOf, isEndpointBlocked, isWriteAllowedFrom, permissionFor } from "./access.ts";
+import { streamWhileAuthorized, callerOf, isEndpointBlocked, isWriteAllowedFrom, permissionFor } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./route.ts";
 import { FetchRequest, fromResponse, toResponse } from "./fetch-request.ts";
 import { gzipIfAccepted } from "./gzip.ts";
-import { HotReadCache, splitBlockingParameters } from "./hot-reads.ts";
-import { logError, logFinished, redact } from "./log.ts";
+import { UrlToQueryCache, splitBlockingParameters } from "./hot-reads.ts";
+import { logError, logFinished, redactUrlTokens } from "./log.ts";
 import { headerToken, parseWait } from "./query.ts";
 import { ParsedRequest } from "./request.ts";
 import { RouteMetrics } from "./request-metrics.ts";
 import { parseQueryString, type QueryValues } from "./query-string.ts";
-import { blockedReply, emptyReply, errorReply, checkAllowedMethod, textReply, type SharedReply } from "./reply.ts";
-import { type SharedReplyRead, sharedReply } from "./shared.ts";
+import { endpointBlockedReply, emptyReply, errorReply, checkAllowedMethod, textReply, type SharedReply } from "./reply.ts";
+import { type SharedReplyRead, replyWithCurrentIndex } from "./shared.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
 
 interface Routed {
@@ -57,7 +57,7 @@ const noQuery = parseQueryString("") as QueryValues;
 export class HttpApp {
   /** The paths of all routes. */
   readonly paths: readonly string[];
-  readonly hot: HotReadCache = new HotReadCache();
+  readonly hot: UrlToQueryCache = new UrlToQueryCache();
   readonly #context: ApiContext;
   readonly #router = new RegExpRouter<Route>();
   /** Routes of other kinds than "api" have no metrics. */
@@ -115,7 +115,7 @@ export class HttpApp {
     const found = read.now(headerToken(request));
     if (found === undefined) return this.#wait(request, read, 0, 0);
     this.#record(request, read, found.rendered.status, begun);
-    return this.#finish("api", sharedReply(found), request);
+    return this.#finish("api", replyWithCurrentIndex(found), request);
   }
 
   #blockRemembered(request: DirectRequest): Promise<HttpReply> | undefined {
@@ -136,7 +136,7 @@ export class HttpApp {
     try {
       const found = await read.read({ minIndex: index, wait, cancel: request.cancel }, headerToken(request));
       this.#record(request, read, found.rendered.status, begun);
-      return this.#finish("api", sharedReply(found), request);
+      return this.#finish("api", replyWithCurrentIndex(found), request);
     } catch (error) {
       logError(this.#context, request, error);
       const reply = read.onError(error);
@@ -163,10 +163,10 @@ export class HttpApp {
     if (found.kind === "route" || !this.#context.agent.config.acl.isEnabled) return found;
     const { headers } = found.reply;
     const location = headers.includes("Location") ? (headers[headers.indexOf("Location") + 1] as string) : "";
-    if (redact(location) === location) return found;
+    if (redactUrlTokens(location) === location) return found;
     // A redirect would echo the secret, or lose it. A read of the API gets its answer at once.
     if (method === "GET" && location.startsWith("/v1/")) return this.#findTarget(method, location, request);
-    return { kind: "reply", reply: textReply(400, `A URL with a token is not redirected. Use ${redact(location)}`) };
+    return { kind: "reply", reply: textReply(400, `A URL with a token is not redirected. Use ${redactUrlTokens(location)}`) };
   }
 
   #findTarget(method: string, target: string, request: Pick<HttpRequest, "header">): Found {
@@ -230,7 +230,7 @@ export class HttpApp {
     const { config } = this.#context.agent;
     if (route.kind === "page") return undefined;
     if (query === undefined) return emptyReply(500);
-    if (isEndpointBlocked(config, path)) return blockedReply;
+    if (isEndpointBlocked(config, path)) return endpointBlockedReply;
     const rejection = route.methods.length > 0 ? checkAllowedMethod(method, route.methods) : undefined;
     return rejection ?? (isWriteAllowedFrom(config, method, from.host) ? undefined : textReply(403, "Access is restricted"));
   }
@@ -251,7 +251,7 @@ export class HttpApp {
       const handled = await route.handle(request);
       const reply = "arrayBuffer" in handled ? await fromResponse(handled, streams) : handled;
       if (permission === undefined || reply.stream === undefined) return reply;
-      return { ...reply, stream: authorizedStream(agent, request, permission, reply.stream) };
+      return { ...reply, stream: streamWhileAuthorized(agent, request, permission, reply.stream) };
     } catch (error) {
       logError(this.#context, request, error);
       return errorReply(error);
@@ -294,7 +294,7 @@ type ExtraHeaders = Readonly<Record<"api" | "page", readonly string[]>>;
 /** Returns the configured `response_headers`, and for the API those that describe the agent. */
 function extraHeaders(config: AgentConfig): ExtraHeaders {
   // Each character of a header is one byte, and Consul sends these values as UTF-8.
-  const page = Object.entries(config.http.responseHeaders).flatMap(([name, value]) => [name, byteString(value)]);
+  const page = Object.entries(config.http.responseHeaders).flatMap(([name, value]) => [name, utf8BinaryString(value)]);
   const translation = config.translateWanAddrs ? ["X-Consul-Translate-Addresses", "true"] : [];
   const policy = config.acl.isEnabled ? ["X-Consul-Default-Acl-Policy", config.acl.defaultPolicy] : [];
   return { page, api: [...page, ...translation, ...policy] };

@@ -15,42 +15,42 @@ import type { HttpRequest } from "./route.ts";
 import {
   any,
   bool,
-  custom,
+  customUnmarshaler,
   type Decoded,
   type DecodedFields,
   decodeAs,
   float64,
   type GoType,
-  lenient,
+  allowUnknownFields,
   map,
   slice,
   string,
   struct,
 } from "../../core/go/json-decode.ts";
-import { JsonError, readJson } from "../../core/go/json.ts";
+import { JsonError, parseLiteralJsonBody } from "../../core/go/json.ts";
 import { HttpError } from "./reply.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { goFields, proxyType } from "./registration/go-types.ts";
+import { goFieldsOfShape, proxyConfigGoType } from "./registration/go-types.ts";
 import { jsonReader } from "../../core/schema/read.ts";
 import {
-  checkFieldsTable,
-  checkTable,
+  checkFieldsShape,
+  checkRecordShape,
   healthDefinitionShape,
-  localityTable,
-  nodeTable,
-  serviceFieldsTable,
-  serviceTable,
+  localityShape,
+  nodeRecordShape,
+  serviceFieldsShape,
+  serviceRecordShape,
 } from "../../core/catalog/model/record-tables.ts";
 
 /** The maximum size of a JSON body. Transactions have their own limit. */
 export const jsonBodyBytesMax = 1 << 20;
 
-export interface BodyRules {
+export interface UnknownFieldsOption {
   readonly unknownFields: "refuse" | "ignore";
 }
 
 /** Decodes the body. Throws 400 with the text `Request decode failed: …`. */
-export async function readBody(request: HttpRequest, type: GoType, rules: BodyRules): Promise<DecodedFields> {
+export async function readBody(request: HttpRequest, type: GoType, rules: UnknownFieldsOption): Promise<DecodedFields> {
   return decodeBody(await request.body(jsonBodyBytesMax), type, rules);
 }
 
@@ -65,8 +65,8 @@ export async function optionalBody(request: HttpRequest, bytesMax = jsonBodyByte
 }
 
 /** Throws {@link HttpError}. */
-export function decodeBody(body: Bytes, type: GoType, rules: BodyRules): DecodedFields {
-  return decodeOrBadRequest(() => (decodeAs(type, readJson(body), rules) ?? {}) as DecodedFields);
+export function decodeBody(body: Bytes, type: GoType, rules: UnknownFieldsOption): DecodedFields {
+  return decodeOrBadRequest(() => (decodeAs(type, parseLiteralJsonBody(body), rules) ?? {}) as DecodedFields);
 }
 
 /** Runs a decoder, and turns its errors into Consul's 400. */
@@ -86,11 +86,11 @@ function enterpriseHint(message: string): string {
     : message;
 }
 
-const connect = lenient(struct("structs.ServiceConnect", { Native: bool, SidecarService: any }));
+const connect = allowUnknownFields(struct("structs.ServiceConnect", { Native: bool, SidecarService: any }));
 
-export const nodeService = struct(
+export const nodeServiceGoType = struct(
   "structs.NodeService",
-  { ...goFields(serviceTable), Proxy: proxyType, Connect: connect },
+  { ...goFieldsOfShape(serviceRecordShape), Proxy: proxyConfigGoType, Connect: connect },
   unsupportedServiceFields,
 );
 
@@ -107,13 +107,13 @@ function millisOf(value: Decoded): number {
 }
 
 /** A duration as Go prints it. "" for 0. */
-const durationText = custom(any, (value) => (millisOf(value) === 0 ? "" : formatDuration(millisOf(value))));
+const durationText = customUnmarshaler(any, (value) => (millisOf(value) === 0 ? "" : formatDuration(millisOf(value))));
 /** The only duration of a check's definition that replies show as a number. */
-const durationNanoseconds = custom(any, (value) => Math.round(millisOf(value) * 1e6));
+const durationNanoseconds = customUnmarshaler(any, (value) => Math.round(millisOf(value) * 1e6));
 
-const definition = lenient(
+const definition = allowUnknownFields(
   struct("structs.HealthCheckDefinition", {
-    ...goFields(healthDefinitionShape, { duration: durationText, uint: { kind: "uint64", safe: true } }),
+    ...goFieldsOfShape(healthDefinitionShape, { duration: durationText, uint: { kind: "uint64", safe: true } }),
     TTL: durationNanoseconds,
     IntervalDuration: any,
     TimeoutDuration: any,
@@ -121,16 +121,16 @@ const definition = lenient(
   }),
 );
 
-export const healthCheck = struct(
+export const healthCheckGoType = struct(
   "structs.HealthCheck",
-  { ...goFields(checkTable), Definition: definition },
+  { ...goFieldsOfShape(checkRecordShape), Definition: definition },
   unsupportedCheckFields,
 );
 
 /** A node in a transaction. */
-export const txnNode = struct("api.Node", goFields(nodeTable), unsupportedNodeFields);
+export const txnNodeGoType = struct("api.Node", goFieldsOfShape(nodeRecordShape), unsupportedNodeFields);
 
-export const registerRequest = struct(
+export const registerRequestGoType = struct(
   "structs.RegisterRequest",
   {
     Datacenter: string,
@@ -139,16 +139,16 @@ export const registerRequest = struct(
     Address: string,
     TaggedAddresses: map(string),
     NodeMeta: map(string),
-    Locality: struct("structs.Locality", goFields(localityTable)),
-    Service: nodeService,
-    Check: healthCheck,
-    Checks: slice(healthCheck),
+    Locality: struct("structs.Locality", goFieldsOfShape(localityShape)),
+    Service: nodeServiceGoType,
+    Check: healthCheckGoType,
+    Checks: slice(healthCheckGoType),
     SkipNodeUpdate: bool,
   },
   unsupportedRegistrationFields,
 );
 
-export const deregisterRequest = custom(
+export const deregisterRequestGoType = customUnmarshaler(
   struct(
     "",
     { Datacenter: string, Node: string, ServiceID: string, CheckID: string, Address: string },
@@ -156,7 +156,7 @@ export const deregisterRequest = custom(
   ),
 );
 
-export const coordinateUpdate = struct(
+export const coordinateUpdateGoType = struct(
   "structs.CoordinateUpdateRequest",
   {
     Datacenter: string,
@@ -190,7 +190,7 @@ export function asStringMap(value: Decoded): StringMap | undefined {
   return out;
 }
 
-const [readService, readLocality] = [jsonReader(serviceFieldsTable), jsonReader(localityTable)];
+const [readService, readLocality] = [jsonReader(serviceFieldsShape), jsonReader(localityShape)];
 
 /** Reads a service from the body of /v1/catalog/register or of a transaction. */
 export function readServiceFields(given: DecodedFields): ServiceFields {
@@ -199,7 +199,7 @@ export function readServiceFields(given: DecodedFields): ServiceFields {
 }
 
 /** Reads a check from the body of /v1/catalog/register or of a transaction. */
-export const readCheckFields = jsonReader(checkFieldsTable);
+export const readCheckFields = jsonReader(checkFieldsShape);
 
 /** Returns the field of a registration, or nothing. */
 export function localityField(given: Decoded): { readonly locality: Locality } | undefined {

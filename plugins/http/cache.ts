@@ -1,5 +1,5 @@
 /** The headers of the agent's cache: Cache-Control in requests, X-Cache and Age in replies. */
-import type { FetchOptions, CacheMeta } from "../../core/api/cache.ts";
+import type { CacheFetchOptions, CacheMeta } from "../../core/api/cache.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { HttpRequest } from "./route.ts";
 import { HttpError } from "./reply.ts";
@@ -9,7 +9,7 @@ export function cacheHeaders({ isHit, age }: CacheMeta): string[] {
 }
 
 /** Ignores unknown directives and negative times, as Consul does. Throws {@link HttpError}. */
-export function cacheControlOf(request: HttpRequest): Omit<FetchOptions, "token"> {
+export function cacheControlOf(request: HttpRequest): Omit<CacheFetchOptions, "token"> {
   let maxAge: Millis | undefined;
   let staleIfError: Millis | undefined;
   let mustRevalidate = false;

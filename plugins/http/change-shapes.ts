@@ -1,12 +1,12 @@
 /** The JSON of changes and of versions of keys. Their records look as in the rest of the API. */
-import type { Change, ChangedRecords, ChangeKind } from "../../core/catalog/model/changes.ts";
+import type { Change, RecordByChangeKind, ChangeKind } from "../../core/catalog/model/changes.ts";
 import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
 import type { KvRecord, LeaderTime } from "../../core/catalog/model/records.ts";
 import { jsonString } from "../../core/go/json-write.ts";
-import { localTime, utc } from "../../core/types/time-zone.ts";
+import { formatLocalTimestamp, utc } from "../../core/types/time-zone.ts";
 import { checkJson, kvJson, nodeJson, nodeServiceJson, sessionJson } from "./shapes.ts";
 
-const writers: { readonly [Kind in ChangeKind]: (record: ChangedRecords[Kind]) => string } = {
+const writers: { readonly [Kind in ChangeKind]: (record: RecordByChangeKind[Kind]) => string } = {
   node: nodeJson,
   service: (record) => `{"Node":${jsonString(record.node)},${nodeServiceJson(record).slice(1)}`,
   check: checkJson,
@@ -34,5 +34,5 @@ export function kvVersionJson(record: KvRecord): string {
 }
 
 function timeJson(time: LeaderTime = 0): string {
-  return time > 0 ? `"${localTime(time, utc)}"` : "null";
+  return time > 0 ? `"${formatLocalTimestamp(time, utc)}"` : "null";
 }

@@ -1,9 +1,9 @@
 /** The parts that every route needs, and the way in which routes answer shared reads. */
 import type { Cancel } from "../../core/types/cancel.ts";
-import type { QueryResults, ItemOf, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
+import type { QueryResults, ResultItemOf, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import { stalenessOf } from "../../core/api/cache.ts";
-import { readKey } from "../../core/api/read-key.ts";
+import { readCacheKey } from "../../core/api/read-key.ts";
 import type { BlockingOptions, Consistency, ReadMeta, ReadOptions } from "../../core/api/store.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Compression } from "../../core/ports/compression.ts";
@@ -13,19 +13,19 @@ import type { LogMonitor, Logger, Metrics } from "../../core/ports/telemetry.ts"
 import { AgentError } from "../../core/types/errors.ts";
 import type { HttpReply, HttpRequest } from "./route.ts";
 import type { PluginContext } from "../../core/plugin/plugin.ts";
-import type { JsonList, JsonParts } from "../../core/go/json-write.ts";
+import type { JsonListEncoding, JsonTextParts } from "../../core/go/json-write.ts";
 import { logError } from "./log.ts";
 import { isPretty, type ReadParameters } from "./query.ts";
 import { errorReply, jsonBody } from "./reply.ts";
 import {
   effectiveConsistency,
-  rendered,
-  type RenderedBody,
+  buildRenderedReply,
+  type RenderedReply,
   renderListReply,
   renderObjectReply,
   type SharedReplyRead,
   createSharedReplyRead,
-  sharedReply,
+  replyWithCurrentIndex,
   errorMetaHeaders,
 } from "./shared.ts";
 
@@ -73,18 +73,18 @@ interface SharedFields<Kind extends QueryKind> {
     meta: ReadMeta,
     pretty: boolean,
     consistency: string | undefined,
-  ) => RenderedBody;
+  ) => RenderedReply;
   /** Renders a list item by item. With `render`, only a long one, and with the same result. */
-  readonly list?: JsonList<ItemOf<Kind>>;
+  readonly list?: JsonListEncoding<ResultItemOf<Kind>>;
   /** Replaces `list` if the answer is one object with long lists. */
-  readonly parts?: (result: ItemOf<Kind>) => JsonParts;
+  readonly parts?: (result: ResultItemOf<Kind>) => JsonTextParts;
   /** Replaces `list` if all items are needed before the first can be rendered. */
   readonly renderLong?: (
-    items: Iterable<ItemOf<Kind> | undefined>,
+    items: Iterable<ResultItemOf<Kind> | undefined>,
     meta: () => ReadMeta,
     pretty: boolean,
     consistency: string | undefined,
-  ) => Generator<undefined, RenderedBody, undefined>;
+  ) => Generator<undefined, RenderedReply, undefined>;
   /**
    * Whether replies have the header X-Consul-Effective-Consistency. Catalog and health reads have
    * it.
@@ -125,7 +125,7 @@ export async function serveShared<Kind extends QueryKind>(
     let cached = await read.read(blocking, token);
     if (parameters.maxStale > 0 && stalenessOf(cached) > parameters.maxStale)
       cached = await sharedRead(context, request, options, fromLeader).read(blocking, token);
-    return sharedReply(cached);
+    return replyWithCurrentIndex(cached);
   } catch (error) {
     if (mayFallBack && error instanceof AgentError && error.code === "no-leader")
       return serveShared(context, request, {
@@ -171,12 +171,17 @@ function sharedRead<Kind extends QueryKind>(
     context.agent,
     { onError, isCached },
     {
-      key: readKey(query, readOptions, ["http", route, layout, shown ?? "", pretty]),
+      key: readCacheKey(query, readOptions, ["http", route, layout, shown ?? "", pretty]),
       query,
       options: readOptions,
       render: (result, meta) =>
         render?.(result, meta, pretty, shown) ??
-        rendered(200, jsonBody(listJson(result as readonly ItemOf<Kind>[], list as JsonList<ItemOf<Kind>>), pretty), meta, shown),
+        buildRenderedReply(
+          200,
+          jsonBody(listJson(result as readonly ResultItemOf<Kind>[], list as JsonListEncoding<ResultItemOf<Kind>>), pretty),
+          meta,
+          shown,
+        ),
       ...(renderLong && { renderLong: (items, meta) => renderLong(items, meta, pretty, shown) }),
       ...(parts && { renderLong: (items, meta) => renderObjectReply(items, meta, parts, { pretty, consistency: shown }) }),
       ...(list && { renderLong: (items, meta) => renderListReply(items, meta, list, { pretty, consistency: shown }) }),
@@ -185,7 +190,7 @@ function sharedRead<Kind extends QueryKind>(
 }
 
 /** Writes a short list at once, which costs less than the steps of a long one. */
-function listJson<Item>(items: readonly Item[], { write, brackets = "[]" }: JsonList<Item>): string {
+function listJson<Item>(items: readonly Item[], { write, brackets = "[]" }: JsonListEncoding<Item>): string {
   const written = items.map((item) => {
     const json = write(item);
     return typeof json === "string" ? json : [...json].join("");

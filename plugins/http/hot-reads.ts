@@ -10,7 +10,7 @@ const hotTargetsMax = 8192;
 /** Longer targets are not remembered, which also limits the memory. */
 const hotTargetBytesMax = 512;
 
-export class HotReadCache {
+export class UrlToQueryCache {
   readonly #reads = new BoundedMap<string, SharedReplyRead>(hotTargetsMax);
 
   get(target: string): SharedReplyRead | undefined {
@@ -27,7 +27,7 @@ export class HotReadCache {
   }
 }
 
-export interface BlockingTarget {
+export interface UrlWithIndexAndWait {
   /** The target without `index` and `wait`. */
   readonly target: string;
   readonly index: string;
@@ -38,7 +38,7 @@ export interface BlockingTarget {
  * Separates `index` and `wait` from a target. Returns undefined if one of them is repeated, or if
  * the query has unusual characters.
  */
-export function splitBlockingParameters(target: string): BlockingTarget | undefined {
+export function splitBlockingParameters(target: string): UrlWithIndexAndWait | undefined {
   const queryStart = target.indexOf("?");
   if (queryStart < 0) return { target, index: "", wait: "" };
   const query = target.slice(queryStart + 1);

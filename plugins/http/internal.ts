@@ -15,13 +15,13 @@ export { acceptsGzip } from "./gzip.ts";
 export {
   isPretty,
   readDatacenter,
-  readEnable,
+  parseEnableParameter,
   readParameters,
   type ReadParameters,
   refuseNamespace,
   parseWriteOptions,
 } from "./query.ts";
-export { requirePathName } from "./routes/selection.ts";
+export { requirePathSuffix } from "./routes/selection.ts";
 
 // Request bodies: Go's types, and the values of decoded fields.
 export * from "../../core/go/json-decode.ts";
@@ -45,9 +45,9 @@ export {
   effectiveConsistency,
   concatInTurns,
   metaHeaders,
-  rendered,
+  buildRenderedReply,
   renderObjectReply,
-  renderersOf,
+  shortAndLongRenderers,
   errorMetaHeaders,
 } from "./shared.ts";
 export { serveEmptyList } from "./routes/empty-lists.ts";
@@ -60,13 +60,13 @@ export { logError } from "./log.ts";
 // JSON as Go writes it.
 export {
   jsonArray,
-  jsonInOrder,
+  jsonInInsertionOrder,
   jsonObjectPieces,
-  type JsonParts,
+  type JsonTextParts,
   jsonString,
   jsonStringMap,
-  jsonValue,
-  listParts,
+  jsonWithSortedKeys,
+  jsonListFieldParts,
 } from "../../core/go/json-write.ts";
 export { checkRunsJson } from "./routes/since.ts";
 export { checkJson, nodeJson, nodeServiceJson } from "./shapes.ts";

@@ -1,5 +1,5 @@
 /** Writes requests to the log. */
-import { withoutToken } from "../../core/go/http-url.ts";
+import { redactTokenParameter } from "../../core/go/http-url.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -13,10 +13,10 @@ interface Logged {
 }
 
 /** Removes tokens from a target, so that they never reach the log. */
-export function redact(target: string): string {
+export function redactUrlTokens(target: string): string {
   // Escapes could spell the same names.
   const plain = target.replace(/%(?:2f|6[1-9a-f]|7[0-9a])/gi, decodeURIComponent);
-  const redacted = withoutToken(plain)
+  const redacted = redactTokenParameter(plain)
     // A path with doubled slashes or dots is logged before it is redirected.
     .replace(/^(\/[/.]*v1\/[/.]*acl\/[/.]*(?:create|update|destroy|info|clone|list|rules\/+translate)\/)[^?]+/, "$1<hidden>")
     // The kinds of the agent's tokens are words, so anything else there may be the secret itself.
@@ -35,7 +35,7 @@ const mayHoldSecret = /%|token[=/]|accessor=|\/acl\//i;
 
 function fieldsOf(request: Logged): Record<"method" | "url" | "from", string> {
   const { method, target, from } = request;
-  const url = mayHoldSecret.test(target) ? withShortAccessor(redact(target), request) : target;
+  const url = mayHoldSecret.test(target) ? withShortAccessor(redactUrlTokens(target), request) : target;
   return { method, url, from: `${from.host}:${from.port}` };
 }
 

@@ -16,7 +16,7 @@
  */
 import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
-import { connectionsMax, type ListenAddress } from "../../core/config/config.ts";
+import { clientConnectionLimit, type ListenAddress } from "../../core/config/config.ts";
 import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse, HttpListener, HttpServer } from "../../core/ports/http.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
@@ -24,8 +24,8 @@ import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { HttpApp } from "./app.ts";
 import { type ApiContext, apiContext } from "./context.ts";
-import { httpRoutes, innerApi, type Route, routeTable } from "./route.ts";
-import { redact } from "./log.ts";
+import { httpRoutes, inProcessHttpApiPoint, type Route, routeTableExtensionPoint } from "./route.ts";
+import { redactUrlTokens } from "./log.ts";
 import { checkRequestOrigin } from "./origin.ts";
 import { apiRoutes } from "./routes/all.ts";
 import { missingPluginRoutes } from "./routes/unsupported.ts";
@@ -51,8 +51,8 @@ class HttpService implements Lifecycle {
 
   constructor(context: PluginContext<undefined>) {
     this.#context = context;
-    context.extend(innerApi, { send: (request) => this.#send(request) });
-    context.extend(routeTable, () => [...apiRoutes(apiContext(context)), ...context.extensions(httpRoutes)]);
+    context.extend(inProcessHttpApiPoint, { send: (request) => this.#send(request) });
+    context.extend(routeTableExtensionPoint, () => [...apiRoutes(apiContext(context)), ...context.extensions(httpRoutes)]);
   }
 
   async start(): Promise<void> {
@@ -80,7 +80,7 @@ class HttpService implements Lifecycle {
     if (response.stream === undefined) return request.method === "HEAD" ? { ...response, body: emptyBytes } : response;
     await response.stream.cancel();
     throw new AgentError("not-supported", {
-      message: `${redact(request.target)} has a streaming response, which this call does not support`,
+      message: `${redactUrlTokens(request.target)} has a streaming response, which this call does not support`,
     });
   }
 
@@ -95,7 +95,7 @@ class HttpService implements Lifecycle {
       fetch: (request, from) => app.fetch(request as Request, from, handle),
       // `direct` sees every request from a socket first, and none from inside the process.
       direct: (request) => checkRequestOrigin(agent.config, request, scheme) ?? handle(request),
-      limits: { headerBytesMax, connectionsPerClientMax: () => connectionsMax(agent.config.limits.httpMaxConnsPerClient) },
+      limits: { headerBytesMax, connectionsPerClientMax: () => clientConnectionLimit(agent.config.limits.httpMaxConnsPerClient) },
     });
     this.#listeners.push(listener);
     return listener.local;

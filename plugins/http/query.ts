@@ -55,7 +55,7 @@ export function readParameters(request: HttpRequest, agent: AgentApi, scope: "di
 }
 
 /** Like {@link readParameters}, for the routes that refuse a namespace. */
-export function readWithoutNamespace(request: HttpRequest, agent: AgentApi, scope?: "discovery"): ReadParameters {
+export function readParametersRefusingNs(request: HttpRequest, agent: AgentApi, scope?: "discovery"): ReadParameters {
   const parameters = readParameters(request, agent, scope);
   refuseNamespace(request);
   return parameters;
@@ -205,7 +205,7 @@ export function refuseUnprintableName({ rest }: HttpRequest, { http }: AgentConf
   throw new HttpError(400, `The name ${goQuote(rest)} has an unprintable character. ${remedy}`);
 }
 
-export function readEnable(request: HttpRequest): boolean {
+export function parseEnableParameter(request: HttpRequest): boolean {
   const { query } = request;
   if (!query.has("enable")) throw new HttpError(400, "Missing value for enable");
   const enable = parseBool(query.get("enable"));

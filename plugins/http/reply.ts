@@ -22,7 +22,7 @@ export function textReply(status: number, body: string, headers: readonly string
   return { status, headers: [...textHeaders, ...headers], body: utf8(body) };
 }
 
-export const blockedReply: HttpReply = textReply(403, "Endpoint is blocked by agent configuration");
+export const endpointBlockedReply: HttpReply = textReply(403, "Endpoint is blocked by agent configuration");
 
 /** Answers OPTIONS, and refuses other methods than the allowed ones. Undefined for those. */
 export function checkAllowedMethod(method: string, allowed: readonly string[]): HttpReply | undefined {

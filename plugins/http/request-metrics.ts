@@ -34,7 +34,7 @@ export class RouteMetrics {
 
   constructor(metrics: Metrics, path: string, node: string) {
     this.#metrics = metrics;
-    this.#route = routeName(path);
+    this.#route = routeMetricName(path);
     const call = calls.get(path);
     const outcome = outcomes.get(call ?? "") ?? call;
     this.#call =
@@ -64,7 +64,7 @@ export class RouteMetrics {
 }
 
 /** Returns "v1.kv._" for "/v1/kv/". */
-export function routeName(path: string): string {
+export function routeMetricName(path: string): string {
   return path
     .slice(1)
     .split("/")

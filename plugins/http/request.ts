@@ -5,7 +5,7 @@ import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { HttpRequest } from "./route.ts";
 import type { QueryValues } from "./query-string.ts";
-import { type HotReadCache, splitBlockingParameters } from "./hot-reads.ts";
+import { type UrlToQueryCache, splitBlockingParameters } from "./hot-reads.ts";
 import type { SharedReplyRead } from "./shared.ts";
 
 /** The request that a route gets: the one that arrived, with its target parsed. */
@@ -17,14 +17,14 @@ export class ParsedRequest implements HttpRequest {
   readonly rest: string;
   readonly query: QueryValues;
   readonly #request: DirectRequest;
-  readonly #hot: HotReadCache;
+  readonly #hot: UrlToQueryCache;
   readonly #closing: Cancel | undefined;
 
   /** `closing` ends the request even if the client stays. */
   constructor(
     request: DirectRequest,
     target: Pick<HttpRequest, "path" | "rest" | "query">,
-    hot: HotReadCache,
+    hot: UrlToQueryCache,
     closing: Cancel | undefined,
   ) {
     this.method = request.method;

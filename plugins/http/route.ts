@@ -112,13 +112,13 @@ export const httpRoutes: ExtensionPoint<Route> = {
  * The HTTP plugin extends this point with a function that lists its own routes, and then those of
  * `httpRoutes`. If several have the same path, the last one is served.
  */
-export const routeTable: ExtensionPoint<() => readonly Route[]> = { name: "http.route-table" };
+export const routeTableExtensionPoint: ExtensionPoint<() => readonly Route[]> = { name: "http.route-table" };
 
 /**
  * The HTTP API inside the process. It gives the same replies as over a socket, and compresses them
  * only if the request asks for that.
  */
-export interface InnerApi {
+export interface InProcessHttpApi {
   /**
    * Rejects with `closed` before the HTTP plugin has started, and with `not-supported` if the route
    * streams its reply.
@@ -130,4 +130,4 @@ export interface InnerApi {
  * The HTTP plugin extends this point during its `setup`. So plugins that come `after` it can use
  * the API.
  */
-export const innerApi: ExtensionPoint<InnerApi> = { name: "http.inner-api" };
+export const inProcessHttpApiPoint: ExtensionPoint<InProcessHttpApi> = { name: "http.inner-api" };

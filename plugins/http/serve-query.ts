@@ -6,7 +6,7 @@ import { apiContext, serveShared } from "./context.ts";
 import { readParameters } from "./query.ts";
 import { jsonBody } from "./reply.ts";
 import type { HttpReply, HttpRequest } from "./route.ts";
-import { rendered } from "./shared.ts";
+import { buildRenderedReply } from "./shared.ts";
 
 /**
  * Serves a query as JSON, with Consul's `?index`, `?wait`, `?stale`, `?consistent`, `?dc` and
@@ -33,7 +33,7 @@ export async function serveQuery<Kind extends QueryKind>(
     layout: JSON.stringify([request.method, request.rest, cacheKey]),
     parameters: readParameters(request, context.agent),
     render: (result, meta, pretty) =>
-      rendered(200, jsonBody(JSON.stringify(toJson(requireVisible(result) as never) ?? null), pretty), meta, undefined),
+      buildRenderedReply(200, jsonBody(JSON.stringify(toJson(requireVisible(result) as never) ?? null), pretty), meta, undefined),
     showConsistency: false,
     errorsCarryIndex: true,
   });

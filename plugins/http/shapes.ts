@@ -18,10 +18,15 @@ import type {
 import type { Coordinate } from "../../core/types/coordinate.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import { unreachable } from "../../core/types/errors.ts";
-import { jsonArray, jsonBytes, jsonString, jsonStringMap, listParts } from "../../core/go/json-write.ts";
+import { jsonArray, jsonBase64, jsonString, jsonStringMap, jsonListFieldParts } from "../../core/go/json-write.ts";
 import { jsonWriter } from "../../core/schema/write-json.ts";
-import { checkTable, nodeTable, sessionTable } from "../../core/catalog/model/record-tables.ts";
-import { agentService, catalogService, nodeInfoHead, serviceNode } from "../../core/catalog/model/record-variants.ts";
+import { checkRecordShape, nodeRecordShape, sessionRecordShape } from "../../core/catalog/model/record-tables.ts";
+import {
+  apiAgentServiceShape,
+  catalogServiceShape,
+  nodeInfoNodeShape,
+  serviceNodeShape,
+} from "../../core/catalog/model/record-variants.ts";
 
 /**
  * How an empty list is written: most replies have `[]`, and transactions and the UI have `null`.
@@ -32,19 +37,19 @@ const indexes = (record: Indexed): string => `"CreateIndex":${record.createIndex
 
 export function kvJson(record: KvRecord, value: "value" | "no value" = "value"): string {
   const session = record.session === undefined || record.session === "" ? "" : `"Session":${jsonString(record.session)},`;
-  const content = value === "value" ? jsonBytes(record.value) : "null";
+  const content = value === "value" ? jsonBase64(record.value) : "null";
   return `{"LockIndex":${record.lockIndex},"Key":${jsonString(record.key)},"Flags":${record.flags},"Value":${content},${session}${indexes(record)}`;
 }
 
-export const nodeJson: (record: NodeRecord) => string = jsonWriter(nodeTable);
-export const sessionJson = jsonWriter(sessionTable);
+export const nodeJson: (record: NodeRecord) => string = jsonWriter(nodeRecordShape);
+export const sessionJson = jsonWriter(sessionRecordShape);
 /** Writes a service and its node in one object, for /v1/catalog/service. */
-export const serviceNodeJson = jsonWriter(serviceNode);
+export const serviceNodeJson = jsonWriter(serviceNodeShape);
 
-const writeNodeHead = jsonWriter(nodeInfoHead);
-const writeAgentService = jsonWriter(agentService);
-const serviceWriters = { empty: jsonWriter(catalogService), null: jsonWriter(catalogService, "null") };
-const checkWriters = { empty: jsonWriter(checkTable), null: jsonWriter(checkTable, "null") };
+const writeNodeHead = jsonWriter(nodeInfoNodeShape);
+const writeAgentService = jsonWriter(apiAgentServiceShape);
+const serviceWriters = { empty: jsonWriter(catalogServiceShape), null: jsonWriter(catalogServiceShape, "null") };
+const checkWriters = { empty: jsonWriter(checkRecordShape), null: jsonWriter(checkRecordShape, "null") };
 
 export function nodeServiceJson(record: ServiceRecord, empty: EmptyListEncoding = "empty"): string {
   return (empty === "null" ? serviceWriters.null : serviceWriters.empty)(record);
@@ -69,25 +74,28 @@ export function checkServiceNodeJson({ node, service, checks }: CheckServiceNode
 }
 
 export function nodeInfoJson(info: NodeInfo): string {
-  return [...nodeInfoParts(info)].join("");
+  return [...nodeInfoJsonParts(info)].join("");
 }
 
 /** One node may have thousands of services. */
-export function* nodeInfoParts({ node, services, checks }: NodeInfo): Generator<string, void, undefined> {
+export function* nodeInfoJsonParts({ node, services, checks }: NodeInfo): Generator<string, void, undefined> {
   const head = `${writeNodeHead(node).slice(0, -1)},"Services":[`;
-  const listed = yield* listParts(head, services, (service) => nodeServiceJson(service, "null"));
-  yield `${yield* listParts(`${listed}],"Checks":[`, checks, (check) => checkJson(check, "null"))}]}`;
+  const listed = yield* jsonListFieldParts(head, services, (service) => nodeServiceJson(service, "null"));
+  yield `${yield* jsonListFieldParts(`${listed}],"Checks":[`, checks, (check) => checkJson(check, "null"))}]}`;
 }
 
 /** A node with its services as a map by their IDs, for /v1/catalog/node. */
-export function* nodeMapParts(node: NodeRecord, services: readonly ServiceRecord[]): Generator<string, void, undefined> {
+export function* nodeServicesJsonParts(node: NodeRecord, services: readonly ServiceRecord[]): Generator<string, void, undefined> {
   const write = (service: ServiceRecord): string => `${jsonString(service.id)}:${nodeServiceJson(service)}`;
-  yield `${yield* listParts(`{"Node":${nodeJson(node)},"Services":{`, services, write)}}}`;
+  yield `${yield* jsonListFieldParts(`{"Node":${nodeJson(node)},"Services":{`, services, write)}}}`;
 }
 
 /** A node with its services as a list, for /v1/catalog/node-services. */
-export function* nodeListParts(node: NodeRecord, services: readonly ServiceRecord[]): Generator<string, void, undefined> {
-  yield `${yield* listParts(`{"Node":${nodeJson(node)},"Services":[`, services, (service) => nodeServiceJson(service))}]}`;
+export function* nodeServiceListJsonParts(
+  node: NodeRecord,
+  services: readonly ServiceRecord[],
+): Generator<string, void, undefined> {
+  yield `${yield* jsonListFieldParts(`{"Node":${nodeJson(node)},"Services":[`, services, (service) => nodeServiceJson(service))}]}`;
 }
 
 export function coordinateJson(value: Coordinate): string {
@@ -114,12 +122,12 @@ export function txnResultJson(result: TxnResult): string {
 }
 
 /** Serf's numbers for the status of a member. */
-export const memberStatus = { none: 0, alive: 1, leaving: 2, left: 3, failed: 4 } as const;
+export const serfMemberStatusCodes = { none: 0, alive: 1, leaving: 2, left: 3, failed: 4 } as const;
 
 export function memberJson(member: Member): string {
   return (
     `{"Name":${jsonString(member.name)},"Addr":${jsonString(member.address)},"Port":${member.port},"Tags":${jsonStringMap(member.tags)},` +
-    `"Status":${memberStatus[member.status]},"ProtocolMin":${member.protocolMin},"ProtocolMax":${member.protocolMax},"ProtocolCur":${member.protocolCur},` +
+    `"Status":${serfMemberStatusCodes[member.status]},"ProtocolMin":${member.protocolMin},"ProtocolMax":${member.protocolMax},"ProtocolCur":${member.protocolCur},` +
     `"DelegateMin":${member.delegateMin},"DelegateMax":${member.delegateMax},"DelegateCur":${member.delegateCur}}`
   );
 }

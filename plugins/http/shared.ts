@@ -14,10 +14,10 @@ import type { HttpReply } from "./route.ts";
 import type { SharedBody } from "./gzip.ts";
 import type { SharedReply } from "./reply.ts";
 import type { RouteMetrics } from "./request-metrics.ts";
-import { type JsonList, jsonObjectPieces, type JsonParts, jsonPieces } from "../../core/go/json-write.ts";
+import { type JsonListEncoding, jsonObjectPieces, type JsonTextParts, jsonArrayPieces } from "../../core/go/json-write.ts";
 
 /** A complete reply. */
-export interface RenderedBody extends SharedBody {
+export interface RenderedReply extends SharedBody {
   readonly status: number;
   /** Includes the index headers for `meta`. */
   readonly headers: readonly string[];
@@ -32,7 +32,7 @@ export interface RenderedBody extends SharedBody {
 }
 
 /** A reply from the store or from the cache. */
-type FoundBody = CachedResult<RenderedBody> | AgentCacheResult<RenderedBody>;
+type FoundBody = CachedResult<RenderedReply> | AgentCacheResult<RenderedReply>;
 
 /** A shared read whose result is a reply. It hides the kind of the query, and who answers it. */
 export interface SharedReplyRead {
@@ -47,14 +47,14 @@ export interface SharedReplyRead {
 export function createSharedReplyRead<Kind extends QueryKind>(
   { store, cache }: AgentApi,
   { onError, isCached }: { readonly onError: SharedReplyRead["onError"]; readonly isCached: boolean },
-  sharedRead: SharedRead<Kind, RenderedBody>,
+  sharedRead: SharedRead<Kind, RenderedReply>,
 ): SharedReplyRead {
   const { key, options } = sharedRead;
   return {
     onError,
     metrics: undefined,
     now: (token) =>
-      isCached ? cache.sharedNow<RenderedBody>(key, token) : store.sharedNow<RenderedBody>(key, options.consistency, token),
+      isCached ? cache.sharedNow<RenderedReply>(key, token) : store.sharedNow<RenderedReply>(key, options.consistency, token),
     read(blocking, token) {
       const request = token === undefined ? sharedRead : { ...sharedRead, options: { ...options, token } };
       return isCached ? cache.readShared(request, blocking) : store.readShared(request, blocking);
@@ -67,13 +67,13 @@ const varyAlone: readonly string[] = ["Vary", "Accept-Encoding"];
 const replyHeadersOverhead = 800;
 
 /** `headers` replaces the content type of JSON. It is [] if the body is empty. */
-export function rendered(
+export function buildRenderedReply(
   status: number,
   body: Bytes,
   meta: ReadMeta,
   consistency: string | undefined,
   headers?: readonly string[],
-): RenderedBody {
+): RenderedReply {
   const base = headers === undefined ? jsonAndVary : headers.length === 0 ? varyAlone : [...headers, ...varyAlone];
   const ownHeaders = consistency === undefined ? base : [...base, "X-Consul-Effective-Consistency", consistency];
   return {
@@ -88,7 +88,7 @@ export function rendered(
 }
 
 /** Removes the index headers. Consul does not send them if a node is not found. */
-export function withoutIndexHeaders(found: RenderedBody): RenderedBody {
+export function withoutIndexHeaders(found: RenderedReply): RenderedReply {
   return { ...found, headers: found.ownHeaders, fixedHeaders: true };
 }
 
@@ -102,25 +102,25 @@ const copiedBetweenPauses = 256 * 1024;
 export function* renderListReply<Item>(
   items: Iterable<Item | undefined>,
   meta: () => ReadMeta,
-  list: JsonList<Item>,
+  list: JsonListEncoding<Item>,
   { pretty, consistency }: { readonly pretty: boolean; readonly consistency: string | undefined },
-): Generator<undefined, RenderedBody, undefined> {
-  return rendered(200, yield* listBody(items, list, pretty), meta(), consistency);
+): Generator<undefined, RenderedReply, undefined> {
+  return buildRenderedReply(200, yield* encodeJsonListInSteps(items, list, pretty), meta(), consistency);
 }
 
 /** Renders a reply with one object that has long lists. It is the only item. */
 export function* renderObjectReply<Item>(
   items: Iterable<Item | undefined>,
   meta: () => ReadMeta,
-  parts: (item: Item) => JsonParts,
+  parts: (item: Item) => JsonTextParts,
   { pretty, consistency }: { readonly pretty: boolean; readonly consistency: string | undefined },
-): Generator<undefined, RenderedBody, undefined> {
+): Generator<undefined, RenderedReply, undefined> {
   let pieces: readonly Bytes[] = [];
   for (const item of items) {
     if (item !== undefined) pieces = yield* jsonObjectPieces(parts(item), pretty);
     yield;
   }
-  return rendered(200, yield* concatInTurns(pieces), meta(), consistency);
+  return buildRenderedReply(200, yield* concatInTurns(pieces), meta(), consistency);
 }
 
 export type IncrementalRenderer<Item> = (
@@ -128,12 +128,12 @@ export type IncrementalRenderer<Item> = (
   meta: () => ReadMeta,
   pretty: boolean,
   consistency?: string,
-) => Steps<RenderedBody>;
+) => Steps<RenderedReply>;
 
 /** Renders short answers with the same steps as long ones. */
-export function renderersOf<Item>(renderLong: IncrementalRenderer<Item>): {
+export function shortAndLongRenderers<Item>(renderLong: IncrementalRenderer<Item>): {
   readonly renderLong: IncrementalRenderer<Item>;
-  readonly render: (items: readonly Item[], meta: ReadMeta, pretty: boolean, consistency?: string) => RenderedBody;
+  readonly render: (items: readonly Item[], meta: ReadMeta, pretty: boolean, consistency?: string) => RenderedReply;
 } {
   return {
     renderLong,
@@ -142,8 +142,12 @@ export function renderersOf<Item>(renderLong: IncrementalRenderer<Item>): {
 }
 
 /** The JSON of a list of any length. */
-export function* listBody<Item>(items: Iterable<Item | undefined>, list: JsonList<Item>, pretty: boolean): Steps<Bytes> {
-  return yield* concatInTurns(yield* jsonPieces(items, list, pretty));
+export function* encodeJsonListInSteps<Item>(
+  items: Iterable<Item | undefined>,
+  list: JsonListEncoding<Item>,
+  pretty: boolean,
+): Steps<Bytes> {
+  return yield* concatInTurns(yield* jsonArrayPieces(items, list, pretty));
 }
 
 /** Puts a long body together in turns. */
@@ -187,13 +191,13 @@ export const errorMetaHeaders: readonly string[] = [
 ];
 
 /** The rendered body itself, with the current index headers. */
-export function sharedReply(found: FoundBody): SharedReply {
+export function replyWithCurrentIndex(found: FoundBody): SharedReply {
   const { rendered } = found;
   const headers = "isHit" in found ? withCurrentMeta(found).concat(cacheHeaders(found)) : withCurrentMeta(found);
   return { status: rendered.status, headers, body: rendered.body, rendered };
 }
 
-function withCurrentMeta({ meta, rendered }: CachedResult<RenderedBody>): readonly string[] {
+function withCurrentMeta({ meta, rendered }: CachedResult<RenderedReply>): readonly string[] {
   if (rendered.fixedHeaders === true || isSameMeta(rendered.meta, meta)) return rendered.headers;
   return [...rendered.ownHeaders, ...metaHeaders(meta)];
 }

@@ -6,7 +6,7 @@ import { escapePath } from "../../core/go/url.ts";
 import { percentDecode } from "./query-string.ts";
 
 /** The result of parsing a request target. */
-export type Target =
+export type ParsedRequestTarget =
   | { readonly kind: "path"; readonly path: string; readonly rawQuery: string }
   /** The target is not a valid URL. Go's server refuses it before it calls a handler. */
   | { readonly kind: "malformed" }
@@ -25,7 +25,7 @@ const printable = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]*$/u;
  * `target` is an absolute path with an optional query, as the client sent it. Accepts any text and
  * never throws.
  */
-export function parseTarget(target: string): Target {
+export function parseTarget(target: string): ParsedRequestTarget {
   const queryStart = target.indexOf("?");
   const rawPath = queryStart < 0 ? target : target.slice(0, queryStart);
   const rawQuery = queryStart < 0 ? "" : target.slice(queryStart + 1);

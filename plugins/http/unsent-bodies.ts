@@ -5,7 +5,7 @@
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { shortBytesMax } from "../../core/types/work-limits.ts";
+import { singleTurnBytesMax } from "../../core/types/work-limits.ts";
 
 /** No further body is accepted from here on. So a single one may be larger. */
 const unsentBytesMax = 64 * 1024 * 1024;
@@ -14,7 +14,7 @@ const stallMax: Millis = 5000;
 const pieceBytesMax = 64 * 1024;
 
 /** One reader's way through a body. Must be released. */
-export interface UnsentBody {
+export interface UnsentBodyReader {
   /** The next piece. "dropped" if there is no room for the body, or no longer. */
   next(): Bytes | "sent" | "dropped";
   /** May be called again. */
@@ -24,10 +24,10 @@ export interface UnsentBody {
 interface Held {
   body: Bytes | undefined;
   readAt: Millis;
-  readonly readers: Set<UnsentBody>;
+  readonly readers: Set<UnsentBodyReader>;
 }
 
-export class UnsentBodies {
+export class UnsentBodyMemoryLimiter {
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #held = new Map<Bytes, Held>();
   #bytes = 0;
@@ -37,10 +37,10 @@ export class UnsentBodies {
   }
 
   /** The caller must not retain `body`. A body counts once, and a short one not at all. */
-  add(body: Bytes): UnsentBody {
+  add(body: Bytes): UnsentBodyReader {
     const held = this.#held.get(body) ?? this.#hold(body);
     let at = 0;
-    const reader: UnsentBody = {
+    const reader: UnsentBodyReader = {
       next: () => {
         if (held.body === undefined) return "dropped";
         if (at >= held.body.length) return "sent";
@@ -62,7 +62,7 @@ export class UnsentBodies {
   #hold(body: Bytes): Held {
     const now = this.#clock.monotonic();
     const held: Held = { body, readAt: now, readers: new Set() };
-    if (body.length <= shortBytesMax) return held;
+    if (body.length <= singleTurnBytesMax) return held;
     for (const other of this.#held.values())
       if (this.#bytes >= unsentBytesMax && now - other.readAt >= stallMax) this.#drop(other);
     if (this.#bytes >= unsentBytesMax) return { ...held, body: undefined };

@@ -18,7 +18,7 @@ interface ClientTokensOptions extends Pick<ServerContext, "catalog" | "store" | 
   readonly config: Pick<AgentConfig, "datacenter">;
 }
 
-export class ClientTokens {
+export class ClientAgentTokenIssuer {
   readonly #options: ClientTokensOptions;
 
   constructor(options: ClientTokensOptions) {

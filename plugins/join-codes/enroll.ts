@@ -15,17 +15,17 @@ import {
   type JoinGrant,
   type JoinCode,
   type KeyPair,
-  keysOf,
+  deriveJoinCodeKeys,
   parseCode,
   configError,
-  rejectJoinCodes,
+  rejectJoinCodeAsAddress,
   type Setting,
   type Settings,
 } from "../../core/agent/internal.ts";
 import { type Host, text, utf8 } from "../../core/plugin/mod.ts";
-import { isOwnAddress, chooseNodeSettings } from "./placement.ts";
+import { isOwnAddress, chooseAddressPortsAndName } from "./placement.ts";
 import { type EnrollRuntime, redeem } from "./redeem.ts";
-import { type SecurityRequirements, securityRequirementsOf, securitySettings } from "./security.ts";
+import { type AclAndTlsNeeds, aclAndTlsNeedsOf, aclAndTlsConfigFromGrant } from "./security.ts";
 
 interface EnrollOptions extends Pick<ConfigDefaultsContext, "settings" | "print"> {
   readonly runtime: EnrollRuntime;
@@ -41,7 +41,7 @@ const addressKeys = ["start_join", "start_join_wan", "retry_join", "retry_join_w
 
 /** Rejects with `config-invalid` if the code is of no use, and with `storage-failed`. */
 export async function enroll({ runtime, sources, settings, print }: ConfigDefaultsContext): Promise<Settings> {
-  for (const key of addressKeys) rejectJoinCodes((settings.get(key) ?? []) as readonly string[]);
+  for (const key of addressKeys) rejectJoinCodeAsAddress((settings.get(key) ?? []) as readonly string[]);
   // The shell goes on after a failure within -join-code=$(consul invite).
   if (sources.scalars.get("join_code") === "")
     throw configError("-join-code is empty. `consul invite` prints a code, and needs a running server");
@@ -60,10 +60,10 @@ export async function enroll({ runtime, sources, settings, print }: ConfigDefaul
 
 async function defaultsFromCode(code: JoinCode, options: EnrollOptions): Promise<Settings> {
   const { runtime, settings, inMemory, print } = options;
-  const { id } = await keysOf(runtime.crypto.web(), code.secret);
+  const { id } = await deriveJoinCodeKeys(runtime.crypto.web(), code.secret);
   const dataDir = (settings.get("data_dir") as string | undefined) || (inMemory ? undefined : defaultDataDir(runtime.host, id));
   const storage = await runtime.openStorage(dataDir);
-  const needs = securityRequirementsOf(settings, runtime.host, dataDir !== undefined);
+  const needs = aclAndTlsNeedsOf(settings, runtime.host, dataDir !== undefined);
   const stem = `join-codes/${id}`;
   const kept = await keptOrRedeemed(code, { files: storage.files, stem, needs }, options).finally(() => storage.close());
   const defaults: Settings = new Map(Object.entries(kept));
@@ -85,7 +85,7 @@ async function defaultsFromCode(code: JoinCode, options: EnrollOptions): Promise
 
 async function keptOrRedeemed(
   code: JoinCode,
-  { files, stem, needs }: { readonly files: FileStore; readonly stem: string; readonly needs: SecurityRequirements },
+  { files, stem, needs }: { readonly files: FileStore; readonly stem: string; readonly needs: AclAndTlsNeeds },
   { runtime, settings, print }: EnrollOptions,
 ): Promise<Chosen> {
   const name = `${stem}.json`;
@@ -93,14 +93,14 @@ async function keptOrRedeemed(
   const record = (await readRecord(files, name)) ?? { pair: await createKeyPair(runtime.crypto.web()) };
   if ("settings" in record) return record.settings;
   const nodeSettings = {
-    ...(await chooseNodeSettings(code.issuer, settings, runtime)),
+    ...(await chooseAddressPortsAndName(code.issuer, settings, runtime)),
     ...(record.node !== undefined && { node_name: record.node }),
   };
   await keep({ pair: record.pair, node: nodeSettings.node_name });
   const node = String(settings.get("node_name") ?? nodeSettings.node_name ?? "").trim() || runtime.host.hostname();
   const grant = await redeem({ ...code, ...needs, pair: record.pair, node }, runtime, print);
   if (grant.tls !== undefined) await files.put(`${stem}-ca.pem`, utf8(grant.tls.authorities));
-  const chosen = { ...nodeSettings, ...settingsOf(grant, code), ...securitySettings(grant, needs, node) };
+  const chosen = { ...nodeSettings, ...settingsOf(grant, code), ...aclAndTlsConfigFromGrant(grant, needs, node) };
   await keep({ settings: chosen });
   print(`The join code admits this agent to the datacenter "${grant.datacenter}"`);
   return chosen;

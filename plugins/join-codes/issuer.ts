@@ -3,9 +3,9 @@ import {
   type AclApi,
   createCode,
   requirePermissions,
-  type JoinCodeRejection,
+  type JoinCodeRejectReason,
   deriveKey,
-  type EnrollmentRejection,
+  type EnrollmentRejectReason,
   type JoinGrant,
   grantedServersMax,
   isHostName,
@@ -16,13 +16,13 @@ import {
   toListedJoinCode,
   type ListedJoinCode,
   openRequest,
-  type AuthenticatedRequest,
+  type VerifiedRedeemRequest,
   type RedeemResponse,
   type RedeemRequest,
   type ServerContext,
   serverOf,
   validateJoinCodeLimits,
-  withUse,
+  withJoinCodeUseCounted,
 } from "../../core/agent/internal.ts";
 import {
   type Address,
@@ -33,7 +33,7 @@ import {
   formatAddress,
   type Logger,
 } from "../../core/plugin/mod.ts";
-import { ClientTokens } from "./client-tokens.ts";
+import { ClientAgentTokenIssuer } from "./client-tokens.ts";
 
 interface ServerIssuerOptions {
   readonly agent: Pick<AgentApi, "config" | "addresses">;
@@ -50,7 +50,7 @@ export type CreatedJoinCode = { readonly ID: string; readonly Code: string; read
 /** With `acl.issue_agent_tokens`, a join code also makes tokens. */
 const permissionsToIssueTokens = [{ resource: "acl", action: "write" }] as const;
 
-export class ServerIssuer {
+export class ServerJoinCodeIssuer {
   readonly #options: ServerIssuerOptions;
 
   constructor(options: ServerIssuerOptions) {
@@ -102,10 +102,13 @@ export class ServerIssuer {
     return request.respond(outcome);
   }
 
-  async #admit(id: string, request: AuthenticatedRequest): Promise<Partial<JoinGrant> | JoinCodeRejection | EnrollmentRejection> {
+  async #admit(
+    id: string,
+    request: VerifiedRedeemRequest,
+  ): Promise<Partial<JoinGrant> | JoinCodeRejectReason | EnrollmentRejectReason> {
     const { agent, clock, crypto, server } = this.#options;
     const { catalog, store, members } = server;
-    const agentTokens = new ClientTokens({ clock, crypto, catalog, store, members, config: agent.config });
+    const agentTokens = new ClientAgentTokenIssuer({ clock, crypto, catalog, store, members, config: agent.config });
     const { acl, tls, autoEncrypt } = agent.config;
     const grant = this.#grant();
     const record = await this.#find(id);
@@ -114,7 +117,7 @@ export class ServerIssuer {
     const granted = id + grant.gossipKey + (issues ? `/${request.use.node}` : "");
     const use = { ...request.use, fingerprint: await deriveKey(crypto.web(), granted, "fingerprint") };
     // A spent code or a recorded request must not let its holder write to the log, or try names.
-    const expected = withUse(record, use, store.now());
+    const expected = withJoinCodeUseCounted(record, use, store.now());
     if (typeof expected === "string") return expected;
     const getsCertificate = autoEncrypt.allowTls && (issues || !request.wantsToken || !acl.isEnabled);
     if (request.wantsCertificate && tls.rpc.verifyIncoming && !getsCertificate) return "needs-tls";
@@ -130,10 +133,10 @@ export class ServerIssuer {
     return agentToken === undefined ? "used-up" : { ...grant, ...this.#security(agentToken) };
   }
 
-  async #count(id: string, use: JoinCodeUse): Promise<JoinCodeRejection | undefined> {
+  async #count(id: string, use: JoinCodeUse): Promise<JoinCodeRejectReason | undefined> {
     const { store } = this.#options.server;
     if (await this.#write({ kind: "inviteUse", id, use, now: store.now() })) return undefined;
-    const outcome = withUse(await this.#find(id), use, store.now());
+    const outcome = withJoinCodeUseCounted(await this.#find(id), use, store.now());
     // If the code looks open here, the leader's clock is ahead of this server's.
     return typeof outcome === "string" ? outcome : "expired";
   }

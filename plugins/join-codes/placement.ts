@@ -23,7 +23,7 @@ const routeTimeout: Millis = 3000;
 const loopback = "127.0.0.1";
 
 /** Returns values by their keys in the configuration. */
-export async function chooseNodeSettings(
+export async function chooseAddressPortsAndName(
   issuer: Issuer,
   settings: Settings,
   runtime: EnrollRuntime,

@@ -26,8 +26,8 @@ import {
   type Route,
 } from "../http/internal.ts";
 import { enroll } from "./enroll.ts";
-import { ServerIssuer } from "./issuer.ts";
-import { createCall, joinCodeMethods, listCall, permissionsToCreate, revokeCall } from "./wire.ts";
+import { ServerJoinCodeIssuer } from "./issuer.ts";
+import { createJoinCodeCall, joinCodeMethods, listCall, permissionsToCreate, revokeCall } from "./wire.ts";
 
 export const joinCodesPlugin: Plugin = {
   name: "join-codes",
@@ -35,7 +35,7 @@ export const joinCodesPlugin: Plugin = {
   setup(context) {
     const { agent, rpc, server, runtime, logger, extend } = context;
     const { clock, crypto } = runtime;
-    const issuer = server && new ServerIssuer({ agent, acl: rpc.acl, server, clock, crypto, logger });
+    const issuer = server && new ServerJoinCodeIssuer({ agent, acl: rpc.acl, server, clock, crypto, logger });
     if (issuer !== undefined) for (const method of joinCodeMethods(issuer)) extend(rpcMethods, method);
     for (const route of joinCodeRoutes(context)) extend(httpRoutes, route);
   },
@@ -55,7 +55,7 @@ function joinCodeRoutes({ agent, rpc }: PluginContext<undefined>): readonly Rout
     // The server checks too, but its error would reach a client agent without a code.
     const error = validateJoinCodeLimits(limits);
     if (error !== undefined) throw new AgentError("bad-request", { message: error });
-    return rpc.call(createCall(limits), options);
+    return rpc.call(createJoinCodeCall(limits), options);
   };
   const list = async (request: HttpRequest) => rpc.call(listCall, await admitted(request, permissionsTo.inspect));
   return [

@@ -1,10 +1,10 @@
 /** Carries a new agent's request to the issuer: by RPC to a server, by HTTP to a rendezvous. */
 import {
   callOnce,
-  type JoinCodeRejection,
+  type JoinCodeRejectReason,
   describeIssuer,
-  type Enrollment,
-  type EnrollmentRejection,
+  type RedeemParameters,
+  type EnrollmentRejectReason,
   firstByte,
   type JoinGrant,
   isOnLoopback,
@@ -39,20 +39,20 @@ const timeout: Millis = 10_000;
 const responseBytesMax = 16 * 1024;
 const failureLengthMax = 1000;
 
-const denials: Readonly<Record<JoinCodeRejection, string>> = {
+const denials: Readonly<Record<JoinCodeRejectReason, string>> = {
   unknown: "is not known: it was revoked, has expired, or is for another cluster",
   expired: "has expired",
   "used-up": "is used up",
 };
 
-interface TlsEnrollment extends Enrollment {
+interface TlsEnrollment extends RedeemParameters {
   /** Unless a grant brings TLS, a server with `verify_incoming` would not serve this agent. */
   readonly lacksTls?: boolean;
   /** The reason why no grant can bring this agent TLS, with the remedy. */
   readonly tlsError?: string | undefined;
 }
 
-function explain(reason: JoinCodeRejection | EnrollmentRejection, { issuer, node, tlsError }: TlsEnrollment): string {
+function explain(reason: JoinCodeRejectReason | EnrollmentRejectReason, { issuer, node, tlsError }: TlsEnrollment): string {
   const again = "Then start it again with the same code";
   switch (reason) {
     case "needs-tls": {
@@ -101,7 +101,7 @@ export async function redeem(
 async function tryRedeem(
   enrollment: TlsEnrollment,
   runtime: EnrollRuntime,
-): Promise<JoinGrant | JoinCodeRejection | EnrollmentRejection> {
+): Promise<JoinGrant | JoinCodeRejectReason | EnrollmentRejectReason> {
   const { issuer } = enrollment;
   const web = runtime.crypto.web();
   const request = await sealRequest(web, enrollment);

@@ -3,10 +3,10 @@
  * with which `auto_encrypt` fetches its certificate. A server gets only settings: its certificate
  * lets it bypass all ACLs, so that must come from the holder of the CA's key.
  */
-import { type JoinGrant, type Setting, type Settings, tlsOf, Values } from "../../core/agent/internal.ts";
+import { type JoinGrant, type Setting, type Settings, buildTlsAndAutoEncrypt, Values } from "../../core/agent/internal.ts";
 import type { Host } from "../../core/plugin/mod.ts";
 
-export interface SecurityRequirements {
+export interface AclAndTlsNeeds {
   readonly isServer: boolean;
   readonly wantsToken: boolean;
   readonly wantsCertificate: boolean;
@@ -20,9 +20,9 @@ const serverTlsError =
   "and give it to this agent as cert_file and key_file";
 const noDataDirError = "this agent has no data directory for the cluster's CA. Give it one, or ca_file";
 
-export function securityRequirementsOf(settings: Settings, host: Host, hasDataDir: boolean): SecurityRequirements {
+export function aclAndTlsNeedsOf(settings: Settings, host: Host, hasDataDir: boolean): AclAndTlsNeeds {
   const values = new Values(settings, host);
-  const { tls, autoEncrypt } = tlsOf(values, []);
+  const { tls, autoEncrypt } = buildTlsAndAutoEncrypt(values, []);
   const isServer = values.flag("server");
   const wantsCertificate = !autoEncrypt.tls && tls.rpc.certFile === "";
   const wantsAuthorities = tls.rpc.caFile === "" && tls.rpc.caPath === "";
@@ -38,7 +38,7 @@ export function securityRequirementsOf(settings: Settings, host: Host, hasDataDi
 }
 
 /** Returns values by their keys in the configuration. `node` is the name that was asked for. */
-export function securitySettings({ acl, tls }: JoinGrant, needs: SecurityRequirements, node: string): Record<string, Setting> {
+export function aclAndTlsConfigFromGrant({ acl, tls }: JoinGrant, needs: AclAndTlsNeeds, node: string): Record<string, Setting> {
   const { isServer } = needs;
   return {
     // A server without these would answer everybody.

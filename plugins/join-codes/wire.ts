@@ -11,7 +11,7 @@ import {
   writeCall,
 } from "../../core/agent/internal.ts";
 import type { JsonObject, Permission } from "../../core/plugin/mod.ts";
-import type { CreatedJoinCode, ServerIssuer } from "./issuer.ts";
+import type { CreatedJoinCode, ServerJoinCodeIssuer } from "./issuer.ts";
 
 const methods = { redeem: "Invite.Redeem", create: "Invite.Create", list: "Invite.List", revoke: "Invite.Revoke" };
 
@@ -21,7 +21,7 @@ export const permissionsToCreate: readonly Permission[] = [
   { resource: "keyring", action: "read" },
 ];
 
-export function joinCodeMethods(issuer: ServerIssuer): readonly RpcMethod[] {
+export function joinCodeMethods(issuer: ServerJoinCodeIssuer): readonly RpcMethod[] {
   return [
     {
       name: methods.redeem,
@@ -44,7 +44,7 @@ export function joinCodeMethods(issuer: ServerIssuer): readonly RpcMethod[] {
   ];
 }
 
-export function createCall({ ttl, usesMax }: JoinCodeLimits): Call<CreatedJoinCode> {
+export function createJoinCodeCall({ ttl, usesMax }: JoinCodeLimits): Call<CreatedJoinCode> {
   return writeCall(methods.create, { TTLMillis: ttl, Uses: usesMax }, (reply) => {
     const fields = new Fields(reply);
     return { ID: fields.text("ID"), Code: fields.text("Code"), Encrypted: fields.flag("Encrypted") };

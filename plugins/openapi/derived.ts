@@ -2,7 +2,7 @@
 import type { Shape } from "../../core/schema/schema.ts";
 import type { JsonObject } from "../../core/plugin/mod.ts";
 import type { GoType } from "../http/internal.ts";
-import type { DecodedBody } from "./operation.ts";
+import type { RequestBodySpec } from "./operation.ts";
 import * as json from "./schema.ts";
 import { list, map, orNull, pointerTo, type Schema } from "./schema.ts";
 
@@ -40,7 +40,7 @@ export class BodySchemas {
   }
 
   /** `path` has the names of the fields from the body down to `type`. */
-  of(type: GoType, body: DecodedBody, path: readonly string[] = []): Schema {
+  of(type: GoType, body: RequestBodySpec, path: readonly string[] = []): Schema {
     switch (type.kind) {
       case "custom":
         return this.of(type.inner, body, path);
@@ -57,7 +57,7 @@ export class BodySchemas {
     }
   }
 
-  #struct(type: Struct, body: DecodedBody, path: readonly string[]): Schema {
+  #struct(type: Struct, body: RequestBodySpec, path: readonly string[]): Schema {
     const known = this.#pointers.get(type);
     if (known !== undefined) return { $ref: known };
     // A name with an underscore is a second spelling of another field.

@@ -7,32 +7,32 @@ import {
   type ResponseSpec,
   mergeTraits,
   type Content,
-  jsonType,
-  noAcl,
+  jsonMediaType,
+  noAclRequiredNote,
   type Operation,
   pretty,
-  type Topic,
+  type OperationGroup,
   textResponse,
 } from "./operation.ts";
-import { anything, component, components, pointerTo, string } from "./schema.ts";
+import { anything, registerComponent, components, pointerTo, string } from "./schema.ts";
 import { aclTopic, legacyAclTopic } from "./topics/acl.ts";
 import { agentTopic, diagnosticsTopic } from "./topics/agent.ts";
 import { catalogTopic, coordinateTopic, healthTopic } from "./topics/catalog.ts";
-import { certificateTopic, configTopic, intentionTopic } from "./topics/connect.ts";
+import { certificateTopic, configEntryTopic, intentionTopic } from "./topics/connect.ts";
 import { eventTopic } from "./topics/events.ts";
-import { compatibilityTopic, uiTopic } from "./topics/internal.ts";
+import { unsupportedFeaturesTopic, uiTopic } from "./topics/internal.ts";
 import { kvTopic, sessionTopic, txnTopic } from "./topics/kv.ts";
 import { checkTopic, repairTopic, serviceTopic } from "./topics/local.ts";
 import { operatorTopic } from "./topics/operator.ts";
-import { queryTopic } from "./topics/queries.ts";
+import { preparedQueryTopic } from "./topics/queries.ts";
 
 // biome-ignore format: related topics share a line
-export const topics: readonly Topic[] = [
+export const operationGroups: readonly OperationGroup[] = [
   serviceTopic, checkTopic, catalogTopic, healthTopic,
-  kvTopic, sessionTopic, txnTopic, eventTopic, queryTopic, coordinateTopic,
+  kvTopic, sessionTopic, txnTopic, eventTopic, preparedQueryTopic, coordinateTopic,
   agentTopic, diagnosticsTopic, repairTopic, operatorTopic,
-  aclTopic, intentionTopic, certificateTopic, configTopic,
-  uiTopic, legacyAclTopic, compatibilityTopic,
+  aclTopic, intentionTopic, certificateTopic, configEntryTopic,
+  uiTopic, legacyAclTopic, unsupportedFeaturesTopic,
 ];
 
 const otherTopic = { name: "Other routes", description: "Pages, and routes of plugins that are not built in." };
@@ -46,7 +46,7 @@ const introduction = [
   "Field names in a request body match in any case. Definitions of services and checks also take some names in snake case, such as `enable_tag_override`. Most operations refuse unknown fields.",
 ].join("\n\n");
 
-const failure = component(
+const failure = registerComponent(
   pointerTo("responses", "Error"),
   responseOf(
     textResponse(
@@ -56,7 +56,7 @@ const failure = component(
 );
 
 interface Described {
-  readonly topic: Topic;
+  readonly topic: OperationGroup;
   readonly method: Method;
   readonly path: string;
   readonly operation: Operation;
@@ -72,7 +72,7 @@ export function openApiDocument(registered: readonly Route[]): JsonObject {
   const add = (path: string, method: Method, operation: JsonObject): void => {
     paths[path] = { ...paths[path], [method.toLowerCase()]: operation };
   };
-  const served = topics.flatMap(operationsOf).flatMap((described) => {
+  const served = operationGroups.flatMap(operationsOf).flatMap((described) => {
     const route = routes.get(described.path.split("{")[0] as string);
     return route && !replaced.has(route.path) && methodsOf(route).includes(described.method) ? [{ ...described, route }] : [];
   });
@@ -103,7 +103,7 @@ export function openApiDocument(registered: readonly Route[]): JsonObject {
   };
 }
 
-function operationsOf(topic: Topic): readonly Described[] {
+function operationsOf(topic: OperationGroup): readonly Described[] {
   return Object.entries(topic.operations).map(([request, operation]) => {
     const [method, path] = request.split(" ") as [Method, string];
     return { topic, method, path, operation };
@@ -118,7 +118,7 @@ function methodsOf({ methods, kind }: Route): readonly Method[] {
 function operationOf({ topic, method, path, operation }: Described, route: Route, bodies: BodySchemas): JsonObject {
   const { summary, description, acl, uses = [], body, responses: responseSpecs, deprecated } = operation;
   const success = responseSpecs[200];
-  const isJson = typeof success === "object" && jsonType in success.content;
+  const isJson = typeof success === "object" && jsonMediaType in success.content;
   const { parameters, headers } = mergeTraits(...uses, isJson ? pretty : {});
   const responses = Object.entries(responseSpecs).map(([status, response]) => {
     const full =
@@ -126,7 +126,7 @@ function operationOf({ topic, method, path, operation }: Described, route: Route
     return [status, { ...responseOf(full), ...(Object.keys(headers).length > 0 && { headers }) }];
   });
   const content =
-    body && ("content" in body ? body.content : { [jsonType]: route.body ? bodies.of(route.body, body) : anything });
+    body && ("content" in body ? body.content : { [jsonMediaType]: route.body ? bodies.of(route.body, body) : anything });
   return {
     tags: [topic.name],
     operationId: idOf(method, path),
@@ -144,7 +144,7 @@ function undescribed(route: Route, method: Method, path: string): JsonObject {
   const { needs = route.kind === "page" ? "open" : { resource: "agent", action: method === "GET" ? "read" : "write" } } = route;
   const acl =
     typeof needs === "string"
-      ? { open: noAcl, store: "The servers check the token.", inside: "The route checks the token." }[needs]
+      ? { open: noAclRequiredNote, store: "The servers check the token.", inside: "The route checks the token." }[needs]
       : `\`${needs.resource}:${needs.action}\`${"name" in needs ? ` for "${needs.name}"` : ""}.`;
   return {
     tags: [otherTopic.name],
@@ -166,7 +166,7 @@ function idOf(method: Method, path: string): string {
   return method.toLowerCase() + words.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join("");
 }
 
-function pathParameters(path: string, names: Topic["names"]): readonly JsonObject[] {
+function pathParameters(path: string, names: OperationGroup["names"]): readonly JsonObject[] {
   return [...path.matchAll(/\{(\w+)\}/g)].map(([, name = ""]) => {
     const description = names[name];
     return { name, in: "path", ...(description !== undefined && { description }), required: true, schema: string };

@@ -3,7 +3,7 @@ import type { JsonObject } from "../../core/plugin/mod.ts";
 import type { Method } from "../http/internal.ts";
 import {
   boolean,
-  component,
+  registerComponent,
   duration,
   type Field,
   stringEnum,
@@ -14,7 +14,7 @@ import {
   uint64,
 } from "./schema.ts";
 
-export interface Topic {
+export interface OperationGroup {
   readonly name: string;
   readonly description: string;
   /** The descriptions of the parameters in its paths. */
@@ -32,7 +32,7 @@ export interface Operation {
   /** Sentences that name each permission as in `service:read`. */
   readonly acl: string;
   readonly uses?: readonly OperationTrait[];
-  readonly body?: DecodedBody | { readonly content: Content; readonly isOptional?: true };
+  readonly body?: RequestBodySpec | { readonly content: Content; readonly isOptional?: true };
   /** By status. A text stands for an empty body, or from 400 on for an error message. */
   readonly responses: Readonly<Record<number, string | ResponseSpec>>;
   readonly deprecated?: true;
@@ -47,7 +47,7 @@ export interface ResponseSpec {
 }
 
 /** A body whose fields are those of the route's `body`. */
-export interface DecodedBody {
+export interface RequestBodySpec {
   readonly name: string;
   /** By the path of a field, such as "Check.TTL": its description, or a schema that replaces it. */
   readonly notes: Readonly<Record<string, string | Field>>;
@@ -60,38 +60,38 @@ export interface OperationTrait {
   readonly headers?: Readonly<Record<string, JsonObject>>;
 }
 
-export const jsonType = "application/json";
-export const bytes: Schema = { type: "string", format: "binary" };
+export const jsonMediaType = "application/json";
+export const binarySchema: Schema = { type: "string", format: "binary" };
 
 export function jsonResponse(schema: Schema, description: string, others: Content = {}): ResponseSpec {
-  return { description, content: { [jsonType]: schema, ...others } };
+  return { description, content: { [jsonMediaType]: schema, ...others } };
 }
 
 export function textResponse(description: string): ResponseSpec {
   return { description, content: { "text/plain": string } };
 }
 
-export function decodedBody(name: string, notes: DecodedBody["notes"] = {}): DecodedBody {
+export function requestBodySpec(name: string, notes: RequestBodySpec["notes"] = {}): RequestBodySpec {
   return { name, notes };
 }
 
 export const emptyOkResponses = { 200: "Done." };
 export const trueResponses = { 200: jsonResponse(boolean, "Always `true`.") };
-export const noAcl = "None.";
+export const noAclRequiredNote = "None.";
 
 /** The agent looks only at whether such a parameter is present, so `false` must not be sent. */
-export const flagSchema: Schema = { type: "boolean", const: true };
+export const presenceFlagSchema: Schema = { type: "boolean", const: true };
 
 export function queryParameter(name: string, schema: Schema, description: string, need?: "required"): OperationTrait {
   return { parameters: [{ name, in: "query", description, ...(need && { required: true }), schema }] };
 }
 
 export function responseHeader(name: string, schema: Schema, description: string): OperationTrait {
-  return { headers: { [name]: component(pointerTo("headers", name), { description, schema }) } };
+  return { headers: { [name]: registerComponent(pointerTo("headers", name), { description, schema }) } };
 }
 
 function sharedParameter(name: string, schema: Schema, description: string, location = "query"): OperationTrait {
-  return { parameters: [component(pointerTo("parameters", name), { name, in: location, description, schema })] };
+  return { parameters: [registerComponent(pointerTo("parameters", name), { name, in: location, description, schema })] };
 }
 
 export function mergeTraits(...features: readonly OperationTrait[]): Required<OperationTrait> {
@@ -101,11 +101,11 @@ export function mergeTraits(...features: readonly OperationTrait[]): Required<Op
   };
 }
 
-export const pretty = sharedParameter("pretty", flagSchema, "Indents the JSON. A dev agent always does.");
+export const pretty = sharedParameter("pretty", presenceFlagSchema, "Indents the JSON. A dev agent always does.");
 export const dc = sharedParameter("dc", string, "The datacenter to ask. The default is that of the agent.");
 export const stale = sharedParameter(
   "stale",
-  flagSchema,
+  presenceFlagSchema,
   "Lets any server answer, even without a leader. The answer may be out of date.",
 );
 export const wait = sharedParameter("wait", duration, "The longest time for which a blocking query waits, such as `30s`.");
@@ -155,13 +155,13 @@ export const cacheHeaders = mergeTraits(
 );
 
 /** A read at the servers. */
-export const readTrait = mergeTraits(
+export const serverReadParameters = mergeTraits(
   dc,
   stale,
-  sharedParameter("consistent", flagSchema, "Makes the leader confirm with a majority that it still leads."),
+  sharedParameter("consistent", presenceFlagSchema, "Makes the leader confirm with a majority that it still leads."),
 );
 
-export const waitTrait = mergeTraits(
+export const indexAndWaitTrait = mergeTraits(
   sharedParameter("index", uint64, "Makes a blocking query, which waits for a change after this `X-Consul-Index`."),
   wait,
   indexHeader,
@@ -174,13 +174,17 @@ export const maxStale = sharedParameter(
 );
 
 /** A read at the servers that can wait for a change. */
-export const blockingQuery = mergeTraits(readTrait, waitTrait, leaderHeaders, aclFilteredHeader);
+export const blockingQuery = mergeTraits(serverReadParameters, indexAndWaitTrait, leaderHeaders, aclFilteredHeader);
 
 /** A read of the catalog or of health. */
-export const discoveryQuery = mergeTraits(blockingQuery, maxStale, consistencyHeader);
+export const catalogHealthReadTrait = mergeTraits(blockingQuery, maxStale, consistencyHeader);
 
 export const cached = mergeTraits(
-  sharedParameter("cached", flagSchema, "Allows an answer from the agent's cache. It cannot be combined with `consistent`."),
+  sharedParameter(
+    "cached",
+    presenceFlagSchema,
+    "Allows an answer from the agent's cache. It cannot be combined with `consistent`.",
+  ),
   sharedParameter("Cache-Control", string, "With `cached`: `max-age`, `stale-if-error` or `must-revalidate`.", "header"),
   cacheHeaders,
 );

@@ -12,7 +12,7 @@
  * route, an answer or a permission differs from its description.
  */
 import type { Plugin } from "../../core/plugin/mod.ts";
-import { httpRoutes, isPretty, jsonBody, jsonHeaders, routeTable, type SharedReply } from "../http/internal.ts";
+import { httpRoutes, isPretty, jsonBody, jsonHeaders, routeTableExtensionPoint, type SharedReply } from "../http/internal.ts";
 
 export const openapiPlugin: Plugin = {
   name: "openapi",
@@ -21,7 +21,7 @@ export const openapiPlugin: Plugin = {
     const replies = new Map<boolean, Promise<SharedReply>>();
     const render = async (pretty: boolean): Promise<SharedReply> => {
       const { openApiDocument } = await import("./document.ts");
-      const routes = extensions(routeTable).flatMap((list) => list());
+      const routes = extensions(routeTableExtensionPoint).flatMap((list) => list());
       const body = jsonBody(JSON.stringify(openApiDocument(routes)), pretty);
       return { status: 200, headers: [...jsonHeaders, "Vary", "Accept-Encoding"], body, rendered: { body, gzip: undefined } };
     };

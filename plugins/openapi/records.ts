@@ -20,18 +20,18 @@ import {
   uint64,
 } from "./schema.ts";
 import {
-  addressTable,
-  checkTable,
+  serviceAddressShape,
+  checkRecordShape,
   healthDefinitionShape,
-  localityTable,
-  nodeTable,
-  portTable,
-  sessionTable,
-  weightsTable,
+  localityShape,
+  nodeRecordShape,
+  servicePortShape,
+  sessionRecordShape,
+  weightsShape,
 } from "../../core/catalog/model/record-tables.ts";
-import { catalogService } from "../../core/catalog/model/record-variants.ts";
+import { catalogServiceShape } from "../../core/catalog/model/record-variants.ts";
 import { millis, type Shape, type StructShape } from "../../core/schema/schema.ts";
-import { variant } from "../../core/schema/table.ts";
+import { shapeVariant } from "../../core/schema/table.ts";
 import { agentProxyShape, proxyShape } from "../../core/connect/proxy-shape.ts";
 import { schemaOfShape } from "./derived.ts";
 
@@ -41,7 +41,7 @@ type Notes = Readonly<Record<string, string>>;
 /** The structs that have a name in the document, by their fields. */
 const references = new Map<StructShape["fields"], Schema>();
 
-export function namedRecord(name: string, description: string, shape: StructShape, notes: Notes = {}): Schema {
+export function namedRecordSchema(name: string, description: string, shape: StructShape, notes: Notes = {}): Schema {
   const reference = namedSchema(name, description, object(recordFields(shape, notes)));
   references.set(shape.fields, reference);
   return reference;
@@ -72,24 +72,24 @@ function valueSchema(shape: Shape): Schema {
   return shape.kind === "uint" ? int64 : shape.choices ? stringEnum(...shape.choices) : schemaOfShape(shape);
 }
 
-namedRecord("Locality", "Where a node or an instance runs.", localityTable);
-namedRecord("Weights", "The weight of an instance in SRV records, by its status.", weightsTable);
-namedRecord("ServiceAddress", "A further address of an instance.", addressTable);
-namedRecord("ServicePort", "A named port of an instance.", portTable);
+namedRecordSchema("Locality", "Where a node or an instance runs.", localityShape);
+namedRecordSchema("Weights", "The weight of an instance in SRV records, by its status.", weightsShape);
+namedRecordSchema("ServiceAddress", "A further address of an instance.", serviceAddressShape);
+namedRecordSchema("ServicePort", "A named port of an instance.", servicePortShape);
 // The agent's form requires fewer fields, so its schema fits both.
 references.set(
   proxyShape.fields,
-  namedRecord("Proxy", "The settings of a service that is a proxy or a gateway.", agentProxyShape),
+  namedRecordSchema("Proxy", "The settings of a service that is a proxy or a gateway.", agentProxyShape),
 );
 
-export const nodeNotes: Notes = {
+export const nodeFieldDescriptions: Notes = {
   ID: "A UUID, or empty.",
   Node: "The name of the node.",
   TaggedAddresses: "Further addresses, such as `lan` and `wan`.",
 };
-export const node = namedRecord("Node", "A machine in the catalog.", nodeTable, nodeNotes);
+export const node = namedRecordSchema("Node", "A machine in the catalog.", nodeRecordShape, nodeFieldDescriptions);
 
-export const serviceNotes: Notes = {
+export const serviceFieldDescriptions: Notes = {
   Kind: "`connect-proxy` or a kind of gateway. Absent for an ordinary service.",
   ID: "Unique on its node.",
   Service: "The name of the service.",
@@ -97,26 +97,29 @@ export const serviceNotes: Notes = {
   SocketPath: "The Unix socket of the service, instead of an address and a port.",
   PeerName: "Always empty.",
 };
-export const serviceFields = recordFields(variant(catalogService, { PeerName: { isAlwaysShown: false } }), serviceNotes);
+export const serviceFields = recordFields(
+  shapeVariant(catalogServiceShape, { PeerName: { isAlwaysShown: false } }),
+  serviceFieldDescriptions,
+);
 export const service = namedSchema("Service", "An instance of a service in the catalog.", object(serviceFields));
 
 export const checkStatus = [string, "`passing`, `warning` or `critical`."] as const;
 
-references.set(healthDefinitionShape.fields, valueSchema(variant(healthDefinitionShape, { TTL: millis })));
+references.set(healthDefinitionShape.fields, valueSchema(shapeVariant(healthDefinitionShape, { TTL: millis })));
 
-export const check = namedRecord("Check", "A health check with its latest result.", checkTable, {
+export const check = namedRecordSchema("Check", "A health check with its latest result.", checkRecordShape, {
   Status: checkStatus[1],
   ServiceID: "Empty for a check of the node.",
   Type: "Such as `http`, `tcp` or `ttl`.",
 });
 
-export const instance = namedSchema(
+export const checkServiceNodeSchema = namedSchema(
   "CheckServiceNode",
   "An instance with its node, and with the checks of both.",
   object({ Node: node, Service: service, Checks: orNull(list(check)) }),
 );
 
-export const keyFields: Fields = {
+export const kvPairFieldSchemas: Fields = {
   Key: string,
   Value: [orNull(base64), "Null if the value is empty."],
   Flags: [uint64, "A number that the writer chose."],
@@ -124,9 +127,9 @@ export const keyFields: Fields = {
   LockIndex: [int64, "Counts how often the lock was acquired."],
   ...raftIndexFields,
 };
-export const kvPair = namedSchema("KeyValue", "A key with its value.", object(keyFields));
+export const kvPair = namedSchema("KeyValue", "A key with its value.", object(kvPairFieldSchemas));
 
-export const session = namedRecord("Session", "A session, which can hold locks.", sessionTable);
+export const session = namedRecordSchema("Session", "A session, which can hold locks.", sessionRecordShape);
 
 export const coordinate = namedSchema(
   "Coordinate",
@@ -134,10 +137,10 @@ export const coordinate = namedSchema(
   object({ Vec: list(number), ...fieldsOfType("Error Adjustment Height", number) }),
 );
 
-export const createdId = namedSchema("Identifier", "The ID of a record that was written.", object({ ID: string }));
+export const createdIdSchema = namedSchema("Identifier", "The ID of a record that was written.", object({ ID: string }));
 
 /** Some answers repeat their headers in the body. */
-export const readMeta: Fields = {
+export const queryMetaFieldSchemas: Fields = {
   Index: int64,
   LastContact: int64,
   KnownLeader: boolean,

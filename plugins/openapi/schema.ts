@@ -11,14 +11,14 @@ export function pointerTo(section: "schemas" | "parameters" | "headers" | "respo
 }
 
 /** Registers a component, and returns a reference to it. */
-export function component(pointer: string, value: JsonObject): JsonObject {
+export function registerComponent(pointer: string, value: JsonObject): JsonObject {
   if (components.has(pointer)) throw new Error(`internal error: the OpenAPI component ${pointer} is defined twice`);
   components.set(pointer, value);
   return { $ref: pointer };
 }
 
 export function namedSchema(name: string, description: string, schema: Schema): Schema {
-  return component(pointerTo("schemas", name), { description, ...schema });
+  return registerComponent(pointerTo("schemas", name), { description, ...schema });
 }
 
 export const anything: Schema = {};

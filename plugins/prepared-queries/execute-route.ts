@@ -6,12 +6,12 @@ import {
   type Consistency,
   type ExecuteResponse,
   type ExecuteRequest,
-  executionKey,
+  executionCacheKey,
   formatIp,
   requirePreparedQuery,
   parseUnmappedIp,
   type QueryExecutor,
-  queryFields,
+  preparedQueryToJson,
   type ReadMeta,
   type ReadOptions,
   rejected,
@@ -29,12 +29,12 @@ import {
   concatInTurns,
   jsonArray,
   jsonHeaders,
-  jsonInOrder,
+  jsonInInsertionOrder,
   jsonObjectPieces,
-  type JsonParts,
+  type JsonTextParts,
   jsonReply,
   jsonString,
-  listParts,
+  jsonListFieldParts,
   metaHeaders,
   nodeJson,
   nodeServiceJson,
@@ -46,7 +46,7 @@ import {
 /** Every agent can decode a limit up to this one. */
 const limitMax = 2 ** 31 - 1;
 
-export interface QueryContext extends ApiContext {
+export interface PreparedQueryRouteContext extends ApiContext {
   readonly executor: QueryExecutor;
 }
 
@@ -56,28 +56,32 @@ interface Provenance {
   readonly cached?: CacheMeta;
 }
 
-export async function execute(context: QueryContext, request: HttpRequest, execution: ExecuteRequest): Promise<HttpReply> {
+export async function execute(
+  context: PreparedQueryRouteContext,
+  request: HttpRequest,
+  execution: ExecuteRequest,
+): Promise<HttpReply> {
   const { agent, clock } = context;
   const found = await executed(context, request, execution);
   const { service, instances, dnsTtl, datacenter, failovers } = found.result;
   const seen = addressTranslationFor(agent, { options: { datacenter } });
-  function* parts(): JsonParts {
+  function* parts(): JsonTextParts {
     const head = `{"Service":${jsonString(service)},"Nodes":[`;
-    const tail = jsonInOrder({
+    const tail = jsonInInsertionOrder({
       DNS: { TTL: dnsTtl },
       Datacenter: datacenter,
       PeerName: "",
       Failovers: failovers,
       ...metaFields(found),
     });
-    yield `${yield* listParts(head, instances, (instance) => instanceJson(seen.instance(instance)))}],${tail.slice(1)}`;
+    yield `${yield* jsonListFieldParts(head, instances, (instance) => instanceJson(seen.instance(instance)))}],${tail.slice(1)}`;
   }
   const pieces = await inTurns(clock, jsonObjectPieces(parts(), isPretty(request, agent)));
   return { status: 200, headers: [...jsonHeaders, ...headersOf(found)], body: await inTurns(clock, concatInTurns(pieces)) };
 }
 
 async function executed(
-  { agent, executor }: QueryContext,
+  { agent, executor }: PreparedQueryRouteContext,
   request: HttpRequest,
   execution: ExecuteRequest,
 ): Promise<ExecuteResponse & Provenance> {
@@ -86,7 +90,7 @@ async function executed(
   const { cancel: _, ...options } = parameters.options;
   const cacheOptions = { ...cacheControlOf(request), token: options.token };
   const load = () => executor.execute(execution, { ...options, consistency: "stale" });
-  const { value, ...cached } = await agent.cache.fetch(executionKey(execution, options), cacheOptions, load);
+  const { value, ...cached } = await agent.cache.fetch(executionCacheKey(execution, options), cacheOptions, load);
   return { ...value, consistency: options.consistency, cached };
 }
 
@@ -94,12 +98,12 @@ export async function explain({ agent }: ApiContext, request: HttpRequest, { idO
   const found = await freshEnough(readParameters(request, agent), (options) =>
     agent.store.read<"preparedLookup">({ kind: "preparedLookup", idOrName }, options),
   );
-  const json = jsonInOrder({ Query: queryFields(requirePreparedQuery(found.result)), ...metaFields(found) });
+  const json = jsonInInsertionOrder({ Query: preparedQueryToJson(requirePreparedQuery(found.result)), ...metaFields(found) });
   return jsonReply(json, isPretty(request, agent), 200, headersOf(found));
 }
 
 /** Throws `rejected`. */
-export function readExecution(request: HttpRequest): ExecuteRequest {
+export function parseExecuteRequest(request: HttpRequest): ExecuteRequest {
   const { query, rest, from } = request;
   const [limit, connect] = [atoi(query.get("limit") || "0"), parseBool(query.get("connect") || "false")];
   if ("error" in limit) throw rejected(`Bad limit: ${limit.error}`);

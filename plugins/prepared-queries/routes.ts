@@ -4,9 +4,9 @@ import {
   requirePreparedQuery,
   unsupportedQueryTargetFields,
   type PreparedQuery,
-  queryById,
-  queryFields,
-  queryFrom,
+  preparedQueryLookup,
+  preparedQueryToJson,
+  preparedQueryFromJson,
 } from "../../core/agent/internal.ts";
 import { AgentError } from "../../core/plugin/mod.ts";
 import {
@@ -19,7 +19,7 @@ import {
   type HttpRequest,
   isPretty,
   jsonBody,
-  jsonInOrder,
+  jsonInInsertionOrder,
   jsonReply,
   logError,
   map,
@@ -27,7 +27,7 @@ import {
   parseWriteOptions,
   readBody,
   readParameters,
-  rendered,
+  buildRenderedReply,
   type Route,
   safeInt,
   serveShared,
@@ -37,7 +37,7 @@ import {
   uint64,
   errorMetaHeaders,
 } from "../http/internal.ts";
-import { execute, explain, type QueryContext, readExecution } from "./execute-route.ts";
+import { execute, explain, type PreparedQueryRouteContext, parseExecuteRequest } from "./execute-route.ts";
 
 const failover = struct("structs.QueryDatacenterOptions", {
   NearestN: safeInt,
@@ -73,7 +73,7 @@ const queryBody = struct("structs.PreparedQuery", {
   ModifyIndex: uint64,
 });
 
-export function queryRoutes(context: QueryContext): readonly Route[] {
+export function queryRoutes(context: PreparedQueryRouteContext): readonly Route[] {
   return [
     {
       path: "/v1/query",
@@ -87,7 +87,7 @@ export function queryRoutes(context: QueryContext): readonly Route[] {
 }
 
 /** The methods depend on the end of the path. */
-async function aboutOne(context: QueryContext, request: HttpRequest): Promise<HttpReply> {
+async function aboutOne(context: PreparedQueryRouteContext, request: HttpRequest): Promise<HttpReply> {
   const { method, rest } = request;
   const act = rest.endsWith("/execute") ? execute : rest.endsWith("/explain") ? explain : undefined;
   const rejection = checkAllowedMethod(method, act === undefined ? ["GET", "PUT", "DELETE"] : ["GET"]);
@@ -97,7 +97,7 @@ async function aboutOne(context: QueryContext, request: HttpRequest): Promise<Ht
     await change(context, request, method === "PUT" ? "update" : "delete", { ...fields, ID: rest });
     return emptyReply();
   }
-  const reply = act === undefined ? get(context, request) : act(context, request, readExecution(request));
+  const reply = act === undefined ? get(context, request) : act(context, request, parseExecuteRequest(request));
   return reply.catch((error) => {
     if (!(error instanceof AgentError)) throw error;
     if (error.code === "not-found") return errorReply(error);
@@ -119,21 +119,26 @@ function list(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
 async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   return serveShared<"preparedQuery">(context, request, {
     parameters: readParameters(request, context.agent),
-    query: queryById(request.rest),
+    query: preparedQueryLookup(request.rest),
     showConsistency: true,
     errorsCarryIndex: false,
     render: (result, meta, pretty, consistency) =>
-      rendered(200, jsonBody(`[${queryJson(requirePreparedQuery(result))}]`, pretty), meta, consistency),
+      buildRenderedReply(200, jsonBody(`[${queryJson(requirePreparedQuery(result))}]`, pretty), meta, consistency),
   });
 }
 
 async function create(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const id = await change(context, request, "create", await readQuery(request));
-  return jsonReply(jsonInOrder({ ID: id }), isPretty(request, context.agent));
+  return jsonReply(jsonInInsertionOrder({ ID: id }), isPretty(request, context.agent));
 }
 
 function change({ agent, crypto }: ApiContext, request: HttpRequest, operation: string, fields: DecodedFields): Promise<string> {
-  return applyPreparedQuery({ store: agent.store, crypto }, operation, queryFrom(fields), parseWriteOptions(request, agent));
+  return applyPreparedQuery(
+    { store: agent.store, crypto },
+    operation,
+    preparedQueryFromJson(fields),
+    parseWriteOptions(request, agent),
+  );
 }
 
 function readQuery(request: HttpRequest): Promise<DecodedFields> {
@@ -141,5 +146,5 @@ function readQuery(request: HttpRequest): Promise<DecodedFields> {
 }
 
 function queryJson(query: PreparedQuery): string {
-  return jsonInOrder(queryFields(query));
+  return jsonInInsertionOrder(preparedQueryToJson(query));
 }

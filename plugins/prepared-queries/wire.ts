@@ -6,7 +6,7 @@ import {
   decodeQueryMeta,
   decodeQueryOptions,
   encodeCheckServiceNode,
-  encodeList,
+  encodeListInSteps,
   encodeQuery,
   encodeQueryMeta,
   type ExecuteResponse,
@@ -43,7 +43,7 @@ export function executionMethods(queries: ExecutionHandler, clock: Clock): reado
       const { consistency, token } = decodeQueryOptions(args);
       const extent = { limit: args.signed("Limit"), connect: args.flag("Connect") };
       const { meta, result } = await act(args, extent, { consistency, token, datacenter: requestDatacenter(args), cancel });
-      const { list } = await inTurns(clock, encodeList(result.instances, { encodeItem: encodeCheckServiceNode }));
+      const { list } = await inTurns(clock, encodeListInSteps(result.instances, { encodeItem: encodeCheckServiceNode }));
       return {
         ...encodeQueryMeta(meta),
         Service: result.service,

@@ -1,18 +1,18 @@
 /** The end of a repair's way: the agent that owns the service or the check. */
 import {
-  actionOf,
+  aclActionOf,
   caseInsensitiveKey,
-  checkPermission,
+  permissionForLocalCheck,
   confirmDeregistration,
   goQuote,
   truncateOutput,
-  nodePermission,
+  permissionForLocalNode,
   httpRequestOf,
   type Repair,
   type RepairResult,
   type Rpc,
-  servicePermission,
-  tokenOf,
+  permissionForLocalService,
+  catalogSyncTokenOf,
 } from "../../core/agent/internal.ts";
 import {
   type AgentApi,
@@ -100,10 +100,10 @@ function refused({ agent }: RepairContext, reason: string): AgentError {
 /** The permission that the same request needs at the HTTP API of this agent. Throws `not-found`. */
 function permissionFor({ agent }: RepairContext, repair: Repair): Permission {
   const { kind, id } = repair;
-  if (kind === "maintenance") return nodePermission(agent, "write");
-  if (kind.startsWith("check/")) return checkPermission(agent, actionOf(repair), id);
+  if (kind === "maintenance") return permissionForLocalNode(agent, "write");
+  if (kind.startsWith("check/")) return permissionForLocalCheck(agent, aclActionOf(repair), id);
   if (!agent.local.services.has(id) && id === "consul" && agent.config.server) throw serversOwn();
-  return servicePermission(agent, "write", id);
+  return permissionForLocalService(agent, "write", id);
 }
 
 /** Like `permissionFor`. Without a valid proof, the sender does not learn whether the ID exists. */
@@ -124,7 +124,9 @@ async function requireOwnToken(owner: RepairContext, { kind, id }: Repair, neede
   const { local, tokens } = owner.agent;
   const service = kind === "maintenance" ? undefined : local.services.get(id);
   try {
-    const { authorizer } = await owner.rpc.acl.resolve(service === undefined ? tokens.get("agent") : tokenOf(service, tokens));
+    const { authorizer } = await owner.rpc.acl.resolve(
+      service === undefined ? tokens.get("agent") : catalogSyncTokenOf(service, tokens),
+    );
     if (authorizer.decide(needed).isAllowed) return;
   } catch (error) {
     if (!hasErrorCode(error, "permission-denied")) throw error;

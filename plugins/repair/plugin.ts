@@ -10,7 +10,7 @@ import {
 } from "../../core/agent/internal.ts";
 import { type AgentApi, inNetworks, type Plugin } from "../../core/plugin/mod.ts";
 import {
-  blockedReply,
+  endpointBlockedReply,
   HttpError,
   type HttpReply,
   type HttpRequest,
@@ -19,11 +19,11 @@ import {
   isPretty,
   jsonReply,
   parseWriteOptions,
-  readEnable,
+  parseEnableParameter,
   refuseNamespace,
   checkRunsJson,
 } from "../http/internal.ts";
-import { Repairs } from "./repair.ts";
+import { RepairDispatcher } from "./repair.ts";
 import { redeemProofMethod, repairMethod } from "./wire.ts";
 
 const withId = repairKinds.filter((kind) => kind !== "maintenance");
@@ -34,7 +34,7 @@ const loopback = ["127.0.0.0/8", "::1/128"];
 export const repairPlugin: Plugin = {
   name: "repair",
   setup({ agent, rpc, server, runtime, logger, extend }) {
-    const repairs = new Repairs({ agent, rpc, server, logger, crypto: runtime.crypto });
+    const repairs = new RepairDispatcher({ agent, rpc, server, logger, crypto: runtime.crypto });
     extend(repairApi, repairs);
     extend(memberCallHandlers, (request, callerAddress) => repairs.onCall(request, callerAddress));
     for (const method of [
@@ -47,17 +47,17 @@ export const repairPlugin: Plugin = {
   },
 };
 
-async function serve(agent: AgentApi, repairs: Repairs, request: HttpRequest): Promise<HttpReply> {
+async function serve(agent: AgentApi, repairs: RepairDispatcher, request: HttpRequest): Promise<HttpReply> {
   const wanted = readPath(request.rest);
   const { method, path } = httpRequestOf(wanted);
-  if (isEndpointBlocked(agent.config, path)) return blockedReply;
+  if (isEndpointBlocked(agent.config, path)) return endpointBlockedReply;
   // A change that came as a GET would get past `allow_write_http_from`.
   if (request.method !== method) throw new HttpError(405, `method ${request.method} not allowed`, ["Allow", `OPTIONS,${method}`]);
   refuseNamespace(request);
   const { at, runs } = await repairs.carryOut(
     {
       ...wanted,
-      ...(wanted.kind.endsWith("maintenance") && { enable: readEnable(request), reason: request.query.get("reason") }),
+      ...(wanted.kind.endsWith("maintenance") && { enable: parseEnableParameter(request), reason: request.query.get("reason") }),
       via: isOnThisMachine(request.from.host) ? [] : [request.from.host],
       sparesCatalog: isEndpointBlocked(agent.config, "/v1/catalog/deregister"),
     },

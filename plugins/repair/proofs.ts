@@ -7,7 +7,7 @@
  */
 import {
   type AclApi,
-  actionOf,
+  aclActionOf,
   type Authorizer,
   type Caller,
   permissionDeniedError,
@@ -36,7 +36,7 @@ export interface RedeemProofRequest {
   readonly isForwarded?: boolean;
 }
 
-export interface ProofsOptions {
+export interface ProofIssuerOptions {
   readonly nodeId: NodeId;
   readonly crypto: Crypto;
   readonly acl: Pick<AclApi, "resolve" | "demand">;
@@ -49,11 +49,11 @@ interface Pending {
   needed?: Permission;
 }
 
-export class Proofs {
-  readonly #options: ProofsOptions;
+export class AuthorizationProofIssuer {
+  readonly #options: ProofIssuerOptions;
   readonly #pending = new Map<string, Pending>();
 
-  constructor(options: ProofsOptions) {
+  constructor(options: ProofIssuerOptions) {
     this.#options = options;
   }
 
@@ -85,7 +85,7 @@ export class Proofs {
     if (pending === undefined || !deepEqual(effectOf(repair), effectOf(pending.repair))) return false;
     this.#pending.delete(proof.secret);
     if (service === undefined) return true;
-    const action = actionOf(repair);
+    const action = aclActionOf(repair);
     pending.needed =
       service === "" ? { resource: "node", action, name: repair.node } : { resource: "service", action, name: service };
     return pending.caller.authorizer.decide(pending.needed).isAllowed;
@@ -121,7 +121,7 @@ function effectOf({ kind, node, id, enable = false, reason = "" }: Repair): read
 }
 
 function deniedOrMissing({ accessor }: Caller, repair: Repair): AgentError {
-  const action = actionOf(repair);
+  const action = aclActionOf(repair);
   const rest = repair.kind.startsWith("check/")
     ? ` or 'node:${action}', or there is no such node or check`
     : `, or there is no such ${repair.kind === "maintenance" ? "node" : "node or service"}`;

@@ -31,7 +31,7 @@ import {
 } from "../../core/agent/internal.ts";
 import { AgentError, type Bytes, type Crypto, type ErrorCode, hasErrorCode, type Millis } from "../../core/plugin/mod.ts";
 import { type RepairContext, runForwardedRepair, runLocalRepair } from "./owner.ts";
-import { type AuthorizationProof, Proofs, type RedeemProofRequest } from "./proofs.ts";
+import { type AuthorizationProof, AuthorizationProofIssuer, type RedeemProofRequest } from "./proofs.ts";
 import {
   decodeProof,
   decodeRepair,
@@ -43,7 +43,7 @@ import {
   runAndEncodeReply,
 } from "./wire.ts";
 
-export interface RepairsOptions extends RepairContext {
+export interface RepairDispatcherOptions extends RepairContext {
   readonly server: ServerContext | undefined;
   readonly crypto: Crypto;
 }
@@ -60,13 +60,13 @@ const failures: Readonly<Record<CallOutcome["kind"], readonly [ErrorCode, string
 const redemptionTimeout: Millis = 5000;
 const noProof: AuthorizationProof = { issuer: "", secret: "" };
 
-export class Repairs implements RepairApi {
-  readonly #options: RepairsOptions;
-  readonly #proofs: Proofs;
+export class RepairDispatcher implements RepairApi {
+  readonly #options: RepairDispatcherOptions;
+  readonly #proofs: AuthorizationProofIssuer;
 
-  constructor(options: RepairsOptions) {
+  constructor(options: RepairDispatcherOptions) {
     this.#options = options;
-    this.#proofs = new Proofs({ nodeId: options.agent.nodeId, crypto: options.crypto, acl: options.rpc.acl });
+    this.#proofs = new AuthorizationProofIssuer({ nodeId: options.agent.nodeId, crypto: options.crypto, acl: options.rpc.acl });
   }
 
   async carryOut(repair: Repair, where: WriteOptions = {}): Promise<RepairResult> {

@@ -5,7 +5,7 @@
  */
 import {
   type Call,
-  type CheckRuns,
+  type CheckRunReport,
   Fields,
   Float,
   Malformed,
@@ -119,7 +119,7 @@ export function decodeReply(reply: Value): RepairResult {
   return fields.value("Runs") === null ? { at } : { at, runs: decodeRuns(fields.fields("Runs")) };
 }
 
-function encodeRuns({ definition, ...runs }: CheckRuns): Struct {
+function encodeRuns({ definition, ...runs }: CheckRunReport): Struct {
   return {
     CheckID: runs.checkId,
     Status: runs.status,
@@ -138,7 +138,7 @@ function encodeRuns({ definition, ...runs }: CheckRuns): Struct {
   };
 }
 
-function decodeRuns(fields: Fields): CheckRuns {
+function decodeRuns(fields: Fields): CheckRunReport {
   return {
     checkId: fields.text("CheckID"),
     status: fields.text("Status"),

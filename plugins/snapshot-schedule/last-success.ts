@@ -53,7 +53,7 @@ interface Options {
   readonly logger: Logger;
 }
 
-export class LastSuccess {
+export class LastSnapshotTracker {
   readonly #options: Options;
   #known: SuccessfulSnapshot | undefined;
   #loading: Promise<void> | undefined;

@@ -20,7 +20,7 @@ import {
 import { AgentError, type Lifecycle, type Permission, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";
 import { httpRoutes, isPretty, jsonReply, parseWriteOptions } from "../http/extension.ts";
 import { folderTarget } from "./folder.ts";
-import { LastSuccess } from "./last-success.ts";
+import { LastSnapshotTracker } from "./last-success.ts";
 import { Schedule } from "./schedule.ts";
 import { parseSettings, type Settings } from "./settings.ts";
 
@@ -54,7 +54,7 @@ export const snapshotSchedulePlugin: Plugin<Settings | undefined> = {
 function setUpServer(context: Context, server: ServerContext): Lifecycle {
   const { config: settings, agent, runtime, logger, extend } = context;
   const address = `${agent.config.advertiseAddr}:${agent.config.ports.server}`;
-  const last = new LastSuccess({ server, address, clock: runtime.clock, logger });
+  const last = new LastSnapshotTracker({ server, address, clock: runtime.clock, logger });
   for (const method of last.methods()) extend(rpcMethods, method);
   const { datacenter } = agent.config;
   const schedule =

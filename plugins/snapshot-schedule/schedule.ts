@@ -27,7 +27,7 @@ import {
   toHex,
   withTimeout,
 } from "../../core/plugin/mod.ts";
-import { clockSkewMax, type LastSuccess } from "./last-success.ts";
+import { clockSkewMax, type LastSnapshotTracker } from "./last-success.ts";
 import type { Settings } from "./settings.ts";
 
 /** Also the delay after a failure. Timers do not follow a wall clock that is set. */
@@ -45,7 +45,7 @@ interface Options {
   readonly server: ServerContext;
   readonly runtime: Runtime;
   readonly logger: Logger;
-  readonly last: LastSuccess;
+  readonly last: LastSnapshotTracker;
   readonly open: () => Promise<SnapshotTarget>;
 }
 

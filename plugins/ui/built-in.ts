@@ -27,7 +27,7 @@ const files = new Map(
 );
 
 /** `path` is the path under which the page is served, such as "/ui/". */
-export async function serveBuiltIn(request: PageRequest, path: string, facts: PageConfig): Promise<HttpReply> {
+export async function serveBundledUi(request: PageRequest, path: string, facts: PageConfig): Promise<HttpReply> {
   if (bundle === undefined) return plainErrorReply(501, unbuilt);
   const { rest, target } = request;
   if (!rest.startsWith("~")) {

@@ -7,18 +7,18 @@ import { type PageRoute, pageRoute } from "./replies.ts";
 
 export { backupState, type SnapshotSchedule } from "./rules/backup.ts";
 export {
-  type Autopilot,
+  type AutopilotHealthResponse,
   clusterHealth,
   failedMembers,
   type Member,
   memberStatus,
   type Peer,
-  releaseOf,
+  memberVersionText,
 } from "./rules/cluster.ts";
 export { type CheckStatus, checkState, instanceState, serviceState } from "./rules/health.ts";
-export { activeRootOf, type CaRoots, certificatesOf, type Metrics, memoryUse } from "./rules/metrics.ts";
+export { activeRootExpiry, type CaRoots, certificateExpiries, type Metrics, memoryUse } from "./rules/metrics.ts";
 
 /** `path` begins and ends with a slash. The first request loads the page's bytes. */
 export function consoleRoute(path: string, facts: () => PageConfig = () => ({})): PageRoute {
-  return pageRoute(path, async (request) => (await import("./built-in.ts")).serveBuiltIn(request, path, facts()));
+  return pageRoute(path, async (request) => (await import("./built-in.ts")).serveBundledUi(request, path, facts()));
 }

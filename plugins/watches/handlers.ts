@@ -2,7 +2,7 @@
  * Calls the handler of a watch with each new state. The handler is a program that reads the state
  * from its standard input, or a URL that receives it. Failures are logged; nothing here rejects.
  */
-import { jsonInOrder } from "../../core/go/json-write.ts";
+import { jsonInInsertionOrder } from "../../core/go/json-write.ts";
 import type { HttpClient, Logger, ProcessRunner } from "../../core/ports/mod.ts";
 import type { ProcessResult } from "../../core/ports/process-runner.ts";
 import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
@@ -12,7 +12,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import type { WatchHandler, HttpHandlerConfig } from "./definition.ts";
 import type { WatchUpdate } from "./watch.ts";
 
-export interface HandlerPorts {
+export interface HandlerDependencies {
   readonly processes?: ProcessRunner;
   readonly httpClient?: HttpClient;
   readonly shell: string;
@@ -27,11 +27,16 @@ const bodyBytesMax = 1024 * 1024;
  * Consul has no time limit. This one only prevents a program that hangs from blocking its watch
  * forever.
  */
-export const programTimeout: Millis = 24 * 3_600_000;
+export const scriptHandlerTimeout: Millis = 24 * 3_600_000;
 /** The same limit as in Go's HTTP client. */
 const redirectsMax = 10;
 
-export async function runHandler(handler: WatchHandler, news: WatchUpdate, ports: HandlerPorts, cancel: Cancel): Promise<void> {
+export async function runHandler(
+  handler: WatchHandler,
+  news: WatchUpdate,
+  ports: HandlerDependencies,
+  cancel: Cancel,
+): Promise<void> {
   switch (handler.kind) {
     case "program":
       return runProgram(handler.argv, handler.argv, news, ports, cancel);
@@ -48,7 +53,7 @@ async function runProgram(
   argv: readonly [string, ...string[]],
   shown: string | readonly string[],
   { index, shown: state }: WatchUpdate,
-  { processes, logger }: HandlerPorts,
+  { processes, logger }: HandlerDependencies,
   cancel: Cancel,
 ): Promise<void> {
   if (processes === undefined) {
@@ -58,9 +63,9 @@ async function runProgram(
   const command = {
     argv,
     env: { CONSUL_INDEX: String(index) },
-    timeout: programTimeout,
+    timeout: scriptHandlerTimeout,
     outputBytesMax,
-    stdin: utf8(`${jsonInOrder(state)}\n`),
+    stdin: utf8(`${jsonInInsertionOrder(state)}\n`),
   };
   const result = await processes.run(command, cancel);
   if (cancel.aborted) return;
@@ -77,7 +82,7 @@ function errorOf(result: ProcessResult): string | undefined {
     case "signalled":
       return `signal: ${result.signal}`;
     case "timeout":
-      return `still running after ${programTimeout / 3_600_000} hours`;
+      return `still running after ${scriptHandlerTimeout / 3_600_000} hours`;
     case "failed":
       return result.error.message;
     default:
@@ -88,7 +93,7 @@ function errorOf(result: ProcessResult): string | undefined {
 async function sendNews(
   request: HttpHandlerConfig,
   { index, shown }: WatchUpdate,
-  { httpClient, logger }: HandlerPorts,
+  { httpClient, logger }: HandlerDependencies,
   cancel: Cancel,
 ): Promise<void> {
   const { path, method } = request;
@@ -104,7 +109,7 @@ async function sendNews(
       method,
       url: path,
       headers: headersOf(request, index),
-      body: utf8(`${jsonInOrder(shown)}\n`),
+      body: utf8(`${jsonInInsertionOrder(shown)}\n`),
       timeout: request.timeout,
       ...(request.tlsSkipVerify ? { tls: { skipVerify: true } } : {}),
       redirectsMax,

@@ -18,7 +18,7 @@ import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { type WatchDefinition, parseWatchDefinition } from "./definition.ts";
-import { type InnerApi, innerApi } from "../http/internal.ts";
+import { type InProcessHttpApi, inProcessHttpApiPoint } from "../http/internal.ts";
 import { RunningWatch } from "./running-watch.ts";
 
 export const watchesPlugin: Plugin = {
@@ -78,7 +78,7 @@ class ConfiguredWatches implements Lifecycle {
   #begin(found: readonly WatchDefinition[]): void {
     this.#end();
     const { runtime } = this.#context;
-    const api = this.#context.extensions(innerApi)[0] as InnerApi;
+    const api = this.#context.extensions(inProcessHttpApiPoint)[0] as InProcessHttpApi;
     this.#running = found.map(
       (definition) =>
         new RunningWatch({

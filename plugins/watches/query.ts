@@ -7,7 +7,7 @@ import { messageOf } from "../../core/types/errors.ts";
 import { type ExactJson, isObject } from "../../core/types/json.ts";
 import type { QueryParameters } from "../../core/go/url.ts";
 import { invalidWatchError, type WatchParameters } from "./parameters.ts";
-import { watchShapes } from "./shapes.ts";
+import { watchOutputConverters } from "./shapes.ts";
 
 export interface WatchQuery {
   /** Not yet escaped: "/v1/kv/a b". */
@@ -37,22 +37,26 @@ export function watchQuery(type: string, parameters: WatchParameters): WatchQuer
   switch (type) {
     case "key": {
       const query = staleness(parameters);
-      return { path: `/v1/kv/${keyPath(parameters, "key")}`, query, show: watchShapes.pair };
+      return { path: `/v1/kv/${keyPath(parameters, "key")}`, query, show: watchOutputConverters.pair };
     }
     case "keyprefix": {
       const query = { ...staleness(parameters), recurse: "" };
-      return { path: `/v1/kv/${keyPath(parameters, "prefix")}`, query, show: watchShapes.pairs };
+      return { path: `/v1/kv/${keyPath(parameters, "prefix")}`, query, show: watchOutputConverters.pairs };
     }
     case "services":
-      return { path: "/v1/catalog/services", query: filtered(parameters), show: watchShapes.tagsByService };
+      return { path: "/v1/catalog/services", query: filtered(parameters), show: watchOutputConverters.tagsByService };
     case "nodes":
-      return { path: "/v1/catalog/nodes", query: filtered(parameters), show: watchShapes.nodes };
+      return { path: "/v1/catalog/nodes", query: filtered(parameters), show: watchOutputConverters.nodes };
     case "service": {
       const query = filtered(parameters);
       const service = needed(parameters, "service");
       const tag = parameters.texts("tag");
       const passing = parameters.flag("passingonly") ? { passing: "1" } : {};
-      return { path: `/v1/health/service/${service}`, query: { ...query, tag, ...passing }, show: watchShapes.instances };
+      return {
+        path: `/v1/health/service/${service}`,
+        query: { ...query, tag, ...passing },
+        show: watchOutputConverters.instances,
+      };
     }
     case "checks": {
       const query = filtered(parameters);
@@ -60,12 +64,12 @@ export function watchQuery(type: string, parameters: WatchParameters): WatchQuer
       const state = parameters.text("state");
       if (service !== "" && state !== "") throw invalidWatchError("Cannot specify service and state");
       const path = service !== "" ? `/v1/health/checks/${service}` : `/v1/health/state/${state || "any"}`;
-      return { path, query, show: watchShapes.checks };
+      return { path, query, show: watchOutputConverters.checks };
     }
     case "event": {
       const name = parameters.text("name");
       const query = name === "" ? {} : { name };
-      return { path: "/v1/event/list", query, show: watchShapes.events, newsSince: eventsSince };
+      return { path: "/v1/event/list", query, show: watchOutputConverters.events, newsSince: eventsSince };
     }
     case "changes":
       return { path: "/v1/changes", query: changesQuery(parameters), show: (result) => result ?? [], isStream: true };
@@ -73,7 +77,7 @@ export function watchQuery(type: string, parameters: WatchParameters): WatchQuer
       return {
         path: `/v1/agent/service/${needed(parameters, "service_id")}`,
         query: {},
-        show: watchShapes.service,
+        show: watchOutputConverters.service,
         blocksByHash: true,
       };
     default:

@@ -7,14 +7,14 @@ import { emptyBytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { WatchDefinition } from "./definition.ts";
 import { watchUpdates, type WatchResponse } from "./watch.ts";
-import type { InnerApi } from "../http/internal.ts";
-import { type HandlerPorts, runHandler } from "./handlers.ts";
+import type { InProcessHttpApi } from "../http/internal.ts";
+import { type HandlerDependencies, runHandler } from "./handlers.ts";
 
 export interface RunningWatchOptions {
   readonly definition: WatchDefinition;
-  readonly api: InnerApi;
+  readonly api: InProcessHttpApi;
   readonly clock: Pick<Clock, "after">;
-  readonly handlers: HandlerPorts;
+  readonly handlers: HandlerDependencies;
   /** For failures of the watch itself, not of its handler. */
   readonly logger: Logger;
 }

@@ -3,7 +3,7 @@
  * encodes these again. As a result, fields have the order of those types, unknown fields are
  * dropped, and missing fields appear with their zero value. This file does the same.
  */
-import { type ExactJson, isEmpty, isObject, type Json } from "../../core/types/json.ts";
+import { type ExactJson, isZeroValue, isObject, type Json } from "../../core/types/json.ts";
 import {
   anything,
   int,
@@ -16,9 +16,9 @@ import {
   text,
   zeroOf,
 } from "../../core/schema/schema.ts";
-import { mapFields, variant } from "../../core/schema/table.ts";
-import { nodeTable } from "../../core/catalog/model/record-tables.ts";
-import { agentService, clientCheck } from "../../core/catalog/model/record-variants.ts";
+import { mapFields, shapeVariant } from "../../core/schema/table.ts";
+import { nodeRecordShape } from "../../core/catalog/model/record-tables.ts";
+import { apiAgentServiceShape, apiHealthCheckShape } from "../../core/catalog/model/record-variants.ts";
 
 const allShown = (fields: StructShape["fields"]) => struct(mapFields(struct(fields), emitEmpty));
 
@@ -42,24 +42,24 @@ const event = allShown({
   LTime: int,
 });
 
-const localService = variant(agentService, { Proxy: anything, Connect: anything, Datacenter: null });
-const service = variant(
+const localService = shapeVariant(apiAgentServiceShape, { Proxy: anything, Connect: anything, Datacenter: null });
+const service = shapeVariant(
   localService,
   { CreateIndex: emitEmpty(int), ModifyIndex: emitEmpty(int) },
   "... ContentHash Proxy Connect Locality",
 );
-const node = variant(nodeTable, {}, "... Locality");
-const instance = allShown({ Node: node, Service: service, Checks: list(clientCheck) });
+const node = shapeVariant(nodeRecordShape, {}, "... Locality");
+const instance = allShown({ Node: node, Service: service, Checks: list(apiHealthCheckShape) });
 
 const showing = (shape: Shape) => (response: ExactJson | undefined) => reshape(shape, response);
 
 /** Each takes the body of a response, or undefined for status 404. */
-export const watchShapes = {
+export const watchOutputConverters = {
   pair: (response: ExactJson | undefined): ExactJson =>
     Array.isArray(response) && response.length > 0 ? reshape(pair, response[0]) : null,
   pairs: showing(list(pair)),
   nodes: showing(list(node)),
-  checks: showing(list(clientCheck)),
+  checks: showing(list(apiHealthCheckShape)),
   events: showing(list(event)),
   service: showing(localService),
   instances: showing(list(instance)),
@@ -74,7 +74,7 @@ function reshape(shape: Shape, value: ExactJson | undefined): ExactJson {
   const members = isObject(value) ? value : {};
   const kept = Object.entries(shape.fields).filter(([name, field]) => {
     const member = (members[name] ?? null) as Json;
-    return field.isAlwaysShown || (field.kind === "any" ? member !== null : !isEmpty(member));
+    return field.isAlwaysShown || (field.kind === "any" ? member !== null : !isZeroValue(member));
   });
   return Object.fromEntries(kept.map(([name, field]) => [name, reshape(field, members[name])]));
 }

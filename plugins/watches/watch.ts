@@ -11,7 +11,7 @@
  * query.ts decides what is followed, and shapes.ts in which form it is handed on. The consumer sets
  * the pace: the next query is sent only when the consumer asks for the next content.
  */
-import { jsonInOrder } from "../../core/go/json-write.ts";
+import { jsonInInsertionOrder } from "../../core/go/json-write.ts";
 import { type ExactJson, isObject } from "../../core/types/json.ts";
 import type { QueryParameters } from "../../core/go/url.ts";
 import { parseExactJson } from "../../core/go/json.ts";
@@ -97,7 +97,7 @@ export async function* watchUpdates(options: WatchUpdatesOptions): AsyncGenerato
     }
     index = watch.newsSince === undefined && update.index < index ? 0n : update.index;
     const shown = watch.newsSince?.(update.shown, seen) ?? update.shown;
-    const content = jsonInOrder(shown);
+    const content = jsonInInsertionOrder(shown);
     if (content === last) continue;
     last = content;
     yield { index: update.index, shown };

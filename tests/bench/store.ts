@@ -18,12 +18,12 @@ import { createClock } from "../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { openStorage } from "../../adapters/node-api/storage.ts";
 import { StateMachine } from "../../core/agent/server/raft/fsm.ts";
-import { StoreMetrics } from "../../core/agent/server/raft/store-metrics.ts";
+import { RequestAndApplyMetrics } from "../../core/agent/server/raft/store-metrics.ts";
 import { Catalog } from "../../core/catalog/catalog.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
 import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
 import { decodeZeroCopy, encode } from "../../core/codec/cbor.ts";
-import { beginCapture } from "../../core/raft/snapshot-transfer.ts";
+import { captureFsmSnapshot } from "../../core/raft/snapshot-transfer.ts";
 import { concat } from "../../core/types/bytes.ts";
 import { silent } from "../support/raft-driver.ts";
 import { noMetrics } from "../../core/ports/telemetry.ts";
@@ -87,7 +87,7 @@ async function watched(name: string, act: () => Promise<void>, every?: () => voi
 
 const clock = createClock();
 /** Includes the pauses that a server makes while it reads or writes a snapshot. */
-const contentOf = (of: Catalog) => new StateMachine({ catalog: of, clock, metrics: new StoreMetrics(noMetrics) });
+const contentOf = (of: Catalog) => new StateMachine({ catalog: of, clock, metrics: new RequestAndApplyMetrics(noMetrics) });
 const directory = await mkdtemp(join(tmpdir(), "proconsul-bench-"));
 const open = () => openStorage({ dataDirectory: directory, clock, crypto: createCrypto(), logger: silent });
 const head = (index: number) => ({ index, term: 1, configuration: new Uint8Array(0), configurationIndex: 0 });
@@ -118,7 +118,7 @@ const writes = (): void => {
 await watched(
   "a snapshot is saved",
   async () => {
-    await storage.snapshots.save(head(index), beginCapture(contentOf(catalog)));
+    await storage.snapshots.save(head(index), captureFsmSnapshot(contentOf(catalog)));
   },
   writes,
 );

@@ -4,7 +4,7 @@ import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { createDatagrams } from "../../adapters/node-api/datagrams.ts";
-import { ResourceExhaustion } from "../../adapters/node-api/resource-exhaustion.ts";
+import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
@@ -33,7 +33,7 @@ export function realPorts(seed: string, lines: string[] = []) {
       clock,
       names: () => assert.fail("all addresses are literal"),
       admission: new ConnectionAdmission(() => undefined, { log() {} }),
-      resourceExhaustion: new ResourceExhaustion(clock, keepingLogger(lines)),
+      resourceExhaustion: new ExhaustionRetrier(clock, keepingLogger(lines)),
     }),
     logger: keepingLogger(lines),
   };

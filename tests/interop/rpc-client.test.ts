@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { AntiEntropy } from "../../core/agent/local/anti-entropy.ts";
 import { ClientCluster } from "../../core/agent/client/cluster.ts";
-import { ClientServers } from "../../core/agent/client/servers.ts";
+import { ClientRpcStack } from "../../core/agent/client/servers.ts";
 import { LocalState } from "../../core/agent/local/local.ts";
 import type { Command, TxnOp } from "../../core/catalog/model/commands.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
@@ -51,7 +51,7 @@ async function setUp(host: string) {
   ]);
   const ports = realPorts(host);
   const config = await testConfig();
-  const servers = new ClientServers({ ...ports, config: () => config, clusterSize: () => 2 });
+  const servers = new ClientRpcStack({ ...ports, config: () => config, clusterSize: () => 2 });
   servers.set([{ name: "real", address: { host, port: serverPort } }]);
   await eventually("it leads", () => peer.output().includes("New leader elected"), peer.output);
   const get = async (path: string): Promise<unknown> => (await fetch(`http://${host}:${httpPort}${path}`)).json();
@@ -277,7 +277,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
       fragments: [`server = true node_name = "ours" data_dir = "/data" bind_addr = "${host}" ports { serf_lan = 0 }`],
     };
     const config = { ...(await loadConfig(sources, new FakeHost())), server: false };
-    const servers = new ClientServers({ ...ports, config: () => config, clusterSize: () => 2 });
+    const servers = new ClientRpcStack({ ...ports, config: () => config, clusterSize: () => 2 });
     const members = new Members({
       runtime: { ...ports, name: "test" } as unknown as Runtime,
       storage: {} as Storage,

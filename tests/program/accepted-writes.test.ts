@@ -6,7 +6,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { gunzipSync } from "node:zlib";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
-import { checkRows, verifyArchive } from "../../core/archive/verify.ts";
+import { dryRunRestore, verifyArchive } from "../../core/archive/verify.ts";
 import { type Encodable, Float } from "../../core/codec/msgpack.ts";
 import { encodeTime } from "../../core/endpoints/wire/values.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
@@ -212,7 +212,7 @@ class Server {
     async function* archive() {
       yield new Uint8Array(gunzipSync(file));
     }
-    await checkRows(runtime.crypto, archive, await verifyArchive(runtime.crypto, archive));
+    await dryRunRestore(runtime.crypto, archive, await verifyArchive(runtime.crypto, archive));
     return file;
   }
 

@@ -1,7 +1,7 @@
 /** docs/guides/auto-join.md, typed into a terminal. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { formatCode, secretBytes } from "../../core/acl/join-code.ts";
+import { formatCode, joinSecretLength } from "../../core/acl/join-code.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
@@ -43,7 +43,10 @@ describe("a provider on the command line", () => {
 });
 
 describe("a join code on the command line", () => {
-  const code = formatCode({ issuer: { kind: "rendezvous", url: "http://127.0.0.1:1" }, secret: new Uint8Array(secretBytes) });
+  const code = formatCode({
+    issuer: { kind: "rendezvous", url: "http://127.0.0.1:1" },
+    secret: new Uint8Array(joinSecretLength),
+  });
 
   it("`consul join` and -retry-join reject a join code given as an address, without echoing it", async () => {
     for (const args of [["join"], ["agent", "-retry-join"]]) {

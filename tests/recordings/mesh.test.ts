@@ -7,7 +7,7 @@ import { Unpacker } from "../../core/rpc/packed.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { finish } from "../../core/types/steps.ts";
 import type { Query, QueryOf } from "../../core/catalog/model/queries.ts";
-import { configEntryRoutine, intentionReplicationRoutine } from "../../plugins/connect/config-entries.ts";
+import { configEntryLeaderRoutine, intentionReplicationRoutine } from "../../plugins/connect/config-entries.ts";
 import { Fixture } from "../core/agent/acl/fixture.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import {
@@ -199,7 +199,7 @@ describe("a secondary datacenter", () => {
       datacenters: { store: () => primary },
       logger: { log: (_level: string, _message: string, fields: object) => logged.push(fields) },
     } as never;
-    const routines = [configEntryRoutine(options), intentionReplicationRoutine(options)];
+    const routines = [configEntryLeaderRoutine(options), intentionReplicationRoutine(options)];
     for (const routine of routines) routine.start?.();
     await settle();
     const { lastIndex } = fixture.catalog;

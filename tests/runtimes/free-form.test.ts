@@ -1,6 +1,6 @@
 /** Free-form data that a server accepts must not spoil the answers that hold it. */
 import { decode, encode, Float } from "../../core/codec/msgpack.ts";
-import { decodeJson } from "../../core/endpoints/wire/values.ts";
+import { msgpackValueToJson } from "../../core/endpoints/wire/values.ts";
 import type { Json } from "../../core/types/json.ts";
 import { freeFormDepthMax } from "../../core/types/work-limits.ts";
 import { createCluster } from "../support/embedded.ts";
@@ -45,8 +45,8 @@ describe("a free-form Config", () => {
       assert.equal((await client.fetch(`/v1/${path}`)).status, 200, path);
   });
 
-  it("decodeJson() turns msgpack NaN and Infinity into null", () => {
+  it("msgpackValueToJson() turns msgpack NaN and Infinity into null", () => {
     const numbers = [Number.NaN, Number.POSITIVE_INFINITY, 0.5].map((number) => new Float(number));
-    assert.deepEqual(decodeJson(decode(encode(numbers))), [null, null, 0.5]);
+    assert.deepEqual(msgpackValueToJson(decode(encode(numbers))), [null, null, 0.5]);
   });
 });

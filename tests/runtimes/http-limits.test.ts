@@ -3,13 +3,13 @@ import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import {
   createHttpServer,
-  headTimeout,
+  readHeaderTimeout,
   idleTimeout,
-  requestTimeout,
-  sweepInterval,
+  readRequestTimeout,
+  timeoutSweepInterval,
   writeTimeout,
 } from "../../adapters/node-api/http-server.ts";
-import { ResourceExhaustion } from "../../adapters/node-api/resource-exhaustion.ts";
+import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
 import { createTls } from "../../adapters/node-api/tls.ts";
 import type { Address } from "../../core/ports/net.ts";
@@ -70,7 +70,7 @@ async function serving(
     clock: createClock(),
     names: () => assert.fail("all addresses are literal"),
     admission,
-    resourceExhaustion: new ResourceExhaustion(clock, silent),
+    resourceExhaustion: new ExhaustionRetrier(clock, silent),
   });
   const large = new Uint8Array(20_000_000);
   const listener = await createHttpServer(clock, silent, admission).serve({
@@ -113,19 +113,19 @@ async function hangs(begin: string, limit: number): Promise<void> {
     void end.then(() => {
       ended = true;
     });
-    clock.turn(limit - 2 * sweepInterval);
+    clock.turn(limit - 2 * timeoutSweepInterval);
     other.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
     assert.match(text((await other.read()) ?? utf8("")), /200 OK/);
     assert.equal(ended, false, "still within the limit");
-    clock.turn(3 * sweepInterval);
+    clock.turn(3 * timeoutSweepInterval);
     await end;
   });
 }
 
 describe("time limits of the HTTP server", () => {
-  it("the HTTP server times out a request with incomplete headers", () => hangs("GET /a HTTP/1.1\r\nHo", headTimeout));
+  it("the HTTP server times out a request with incomplete headers", () => hangs("GET /a HTTP/1.1\r\nHo", readHeaderTimeout));
   it("the HTTP/1.1 server times out a request with an incomplete body", () =>
-    hangs("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n12345", requestTimeout));
+    hangs("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n12345", readRequestTimeout));
   it("the HTTP server closes a connection without a request after the idle timeout", () => hangs("", idleTimeout));
 
   it("the HTTP server's header timeout does not count time in which the process was paused", () =>
@@ -137,7 +137,7 @@ describe("time limits of the HTTP server", () => {
         other.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
         assert.match(text((await other.read()) ?? utf8("")), /200 OK/);
       }
-      clock.stall(3 * headTimeout);
+      clock.stall(3 * readHeaderTimeout);
       stream.write(utf8("st: x\r\n\r\n"));
       assert.match(text((await stream.read()) ?? utf8("")), /200 OK/);
     }));
@@ -149,7 +149,7 @@ describe("time limits of the HTTP server", () => {
       const first = (await stream.read()) ?? utf8("");
       const head = text(first).indexOf("\r\n\r\n") + 4;
       assert.match(text(first), /200 OK/);
-      clock.turn(writeTimeout - 2 * sweepInterval);
+      clock.turn(writeTimeout - 2 * timeoutSweepInterval);
       let length = first.length;
       for (let part = await stream.read(); part !== undefined; part = await stream.read()) length += part.length;
       assert.equal(length, head + 20_000_000);
@@ -160,7 +160,7 @@ describe("time limits of the HTTP server", () => {
       const stream = await dial();
       stream.write(utf8("GET /large HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"));
       let length = (await stream.read())?.length ?? 0;
-      clock.turn(writeTimeout + 2 * sweepInterval);
+      clock.turn(writeTimeout + 2 * timeoutSweepInterval);
       const rest = async (): Promise<void> => {
         for (let part = await stream.read(); part !== undefined; part = await stream.read()) length += part.length;
       };
@@ -174,7 +174,7 @@ describe("time limits of the HTTP server", () => {
       stream.write(utf8("GET /large HTTP/1.1\r\nHost: x\r\n\r\n"));
       const first = await stream.read();
       assert.match(text(first ?? utf8("")), /200 OK/);
-      clock.turn(writeTimeout + 2 * sweepInterval);
+      clock.turn(writeTimeout + 2 * timeoutSweepInterval);
       let length = first?.length ?? 0;
       // The connection is cut either by a reset or by an early end.
       const read = () => stream.read().catch(() => undefined);
@@ -193,16 +193,20 @@ describe("time limits in HTTP/2", () => {
       );
       peer.send(...begin);
       for (let round = 0; round < 3; round++) await peer.ping();
-      clock.turn(limit - 2 * sweepInterval);
+      clock.turn(limit - 2 * timeoutSweepInterval);
       await peer.ping();
       assert.equal(hasEnded(peer), false, "still within the limit");
-      clock.turn(3 * sweepInterval);
+      clock.turn(3 * timeoutSweepInterval);
       await peer.until(() => hasEnded(peer));
     }, true);
   const isReset = (peer: Http2Peer): boolean => peer.stream(1).reset !== undefined && !peer.isClosed;
 
   it("the HTTP/2 server resets a stream with an incomplete body after the request timeout", () =>
-    endsAfter(requestTimeout, [requestFrame(1, { ":method": "PUT" }, 0), frame(frameType.data, 0, 1, utf8("12345"))], isReset));
+    endsAfter(
+      readRequestTimeout,
+      [requestFrame(1, { ":method": "PUT" }, 0), frame(frameType.data, 0, 1, utf8("12345"))],
+      isReset,
+    ));
   it("the HTTP/2 server resets a stream with an unread response after the write timeout", () =>
     endsAfter(writeTimeout, [requestFrame(1, { ":path": "/large" })], isReset));
   it("the HTTP/2 server closes a connection that only sends pings after the idle timeout", () =>

@@ -8,7 +8,7 @@ import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/emb
 import { override, tokens } from "../../adapters/compose/tokens.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { formatCode, parseCode } from "../../core/acl/join-code.ts";
-import { createCode, sealDeposit } from "../../core/acl/join-code-exchange.ts";
+import { createCode, sealGrantForRendezvous } from "../../core/acl/join-code-exchange.ts";
 import { defaultJoinCodeLimits, type JoinCodeLimits, type ListedJoinCode } from "../../core/catalog/model/join-code-records.ts";
 import { toHex } from "../../core/types/bytes.ts";
 import { createRendezvous, memoryStorage } from "../../plugins/auto-join/rendezvous/extension.ts";
@@ -110,7 +110,7 @@ async function rendezvousDesk(scene: Scene): Promise<Desk> {
     port,
     async create(options) {
       const { code, secret, keys } = await createCode(web, { kind: "rendezvous", url });
-      const deposit = await sealDeposit(web, secret, { datacenter: "east", gossipKey });
+      const deposit = await sealGrantForRendezvous(web, secret, { datacenter: "east", gossipKey });
       await admin("POST", "invites", { ...keys, ...defaultJoinCodeLimits, ...options, infrastructure, deposit });
       return { id: keys.id, code };
     },

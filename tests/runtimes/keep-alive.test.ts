@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
-import { ResourceExhaustion } from "../../adapters/node-api/resource-exhaustion.ts";
+import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -27,7 +27,7 @@ if (process.platform === "linux")
   describe("TCP keep-alive", () => {
     const clock = createClock();
     const admission = new ConnectionAdmission(() => undefined, { log() {} });
-    const resourceExhaustion = new ResourceExhaustion(clock, silent);
+    const resourceExhaustion = new ExhaustionRetrier(clock, silent);
     const streams = createStreams({
       clock,
       names: () => assert.fail("all addresses are literal"),

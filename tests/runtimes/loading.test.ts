@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { guardPlugin, createErrorReporter } from "../../adapters/compose/loading/guard.ts";
 import { loadForCommand } from "../../adapters/compose/loading/loading.ts";
-import { providersOf } from "../../adapters/compose/command-plugins.ts";
+import { loadAutoJoinProviders } from "../../adapters/compose/command-plugins.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Lifecycle, PluginContext } from "../../core/plugin/plugin.ts";
@@ -58,13 +58,13 @@ describe("a plugin in the configuration", () => {
     assert.deepEqual(await folder.load(JSON.stringify({ plugins: { "./a.mjs": more } })), [more]);
   });
 
-  it("providersOf() rejects a plugin with an async setup()", async () => {
+  it("loadAutoJoinProviders() rejects a plugin with an async setup()", async () => {
     await using folder = folderWith({
       "a.mjs": 'export default { name: "a", async setup() { throw 1 } }',
       "agent.hcl": 'plugins = ["./a.mjs"]',
     });
     const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [folder.at("agent.hcl")] }, real.host);
-    await assert.rejects(providersOf(plugins, real, real.logger), /plugin "a": setup must not be async/);
+    await assert.rejects(loadAutoJoinProviders(plugins, real, real.logger), /plugin "a": setup must not be async/);
   });
 
   it("the plugin loader accepts an npm package, CommonJS, and TypeScript in several files", async () => {

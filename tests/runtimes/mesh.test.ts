@@ -6,7 +6,7 @@ import { createTls } from "../../adapters/node-api/tls.ts";
 import { ByteReader } from "../../core/codec/byte-reader.ts";
 import { certificates } from "../../adapters/shared/certificates.ts";
 import { readResponseHead } from "../../adapters/shared/http-message.ts";
-import { leafNames } from "../../plugins/connect/ca/names.ts";
+import { leafSubjectNames } from "../../plugins/connect/ca/names.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
@@ -107,7 +107,7 @@ describe("connect and serve", () => {
     await using server = await offer("moved");
     const authority = await mesh.authority();
     const { publicKey, privateKey: keyPem } = await certificates.createKeys();
-    const names = leafNames({ trustDomain: "gone.consul", datacenter: "dc1", service: "web" });
+    const names = leafSubjectNames({ trustDomain: "gone.consul", datacenter: "dc1", service: "web" });
     const fields = { ...names, notBefore: 0, notAfter: Date.now() + 3_600_000, usages: ["clientAuth"] } as const;
     const certificatePem = await certificates.issue(authority, publicKey, fields);
     const options = { certificatePem, keyPem, caPem: [authority.cert], verifyPeer: true, timeout: waitLimit };

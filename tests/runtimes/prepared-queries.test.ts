@@ -1,5 +1,5 @@
 /** Prepared queries beyond the comparison with Consul: ACLs, order, limits and long answers. */
-import { shortRowsMax } from "../../core/types/work-limits.ts";
+import { singleTurnRowsMax } from "../../core/types/work-limits.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { after, before } from "node:test";
 import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
@@ -117,11 +117,11 @@ describe("a prepared query at a client agent", () => {
     assert.equal((await send("GET query")).length, length);
   });
 
-  it("a prepared query returns all instances, sorted, when there are more than shortRowsMax", async () => {
+  it("a prepared query returns all instances, sorted, when there are more than singleTurnRowsMax", async () => {
     const register = (at: number) =>
       registration(at === 7 ? "b" : "a", { service: serviceFields(`m${at}`, { service: "many" }) });
-    await Promise.all(Array.from({ length: shortRowsMax + 1 }, (_, at) => server.store.write(register(at), managing)));
+    await Promise.all(Array.from({ length: singleTurnRowsMax + 1 }, (_, at) => server.store.write(register(at), managing)));
     await create({ Name: "many", Service: { Service: "many", Near: "d" } });
-    assert.equal(await nodes("many/execute"), `b${"a".repeat(shortRowsMax)}`);
+    assert.equal(await nodes("many/execute"), `b${"a".repeat(singleTurnRowsMax)}`);
   });
 });

@@ -1,7 +1,7 @@
 /** Repairs with ACLs: the caller's token reaches servers, and never the owner of the service. */
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
-import type { Repairs } from "../../plugins/repair/repair.ts";
+import type { RepairDispatcher } from "../../plugins/repair/repair.ts";
 import { decode, encode } from "../../core/codec/msgpack.ts";
 import { decodeReply, encodeForwardedRepair } from "../../plugins/repair/wire.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
@@ -37,7 +37,7 @@ async function send(token: string, line: string, at = server): Promise<string> {
   return `${response.status} ${await response.text()}`;
 }
 
-const repairsOf = (agent: AgentHandle) => agent.extensions(repairApi)[0] as Repairs;
+const repairsOf = (agent: AgentHandle) => agent.extensions(repairApi)[0] as RepairDispatcher;
 const atOwner = async (request: Bytes) => decodeReply(decode(await repairsOf(owner).onCall(request, "127.0.0.1")));
 const maintenanceInCatalog = (count: number) =>
   waitFor(

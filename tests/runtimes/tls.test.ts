@@ -12,7 +12,7 @@ import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { readFrame, writeFrame } from "../../core/dns/frames.ts";
 import { encodeFrame, FrameReader, frameType } from "../../core/peers/frames.ts";
 import { encodeHello } from "../../core/peers/handshake.ts";
-import type { Credential } from "../../core/ports/certificates.ts";
+import type { CertificateWithKey } from "../../core/ports/certificates.ts";
 import { type Address, type ByteStream, formatAddress, type TlsOptions } from "../../core/ports/mod.ts";
 import { callOnce } from "../../core/rpc/client.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
@@ -84,7 +84,7 @@ const succeeds = (work: Promise<unknown>): Promise<boolean> =>
     () => false,
   );
 
-function showing(own?: Credential): TlsOptions {
+function showing(own?: CertificateWithKey): TlsOptions {
   return { caPem: [ours.ca], verifyPeer: true, timeout: waitLimit, ...(own && { certificatePem: own.cert, keyPem: own.key }) };
 }
 

@@ -8,7 +8,7 @@ import { History, type KeyOutput } from "../simulator/checkers/history.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { World } from "../simulator/world.ts";
 import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
-import { nodeIdentity } from "../../core/agent/identity.ts";
+import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Consistency } from "../../core/api/store.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
@@ -52,7 +52,7 @@ export async function startAgent(host: SimHost, settings: object, parts: Partial
     configHost({}, [host.address]),
   );
   const storage = await runtime.openStorage(config.dataDir);
-  const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger);
+  const nodeId = await loadOrCreateNodeId(config, storage.files, runtime.crypto, runtime.logger);
   const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], network, ...parts });
   await agent.start();
   return agent;

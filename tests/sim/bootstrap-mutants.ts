@@ -28,7 +28,7 @@ export const bootstrapMutations: readonly Mutation[] = [
     "if (record !== before) await this.#save(record);",
     "if (record !== before) void this.#save(record);",
   ),
-  one("a promise is given twice", member, "const free = record.enrolment === undefined && ", "const free = "),
+  one("a promise is given twice", member, "const free = record.enrollment === undefined && ", "const free = "),
   one(
     "bootstrap without the promise of all",
     proposal,
@@ -62,7 +62,7 @@ export const bootstrapMutations: readonly Mutation[] = [
     "this.#proposal = undefined;",
   ),
   one("what was accepted is not completed", proposal, 'newest?.outcome ?? "void"', '"void"', 550),
-  one("a server that a group takes in enrols", member, "record.claimed.length === 0 && !view.hasData", "!view.hasData", 1200),
+  one("a server that a group takes in enrolls", member, "record.claimed.length === 0 && !view.hasData", "!view.hasData", 1200),
   one(
     "two groups take in the same server",
     member,

@@ -12,8 +12,8 @@ import { defaultCaConfiguration } from "../../core/connect/ca-settings.ts";
 import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
 import { txnOpsMax } from "../../core/catalog/apply/txn.ts";
 import { encodeCommand, StateMachine } from "../../core/agent/server/raft/fsm.ts";
-import { StoreMetrics } from "../../core/agent/server/raft/store-metrics.ts";
-import { endOf } from "../../core/connect/intentions.ts";
+import { RequestAndApplyMetrics } from "../../core/agent/server/raft/store-metrics.ts";
+import { createIntentionEnd } from "../../core/connect/intentions.ts";
 import { entryCommand } from "../../core/raft/messages.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
@@ -40,7 +40,7 @@ class State {
   readonly #machine = new StateMachine({
     catalog: this.catalog,
     clock: new VirtualClock(),
-    metrics: new StoreMetrics(noMetrics),
+    metrics: new RequestAndApplyMetrics(noMetrics),
   });
   #index = 0;
 
@@ -147,7 +147,10 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   configEntryDelete: () => [[putDefaults("web"), { kind: "configEntryDelete", entryKind: "service-defaults", name: "web" }]],
   intentionPut: () => [[putIntention("i", "web => db")]],
   intentionDeleteBetween: () => [
-    [putIntention("i", "web => db"), { kind: "intentionDeleteBetween", source: endOf("web"), destination: endOf("db") }],
+    [
+      putIntention("i", "web => db"),
+      { kind: "intentionDeleteBetween", source: createIntentionEnd("web"), destination: createIntentionEnd("db") },
+    ],
   ],
   intentionDelete: () => [[putIntention("i", "web => db"), { kind: "intentionDelete", id: "i" }]],
   caCreate: () => [[{ kind: "caCreate", ...ca }]],

@@ -3,7 +3,7 @@
  * forward requests. While they are cut off from each other, each continues alone.
  */
 import { Agent } from "../../core/agent/agent.ts";
-import { nodeIdentity } from "../../core/agent/identity.ts";
+import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
@@ -25,7 +25,7 @@ async function startServer(host: SimHost, datacenter: string, settings: Readonly
   };
   const config = await loadConfig(sources, configHost({}, [host.address]));
   const storage = await runtime.openStorage(config.dataDir);
-  const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger);
+  const nodeId = await loadOrCreateNodeId(config, storage.files, runtime.crypto, runtime.logger);
   const agent = new Agent({ runtime, storage, config, nodeId, plugins: [connectPlugin], network });
   await agent.start();
   return agent;

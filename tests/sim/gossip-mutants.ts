@@ -67,7 +67,7 @@ export const gossipMutations: readonly GossipMutation[] = [
     "the dead cannot come back",
     "core/swim/membership.ts",
     "    else this.#adopt(now, alive);\n",
-    "    else if (isGone(known)) this.#table.put({ ...known, goneAt: now });\n    else this.#adopt(now, alive);\n",
+    "    else if (isDeadOrLeft(known)) this.#table.put({ ...known, goneAt: now });\n    else this.#adopt(now, alive);\n",
     "the live are not held for dead",
   ),
   one(

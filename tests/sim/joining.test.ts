@@ -5,7 +5,7 @@
 import type { SimHost } from "../simulator/host.ts";
 import { World } from "../simulator/world.ts";
 import { Agent } from "../../core/agent/agent.ts";
-import { nodeIdentity } from "../../core/agent/identity.ts";
+import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { configHost } from "../core/config/host.ts";
@@ -135,7 +135,7 @@ async function start(
   const fragments = [JSON.stringify({ node_name: host.name, data_dir: "/data", bind_addr: host.address, ...settings })];
   const config = await loadConfig({ ...emptySources, fragments }, configHost({}, [host.address]));
   const storage = await runtime.openStorage(config.dataDir);
-  const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger);
+  const nodeId = await loadOrCreateNodeId(config, storage.files, runtime.crypto, runtime.logger);
   const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], network });
   await agent.start();
   return agent;

@@ -4,7 +4,7 @@
  * all members have carried it out. No agent may be left with a key that the others do not know.
  */
 import { Agent } from "../../core/agent/agent.ts";
-import { nodeIdentity } from "../../core/agent/identity.ts";
+import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { KeyringRequest } from "../../core/api/keyring.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
@@ -39,7 +39,7 @@ async function start(host: SimHost, join: readonly string[]): Promise<Agent> {
   };
   const config = await loadConfig({ ...emptySources, fragments: [JSON.stringify(settings)] }, configHost({}, [host.address]));
   const storage = await runtime.openStorage(config.dataDir);
-  const nodeId = await nodeIdentity(config, storage.files, runtime.crypto, runtime.logger);
+  const nodeId = await loadOrCreateNodeId(config, storage.files, runtime.crypto, runtime.logger);
   const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], network });
   await agent.start();
   return agent;

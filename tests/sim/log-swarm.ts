@@ -10,8 +10,8 @@
  */
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import type { WalBatch } from "../../adapters/shared/wal-batch.ts";
-import { type FileStep, WalLog, type RecoveredWal } from "../../adapters/shared/wal-log.ts";
-import { encodeMark, markName } from "../../adapters/shared/wal-mark.ts";
+import { type WalFileOperation, WalLog, type RecoveredWal } from "../../adapters/shared/wal-log.ts";
+import { encodeDurableMark, durableMarkFileName } from "../../adapters/shared/wal-mark.ts";
 import { SimFiles, sectorBytes } from "../simulator/files.ts";
 import { Violation } from "../simulator/checkers/violation.ts";
 import { crc32 } from "../../core/codec/checksums.ts";
@@ -93,7 +93,7 @@ class LogRun {
     try {
       const { segments, unfinished } = WalLog.sort(files.list());
       for (const name of unfinished) files.remove(name);
-      if (files.find(markName) !== undefined) log.readMark(files.read(markName));
+      if (files.find(durableMarkFileName) !== undefined) log.readMark(files.read(durableMarkFileName));
       for (const [at, name] of segments.entries()) log.read(name, files.read(name), at === segments.length - 1);
       opened = log.open();
     } catch (error) {
@@ -133,10 +133,12 @@ class LogRun {
     return !compacts || this.#perform(log.removeUpTo(compactTo));
   }
 
-  #mark(log: WalLog): FileStep {
-    const bytes = encodeMark({ ...log.end, committed: 0 });
-    const isThere = this.#files.find(markName) !== undefined;
-    return isThere ? { kind: "write", name: markName, at: 0, bytes } : { kind: "create", name: markName, bytes };
+  #mark(log: WalLog): WalFileOperation {
+    const bytes = encodeDurableMark({ ...log.end, committed: 0 });
+    const isThere = this.#files.find(durableMarkFileName) !== undefined;
+    return isThere
+      ? { kind: "write", name: durableMarkFileName, at: 0, bytes }
+      : { kind: "create", name: durableMarkFileName, bytes };
   }
 
   #batch(): WalBatch {
@@ -175,7 +177,7 @@ class LogRun {
     if (this.#rots && !this.#isCorrupt) this.#isCorrupt = this.#files.rot("log");
   }
 
-  #perform(steps: readonly FileStep[]): boolean {
+  #perform(steps: readonly WalFileOperation[]): boolean {
     for (const step of steps) {
       if (randomBelow(this.#random, 20) === 0) return false;
       this.#files.perform(step);

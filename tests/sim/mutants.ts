@@ -227,7 +227,7 @@ export const mutations: readonly Mutation[] = [
       ["const iterator = content.capture()[Symbol.asyncIterator]();", "const iterator = later(content);"],
       [
         "async function* begunFrom(",
-        "async function* later(content: SnapshotContent): AsyncGenerator<Bytes> {\n  yield new Uint8Array(0);\n  yield* content.capture();\n}\n\nasync function* begunFrom(",
+        "async function* later(content: SnapshottableFsm): AsyncGenerator<Bytes> {\n  yield new Uint8Array(0);\n  yield* content.capture();\n}\n\nasync function* begunFrom(",
       ],
     ],
   },
@@ -502,8 +502,8 @@ export const agentMutations: readonly Mutation[] = [
   one(
     "a follower does not wait for the index it was told",
     "core/agent/server/read-barrier.ts",
-    "await raft.whenApplied(checkedInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);",
-    "checkedInteger(index);",
+    "await raft.whenApplied(asNonNegativeInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);",
+    "asNonNegativeInteger(index);",
   ),
   one(
     "a server that is behind resets its readers",
@@ -531,7 +531,7 @@ export const identityMutations: readonly Mutation[] = [
 export const copyMutations: readonly Mutation[] = [
   one("a moved voter counts in a majority", "core/raft/quorum.ts", "address !== server.address;", "false;"),
   one("all voters elect although the originals may run", "core/peers/link.ts", "this.#options.onTimeout();", ""),
-  one("a follower does not compare committed entries", "core/raft/replication.ts", "checkAppend(raft, message);", ""),
+  one("a follower does not compare committed entries", "core/raft/replication.ts", "throwOnAppendConflict(raft, message);", ""),
 ];
 
 const pauseAwareClock = "core/time/pause-aware-clock.ts";
@@ -570,7 +570,7 @@ export const timeoutMutations: readonly Mutation[] = [
     edits: [
       ["clock.monotonic() + delay.duration", "clock.wall() + delay.duration"],
       ["const now = clock.monotonic();", "const now = clock.wall();"],
-      ["new Deadlines(clock,", "new Deadlines({ ...clock, monotonic: clock.wall },"],
+      ["new DeadlineQueue(clock,", "new DeadlineQueue({ ...clock, monotonic: clock.wall },"],
     ],
   },
   one(

@@ -1,6 +1,6 @@
 import type { FileStore } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { type Directory, unfinishedSuffix } from "../../adapters/shared/directory.ts";
+import { type Directory, tempFileSuffix } from "../../adapters/shared/directory.ts";
 import { checkedFileName } from "../../adapters/shared/file-name.ts";
 
 /**
@@ -19,7 +19,7 @@ export class SimFileStore implements FileStore {
 
   /** Removes what was not finished, and makes durable what is there. */
   async open(): Promise<void> {
-    for (const name of await this.#directory.list()) if (name.endsWith(unfinishedSuffix)) await this.#directory.remove(name);
+    for (const name of await this.#directory.list()) if (name.endsWith(tempFileSuffix)) await this.#directory.remove(name);
     await this.#directory.sync();
   }
 
@@ -34,7 +34,7 @@ export class SimFileStore implements FileStore {
   put(name: string, content: Bytes): Promise<void> {
     const copy = content.slice();
     return this.#inTurn(checkedFileName(name), async (checked) => {
-      const unfinished = `${checked}.${++this.#written}${unfinishedSuffix}`;
+      const unfinished = `${checked}.${++this.#written}${tempFileSuffix}`;
       const file = await this.#directory.open(unfinished, "create");
       await file.write(0, copy);
       await file.sync();
@@ -68,7 +68,7 @@ export class SimFileStore implements FileStore {
     if (folder !== "") checkedFileName(folder);
     await Promise.all(this.#pending.values());
     const names = await this.#directory.list();
-    return names.filter((name) => name.startsWith(prefix) && !name.endsWith(unfinishedSuffix)).sort();
+    return names.filter((name) => name.startsWith(prefix) && !name.endsWith(tempFileSuffix)).sort();
   }
 
   async #inTurn(name: string, change: (name: string) => Promise<void>): Promise<void> {

@@ -16,7 +16,7 @@
 import { randomBelow, type Random } from "../../core/ports/random.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError, assert, unreachable } from "../../core/types/errors.ts";
-import type { FileStep } from "../../adapters/shared/wal-log.ts";
+import type { WalFileOperation } from "../../adapters/shared/wal-log.ts";
 
 /** A sector is written as a whole. Real ones are larger; these also tear small records. */
 export const sectorBytes = 64;
@@ -80,7 +80,7 @@ export class SimFiles {
   }
 
   /** Throws `storage-failed` when the disk is full. */
-  perform(step: FileStep): void {
+  perform(step: WalFileOperation): void {
     switch (step.kind) {
       case "create":
         this.create(step.name);

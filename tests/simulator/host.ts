@@ -10,7 +10,7 @@ import type { Streams } from "../../core/ports/streams.ts";
 import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";
 import type { EpochMillis, Millis } from "../../core/types/ids.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
-import { createFileWatch } from "../../adapters/shared/file-watch.ts";
+import { createPollingFileWatch } from "../../adapters/shared/file-watch.ts";
 import { createHttpClient } from "../../adapters/shared/http-client.ts";
 import { createTelemetry, type LogSink, type MetricsReader, type RootLogger } from "../../adapters/shared/telemetry.ts";
 import { SimDisk } from "./disk.ts";
@@ -169,7 +169,7 @@ export class SimHost implements Machine {
         },
       }),
       openStorage: () => this.disk.open(),
-      fileWatch: createFileWatch(clock, async (path) => {
+      fileWatch: createPollingFileWatch(clock, async (path) => {
         const inside = Object.entries(this.files).filter(([name]) => name === path || isDirectlyIn(name, path));
         return JSON.stringify(inside.sort());
       }),

@@ -2,15 +2,18 @@
 import { webCrypto } from "../../adapters/web/crypto.ts";
 import type { Caller } from "../../core/acl/acl.ts";
 import { compileAuthorizer } from "../../core/acl/compile.ts";
-import { rulesOf } from "../../core/acl/grants.ts";
-import type { AclFields, Grants } from "../../core/catalog/model/acl-records.ts";
+import { tokenRulesInDatacenter } from "../../core/acl/grants.ts";
+import type { UnindexedAclRecord, TokenWithRolesAndPolicies } from "../../core/catalog/model/acl-records.ts";
 import { finish } from "../../core/types/steps.ts";
 import { linksTo, tokenOf } from "./acl-records.ts";
 
 const indexes = { createIndex: 1, modifyIndex: 1 };
 
 /** The token "t", with the secret "secret-t" and a policy "p0", "p1"… for each text. */
-export function grantsWith(texts: readonly string[], more: Partial<AclFields<"tokens">> = {}): Grants {
+export function grantsWith(
+  texts: readonly string[],
+  more: Partial<UnindexedAclRecord<"tokens">> = {},
+): TokenWithRolesAndPolicies {
   const policies = texts.map((rules, at) => ({
     ...indexes,
     id: `p${at}`,
@@ -28,10 +31,10 @@ export function grantsWith(texts: readonly string[], more: Partial<AclFields<"to
 }
 
 /** The caller in the datacenter "dc1". */
-export function callerWith(grants: Grants, defaultPolicy: "allow" | "deny" = "deny"): Caller {
+export function callerWith(grants: TokenWithRolesAndPolicies, defaultPolicy: "allow" | "deny" = "deny"): Caller {
   return {
     accessor: grants.token.id,
     grants,
-    authorizer: finish(compileAuthorizer(webCrypto, finish(rulesOf(grants, "dc1")), defaultPolicy)),
+    authorizer: finish(compileAuthorizer(webCrypto, finish(tokenRulesInDatacenter(grants, "dc1")), defaultPolicy)),
   };
 }

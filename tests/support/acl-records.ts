@@ -1,20 +1,20 @@
 /** Records of ACLs for tests, as the commands that store them. */
-import type { AclCommand, AclFields } from "../../core/catalog/model/acl-records.ts";
+import type { AclCommand, UnindexedAclRecord } from "../../core/catalog/model/acl-records.ts";
 
 const empty = { description: "", hash: "", policies: [], serviceIdentities: [], nodeIdentities: [], templatedPolicies: [] };
 
 export const linksTo = (...ids: readonly string[]) => ids.map((id) => ({ id, name: "" }));
 
-export function tokenOf(id: string, more: Partial<AclFields<"tokens">> = {}): AclFields<"tokens"> {
+export function tokenOf(id: string, more: Partial<UnindexedAclRecord<"tokens">> = {}): UnindexedAclRecord<"tokens"> {
   const secrets = { secret: `secret-${id}`, secretHash: `hash-${id}` };
   return { ...empty, ...secrets, id, roles: [], isLocal: false, authMethod: "", created: 0, expires: undefined, ...more };
 }
 
-export function putToken(id: string, more: Partial<AclFields<"tokens">> = {}): AclCommand {
+export function putToken(id: string, more: Partial<UnindexedAclRecord<"tokens">> = {}): AclCommand {
   return { kind: "aclPut", table: "tokens", record: tokenOf(id, more) };
 }
 
-export function putPolicy(id: string, more: Partial<AclFields<"policies">> = {}): AclCommand {
+export function putPolicy(id: string, more: Partial<UnindexedAclRecord<"policies">> = {}): AclCommand {
   return {
     kind: "aclPut",
     table: "policies",
@@ -22,7 +22,7 @@ export function putPolicy(id: string, more: Partial<AclFields<"policies">> = {})
   };
 }
 
-export function putRole(id: string, more: Partial<AclFields<"roles">> = {}): AclCommand {
+export function putRole(id: string, more: Partial<UnindexedAclRecord<"roles">> = {}): AclCommand {
   return { kind: "aclPut", table: "roles", record: { ...empty, id, name: id, ...more } };
 }
 

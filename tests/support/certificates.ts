@@ -2,16 +2,18 @@
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { certificates } from "../../adapters/shared/certificates.ts";
 import { validityForDays } from "../../core/connect/connect.ts";
-import type { Credential } from "../../core/ports/certificates.ts";
-import { createAgentAuthority, issueForRole, type RoleFields } from "../../plugins/cli/certificate-files.ts";
+import type { CertificateWithKey } from "../../core/ports/certificates.ts";
+import { createAgentAuthority, issueAgentCertificate, type AgentCertificateFields } from "../../plugins/cli/certificate-files.ts";
 
 export interface TestAuthority {
   /** The CA's certificate, as PEM. */
   readonly ca: string;
   /** Defaults: "dc1", "consul" and 365 days. With negative `days` the certificate has expired. */
-  issue(fields: Pick<RoleFields, "role"> & Partial<RoleFields> & { readonly days?: number }): Promise<Credential>;
+  issue(
+    fields: Pick<AgentCertificateFields, "role"> & Partial<AgentCertificateFields> & { readonly days?: number },
+  ): Promise<CertificateWithKey>;
   /** A certificate with these URIs that also has the name of a server. */
-  identify(...uris: readonly string[]): Promise<Credential>;
+  identify(...uris: readonly string[]): Promise<CertificateWithKey>;
 }
 
 export async function testAuthority(): Promise<TestAuthority> {
@@ -25,6 +27,6 @@ export async function testAuthority(): Promise<TestAuthority> {
       return { cert: await certificates.issue(authority, publicKey, fields), key };
     },
     issue: ({ days = 365, ...fields }) =>
-      issueForRole(certificates, authority, { datacenter: "dc1", domain: "consul", ...lasting(days), ...fields }),
+      issueAgentCertificate(certificates, authority, { datacenter: "dc1", domain: "consul", ...lasting(days), ...fields }),
   };
 }

@@ -14,7 +14,7 @@ import {
 } from "node:crypto";
 import { AsnConvert } from "@peculiar/asn1-schema";
 import { Certificate, SubjectPublicKeyInfo, Version } from "@peculiar/asn1-x509";
-import type { Credential } from "../../core/ports/certificates.ts";
+import type { CertificateWithKey } from "../../core/ports/certificates.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 
 type Part = Uint8Array | readonly number[];
@@ -45,7 +45,7 @@ const shareHead = [3, 0, 23, 65];
 const helloDone = message(14, []);
 
 /** The true holder of a certificate, and the ways to pass for it with another key. */
-export function forgeriesOf(holder: Credential, key: string): Record<string, Disguise> {
+export function forgeriesOf(holder: CertificateWithKey, key: string): Record<string, Disguise> {
   const genuine = new X509Certificate(holder.cert).raw;
   const longer = Buffer.from([...genuine, 5, 0]);
   longer.writeUInt16BE(longer.length - 4, 2);

@@ -1,6 +1,6 @@
 /** The leader routines over a catalog, with nobody to manage but the members. */
 import { Leader } from "../../core/agent/leader/leader.ts";
-import { Sessions } from "../../core/agent/leader/sessions.ts";
+import { SessionExpiry } from "../../core/agent/leader/sessions.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import type { Catalog } from "../../core/catalog/catalog.ts";
 import { defaultRetention } from "../../core/catalog/model/changes.ts";
@@ -32,7 +32,7 @@ const settings: AgentConfig["autopilot"] = {
 
 export function createLeader({ clock, catalog, write, members = () => [], announceLeader = () => {} }: Surroundings): {
   readonly leader: Leader;
-  readonly sessions: Sessions;
+  readonly sessions: SessionExpiry;
 } {
   const idle = { start() {}, look() {}, stop() {}, onLeaving() {} };
   const given = {
@@ -46,7 +46,7 @@ export function createLeader({ clock, catalog, write, members = () => [], announ
     members: { members, announceLeader, announceRestore: () => {} },
     identities: { memberRejectReason: () => undefined, isServer: () => true },
   };
-  const sessions = new Sessions(given);
+  const sessions = new SessionExpiry(given);
   return {
     leader: new Leader({
       routines: () => [],

@@ -2,9 +2,9 @@
 import { X509Certificate } from "node:crypto";
 import { createClient } from "../../adapters/client/client.ts";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
-import { leafNames } from "../../plugins/connect/ca/names.ts";
+import { leafSubjectNames } from "../../plugins/connect/ca/names.ts";
 import { agentUri, serviceUri } from "../../core/connect/spiffe.ts";
-import type { Credential, LeafFields } from "../../core/ports/certificates.ts";
+import type { CertificateWithKey, LeafFields } from "../../core/ports/certificates.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { createAgent } from "./embedded.ts";
 import { type Disguise, forgeriesOf, poseAsClient, poseAsServer } from "./impostor.ts";
@@ -82,11 +82,11 @@ async function disguisesOf(mesh: TestMesh, service: string): Promise<Record<stri
   const [root, keys, thief] = [await mesh.authority(), await certificates.createKeys(), await certificates.createKeys()];
   const id = { trustDomain: root.trustDomain, datacenter: "dc1", service };
   const validity = { notBefore: Date.now() - 2 * hour, notAfter: Date.now() + hour };
-  const issue = async (changes: Partial<LeafFields>, by: Credential = root): Promise<Credential> => {
-    const fields = { ...leafNames(id), ...validity, usages: ["serverAuth", "clientAuth"] as const, ...changes };
+  const issue = async (changes: Partial<LeafFields>, by: CertificateWithKey = root): Promise<CertificateWithKey> => {
+    const fields = { ...leafSubjectNames(id), ...validity, usages: ["serverAuth", "clientAuth"] as const, ...changes };
     return { cert: await certificates.issue(by, keys.publicKey, fields), key: keys.privateKey };
   };
-  const showing = (...links: Credential[]) => ({
+  const showing = (...links: CertificateWithKey[]) => ({
     chain: links.map(({ cert }) => new X509Certificate(cert).raw),
     key: keys.privateKey,
   });

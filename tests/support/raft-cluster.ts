@@ -19,7 +19,7 @@ import {
   type RaftServer,
   type SnapshotPoint,
 } from "../../core/raft/messages.ts";
-import { hasMoved } from "../../core/raft/quorum.ts";
+import { hasUnconfirmedAddress } from "../../core/raft/quorum.ts";
 import { RaftMachine } from "../../core/raft/raft.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
@@ -466,7 +466,7 @@ export class Cluster {
     for (const leader of this.servers.values()) {
       const known = leader.machine?.configuration.servers.find(({ id }) => id === copiedId);
       const address = leader.addressOf(copiedId);
-      if (leader.machine?.role === "leader" && known !== undefined && hasMoved(known, address))
+      if (leader.machine?.role === "leader" && known !== undefined && hasUnconfirmedAddress(known, address))
         this.feed(leader, { kind: "change", id: 0, change: { kind: "add", server: { ...known, address } } });
     }
   }

@@ -1,10 +1,10 @@
 /** Commands that store prepared queries, config entries and intentions. */
-import { queryFrom } from "../../core/catalog/model/prepared-query-fields.ts";
+import { preparedQueryFromJson } from "../../core/catalog/model/prepared-query-fields.ts";
 import type { PreparedQuery, ConnectCommandOf } from "../../core/catalog/model/connect-records.ts";
 
 /** The ID is the name, too. */
 export function putQuery(id: string, more: Partial<PreparedQuery> = {}): ConnectCommandOf<"preparedQueryPut"> {
-  const query = { ...queryFrom({ ID: id, Name: id, Service: { Service: "web" } }), ...more };
+  const query = { ...preparedQueryFromJson({ ID: id, Name: id, Service: { Service: "web" } }), ...more };
   return { kind: "preparedQueryPut", mode: "create", query };
 }
 

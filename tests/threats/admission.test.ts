@@ -3,7 +3,7 @@ import { parseCode } from "../../core/acl/join-code.ts";
 import { createKeyPair } from "../../core/acl/join-code-exchange.ts";
 import { FrameReader } from "../../core/peers/frames.ts";
 import { exchangeHello } from "../../core/peers/handshake.ts";
-import type { Credential } from "../../core/ports/certificates.ts";
+import type { CertificateWithKey } from "../../core/ports/certificates.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { callOnce } from "../../core/rpc/client.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
@@ -44,7 +44,7 @@ async function speakRaft({ server }: Cluster, opening: Promise<ByteStream>): Pro
   await exchangeHello(stream, new FrameReader(stream), hello).finally(() => stream.abort(new Error("done")));
 }
 
-async function assertIsOnlyClient(cluster: Cluster, shown: Credential): Promise<void> {
+async function assertIsOnlyClient(cluster: Cluster, shown: CertificateWithKey): Promise<void> {
   await call(dial(cluster, shown), "Status.Ping");
   await assert.rejects(speakRaft(cluster, dial(cluster, shown)));
 }

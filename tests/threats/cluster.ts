@@ -7,7 +7,7 @@ import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { override, tokens } from "../../adapters/compose/tokens.ts";
 import type { ServerRpc } from "../../core/agent/server/rpc.ts";
 import { subscribeHandlers } from "../../core/agent/server/subscriptions/rpc.ts";
-import type { Credential } from "../../core/ports/certificates.ts";
+import type { CertificateWithKey } from "../../core/ports/certificates.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
 import { managementSecret } from "../support/acl.ts";
@@ -76,7 +76,7 @@ export async function manage(agent: AgentHandle, request: string, body?: unknown
 }
 
 /** Opens a TLS connection to the server port. */
-export async function dial({ address }: Cluster, shown?: Credential, first: number = firstByte.tls): Promise<ByteStream> {
+export async function dial({ address }: Cluster, shown?: CertificateWithKey, first: number = firstByte.tls): Promise<ByteStream> {
   const stream = await runtime.streams.connect(address, { timeout: waitLimit });
   stream.write(Uint8Array.of(first));
   return runtime.tls.wrap(stream, "client", {

@@ -2,9 +2,16 @@
 import { ConsulError, isTemporary } from "../errors.ts";
 import { abortable, pause } from "../waiting.ts";
 import { type Endpoint, hashKeyOf, pickEndpoint } from "./balancer.ts";
-import type { Discovery, Instances } from "./discovery.ts";
-import { changeHeaders, type RoutePlan, type Target } from "./routing.ts";
-import { fetchOnce, initOf, isConnectFailure, isReplayable, type MeshSender, type Probe } from "./sending.ts";
+import type { Discovery, TargetEndpoints } from "./discovery.ts";
+import { applyHeaderModifiers, type RoutePlan, type Target } from "./routing.ts";
+import {
+  fetchAtMostOnce,
+  toRequestInit,
+  isConnectFailure,
+  isReplayable,
+  type MeshSender,
+  type ConnectionProbe,
+} from "./sending.ts";
 
 const retriesDefault = 3;
 const retriesMax = 10;
@@ -18,7 +25,7 @@ const idempotentMethods = new Set(["GET", "HEAD", "OPTIONS", "PUT", "DELETE"]);
 interface Caller {
   readonly discovery: Discovery;
   readonly mesh: MeshSender | undefined;
-  readonly probe: Probe | undefined;
+  readonly probe: ConnectionProbe | undefined;
   readonly plaintext: readonly string[];
 }
 
@@ -40,19 +47,19 @@ export async function fetchService(caller: Caller, input: string | URL | Request
   const url = urlOf(input instanceof Request ? input.url : input);
   if (given.redirect && given.redirect !== "manual")
     throw new ConsulError("invalid", 'A call by service name follows no redirect. Leave out "redirect", or make it "manual"');
-  const init = input instanceof Request ? await initOf(new Request(input, given)) : given;
+  const init = input instanceof Request ? await toRequestInit(new Request(input, given)) : given;
   const method = init.method?.toUpperCase() ?? "GET";
   init.signal?.throwIfAborted();
   const router = await unlessAborted(caller.discovery.router(url.hostname), init.signal);
   const plan = router({ url, method, headers: init.headers });
   const sent: RequestInit = { ...init, redirect: "manual" };
-  if (plan.changes.length > 0) sent.headers = changeHeaders(init.headers, plan.changes, "RequestHeaders");
+  if (plan.changes.length > 0) sent.headers = applyHeaderModifiers(init.headers, plan.changes, "RequestHeaders");
   const timer = plan.timeout > 0 ? limitTime(sent, plan.timeout, url.hostname) : undefined;
   try {
     const response = await attempts(caller, { url, method, plan, init: sent, tried: [] });
     if (!plan.changes.some(({ ResponseHeaders }) => ResponseHeaders)) return response;
     const { body, status, statusText } = response;
-    const headers = changeHeaders(response.headers, plan.changes, "ResponseHeaders");
+    const headers = applyHeaderModifiers(response.headers, plan.changes, "ResponseHeaders");
     return new Response([204, 205, 304].includes(status) ? null : body, { status, statusText, headers });
   } finally {
     clearTimeout(timer);
@@ -87,7 +94,7 @@ async function attempts(caller: Caller, call: Call): Promise<Response> {
   const retries = isReplayable(init.body) ? Math.min(plan.destination?.NumRetries || retriesDefault, retriesMax) : 0;
   const isIdempotent = idempotentMethods.has(method);
   const path = (plan.path ?? url.pathname) + url.search;
-  const plain = isIdempotent ? fetch : fetchOnce;
+  const plain = isIdempotent ? fetch : fetchAtMostOnce;
   for (;;) {
     const { service, endpoint, mesh } = await unlessAborted(choose(caller, call), signal);
     if (tried.includes(endpoint)) await pause(Math.random() * repeatPauseMax, signal ?? undefined);
@@ -149,7 +156,7 @@ async function choose(caller: Caller, { url, plan, init, tried }: Call): Promise
   for (const target of plan.targets) {
     const service = target.Service;
     const mesh = url.protocol === "http:" && caller.plaintext.includes(service) ? undefined : caller.mesh;
-    let instances: Instances;
+    let instances: TargetEndpoints;
     try {
       instances = await instancesOf(caller, target, url, mesh);
     } catch (error) {
@@ -170,7 +177,12 @@ async function choose(caller: Caller, { url, plan, init, tried }: Call): Promise
   return { ...fallback, endpoint: pickEndpoint(fallback.endpoints, plan.balancer?.Policy, key) };
 }
 
-async function instancesOf({ discovery }: Caller, target: Target, url: URL, mesh: MeshSender | undefined): Promise<Instances> {
+async function instancesOf(
+  { discovery }: Caller,
+  target: Target,
+  url: URL,
+  mesh: MeshSender | undefined,
+): Promise<TargetEndpoints> {
   const { Service, Peer } = target;
   if (Peer) throw new ConsulError("unavailable", `"${Service}" is in the peer "${Peer}", and calls cannot pass mesh gateways`);
   if (mesh) return discovery.instances(target, "connect");

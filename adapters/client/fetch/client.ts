@@ -4,17 +4,17 @@ import { ConsulError } from "../errors.ts";
 import { createTransport } from "../transport.ts";
 import { fetchService } from "./call.ts";
 import { Discovery } from "./discovery.ts";
-import type { MeshSender, Probe } from "./sending.ts";
-import { registerServer } from "./servers.ts";
+import type { MeshSender, ConnectionProbe } from "./sending.ts";
+import { registerHttpServer } from "./servers.ts";
 import type { FetchClient, FetchClientOptions, HttpServer, ServerRegistrationOptions } from "./types.ts";
-import { Watches } from "./watches.ts";
+import { BlockingQueryCache } from "./watches.ts";
 
 const idleTimeoutDefault = 10_000;
 
 export function createFetchClient(
   given: FetchClientOptions | string,
   createMeshSender?: (as: string, options: FetchClientOptions) => MeshSender,
-  probe?: Probe,
+  probe?: ConnectionProbe,
 ): FetchClient {
   const options = typeof given === "string" ? { address: given } : given;
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault } = options;
@@ -27,7 +27,7 @@ export function createFetchClient(
   const client = createClient(options);
   const transport = createTransport(options);
   const sender = as ? createMeshSender?.(as, options) : undefined;
-  const watches = new Watches(transport, idleTimeout, () => sender?.rest());
+  const watches = new BlockingQueryCache(transport, idleTimeout, () => sender?.rest());
   // A call that `close` has overtaken must not leave the watches of the certificates running.
   const mesh = sender && { ...sender, prepare: () => sender.prepare().finally(() => watches.checkIdle()) };
   const caller = { discovery: new Discovery(transport, watches), mesh, probe, plaintext };
@@ -37,7 +37,7 @@ export function createFetchClient(
     fetch: (input, init) => fetchService(caller, input, init),
     register: (first: HttpServer | RegistrationOptions, second?: ServerRegistrationOptions) =>
       second || "fetch" in first || !("name" in first)
-        ? registerServer(transport, first as HttpServer, second)
+        ? registerHttpServer(transport, first as HttpServer, second)
         : client.register(first),
     close,
     [Symbol.dispose]: close,

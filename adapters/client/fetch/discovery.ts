@@ -4,13 +4,13 @@ import { ConsulError } from "../errors.ts";
 import { pathTo, type Transport } from "../transport.ts";
 import { waitAtMost } from "../waiting.ts";
 import { Endpoint } from "./balancer.ts";
-import { compileChain, defaultRouter, type Router, type Target } from "./routing.ts";
-import type { Watches } from "./watches.ts";
+import { routerFromChain, defaultRouter, type Router, type Target } from "./routing.ts";
+import type { BlockingQueryCache } from "./watches.ts";
 
 /** Calls of a service without instances share one explanation for this long. */
 const explanationAgeMax = 1000;
 
-export interface Instances {
+export interface TargetEndpoints {
   readonly healthy: readonly Endpoint[];
   /** Counts the unhealthy ones, too. */
   readonly count: number;
@@ -32,9 +32,9 @@ interface Row {
 
 export class Discovery {
   readonly #transport: Transport;
-  readonly #watches: Watches;
+  readonly #watches: BlockingQueryCache;
 
-  constructor(transport: Transport, watches: Watches) {
+  constructor(transport: Transport, watches: BlockingQueryCache) {
     this.#transport = transport;
     this.#watches = watches;
   }
@@ -42,16 +42,16 @@ export class Discovery {
   router(name: string): Router | Promise<Router> {
     return this.#watches.latest<{ readonly Chain: DiscoveryChain }, Router>(`chain ${name}`, () => ({
       path: pathTo("/v1/discovery-chain/", name),
-      shape: ({ Chain }) => compileChain(Chain),
+      shape: ({ Chain }) => routerFromChain(Chain),
       recover: (error) => (`${error}`.includes("Connect must be enabled") ? defaultRouter(name) : undefined),
     }));
   }
 
   /** "connect" lists the sidecars and the instances that speak mutual TLS themselves. */
-  instances(target: Target, list: "service" | "connect"): Instances | Promise<Instances> {
+  instances(target: Target, list: "service" | "connect"): TargetEndpoints | Promise<TargetEndpoints> {
     const { ID, Service, Datacenter, Subset } = target;
     const key = `${list} ${ID} ${Subset?.OnlyPassing ?? false} ${Subset?.Filter ?? ""}`;
-    return this.#watches.latest<readonly Row[], Instances>(key, () => ({
+    return this.#watches.latest<readonly Row[], TargetEndpoints>(key, () => ({
       path: pathTo(`/v1/health/${list}/`, Service),
       query: { dc: Datacenter, filter: Subset?.Filter || undefined },
       shape: (rows, previous) => ({ count: rows.length, healthy: endpointsOf(rows, target, list, previous?.healthy) }),
@@ -69,7 +69,7 @@ export class Discovery {
   }
 
   /** Says why a target has no healthy instance. */
-  async explain(target: Target, instances: Instances, list: "service" | "connect"): Promise<ConsulError> {
+  async explain(target: Target, instances: TargetEndpoints, list: "service" | "connect"): Promise<ConsulError> {
     const last = instances.explanation;
     if (instances.count > 0) return new ConsulError("no-instance", `The service "${target.Service}" has no healthy instance`);
     // In a Worker, the promise of a request that has ended never settles, or workerd rejects it.

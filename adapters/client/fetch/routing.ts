@@ -49,7 +49,7 @@ export function defaultRouter(name: string): Router {
   return () => plan;
 }
 
-export function compileChain(chain: DiscoveryChain): Router {
+export function routerFromChain(chain: DiscoveryChain): Router {
   const compiled = new Map<string, Router>();
   const at = (name: string): Router => {
     if (!compiled.has(name)) compiled.set(name, compileNode(chain, chain.Nodes[name]!, at));
@@ -113,7 +113,7 @@ function changesOf(definition: Changes | undefined): Changes[] {
   return definition?.RequestHeaders || definition?.ResponseHeaders ? [definition] : [];
 }
 
-export function changeHeaders(given: HeadersInit | undefined, changes: readonly Changes[], side: keyof Changes): Headers {
+export function applyHeaderModifiers(given: HeadersInit | undefined, changes: readonly Changes[], side: keyof Changes): Headers {
   const headers = new Headers(given);
   for (const { [side]: change } of changes) {
     for (const name of change?.Remove ?? []) headers.delete(name);

@@ -16,7 +16,7 @@ export interface MeshSender {
 }
 
 /** Rejects if an instance neither accepts nor refuses a connection in time. */
-export type Probe = (endpoint: Endpoint, timeout: number) => Promise<unknown>;
+export type ConnectionProbe = (endpoint: Endpoint, timeout: number) => Promise<unknown>;
 
 /** Whether an error of `fetch` proves that no connection was made. workerd's does not. */
 export function isConnectFailure(error: unknown, depth = 0): boolean {
@@ -36,7 +36,7 @@ export function isConnectFailure(error: unknown, depth = 0): boolean {
  * breaks, unless its body is a stream. If the repetition then finds no connection, the error would
  * even claim that nothing was sent.
  */
-export async function fetchOnce(url: string, init: RequestInit): Promise<Response> {
+export async function fetchAtMostOnce(url: string, init: RequestInit): Promise<Response> {
   if (!("Deno" in globalThis) || !isReplayable(init.body)) return fetch(url, init);
   const request = new Request(url, init);
   const headers = new Headers(request.headers);
@@ -48,7 +48,7 @@ export function isReplayable(body: RequestInit["body"]): boolean {
 }
 
 /** A `Request` shows every body as a stream. A short one becomes bytes again. */
-export async function initOf(request: Request): Promise<RequestInit> {
+export async function toRequestInit(request: Request): Promise<RequestInit> {
   const { method, signal } = request;
   // Bun forgets the Content-Type of a form if its body is read first.
   const init = { method, signal, headers: new Headers(request.headers) };

@@ -35,7 +35,7 @@ interface Member {
 /** Signals belong to the process, so all clients share these. */
 const members = new Set<Member>();
 
-export async function registerServer(
+export async function registerHttpServer(
   transport: Transport,
   given: HttpServer,
   options: ServerRegistrationOptions | undefined,

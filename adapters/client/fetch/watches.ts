@@ -43,7 +43,7 @@ interface Entry {
 
 const isAlive = (run: Run | undefined): boolean => run !== undefined && performance.now() - run.tickedAt < silenceMax;
 
-export class Watches {
+export class BlockingQueryCache {
   readonly #entries = new Map<string, Entry>();
   readonly #running = new Set<Entry>();
   readonly #transport: Transport;

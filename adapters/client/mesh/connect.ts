@@ -2,8 +2,8 @@
  * `connect`: a `fetch` into the mesh. It uses the agent's HTTP client, because the `fetch` of the
  * runtimes cannot be given a connection that we have verified.
  */
-import { timeoutDefault } from "../../../core/connect/mesh/mesh.ts";
-import type { Destination, Target } from "../../../core/connect/mesh/targets.ts";
+import { connectTimeoutDefault } from "../../../core/connect/mesh/mesh.ts";
+import type { Destination, DialTarget } from "../../../core/connect/mesh/targets.ts";
 import { formatAddress, type HttpClient, type HttpClientRequest, type HttpClientResponse } from "../../../core/ports/mod.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
@@ -35,7 +35,7 @@ export async function openUpstream(name: string, options: ConnectOptions): Promi
   };
   const way = { ...joined, pool, name, find: () => joined.mesh.find(destination) };
   const fetch: Upstream["fetch"] = async (input, init) =>
-    send(way, new Request(input instanceof Request ? input : new URL(input, base), init));
+    sendToUpstream(way, new Request(input instanceof Request ? input : new URL(input, base), init));
   return { fetch, close, [Symbol.asyncDispose]: close };
 }
 
@@ -43,14 +43,14 @@ interface Way extends MeshMembership {
   readonly pool: ConnectionPool;
   readonly name: string;
   readonly connectTimeout?: number;
-  find(): Promise<readonly Target[]>;
+  find(): Promise<readonly DialTarget[]>;
   /** Hears that no target completed a handshake. */
   onUnreachable?(): void;
   /** Hears that the exchange is over, and its connection closed or back in the pool. */
   onEnd?(): void;
 }
 
-export async function send(way: Way, request: Request): Promise<Response> {
+export async function sendToUpstream(way: Way, request: Request): Promise<Response> {
   const { leaving, name } = way;
   const controller = linkedAbortController(request.signal);
   const { signal: cancel } = controller;
@@ -80,8 +80,8 @@ export async function send(way: Way, request: Request): Promise<Response> {
  * A client whose URLs are paths. Each target gets its own exchange, so that the pool keeps a
  * connection under the instance at its other end, and uses it only while that one is healthy.
  */
-function firstReachable(way: Way, targets: readonly Target[], cancel: Cancel): HttpClient {
-  const { mesh, runtime, pool, onUnreachable, connectTimeout = timeoutDefault } = way;
+function firstReachable(way: Way, targets: readonly DialTarget[], cancel: Cancel): HttpClient {
+  const { mesh, runtime, pool, onUnreachable, connectTimeout = connectTimeoutDefault } = way;
   return {
     async request(request) {
       let firstFailure: unknown;

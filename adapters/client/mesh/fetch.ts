@@ -2,7 +2,7 @@
 import { connect } from "node:net";
 import { waitAtMost } from "../waiting.ts";
 import { createFetchClient } from "../fetch/client.ts";
-import type { MeshSender, Probe } from "../fetch/sending.ts";
+import type { MeshSender, ConnectionProbe } from "../fetch/sending.ts";
 import type { FetchClient, FetchClientOptions } from "../fetch/types.ts";
 
 export { ConsulError } from "../errors.ts";
@@ -13,7 +13,7 @@ export function createClient(options: FetchClientOptions | string = {}): FetchCl
   return createFetchClient(options, loadedAtFirstCall, probe);
 }
 
-const probe: Probe = async ({ address: host, port }, timeout) => {
+const probe: ConnectionProbe = async ({ address: host, port }, timeout) => {
   const socket = connect({ host, port });
   const settled = new Promise((resolve) => socket.on("connect", () => resolve(true)).on("error", resolve));
   if (await waitAtMost(settled, timeout).finally(() => socket.destroy())) return;

@@ -1,6 +1,6 @@
 /** Puts core/connect/mesh on the runtime's ports and on the portable client. */
-import type { AgentLink } from "../../../core/connect/mesh/link.ts";
-import { leafPath, Mesh } from "../../../core/connect/mesh/mesh.ts";
+import type { AgentHttpTransport } from "../../../core/connect/mesh/link.ts";
+import { leafCertificateApiPath, ConnectService } from "../../../core/connect/mesh/mesh.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { messageOf } from "../../../core/types/errors.ts";
@@ -10,17 +10,17 @@ import { watch } from "../watch.ts";
 import { createRuntime as onDeno } from "../../deno/runtime.ts";
 import type { FullRuntime } from "../../node-api/runtime.ts";
 import { createRuntime as onNode } from "../../node/runtime.ts";
-import type { AgentOption } from "./types.ts";
+import type { ConsulClientOption } from "./types.ts";
 
 export interface MeshMembership {
-  readonly mesh: Mesh;
+  readonly mesh: ConnectService;
   readonly runtime: FullRuntime;
   readonly transport: Transport;
   /** Its abort ends the watches of the certificates. */
   readonly leaving: CancelSource;
 }
 
-export async function joinMesh(service: string, { consul = {} }: AgentOption): Promise<MeshMembership> {
+export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshMembership> {
   if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
   const transport = createTransport(typeof consul === "string" ? { address: consul } : consul);
   // Bun differs from Node only in ports that are not used here.
@@ -30,8 +30,8 @@ export async function joinMesh(service: string, { consul = {} }: AgentOption): P
   const leaving = new CancelSource();
   try {
     // A watch would outlive a wrong address or token, and the caller would not learn the reason.
-    await link.send({ method: "GET", path: leafPath(service) });
-    const mesh = await withTimeout(runtime.clock, transport.timeout, Mesh.join({ ...runtime, link }, service, leaving));
+    await link.send({ method: "GET", path: leafCertificateApiPath(service) });
+    const mesh = await withTimeout(runtime.clock, transport.timeout, ConnectService.join({ ...runtime, link }, service, leaving));
     return { mesh, runtime, transport, leaving };
   } catch (error) {
     leaving.abort();
@@ -44,7 +44,7 @@ export function toConsulError(attempt: string, cause: unknown): ConsulError {
   return cause instanceof ConsulError ? cause : new ConsulError("unavailable", `${attempt}: ${messageOf(cause)}`, { cause });
 }
 
-function linkOver(transport: Transport): AgentLink {
+function linkOver(transport: Transport): AgentHttpTransport {
   const encoded = (path: string): string => pathTo("", path);
   return {
     report: transport.report,

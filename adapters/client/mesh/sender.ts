@@ -5,7 +5,7 @@ import { isTemporary } from "../errors.ts";
 import { waitAtMost } from "../waiting.ts";
 import type { MeshSender } from "../fetch/sending.ts";
 import { ConnectionPool } from "../../shared/http-pool.ts";
-import { idlePerInstanceMax, send } from "./connect.ts";
+import { idlePerInstanceMax, sendToUpstream } from "./connect.ts";
 import { joinMesh, type MeshMembership } from "./join.ts";
 
 const poolsMax = 256;
@@ -69,7 +69,7 @@ export function createMeshSender(as: string, consul: ClientOptions): MeshSender 
           // A connection that comes back after `rest` would keep the process alive.
           onEnd: () => (joining && pools.get(identity) === pool) || pool.clear(),
         };
-        return send(way, request).catch((error: Error) => {
+        return sendToUpstream(way, request).catch((error: Error) => {
           if (isUnsent && !request.signal.aborted) connectFailures.add(error);
           throw error;
         });

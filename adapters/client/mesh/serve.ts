@@ -1,5 +1,5 @@
 /** `serve`: an HTTP server in the mesh. */
-import { timeoutDefault } from "../../../core/connect/mesh/mesh.ts";
+import { connectTimeoutDefault } from "../../../core/connect/mesh/mesh.ts";
 import type { Address, HttpListener, HttpServeOptions } from "../../../core/ports/mod.ts";
 import type { PeerCertificate } from "../../../core/ports/streams.ts";
 import { assert } from "../../../core/types/errors.ts";
@@ -24,7 +24,7 @@ export async function openServer(name: string, handler: Handler, options: ServeO
   try {
     listener = await joined.runtime.httpServer.serve({
       at: { host: bind, port: options.port ?? 0 },
-      tls: () => joined.mesh.tlsOptions(timeoutDefault),
+      tls: () => joined.mesh.tlsOptions(connectTimeoutDefault),
       ...guarded(joined, handler),
       limits: { ...limits, ...(bodyBytesMax !== undefined && { bodyBytesMax }) },
     });

@@ -1,12 +1,12 @@
 /** The types of `connect` and `serve`. */
 import type { ClientOptions, RegistrationOptions } from "../client.ts";
 
-export interface AgentOption {
+export interface ConsulClientOption {
   /** The agent and the token, as for `createClient`. */
   readonly consul?: ClientOptions | string | undefined;
 }
 
-export interface ConnectOptions extends AgentOption {
+export interface ConnectOptions extends ConsulClientOption {
   /** The service that this program is. */
   readonly as: string;
   /** Default: that of the agent. */
@@ -35,7 +35,7 @@ export interface Caller {
 export type Handler = (request: Request, caller: Caller) => Response | Promise<Response>;
 
 /** Without `port`, a free one is taken. */
-export interface ServeOptions extends AgentOption, Omit<RegistrationOptions, "name"> {
+export interface ServeOptions extends ConsulClientOption, Omit<RegistrationOptions, "name"> {
   /** The IP address to listen on. Default: `address`, or else 0.0.0.0. */
   readonly bind?: string;
   /** A longer request gets the status 413. Default: 16 MiB. */

@@ -9,7 +9,7 @@ import { memoryStorage } from "../../shared/memory.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent, type Preset } from "../embed.ts";
 import { refuseUnknownOptions } from "../../../core/config/known-options.ts";
 import { type Override, override, tokens } from "../tokens.ts";
-import { MemoryNetwork, memoryPorts } from "./network.ts";
+import { MemoryNetwork, memoryNetworkPortNumbers } from "./network.ts";
 
 /** Each member joins all others, so that all know each other at once. */
 const membersMax = 50;
@@ -21,7 +21,7 @@ const dataDir = "(memory)";
 
 const settings = {
   data_dir: dataDir,
-  ports: { ...memoryPorts, serf_wan: -1 },
+  ports: { ...memoryNetworkPortNumbers, serf_wan: -1 },
   performance: { raft_multiplier: 1 },
   gossip_lan: { gossip_interval: "50ms", probe_interval: "200ms", probe_timeout: "100ms" },
   // A server that is cut off keeps its vote, so that the same cluster is there after `heal`.

@@ -9,7 +9,7 @@ import type { Machine } from "../../memory-network/machine.ts";
 import { type Override, override, tokens } from "../tokens.ts";
 
 /** These ports of a member's address exist only in memory. */
-export const memoryPorts = { server: 8300, serf_lan: 8301 } as const;
+export const memoryNetworkPortNumbers = { server: 8300, serf_lan: 8301 } as const;
 /** A connection across a cut is tried again this often, as TCP repeats its first packet. */
 const dialInterval: Millis = 100;
 
@@ -56,7 +56,7 @@ export class MemoryNetwork {
   overridesFor(machine: Machine): readonly Override[] {
     const inside = { ...this.#network.streams(machine), ...this.#network.datagrams(machine) };
     const isInside = ({ host, port }: Address): boolean =>
-      Object.values<number>(memoryPorts).includes(port) && this.#hosts.some(({ address }) => address === host);
+      Object.values<number>(memoryNetworkPortNumbers).includes(port) && this.#hosts.some(({ address }) => address === host);
     return [
       override(tokens.port("streams"), (streams = inside) => ({
         ...streams,

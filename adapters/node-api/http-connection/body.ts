@@ -20,7 +20,7 @@ const droppedBytesMax = 262_144;
 const ordinaryBytesMax = 16_777_216;
 
 /** The connection that a body comes from, as far as the body controls it. */
-export interface BodySource {
+export interface BodyFlowControl {
   /** Called when the body wants more bytes, or no more for now, so the client must wait. */
   flowChanged(): void;
   /** Tells the client to send the body, for which it has waited. */
@@ -44,7 +44,7 @@ const unlimited: ByteAllowance = { take: () => true, give: () => {} };
  *      └──── drop() ─────┴────► dropped ─────► ended
  */
 export class RequestBody {
-  readonly #source: BodySource;
+  readonly #source: BodyFlowControl;
   readonly #chunks: Framing | undefined;
   #bytes: GrowingBytes;
   /** Bytes still to come, if the body has a length. Otherwise 0. */
@@ -55,7 +55,7 @@ export class RequestBody {
   #failure: AgentError | undefined;
   #waiter: { readonly resolve: (body: Bytes) => void; readonly reject: (error: Error) => void } | undefined;
 
-  constructor(head: RequestHead, allowance: ByteAllowance, source: BodySource, framing?: Framing) {
+  constructor(head: RequestHead, allowance: ByteAllowance, source: BodyFlowControl, framing?: Framing) {
     this.#source = source;
     this.#chunks = framing ?? (head.chunked ? new ChunkReader() : undefined);
     this.#bytes = new GrowingBytes(allowance);

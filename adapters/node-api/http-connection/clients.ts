@@ -61,7 +61,7 @@ interface Usage {
  * Counts what the clients have, by their IP addresses. All listeners of a server share one count,
  * as in Consul.
  */
-export class Clients {
+export class PerIpLimiter {
   readonly #budget = new ByteBudget(requestBytesMax);
   readonly #usages = new Map<string, Usage>();
   readonly #admission: SharedSlots;

@@ -10,15 +10,15 @@ import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { unlessCancelled } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { isBodiless } from "../../../core/go/http-status.ts";
-import { type BodySource, type Framing, RequestBody } from "./body.ts";
+import { type BodyFlowControl, type Framing, RequestBody } from "./body.ts";
 import type { AdmittedClient } from "./clients.ts";
 import type { FetchResponse, BodyStreamReader } from "./fetch.ts";
 import { type ParseFailure, readHead, parseFailure } from "./grammar.ts";
 import { headerIn, type RequestHead } from "./head.ts";
 import {
   serverWideResponse,
-  type ConnectionOwner,
-  internalError,
+  type SharedServerContext,
+  internalErrorResponse,
   plainTextHeaders,
   parseFailureOf,
   type TimeoutTarget,
@@ -31,11 +31,11 @@ const hopByHop: ReadonlySet<string> = new Set(["connection", "keep-alive", "prox
 const tooMuchUnread = parseFailure(429, "this client has not read its earlier responses");
 
 /** One request and its answer. */
-export class Exchange implements BodySource, TimeoutTarget {
+export class Exchange implements BodyFlowControl, TimeoutTarget {
   since: Millis;
   /** The handler has asked for "Connection: close". */
   closesConnection = false;
-  readonly #owner: ConnectionOwner;
+  readonly #owner: SharedServerContext;
   readonly #stream: Http2ServerStream;
   readonly #client: AdmittedClient;
   /** The body while it is arriving. */
@@ -44,7 +44,7 @@ export class Exchange implements BodySource, TimeoutTarget {
   #isResponding = false;
   #isWriting = false;
 
-  constructor(owner: ConnectionOwner, stream: Http2ServerStream, client: AdmittedClient) {
+  constructor(owner: SharedServerContext, stream: Http2ServerStream, client: AdmittedClient) {
     this.#owner = owner;
     this.#stream = stream;
     this.#client = client;
@@ -102,7 +102,7 @@ export class Exchange implements BodySource, TimeoutTarget {
 
   #failure(error: unknown): DirectResponse {
     if (!this.#stream.cancel.aborted) this.#owner.failed(error);
-    return internalError;
+    return internalErrorResponse;
   }
 
   #bodyOf(head: RequestHead): Bytes | RequestBody {

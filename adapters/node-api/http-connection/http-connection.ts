@@ -6,8 +6,8 @@ import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { SharedTurns } from "../../../core/time/turns.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import type { Batches, BatchMember } from "../../shared/batches.ts";
-import { type BodySource, RequestBody } from "./body.ts";
+import type { SocketIoBatcher, BatchedSocket } from "../../shared/batches.ts";
+import { type BodyFlowControl, RequestBody } from "./body.ts";
 import type { FetchResponse, BodyStreamReader } from "./fetch.ts";
 import { type ParseFailure, readHead, parseFailure } from "./grammar.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
@@ -24,7 +24,7 @@ const sentAheadBytesMax = 65_536;
 const batchedBytesMax = 4096;
 
 /** The parts of the server that all connections share. */
-export interface ConnectionOwner {
+export interface SharedServerContext {
   readonly direct: (request: DirectRequest) => DirectResponse | Promise<DirectResponse> | undefined;
   /** Answers requests that `direct` has declined. */
   readonly fetch: (request: IncomingRequest) => Promise<FetchResponse>;
@@ -33,7 +33,7 @@ export interface ConnectionOwner {
   failed(error: unknown): void;
   now(): Millis;
   readonly turns: SharedTurns;
-  readonly batches: Batches;
+  readonly batches: SocketIoBatcher;
 }
 
 /** A connection or a stream, as the server sees it when it checks the time limits. */
@@ -73,8 +73,8 @@ export interface Client {
  *   head.ts      a head and its headers    response.ts          the bytes of answers
  *   fetch.ts     web-standard handlers     exchange.ts          the same for a stream of HTTP/2
  */
-export class HttpConnection implements BodySource, BatchMember, TimeoutTarget {
-  readonly #owner: ConnectionOwner;
+export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTarget {
+  readonly #owner: SharedServerContext;
   readonly #socket: Socket;
   readonly #client: Client;
   #unread: Bytes = emptyBytes;
@@ -103,7 +103,7 @@ export class HttpConnection implements BodySource, BatchMember, TimeoutTarget {
   #isStreaming = false;
   since: Millis;
 
-  constructor(owner: ConnectionOwner, socket: Socket, client: Client) {
+  constructor(owner: SharedServerContext, socket: Socket, client: Client) {
     this.#owner = owner;
     this.#socket = socket;
     this.#client = client;
@@ -435,7 +435,7 @@ export class HttpConnection implements BodySource, BatchMember, TimeoutTarget {
       return;
     }
     this.#owner.failed(error);
-    this.#respond(request, internalError);
+    this.#respond(request, internalErrorResponse);
   }
 
   sendContinue(): void {
@@ -516,4 +516,8 @@ const notAProxy: DirectResponse = {
   headers: [...plainTextHeaders, "X-Content-Type-Options", "nosniff"],
   body: utf8("404 page not found\n"),
 };
-export const internalError: DirectResponse = { status: 500, headers: plainTextHeaders, body: utf8("Internal Server Error") };
+export const internalErrorResponse: DirectResponse = {
+  status: 500,
+  headers: plainTextHeaders,
+  body: utf8("Internal Server Error"),
+};

@@ -11,7 +11,7 @@ import type { Steps } from "../../types/steps.ts";
 /** Timers do not follow the wall clock, so a step past an expiry is noticed within this time. */
 const expiryWaitMax: Millis = 60_000;
 
-export interface CallerWatchesOptions {
+export interface PermissionWatchesOptions {
   readonly clock: Clock;
   /** True if the caller's token is still valid, and has the same `access.id`. */
   readonly holds: (caller: Caller) => boolean;
@@ -23,14 +23,14 @@ interface Watched {
   expiry: Timer | undefined;
 }
 
-export class CallerWatches {
-  readonly #options: CallerWatchesOptions;
+export class PermissionWatches {
+  readonly #options: PermissionWatchesOptions;
   /** By accessor and permissions. */
   readonly #watched = new Map<string, Watched>();
   #isDue = false;
   #isChecking = false;
 
-  constructor(options: CallerWatchesOptions) {
+  constructor(options: PermissionWatchesOptions) {
     this.#options = options;
   }
 

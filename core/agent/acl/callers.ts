@@ -2,8 +2,8 @@
 import type { Authorizer } from "../../acl/authorizer.ts";
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
 import { compileAuthorizer } from "../../acl/compile.ts";
-import { embeddedRulesOf, rulesOf } from "../../acl/grants.ts";
-import type { Grants, PolicyRecord, TokenRecord } from "../../catalog/model/acl-records.ts";
+import { legacyTokenRules, tokenRulesInDatacenter } from "../../acl/grants.ts";
+import type { TokenWithRolesAndPolicies, PolicyRecord, TokenRecord } from "../../catalog/model/acl-records.ts";
 import type { AclConfig } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
@@ -11,7 +11,12 @@ import { BoundedMap } from "../../types/bounded-map.ts";
 import { SerialQueue } from "../../time/turns.ts";
 import { AgentError } from "../../types/errors.ts";
 import { finish, type Steps } from "../../types/steps.ts";
-import { compilationsMax, identityCharacters, shortRulesCharactersMax, tokenCharactersMax } from "../../types/work-limits.ts";
+import {
+  pendingAclCompilationsMax,
+  aclIdentityCharacterCost,
+  singleTurnAclRulesLengthMax,
+  tokenRulesCharactersMax,
+} from "../../types/work-limits.ts";
 
 const compiledMax = 4096;
 
@@ -33,16 +38,16 @@ export class CallerFactory {
 
   constructor(options: CallerFactoryOptions) {
     this.#options = options;
-    this.#lane = new SerialQueue(options.clock, compilationsMax);
+    this.#lane = new SerialQueue(options.clock, pendingAclCompilationsMax);
   }
 
   /** Undefined if the rules are long and not compiled yet. Use `of` then. */
-  now(grants: Grants): Caller | undefined {
+  now(grants: TokenWithRolesAndPolicies): Caller | undefined {
     const characters = charactersOf(grants);
-    if (characters > tokenCharactersMax) return undefined;
+    if (characters > tokenRulesCharactersMax) return undefined;
     const key = this.#keyOf(grants);
     const authorizer =
-      this.#compiled.get(key) ?? (characters <= shortRulesCharactersMax ? finish(this.#compile(grants)) : undefined);
+      this.#compiled.get(key) ?? (characters <= singleTurnAclRulesLengthMax ? finish(this.#compile(grants)) : undefined);
     return authorizer && this.#remember(key, grants, authorizer);
   }
 
@@ -50,11 +55,11 @@ export class CallerFactory {
    * Compiles in turns, so the grants may be out of date afterwards. Rejects with
    * `permission-denied` if the rules are too long, or with `rate-limited`.
    */
-  async of(grants: Grants): Promise<Caller> {
+  async of(grants: TokenWithRolesAndPolicies): Promise<Caller> {
     const known = this.now(grants);
     if (known !== undefined) return known;
-    if (charactersOf(grants) > tokenCharactersMax) {
-      const message = `Permission denied: the rules of the token ${grants.token.id} have more than ${tokenCharactersMax} characters. Detach some of its policies or roles`;
+    if (charactersOf(grants) > tokenRulesCharactersMax) {
+      const message = `Permission denied: the rules of the token ${grants.token.id} have more than ${tokenRulesCharactersMax} characters. Detach some of its policies or roles`;
       throw new AgentError("permission-denied", { message });
     }
     const key = this.#keyOf(grants);
@@ -78,21 +83,21 @@ export class CallerFactory {
     };
   }
 
-  *#compile(grants: Grants): Steps<Authorizer> {
+  *#compile(grants: TokenWithRolesAndPolicies): Steps<Authorizer> {
     const { crypto, config } = this.#options;
-    return yield* compileAuthorizer(crypto, yield* rulesOf(grants, config.datacenter), config.acl.defaultPolicy);
+    return yield* compileAuthorizer(crypto, yield* tokenRulesInDatacenter(grants, config.datacenter), config.acl.defaultPolicy);
   }
 
-  #remember(key: string, grants: Grants, authorizer: Authorizer): Caller {
+  #remember(key: string, grants: TokenWithRolesAndPolicies, authorizer: Authorizer): Caller {
     this.#compiled.set(key, authorizer);
     return { accessor: grants.token.id, authorizer, grants };
   }
 
-  #keyOf(grants: Grants): string {
+  #keyOf(grants: TokenWithRolesAndPolicies): string {
     return JSON.stringify([
       grants.policies.map((policy) => this.#serialOf(policy)),
       identityLists(grants),
-      embeddedRulesOf(grants.token),
+      legacyTokenRules(grants.token),
     ]);
   }
 
@@ -103,15 +108,15 @@ export class CallerFactory {
   }
 }
 
-function identityLists({ token, roles }: Grants): readonly (readonly unknown[])[] {
+function identityLists({ token, roles }: TokenWithRolesAndPolicies): readonly (readonly unknown[])[] {
   return [token, ...roles].flatMap((holder) => [holder.serviceIdentities, holder.nodeIdentities, holder.templatedPolicies]);
 }
 
-function charactersOf(grants: Grants): number {
+function charactersOf(grants: TokenWithRolesAndPolicies): number {
   const identities = identityLists(grants).reduce((sum, { length }) => sum + length, 0);
   return grants.policies.reduce(
     (sum, { rules }) => sum + rules.length,
-    identities * identityCharacters + embeddedRulesOf(grants.token).length,
+    identities * aclIdentityCharacterCost + legacyTokenRules(grants.token).length,
   );
 }
 

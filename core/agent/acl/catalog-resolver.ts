@@ -1,18 +1,18 @@
 /** Resolves secrets from a server's own catalog. A change of a token or a policy holds at once. */
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
-import { notBootstrapped, unknownToken } from "../../acl/denial.ts";
+import { aclNotBootstrappedError, unknownTokenError } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { Consistency } from "../../api/store.ts";
-import type { Grants } from "../../catalog/model/acl-records.ts";
+import type { TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { type Subscription, topics } from "../../catalog/tables/watch.ts";
 import { isPrimaryDatacenter } from "../../config/acl.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
-import { CallerWatches } from "./caller-watches.ts";
+import { PermissionWatches } from "./caller-watches.ts";
 import { CallerFactory, type CallerFactoryOptions, hasExpired } from "./callers.ts";
-import { attemptsMax, type Resolver, unstablePermissionsError } from "./resolver.ts";
-import { SecretMap } from "./secret-map.ts";
+import { reauthorizeAttemptsMax, type Resolver, unstablePermissionsError } from "./resolver.ts";
+import { TokenSecretCache } from "./secret-map.ts";
 
 const knownMax = 16_384;
 const grantTopics = [topics.acl("tokens"), topics.acl("roles"), topics.acl("policies")];
@@ -34,8 +34,8 @@ export class CatalogResolver implements Resolver {
   readonly #options: CatalogResolverOptions;
   readonly #callers: CallerFactory;
   /** Holds only valid secrets, so guesses push nothing out. */
-  readonly #known: SecretMap<Caller>;
-  readonly #watches: CallerWatches;
+  readonly #known: TokenSecretCache<Caller>;
+  readonly #watches: PermissionWatches;
   /** Notices a change in the middle of a batch, before any watcher is woken. */
   #subscription: Subscription;
 
@@ -43,8 +43,8 @@ export class CatalogResolver implements Resolver {
     const { clock, crypto, catalog } = options;
     this.#options = options;
     this.#callers = new CallerFactory(options);
-    this.#known = new SecretMap(crypto, knownMax);
-    this.#watches = new CallerWatches({ clock, holds: (caller) => this.#holds(caller) });
+    this.#known = new TokenSecretCache(crypto, knownMax);
+    this.#watches = new PermissionWatches({ clock, holds: (caller) => this.#holds(caller) });
     this.#subscription = catalog.watches.follow(grantTopics);
     catalog.watches.watch(grantTopics, () => this.#watches.check());
   }
@@ -94,12 +94,12 @@ export class CatalogResolver implements Resolver {
 
   /** Reads the catalog again after compiling, because the token may have been revoked meanwhile. */
   async #require(secret: string): Promise<Caller> {
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    for (let attempt = 0; attempt < reauthorizeAttemptsMax; attempt++) {
       const caller = this.#find(secret);
       if (caller !== undefined) return caller;
       const grants = this.#grantsOf(secret);
-      if (grants === undefined && this.#awaitsBootstrap()) throw notBootstrapped();
-      if (grants === undefined || hasExpired(grants.token, this.#options.clock)) throw unknownToken();
+      if (grants === undefined && this.#awaitsBootstrap()) throw aclNotBootstrappedError();
+      if (grants === undefined || hasExpired(grants.token, this.#options.clock)) throw unknownTokenError();
       await this.#callers.of(grants);
     }
     throw unstablePermissionsError();
@@ -121,7 +121,7 @@ export class CatalogResolver implements Resolver {
     return hasExpired(caller?.grants?.token, this.#options.clock) ? undefined : caller;
   }
 
-  #grantsOf(secret: string): Grants | undefined {
+  #grantsOf(secret: string): TokenWithRolesAndPolicies | undefined {
     const { catalog, crypto } = this.#options;
     if (secret === hiddenSecret) return undefined;
     return catalog.evaluate({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) }).result;

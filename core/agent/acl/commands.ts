@@ -7,10 +7,10 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import { maintenanceTargetOf } from "../../catalog/model/check-ids.ts";
 import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
 import { sameCheck, sameNode } from "../../catalog/model/equal.ts";
-import { nodeOf } from "../../catalog/apply/nodes.ts";
+import { nodeFromRegistration } from "../../catalog/apply/nodes.ts";
 import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/model/records.ts";
 import { nonExistentMessage } from "../../catalog/model/command-rejected.ts";
-import { isNamed, type ConnectCommand } from "../../catalog/model/connect-records.ts";
+import { isNamedOrTemplateQuery, type ConnectCommand } from "../../catalog/model/connect-records.ts";
 import type { RowLookup } from "../../catalog/model/rows.ts";
 import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import { type EntryKind, runsCodeInEnvoy, servicesNamedBy } from "../../connect/config-entries.ts";
@@ -78,7 +78,7 @@ function needsOfConnect(command: ConnectCommand, rows: RowLookup): readonly Perm
       const { query, mode } = command;
       const replaced = mode === "create" ? [] : onPreparedQuery(query.id, rows);
       if (replaced === undefined) return { kind: "rejected", message: nonExistentMessage("prepared query", query.id) };
-      return isNamed(query) ? [toWrite("query", query.name), ...replaced] : replaced;
+      return isNamedOrTemplateQuery(query) ? [toWrite("query", query.name), ...replaced] : replaced;
     }
     case "preparedQueryDelete":
       return onPreparedQuery(command.id, rows) ?? { kind: "took", effect: false };
@@ -115,7 +115,7 @@ function needsOfConnect(command: ConnectCommand, rows: RowLookup): readonly Perm
 
 function onPreparedQuery(id: string, rows: RowLookup): readonly Permission[] | undefined {
   const query = rows.preparedQuery(id);
-  return query && (isNamed(query) ? stored("query", query.name) : []);
+  return query && (isNamedOrTemplateQuery(query) ? stored("query", query.name) : []);
 }
 
 function onConfigEntry(kind: EntryKind, name: string): readonly Permission[] {
@@ -191,7 +191,7 @@ export function mayWriteNodeAndService({ node, service, checks }: RegisterComman
 export function skipUnauthorizedNodeUpdate(command: RegisterCommand, rows: RowLookup, authorizer: Authorizer): RegisterCommand {
   if (command.skipNodeUpdate || authorizer.allows("node", "write", command.node)) return command;
   const known = rows.node(command.node);
-  return known && sameNode(known, nodeOf(command)) ? { ...command, skipNodeUpdate: true } : command;
+  return known && sameNode(known, nodeFromRegistration(command)) ? { ...command, skipNodeUpdate: true } : command;
 }
 
 /**

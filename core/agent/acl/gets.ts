@@ -8,23 +8,23 @@
 import type { Authorizer, Permission } from "../../acl/authorizer.ts";
 import type { TxnOp, TxnResult } from "../../catalog/model/commands.ts";
 import type { RowLookup } from "../../catalog/model/rows.ts";
-import { ResultFilter, type Visibility } from "../../catalog/model/result-filter.ts";
+import { ResultFilter, type AclVisibility } from "../../catalog/model/result-filter.ts";
 
 /** The permission to learn whether the key or node that an operation names exists. */
-export function permissionsForGet(op: TxnOp): readonly Permission[] {
+export function permissionsForTxnGet(op: TxnOp): readonly Permission[] {
   if (op.verb !== "get") return [];
   if (op.on === "kv") return [{ resource: "key", action: "read", name: op.key }];
   return op.on === "node" && op.node.id === "" ? [{ resource: "node", action: "read", name: op.node.node }] : [];
 }
 
 /** Marks the get of a hidden row, so that the catalog does not find it. */
-export function markIfHidden(op: TxnOp, rows: RowLookup, visibility: Visibility): TxnOp {
+export function markTxnGetIfHidden(op: TxnOp, rows: RowLookup, visibility: AclVisibility): TxnOp {
   return op.on !== "kv" && isShown(op, rows, visibility) === false ? { ...op, isHidden: true } : op;
 }
 
 /** True if a transaction that only reads leaves the operation out. */
-export function isOmitted(op: TxnOp, rows: RowLookup, visibility: Visibility, authorizer: Authorizer): boolean {
-  if (permissionsForGet(op).some(({ resource, action, name }) => !authorizer.allows(resource, action, name))) return true;
+export function isOmittedFromReadTxn(op: TxnOp, rows: RowLookup, visibility: AclVisibility, authorizer: Authorizer): boolean {
+  if (permissionsForTxnGet(op).some(({ resource, action, name }) => !authorizer.allows(resource, action, name))) return true;
   if (op.verb !== "get" || op.on === "kv" || op.on === "node" || isShown(op, rows, visibility)) return false;
   if (op.on === "service") return op.service.service !== "" && !visibility.shows("service", op.service.service);
   if (op.check.serviceId === "") return !visibility.shows("node", op.node);
@@ -33,7 +33,7 @@ export function isOmitted(op: TxnOp, rows: RowLookup, visibility: Visibility, au
 }
 
 /** Undefined if the operation gets no row. */
-function isShown(op: Exclude<TxnOp, { readonly on: "kv" }>, rows: RowLookup, visibility: Visibility): boolean | undefined {
+function isShown(op: Exclude<TxnOp, { readonly on: "kv" }>, rows: RowLookup, visibility: AclVisibility): boolean | undefined {
   const record = op.verb === "get" ? rowOf(op, rows) : undefined;
   return record && new ResultFilter(visibility).result({ on: op.on, record } as TxnResult);
 }

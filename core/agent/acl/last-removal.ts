@@ -1,7 +1,7 @@
 /** Finds the latest removal (tables/removal-log.ts) that a reader may have seen in an answer. */
 import type { RemovalKind, RemovalLog } from "../../catalog/tables/removal-log.ts";
 import type { Query } from "../../catalog/model/queries.ts";
-import type { Visibility } from "../../catalog/model/result-filter.ts";
+import type { AclVisibility } from "../../catalog/model/result-filter.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { requiredPermissions } from "./queries.ts";
@@ -19,7 +19,7 @@ const kindsOf = {
 } as const;
 
 /** Returns at least `min`. May count a visible row that the answer never had, but no hidden one. */
-export function lastRemovalIndex(removalLog: RemovalLog, query: Query, visibility: Visibility, min: LogIndex): LogIndex {
+export function lastRemovalIndex(removalLog: RemovalLog, query: Query, visibility: AclVisibility, min: LogIndex): LogIndex {
   const { rows, prefix = "", about } = requiredPermissions(query, false);
   // A node may be asked for by its ID, and a proxy by its destination.
   const isIndirect = query.kind === "nodeServices" || ("through" in query && query.through !== undefined);

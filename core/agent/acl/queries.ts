@@ -3,7 +3,7 @@ import type { Authorizer, Permission } from "../../acl/authorizer.ts";
 import type { Query, QueryOf } from "../../catalog/model/queries.ts";
 import type { ConnectQuery } from "../../catalog/model/connect-records.ts";
 import { type FilteredResource, resourceOfEntryKind } from "../../catalog/model/result-filter.ts";
-import { underlyingQuery } from "../../catalog/query/since.ts";
+import { baseQueryOfChecksSince } from "../../catalog/query/since.ts";
 import { unreachable } from "../../types/errors.ts";
 
 export interface RequiredPermissions {
@@ -68,7 +68,7 @@ export function requiredPermissions(query: Query, demandsKeyList: boolean): Requ
     case "nodeInfo":
       return { rows: ofCatalog, about: ["node", query.node], ...("mergesDefaults" in query && { lacksRemovals: true }) };
     case "checksSince":
-      return requiredPermissions(underlyingQuery(query), demandsKeyList);
+      return requiredPermissions(baseQueryOfChecksSince(query), demandsKeyList);
     case "session":
     case "sessions":
       return { rows: ofSessions };

@@ -8,19 +8,19 @@
  *   allow                          all but "acl"             all but "acl"
  */
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
-import { unknownToken } from "../../acl/denial.ts";
+import { unknownTokenError } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
-import type { Grants, PolicyRecord } from "../../catalog/model/acl-records.ts";
+import type { TokenWithRolesAndPolicies, PolicyRecord } from "../../catalog/model/acl-records.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
-import { CallerWatches } from "./caller-watches.ts";
+import { PermissionWatches } from "./caller-watches.ts";
 import { CallerFactory, type CallerFactoryOptions, hasExpired } from "./callers.ts";
 import type { Resolver } from "./resolver.ts";
-import { SecretMap, secretCharactersMax } from "./secret-map.ts";
+import { TokenSecretCache, secretCharactersMax } from "./secret-map.ts";
 
 const knownMax = 8192;
 const policiesMax = 4096;
@@ -35,7 +35,7 @@ const watchPeriod: Millis = 1000;
 
 export interface RemoteResolverOptions extends CallerFactoryOptions {
   /** Resolves with undefined if the secret belongs to no token that is valid in this datacenter. */
-  readonly fetch: (secret: string) => Promise<Grants | undefined>;
+  readonly fetch: (secret: string) => Promise<TokenWithRolesAndPolicies | undefined>;
 }
 
 interface Entry {
@@ -49,8 +49,8 @@ interface Entry {
 export class RemoteResolver implements Resolver {
   readonly #options: RemoteResolverOptions;
   readonly #callers: CallerFactory;
-  readonly #watches: CallerWatches;
-  readonly #known: SecretMap<Entry | undefined>;
+  readonly #watches: PermissionWatches;
+  readonly #known: TokenSecretCache<Entry | undefined>;
   /** The time until which a secret counts as unknown. This map and the next are keyed by hash. */
   readonly #unknown = new BoundedMap<string, Millis>(unknownMax);
   readonly #lookups = new Map<string, Promise<Caller>>();
@@ -60,8 +60,8 @@ export class RemoteResolver implements Resolver {
   constructor(options: RemoteResolverOptions) {
     this.#options = options;
     this.#callers = new CallerFactory(options);
-    this.#known = new SecretMap(options.crypto, knownMax);
-    this.#watches = new CallerWatches({ clock: options.clock, holds: (caller) => this.#holds(caller) });
+    this.#known = new TokenSecretCache(options.crypto, knownMax);
+    this.#watches = new PermissionWatches({ clock: options.clock, holds: (caller) => this.#holds(caller) });
   }
 
   resolveNow(secret: string): Caller | undefined {
@@ -73,7 +73,7 @@ export class RemoteResolver implements Resolver {
     const { clock, config } = this.#options;
     const cached = config.acl.downPolicy === "async-cache" ? this.#refreshBehind(secret) : this.resolveNow(secret);
     const caller = cached ?? (await this.#lookUp(secret));
-    if (hasExpired(caller.grants?.token, clock)) throw unknownToken();
+    if (hasExpired(caller.grants?.token, clock)) throw unknownTokenError();
     return caller;
   }
 
@@ -106,7 +106,7 @@ export class RemoteResolver implements Resolver {
   async #lookUp(secret: string): Promise<Caller> {
     const { clock, crypto } = this.#options;
     // A secret that is too long for a call must not look like an outage.
-    if (secret === hiddenSecret || secret.length > secretCharactersMax) throw unknownToken();
+    if (secret === hiddenSecret || secret.length > secretCharactersMax) throw unknownTokenError();
     const hash = hashSecret(crypto, secret);
     const running = this.#lookups.get(hash);
     if (running !== undefined) return running;
@@ -123,7 +123,7 @@ export class RemoteResolver implements Resolver {
     const { clock, config, fetch } = this.#options;
     const { tokenTtl, policyTtl, roleTtl } = config.acl;
     const requestedAt = clock.monotonic();
-    let grants: Grants | undefined;
+    let grants: TokenWithRolesAndPolicies | undefined;
     try {
       grants = await withTimeout(clock, lookupTimeout, fetch(secret));
     } catch (cause) {
@@ -168,7 +168,7 @@ export class RemoteResolver implements Resolver {
 
   /** The anonymous token is missing until the first leader has made it. */
   #withoutToken(secret: string): Caller {
-    if (secret !== anonymousToken.secret) throw unknownToken();
+    if (secret !== anonymousToken.secret) throw unknownTokenError();
     return this.#callers.withoutRules(this.#options.config.acl.defaultPolicy);
   }
 

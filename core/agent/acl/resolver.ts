@@ -22,7 +22,7 @@ export function secretOrAnonymous(secret: string | undefined): string {
 }
 
 /** How often work is done again because the caller's permissions have changed meanwhile. */
-export const attemptsMax = 8;
+export const reauthorizeAttemptsMax = 8;
 
 export function unstablePermissionsError(): AgentError {
   return new AgentError("rate-limited", { message: "Cannot answer: the permissions of the token keep changing. Try again" });

@@ -21,7 +21,7 @@ interface Entry<Value> {
 }
 
 /** A cache: secrets with the same fingerprint replace each other. */
-export class SecretMap<Value> {
+export class TokenSecretCache<Value> {
   readonly #entries: BoundedMap<number, Entry<Value>>;
   readonly #seed: number;
 

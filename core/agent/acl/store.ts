@@ -45,7 +45,7 @@ import type { CatalogFreshness } from "./catalog-resolver.ts";
 import { serverOnlyError } from "./commands.ts";
 import { routeGlobalWrite, tokenForRemote } from "../../api/remote-datacenter.ts";
 import { mayQuery, mayReadAllRows, type RequiredPermissions, requiredPermissions } from "./queries.ts";
-import { attemptsMax, type Resolver, unstablePermissionsError, secretOrAnonymous } from "./resolver.ts";
+import { reauthorizeAttemptsMax, type Resolver, unstablePermissionsError, secretOrAnonymous } from "./resolver.ts";
 import { SharedResponses } from "./shared-responses.ts";
 import { FilteredCatalogs, type FilteredCatalogsOptions } from "./view.ts";
 import { AclWrites, type AclWritesOptions } from "./writes.ts";
@@ -181,7 +181,7 @@ export class AclStore implements StoreApi {
     // A denial reads nothing, so it must come from fresh permissions.
     if (caller === undefined || !mayQuery(caller.authorizer, required) || query.kind === "txnRead")
       caller = await this.#resolver.resolve(secret, cancel, consistency);
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    for (let attempt = 0; attempt < reauthorizeAttemptsMax; attempt++) {
       if (required.demands === "server") throw serverOnlyError(query.kind);
       if (required.demands !== undefined) this.#options.acl.demand(caller, required.demands);
       for (const permission of required.demandsEach ?? []) this.#options.acl.demand(caller, permission);

@@ -6,12 +6,12 @@
  */
 import type { Authorizer } from "../../acl/authorizer.ts";
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
-import { readKey } from "../../api/read-key.ts";
+import { readCacheKey } from "../../api/read-key.ts";
 import type { FilteredCatalog } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { TxnOp, TxnResult } from "../../catalog/model/commands.ts";
-import type { QueryResults, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
-import { ResultFilter, type FilteredResource, type Visibility } from "../../catalog/model/result-filter.ts";
+import type { QueryResults, Evaluation, StreamedEvaluation, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
+import { ResultFilter, type FilteredResource, type AclVisibility } from "../../catalog/model/result-filter.ts";
 import { isTreeRead } from "../../catalog/apply/txn.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
@@ -20,9 +20,9 @@ import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { hiddenSecret } from "../../acl/secrets.ts";
 import { lastRemovalIndex } from "./last-removal.ts";
-import { isOmitted, markIfHidden } from "./gets.ts";
+import { isOmittedFromReadTxn, markTxnGetIfHidden } from "./gets.ts";
 import { mayReadJwtProviders, requiredPermissions } from "./queries.ts";
-import type { AuthMethodRecord, Grants, TokenRecord } from "../../catalog/model/acl-records.ts";
+import type { AuthMethodRecord, TokenWithRolesAndPolicies, TokenRecord } from "../../catalog/model/acl-records.ts";
 import { hasExpired } from "./callers.ts";
 
 const viewsMax = 4096;
@@ -31,7 +31,7 @@ const shownMax = 32_768;
 /** A longer query is remembered by its hash. */
 const keyLengthMax = 256;
 
-const blind: Visibility = { shows: () => false, showsKeysBelow: () => false, secretMask: hiddenSecret };
+const blind: AclVisibility = { shows: () => false, showsKeysBelow: () => false, secretMask: hiddenSecret };
 
 export interface FilteredCatalogsOptions {
   readonly catalog: Catalog;
@@ -78,7 +78,7 @@ export class FilteredCatalogs {
   }
 }
 
-export class AclFilteredCatalog implements FilteredCatalog, Visibility {
+export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
   readonly keyPrefix: string;
   readonly secretMask: string | undefined;
   /** Any one of the view's readers. */
@@ -126,7 +126,7 @@ export class AclFilteredCatalog implements FilteredCatalog, Visibility {
     return this.#options.catalog.isLong(this.#withoutHiddenGets(query));
   }
 
-  evaluateLong(query: Query): LongEvaluation | undefined {
+  evaluateLong(query: Query): StreamedEvaluation | undefined {
     const resultFilter = this.#resultFilterFor(query);
     const long = this.#options.catalog.evaluateLong(this.#withoutHiddenGets(query), resultFilter);
     if (long === undefined) return undefined;
@@ -154,7 +154,7 @@ export class AclFilteredCatalog implements FilteredCatalog, Visibility {
   }
 
   /** Changes would list the keys of a reader who may only get them by name, as `requested` does. */
-  #listable(requested = ""): Visibility {
+  #listable(requested = ""): AclVisibility {
     const mayList = (key: string): boolean => this.#authorizer.allows("key", "list", key);
     return {
       shows: (subject, name) => (subject === "key" && name !== requested ? mayList(name) : this.shows(subject, name)),
@@ -165,14 +165,14 @@ export class AclFilteredCatalog implements FilteredCatalog, Visibility {
   }
 
   #hidesGet(op: TxnOp): boolean {
-    return isOmitted(op, this.#options.catalog.rows, this, this.#authorizer);
+    return isOmittedFromReadTxn(op, this.#options.catalog.rows, this, this.#authorizer);
   }
 
   #withoutHiddenGets(query: Query): Query {
     if (query.kind !== "txnRead") return query;
     return {
       ...query,
-      ops: query.ops.flatMap((op) => (this.#hidesGet(op) ? [] : markIfHidden(op, this.#options.catalog.rows, this))),
+      ops: query.ops.flatMap((op) => (this.#hidesGet(op) ? [] : markTxnGetIfHidden(op, this.#options.catalog.rows, this))),
     };
   }
 
@@ -190,7 +190,7 @@ export class AclFilteredCatalog implements FilteredCatalog, Visibility {
     return Array.isArray(result) ? result.flatMap((item) => this.#redacted(item) ?? []) : this.#redacted(result);
   }
 
-  *#items(query: Query, long: LongEvaluation, resultFilter: ResultFilter, moment: Moment): Generator<unknown, LogIndex> {
+  *#items(query: Query, long: StreamedEvaluation, resultFilter: ResultFilter, moment: Moment): Generator<unknown, LogIndex> {
     const isSecret = hasSecrets(query);
     const all = long.items();
     let next = all.next();
@@ -253,7 +253,7 @@ export class AclFilteredCatalog implements FilteredCatalog, Visibility {
   }
 
   #keyOf(query: Query): string {
-    const key = readKey(query, { consistency: "stale" }, [permissionsKey(this.#caller)]);
+    const key = readCacheKey(query, { consistency: "stale" }, [permissionsKey(this.#caller)]);
     return key.length <= keyLengthMax ? key : toHex(this.#options.crypto.sha256().update(utf8(key)).digest());
   }
 }
@@ -266,7 +266,7 @@ function hasSecrets(query: Query): boolean {
   return requiredPermissions(query, false).rows.includes("secret");
 }
 
-type WithSecret = TokenRecord | Grants | AuthMethodRecord;
+type WithSecret = TokenRecord | TokenWithRolesAndPolicies | AuthMethodRecord;
 
 /**
  * Takes expired tokens out of answers, and secrets unless the reader may write ACLs.

@@ -8,7 +8,7 @@ import type { AclApi } from "../../api/acl.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
-import { RecordingRows } from "../../catalog/apply/preconditions.ts";
+import { PreconditionRecorder } from "../../catalog/apply/preconditions.ts";
 import type { RowLookup } from "../../catalog/model/rows.ts";
 import { ResultFilter } from "../../catalog/model/result-filter.ts";
 import type { TxnError } from "../../catalog/apply/txn.ts";
@@ -21,7 +21,7 @@ import {
   mayWriteNodeAndService,
   skipUnauthorizedNodeUpdate,
 } from "./commands.ts";
-import { permissionsForGet, markIfHidden } from "./gets.ts";
+import { permissionsForTxnGet, markTxnGetIfHidden } from "./gets.ts";
 import type { FilteredCatalogs } from "./view.ts";
 
 /** Each write carries its author through the log. */
@@ -99,10 +99,10 @@ export class AclWrites {
   /** A get is a condition of the writes beside it, so a hidden one cannot just be left out. */
   async #transact(caller: Caller, command: Txn, options: WriteOptions): Promise<CommandResult> {
     const rows = this.#rowsFor(caller);
-    const errors = this.denialsOf(caller, command.ops, rows, permissionsForGet);
+    const errors = this.denialsOf(caller, command.ops, rows, permissionsForTxnGet);
     if (errors.length > 0) return { kind: "txn", results: [], errors };
     const view = this.#options.views.of(caller);
-    const ops = command.ops.map((op) => markIfHidden(op, rows, view));
+    const ops = command.ops.map((op) => markTxnGetIfHidden(op, rows, view));
     const result = await this.#options.store.write(
       withPreconditions(withFields(command, { ops, author: authorOf(caller) }), rows),
       options,
@@ -114,7 +114,7 @@ export class AclWrites {
   #rowsFor(caller: Caller): RowLookup {
     const { rows } = this.#options.catalog;
     // A manager of ACLs could give itself any permission, so its commands need no preconditions.
-    return caller.authorizer.allows("acl", "write") ? rows : new RecordingRows(rows);
+    return caller.authorizer.allows("acl", "write") ? rows : new PreconditionRecorder(rows);
   }
 
   #demand(caller: Caller, needs: readonly Permission[]): void {
@@ -144,7 +144,7 @@ function withOwnPrecondition(command: RegisterCommand): Required<RegisterCommand
 }
 
 function withPreconditions(command: Command, rows: RowLookup): Command {
-  return rows instanceof RecordingRows && rows.preconditions.length > 0
+  return rows instanceof PreconditionRecorder && rows.preconditions.length > 0
     ? withFields(command, { preconditions: rows.preconditions })
     : command;
 }

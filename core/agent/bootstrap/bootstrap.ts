@@ -10,7 +10,7 @@
  * One server initiates: the one with the lowest ID. Its set is all servers that it sees alive. It
  * asks them twice:
  *
- *   enrol   All of the set must agree. Each then belongs to this attempt, and to no other until
+ *   enroll   All of the set must agree. Each then belongs to this attempt, and to no other until
  *           this one is settled.
  *   accept  A majority of the set must accept the outcome "found", which means "bootstrap".
  *
@@ -52,20 +52,20 @@ import { randomBetween, type Random } from "../../ports/random.ts";
 import type { RaftServer } from "../../raft/messages.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
-import { handleClaim, handleBootstrapMessage, enrolmentIn } from "./member.ts";
+import { handleLeaderClaim, handleBootstrapMessage, enrollmentInAttempt } from "./member.ts";
 import {
   type Ballot,
   type Attempt,
   compareBallots,
   type BootstrapResponse,
   type BootstrapMessage,
-  otherServersMax,
+  otherServersPerResponseMax,
   readBootstrapResponse,
   readBootstrapMessage,
   sameServers,
 } from "./messages.ts";
 import { type SendBootstrapMessage, type ProposalResult, Proposal, type BootstrapNack } from "./proposal.ts";
-import { emptyRecord, type Enrolment, type BootstrapRecord, createRecordStore, type RecordStore } from "./record.ts";
+import { emptyRecord, type AttemptEnrollment, type BootstrapRecord, createRecordStore, type RecordStore } from "./record.ts";
 import { decideBootstrap, type BootstrapDecision } from "./set.ts";
 import type { Members } from "../members/members.ts";
 import { potentialVoters } from "../members/servers.ts";
@@ -165,7 +165,7 @@ export class Bootstrap {
   }
 
   /**
-   * Comes after the Raft node has read its log. `onEnrolled` is called whenever this server enrols
+   * Comes after the Raft node has read its log. `onEnrolled` is called whenever this server enrolls
    * in another bootstrap attempt, and when it leaves one. Throws `storage-failed` if the record of
    * promises is corrupt and there is no log. With a log, the promises no longer matter.
    */
@@ -189,7 +189,7 @@ export class Bootstrap {
 
   /** The servers of the bootstrap attempt in which this one is enrolled. */
   get enrolledWith(): readonly RaftServer[] {
-    return this.#record.enrolment?.attempt.servers ?? [];
+    return this.#record.enrollment?.attempt.servers ?? [];
   }
 
   /** Decides what to do next. Call it when members have changed. */
@@ -201,8 +201,8 @@ export class Bootstrap {
       return;
     }
     const decision = this.#decide();
-    const { enrolment } = this.#record;
-    if (enrolment === undefined) {
+    const { enrollment } = this.#record;
+    if (enrollment === undefined) {
       if (!this.#mayBootstrap || this.#record.claimed.length > 0) return;
       const pause = this.#refused.until - this.#options.clock.monotonic();
       if (decision.kind !== "propose") this.#arm(lookInterval);
@@ -211,9 +211,9 @@ export class Bootstrap {
       return;
     }
     const left = this.#settleAt - this.#options.clock.monotonic();
-    if (this.#leads(enrolment, decision)) void this.#converse(() => this.#lead(enrolment.attempt));
-    else if (left <= 0 || this.#isSettling(enrolment) || this.#isOutdated(enrolment, decision))
-      void this.#converse(() => this.#settle(enrolment));
+    if (this.#leads(enrollment, decision)) void this.#converse(() => this.#lead(enrollment.attempt));
+    else if (left <= 0 || this.#isSettling(enrollment) || this.#isOutdated(enrollment, decision))
+      void this.#converse(() => this.#settle(enrollment));
     else this.#arm(left);
   }
 
@@ -225,16 +225,16 @@ export class Bootstrap {
     const message = readBootstrapMessage(raw);
     if (message === undefined) throw new AgentError("bad-request", { message: "malformed bootstrap request from a server" });
     const { attempt } = message;
-    const speaks = message.kind === "enrol" ? attempt.by === from : !("ballot" in message) || message.ballot.by === from;
+    const speaks = message.kind === "enroll" ? attempt.by === from : !("ballot" in message) || message.ballot.by === from;
     const isOf = (id: NodeId): boolean => attempt.servers.some((server) => server.id === id);
     if (!speaks || !isOf(from) || !isOf(this.#options.nodeId))
       throw new AgentError("bad-request", { message: `${from} may not send this server the bootstrap request ${message.kind}` });
     return this.#handleMessage(message);
   }
 
-  /** Binds this server to a cluster whose leader wants to add it: {@link handleClaim}. */
+  /** Binds this server to a cluster whose leader wants to add it: {@link handleLeaderClaim}. */
   claim(servers: readonly NodeId[]): Promise<readonly NodeId[]> {
-    return this.#change((record) => handleClaim(record, servers));
+    return this.#change((record) => handleLeaderClaim(record, servers));
   }
 
   stop(): void {
@@ -257,22 +257,22 @@ export class Bootstrap {
   }
 
   /** True for our own bootstrap attempt if its set is still the servers that we see. */
-  #leads(enrolment: Enrolment, decision: BootstrapDecision): boolean {
-    return this.#isOurs(enrolment) && decision.kind === "propose" && sameServers(decision.servers, enrolment.attempt.servers);
+  #leads(enrollment: AttemptEnrollment, decision: BootstrapDecision): boolean {
+    return this.#isOurs(enrollment) && decision.kind === "propose" && sameServers(decision.servers, enrollment.attempt.servers);
   }
 
   /** True for our own bootstrap attempt if we now see other servers than its set. */
-  #isOutdated(enrolment: Enrolment, decision: BootstrapDecision): boolean {
-    return this.#isOurs(enrolment) && (decision.kind === "propose" || decision.kind === "follow");
+  #isOutdated(enrollment: AttemptEnrollment, decision: BootstrapDecision): boolean {
+    return this.#isOurs(enrollment) && (decision.kind === "propose" || decision.kind === "follow");
   }
 
   /** True if this server is the initiator, and no other has taken over. */
-  #isOurs({ attempt, promised }: Enrolment): boolean {
+  #isOurs({ attempt, promised }: AttemptEnrollment): boolean {
     return attempt.by === this.#options.nodeId && promised.round === 0 && this.#roundHeard === 0;
   }
 
   /** True while our proposal is open, and we have promised nothing to a higher one. */
-  #isSettling({ attempt, promised }: Enrolment): boolean {
+  #isSettling({ attempt, promised }: AttemptEnrollment): boolean {
     const { ballot } = this.#proposal ?? {};
     return (
       this.#proposal?.attempt === attempt && ballot !== undefined && compareBallots(ballot, promised) === 0 && ballot.round > 0
@@ -295,8 +295,8 @@ export class Bootstrap {
 
   async #begin(servers: readonly RaftServer[]): Promise<Millis> {
     const number = Math.max(this.#record.highest, this.#numberHeard) + 1;
-    // This server enrols first, durably. So no number is ever used for two sets.
-    const { kind } = await this.#handleMessage({ kind: "enrol", attempt: { number, by: this.#options.nodeId, servers } });
+    // This server enrolls first, durably. So no number is ever used for two sets.
+    const { kind } = await this.#handleMessage({ kind: "enroll", attempt: { number, by: this.#options.nodeId, servers } });
     return kind === "enrolled" ? 0 : againAfter;
   }
 
@@ -305,9 +305,9 @@ export class Bootstrap {
     return this.#conclude(attempt, await this.#advance());
   }
 
-  async #settle(enrolment: Enrolment): Promise<Millis> {
-    const { attempt, promised } = enrolment;
-    if (!this.#isSettling(enrolment)) {
+  async #settle(enrollment: AttemptEnrollment): Promise<Millis> {
+    const { attempt, promised } = enrollment;
+    if (!this.#isSettling(enrollment)) {
       const ballot: Ballot = { round: Math.max(promised.round, this.#roundHeard) + 1, by: this.#options.nodeId };
       // This server promises first, durably. So no ballot is ever used twice.
       await this.#handleMessage({ kind: "prepare", attempt, ballot });
@@ -400,7 +400,7 @@ export class Bootstrap {
     const { raft, clock } = this.#options;
     // Now, and not after the write that may be under way: the proposer lives.
     const isTimely = clock.monotonic() - this.#promisedAt < proposerTimeMax;
-    if (isTimely && enrolmentIn(this.#record, message.attempt) !== undefined) this.#extendTimeout();
+    if (isTimely && enrollmentInAttempt(this.#record, message.attempt) !== undefined) this.#extendTimeout();
     return this.#change((record) =>
       handleBootstrapMessage(record, message, {
         hasData: raft.hasData,
@@ -413,7 +413,7 @@ export class Bootstrap {
   #othersThan({ servers }: Attempt): readonly NodeId[] {
     const { members, config } = this.#options;
     const alive = potentialVoters(members.members("lan"), config.datacenter);
-    return alive.flatMap(({ id }) => (servers.some((server) => server.id === id) ? [] : id)).slice(0, otherServersMax);
+    return alive.flatMap(({ id }) => (servers.some((server) => server.id === id) ? [] : id)).slice(0, otherServersPerResponseMax);
   }
 
   /** Changes run one after the other. Each is durable before it is answered. */
@@ -430,7 +430,7 @@ export class Bootstrap {
         const { record, response } = decide(before);
         if (record !== before) await this.#save(record);
         this.#record = record;
-        if (record.enrolment?.attempt !== before.enrolment?.attempt) this.#enrolmentChanged();
+        if (record.enrollment?.attempt !== before.enrollment?.attempt) this.#enrollmentChanged();
         return response;
       } finally {
         this.#changesWaiting--;
@@ -448,7 +448,7 @@ export class Bootstrap {
     this.#writeTime = Math.max(this.#promisedAt - begun, this.#writeTime / 2);
   }
 
-  #enrolmentChanged(): void {
+  #enrollmentChanged(): void {
     this.#roundHeard = 0;
     this.#extendTimeout();
     this.#onEnrolled();

@@ -1,13 +1,13 @@
 /**
  * A server's answers to others that bootstrap a cluster, and the state it persists first.
  *
- *   free ──enrol──► enrolled ──prepare, accept──► enrolled, with a promise and what it accepted
+ *   free ──enroll──► enrolled ──prepare, accept──► enrolled, with a promise and what it accepted
  *    ▲ │               │
  *    │ └─► claimed     └─ stays enrolled forever if the cluster is bootstrapped
  *    └────voided───────┘
  *
  * A server refuses every request about a bootstrap attempt in which it is not enrolled. It then
- * remembers the bootstrap attempt's number, and so can never enrol in it.
+ * remembers the bootstrap attempt's number, and so can never enroll in it.
  */
 import type { NodeId } from "../../types/ids.ts";
 import { unreachable } from "../../types/errors.ts";
@@ -19,11 +19,11 @@ import {
   sameAttempt,
   sameServers,
 } from "./messages.ts";
-import type { Enrolment, BootstrapRecord } from "./record.ts";
+import type { AttemptEnrollment, BootstrapRecord } from "./record.ts";
 
-export interface MemberInput {
+export interface BootstrapHandlerContext {
   readonly hasData: boolean;
-  /** A read replica never enrols. It is asked only if its tags were forged or are outdated. */
+  /** A read replica never enrolls. It is asked only if its tags were forged or are outdated. */
   readonly isReadReplica?: boolean;
   /** Returns the live servers of the pool that are not in the bootstrap attempt's set. */
   readonly othersThan: (attempt: Attempt) => readonly NodeId[];
@@ -39,35 +39,39 @@ export interface HandlerResult {
  * A repeated request gets the same answer without another write. Otherwise a slow disk
  * would be late for each repetition.
  */
-export function handleBootstrapMessage(record: BootstrapRecord, message: BootstrapMessage, view: MemberInput): HandlerResult {
+export function handleBootstrapMessage(
+  record: BootstrapRecord,
+  message: BootstrapMessage,
+  view: BootstrapHandlerContext,
+): HandlerResult {
   const { attempt } = message;
-  const enrolment = enrolmentIn(record, attempt);
+  const enrollment = enrollmentInAttempt(record, attempt);
   switch (message.kind) {
-    case "enrol":
-      return enrol(record, enrolment, attempt, view);
+    case "enroll":
+      return enroll(record, enrollment, attempt, view);
     case "prepare": {
-      if (enrolment === undefined) return refuse(record, attempt, view);
+      if (enrollment === undefined) return refuse(record, attempt, view);
       const { ballot } = message;
-      if (compareBallots(ballot, enrolment.promised) < 0) return { record, response: behind(enrolment) };
-      const { accepted, promised } = enrolment;
+      if (compareBallots(ballot, enrollment.promised) < 0) return { record, response: behind(enrollment) };
+      const { accepted, promised } = enrollment;
       return {
-        record: compareBallots(ballot, promised) === 0 ? record : { ...record, enrolment: { ...enrolment, promised: ballot } },
+        record: compareBallots(ballot, promised) === 0 ? record : { ...record, enrollment: { ...enrollment, promised: ballot } },
         response: { kind: "promised", accepted },
       };
     }
     case "accept": {
-      if (enrolment === undefined) return refuse(record, attempt, view);
+      if (enrollment === undefined) return refuse(record, attempt, view);
       const { ballot, outcome } = message;
-      if (compareBallots(ballot, enrolment.promised) < 0) return { record, response: behind(enrolment) };
-      const { accepted } = enrolment;
+      if (compareBallots(ballot, enrollment.promised) < 0) return { record, response: behind(enrollment) };
+      const { accepted } = enrollment;
       const isStored = accepted !== undefined && compareBallots(accepted.ballot, ballot) === 0;
       return {
-        record: isStored ? record : { ...record, enrolment: { ...enrolment, promised: ballot, accepted: { ballot, outcome } } },
+        record: isStored ? record : { ...record, enrollment: { ...enrollment, promised: ballot, accepted: { ballot, outcome } } },
         response: { kind: "accepted" },
       };
     }
     case "voided":
-      return { record: enrolment === undefined ? record : { ...record, enrolment: undefined }, response: { kind: "noted" } };
+      return { record: enrollment === undefined ? record : { ...record, enrollment: undefined }, response: { kind: "noted" } };
     default:
       return unreachable(message);
   }
@@ -79,11 +83,11 @@ export function handleBootstrapMessage(record: BootstrapRecord, message: Bootstr
  * cluster, the answer is the servers of that one. Otherwise the answer is empty, and this server is
  * bound to the cluster that asks.
  */
-export function handleClaim(
+export function handleLeaderClaim(
   record: BootstrapRecord,
   servers: readonly NodeId[],
 ): { readonly record: BootstrapRecord; readonly response: readonly NodeId[] } {
-  if (record.enrolment !== undefined) return { record, response: record.enrolment.attempt.servers.map(({ id }) => id) };
+  if (record.enrollment !== undefined) return { record, response: record.enrollment.attempt.servers.map(({ id }) => id) };
   const { claimed } = record;
   if (claimed.length > 0 && !servers.some((id) => claimed.includes(id))) return { record, response: claimed };
   // The same cluster may have other servers by now.
@@ -92,24 +96,29 @@ export function handleClaim(
 }
 
 /** Returns undefined if the server is not enrolled in `attempt`. */
-export function enrolmentIn({ enrolment }: BootstrapRecord, attempt: Attempt): Enrolment | undefined {
-  if (enrolment === undefined || !sameAttempt(enrolment.attempt, attempt)) return undefined;
-  return sameServers(enrolment.attempt.servers, attempt.servers) ? enrolment : undefined;
+export function enrollmentInAttempt({ enrollment }: BootstrapRecord, attempt: Attempt): AttemptEnrollment | undefined {
+  if (enrollment === undefined || !sameAttempt(enrollment.attempt, attempt)) return undefined;
+  return sameServers(enrollment.attempt.servers, attempt.servers) ? enrollment : undefined;
 }
 
-function enrol(record: BootstrapRecord, enrolment: Enrolment | undefined, attempt: Attempt, view: MemberInput): HandlerResult {
+function enroll(
+  record: BootstrapRecord,
+  enrollment: AttemptEnrollment | undefined,
+  attempt: Attempt,
+  view: BootstrapHandlerContext,
+): HandlerResult {
   const response: BootstrapResponse = { kind: "enrolled", others: view.othersThan(attempt) };
-  if (enrolment !== undefined) return { record, response };
-  const free = record.enrolment === undefined && record.claimed.length === 0 && !view.hasData;
+  if (enrollment !== undefined) return { record, response };
+  const free = record.enrollment === undefined && record.claimed.length === 0 && !view.hasData;
   if (!free || view.isReadReplica === true || attempt.number <= record.highest) return refuse(record, attempt, view);
   const promised = { round: 0, by: attempt.by };
   return {
-    record: { ...record, highest: attempt.number, enrolment: { attempt, promised, accepted: undefined } },
+    record: { ...record, highest: attempt.number, enrollment: { attempt, promised, accepted: undefined } },
     response,
   };
 }
 
-function refuse(record: BootstrapRecord, { number }: Attempt, view: MemberInput): HandlerResult {
+function refuse(record: BootstrapRecord, { number }: Attempt, view: BootstrapHandlerContext): HandlerResult {
   const highest = Math.max(record.highest, number);
   return {
     record: highest === record.highest ? record : { ...record, highest },
@@ -117,6 +126,6 @@ function refuse(record: BootstrapRecord, { number }: Attempt, view: MemberInput)
   };
 }
 
-function behind({ promised }: Enrolment): BootstrapResponse {
+function behind({ promised }: AttemptEnrollment): BootstrapResponse {
   return { kind: "behind", promised };
 }

@@ -2,13 +2,13 @@
  * The messages with which servers bootstrap a cluster, and their checks when they come from the
  * network.
  *
- *   initiator ──enrol──────────────► every server of the set        enrolled │ refused
+ *   initiator ──enroll──────────────► every server of the set        enrolled │ refused
  *   proposer  ──prepare, accept────► every server of the set        promised, accepted │ behind │ refused
  *   proposer  ──voided─────────────► every server of the set        noted
  */
 import { serversMax } from "../../raft/membership.ts";
 import type { RaftServer } from "../../raft/messages.ts";
-import { checkedIds, checkedInteger, isNodeId, type NodeId } from "../../types/ids.ts";
+import { asNodeIdList, asNonNegativeInteger, isNodeId, type NodeId } from "../../types/ids.ts";
 
 /**
  * One attempt to bootstrap a cluster of exactly these servers. `number` and `by` together name it,
@@ -42,7 +42,7 @@ export interface AcceptedProposal {
 
 export type BootstrapMessage =
   /** "Belong to my bootstrap attempt, and to no other until this one is settled." */
-  | { readonly kind: "enrol"; readonly attempt: Attempt }
+  | { readonly kind: "enroll"; readonly attempt: Attempt }
   /** "Accept no lower ballot from now on." Paxos 1a. */
   | { readonly kind: "prepare"; readonly attempt: Attempt; readonly ballot: Ballot }
   /** "Accept this outcome." Paxos 2a. */
@@ -68,7 +68,7 @@ export type BootstrapResponse =
 const numberMax = 2 ** 40;
 const addressLengthMax = 256;
 /** How many others an answer names. A single one makes the initiator wait. */
-export const otherServersMax = 16;
+export const otherServersPerResponseMax = 16;
 
 export function sameAttempt(left: Attempt, right: Attempt): boolean {
   return left.number === right.number && left.by === right.by;
@@ -94,7 +94,7 @@ export function readBootstrapMessage(value: unknown): BootstrapMessage | undefin
   const { kind, attempt: rawAttempt, ballot: rawBallot, outcome } = fieldsOf(value);
   const attempt = readAttempt(rawAttempt);
   if (attempt === undefined) return undefined;
-  if (kind === "enrol" || kind === "voided") return { kind, attempt };
+  if (kind === "enroll" || kind === "voided") return { kind, attempt };
   const ballot = readBallot(rawBallot);
   if (ballot === undefined) return undefined;
   if (kind === "prepare") return { kind, attempt, ballot };
@@ -106,7 +106,7 @@ export function readBootstrapResponse(value: unknown): BootstrapResponse | undef
   const { kind, others, accepted, promised, highest, hasData } = fieldsOf(value);
   switch (kind) {
     case "enrolled": {
-      const ids = checkedIds(others, otherServersMax);
+      const ids = asNodeIdList(others, otherServersPerResponseMax);
       return ids === undefined ? undefined : { kind, others: ids };
     }
     case "promised": {
@@ -162,7 +162,7 @@ export function readAcceptedProposal(value: unknown): AcceptedProposal | undefin
 }
 
 export function readNumber(value: unknown): number | undefined {
-  const number = checkedInteger(value);
+  const number = asNonNegativeInteger(value);
   return number !== undefined && number <= numberMax ? number : undefined;
 }
 

@@ -72,7 +72,7 @@ export class Proposal {
     this.#options = options;
     this.#inquiry = new QuorumRequest(
       options,
-      ballot.round === 0 ? { kind: "enrol", attempt } : { kind: "prepare", attempt, ballot },
+      ballot.round === 0 ? { kind: "enroll", attempt } : { kind: "prepare", attempt, ballot },
     );
   }
 
@@ -128,7 +128,7 @@ function tooFew({ behind, silent }: Round): ProposalResult {
   return behind === undefined ? { kind: "open", silent } : { kind: "behind", promised: behind };
 }
 
-const responseKinds = { enrol: "enrolled", prepare: "promised", accept: "accepted", voided: "noted" } as const;
+const responseKinds = { enroll: "enrolled", prepare: "promised", accept: "accepted", voided: "noted" } as const;
 
 /** One request to all servers of a set. */
 class QuorumRequest {
@@ -174,7 +174,7 @@ class QuorumRequest {
   #isDecided(): boolean {
     const { length } = this.#options.attempt.servers;
     // A server that has not heard of a bootstrap attempt yet must not hear first that it is void.
-    if (this.#message.kind === "enrol") return this.#responses.size === length;
+    if (this.#message.kind === "enroll") return this.#responses.size === length;
     let [wanted, behind] = [0, 0];
     for (const { kind } of this.#responses.values()) {
       if (kind === "refused") return true;

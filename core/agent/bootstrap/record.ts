@@ -13,7 +13,7 @@ import type { FileStore } from "../../ports/storage.ts";
 import { serversMax } from "../../raft/membership.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
-import { checkedIds, type NodeId } from "../../types/ids.ts";
+import { asNodeIdList, type NodeId } from "../../types/ids.ts";
 import {
   type AcceptedProposal,
   type Ballot,
@@ -25,7 +25,7 @@ import {
   readNumber,
 } from "./messages.ts";
 
-export interface Enrolment {
+export interface AttemptEnrollment {
   /** The attempt. Existing data directories have it under this key. */
   readonly attempt: Attempt;
   /** The server accepts no lower ballot. The first one is the initiator's, of round 0. */
@@ -35,20 +35,20 @@ export interface Enrolment {
 
 export interface BootstrapRecord {
   /**
-   * The highest number of a bootstrap attempt that this server has heard of. It enrols only in
+   * The highest number of a bootstrap attempt that this server has heard of. It enrolls only in
    * bootstrap attempts with a higher number.
    */
   readonly highest: number;
   /**
    * The servers of the cluster whose leader is adding this one. If there are any, this server never
-   * enrols again.
+   * enrolls again.
    */
   readonly claimed: readonly NodeId[];
   /** Stays when the cluster has been bootstrapped. */
-  readonly enrolment: Enrolment | undefined;
+  readonly enrollment: AttemptEnrollment | undefined;
 }
 
-export const emptyRecord: BootstrapRecord = { highest: 0, claimed: [], enrolment: undefined };
+export const emptyRecord: BootstrapRecord = { highest: 0, claimed: [], enrollment: undefined };
 
 /** Existing data directories have the record under this name. */
 export const recordFileName = "raft/bootstrap";
@@ -69,15 +69,15 @@ export function decodeRecord(file: Bytes): BootstrapRecord | undefined {
   if (file.length < checksumBytes || file.length > recordBytesMax) return undefined;
   const content = file.subarray(checksumBytes);
   if (new DataView(file.buffer, file.byteOffset, file.length).getUint32(0) !== crc32(content)) return undefined;
-  const { highest: rawHighest, claimed: rawClaimed, enrolment: rawEnrolment } = fieldsOf(tryDecode(content)?.value);
-  const [highest, claimed] = [readNumber(rawHighest), checkedIds(rawClaimed, serversMax)];
+  const { highest: rawHighest, claimed: rawClaimed, enrollment: rawEnrollment } = fieldsOf(tryDecode(content)?.value);
+  const [highest, claimed] = [readNumber(rawHighest), asNodeIdList(rawClaimed, serversMax)];
   if (highest === undefined || claimed === undefined) return undefined;
-  if (rawEnrolment === undefined) return { highest, claimed, enrolment: undefined };
-  const { attempt: rawAttempt, promised: rawPromised, accepted: rawAccepted } = fieldsOf(rawEnrolment);
+  if (rawEnrollment === undefined) return { highest, claimed, enrollment: undefined };
+  const { attempt: rawAttempt, promised: rawPromised, accepted: rawAccepted } = fieldsOf(rawEnrollment);
   const [attempt, promised, accepted] = [readAttempt(rawAttempt), readBallot(rawPromised), readAcceptedProposal(rawAccepted)];
   if (attempt === undefined || promised === undefined) return undefined;
   if (rawAccepted !== undefined && accepted === undefined) return undefined;
-  return { highest, claimed, enrolment: { attempt, promised, accepted } };
+  return { highest, claimed, enrollment: { attempt, promised, accepted } };
 }
 
 export interface RecordStore {

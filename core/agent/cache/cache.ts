@@ -12,8 +12,8 @@
  * does while no server answers. An unused cache has no timer and makes no call.
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
-import type { ReadResult, CacheApi, AgentCacheResult, FetchOptions, CacheMeta } from "../../api/cache.ts";
-import { readKey } from "../../api/read-key.ts";
+import type { ReadResult, CacheApi, AgentCacheResult, CacheFetchOptions, CacheMeta } from "../../api/cache.ts";
+import { readCacheKey } from "../../api/read-key.ts";
 import type { BlockingOptions, ReadOptions, SharedRead } from "../../api/store.ts";
 import type { QueryResults, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
@@ -21,27 +21,27 @@ import type { Counter, Metrics } from "../../ports/telemetry.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import { secretOrAnonymous } from "../acl/resolver.ts";
-import { FetchCache } from "./fetched.ts";
+import { MaxAgeCache } from "./fetched.ts";
 import { watch } from "./watch.ts";
-import { type SizedRead, type WatchedReadsOptions, WatchedReads } from "./watched.ts";
+import { type SharedReadWithSize, type BackgroundRefreshOptions, BackgroundRefreshCache } from "./watched.ts";
 
-export interface AgentCacheOptions extends WatchedReadsOptions {
+export interface AgentCacheOptions extends BackgroundRefreshOptions {
   readonly tokens: Pick<AgentTokensApi, "get">;
   readonly metrics: Metrics;
 }
 
 export class AgentCache implements CacheApi {
   readonly #options: AgentCacheOptions;
-  readonly #watched: WatchedReads;
-  readonly #fetched: FetchCache;
+  readonly #watched: BackgroundRefreshCache;
+  readonly #fetched: MaxAgeCache;
   readonly #stopping = new CancelSource();
   readonly #hits: Counter;
   readonly #misses: Counter;
 
   constructor(options: AgentCacheOptions) {
     this.#options = options;
-    this.#watched = new WatchedReads(options);
-    this.#fetched = new FetchCache(options.clock);
+    this.#watched = new BackgroundRefreshCache(options);
+    this.#fetched = new MaxAgeCache(options.clock);
     this.#hits = options.metrics.counter("cache.hit");
     this.#misses = options.metrics.counter("cache.miss");
   }
@@ -71,7 +71,7 @@ export class AgentCache implements CacheApi {
     const isWatched = !isStale && key.length + secret.length <= cacheKeyLengthMax;
     const effectiveRequest = isStale ? { ...request, options: { ...options, consistency: "stale" as const } } : request;
     const cached = await (isWatched
-      ? this.#watched.wait(secret, request as unknown as SizedRead, blocking)
+      ? this.#watched.wait(secret, request as unknown as SharedReadWithSize, blocking)
       : this.#options.store.readShared(effectiveRequest, blocking));
     return this.#counted({ meta: cached.meta, rendered: cached.rendered as Rendered, isHit: false, age: 0 });
   }
@@ -100,7 +100,7 @@ export class AgentCache implements CacheApi {
 
   async fetch<Value>(
     key: string,
-    options: FetchOptions,
+    options: CacheFetchOptions,
     load: () => Promise<Value>,
   ): Promise<{ readonly value: Value } & CacheMeta> {
     // No watch tells that the token has lost a permission, so each request looks.
@@ -138,5 +138,10 @@ function plainRead<Kind extends QueryKind>(
   query: QueryOf<Kind>,
   { cancel: _, ...options }: ReadOptions,
 ): SharedRead<Kind, { readonly result: QueryResults[Kind]; readonly bytes: number }> {
-  return { key: readKey(query, options, ["cache"]), query, options, render: (result) => ({ result, bytes: sizeOf(result) }) };
+  return {
+    key: readCacheKey(query, options, ["cache"]),
+    query,
+    options,
+    render: (result) => ({ result, bytes: sizeOf(result) }),
+  };
 }

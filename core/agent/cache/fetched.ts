@@ -1,5 +1,5 @@
 /** Values that no watch can follow. Each grows old until a caller asks for a younger one. */
-import type { FetchOptions, CacheMeta } from "../../api/cache.ts";
+import type { CacheFetchOptions, CacheMeta } from "../../api/cache.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
@@ -16,7 +16,7 @@ interface Entry extends CacheKey {
 
 type Fetched<Value> = { readonly value: Value } & CacheMeta;
 
-export class FetchCache {
+export class MaxAgeCache {
   readonly #clock: Clock;
   readonly #entries: CacheEntries<Entry>;
   #isStopped = false;
@@ -26,7 +26,12 @@ export class FetchCache {
     this.#entries = new CacheEntries(clock);
   }
 
-  async fetch<Value>(secret: string, key: string, options: FetchOptions, load: () => Promise<Value>): Promise<Fetched<Value>> {
+  async fetch<Value>(
+    secret: string,
+    key: string,
+    options: CacheFetchOptions,
+    load: () => Promise<Value>,
+  ): Promise<Fetched<Value>> {
     const { maxAge = Number.POSITIVE_INFINITY, staleIfError = 0, waitMax } = options;
     const entry =
       this.#entries.get(secret, key) ??

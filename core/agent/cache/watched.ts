@@ -17,14 +17,14 @@ import { type CacheKey, CacheEntries } from "./entries.ts";
 import { watch, type CacheWatchOptions } from "./watch.ts";
 
 type Sized = { readonly bytes: number };
-export type SizedRead = SharedRead<QueryKind, Sized>;
+export type SharedReadWithSize = SharedRead<QueryKind, Sized>;
 
-export interface WatchedReadsOptions extends CacheWatchOptions {
+export interface BackgroundRefreshOptions extends CacheWatchOptions {
   readonly acl: Pick<AclApi, "resolve">;
 }
 
 interface Entry extends CacheKey {
-  readonly request: SizedRead;
+  readonly request: SharedReadWithSize;
   readonly waiters: Set<Waiter<Entry, WaitOptions, CachedResult<Sized>>>;
   readonly cancel: CancelSource;
   hit: AgentCacheResult<Sized> | undefined;
@@ -32,12 +32,12 @@ interface Entry extends CacheKey {
   failedAt: Millis | undefined;
 }
 
-export class WatchedReads {
-  readonly #options: WatchedReadsOptions;
+export class BackgroundRefreshCache {
+  readonly #options: BackgroundRefreshOptions;
   readonly #entries: CacheEntries<Entry>;
   readonly #waiters: Waiters<Entry, WaitOptions, CachedResult<Sized>>;
 
-  constructor(options: WatchedReadsOptions) {
+  constructor(options: BackgroundRefreshOptions) {
     this.#options = options;
     this.#entries = new CacheEntries(options.clock, (entry) => this.#onEvicted(entry));
     this.#waiters = new Waiters({
@@ -56,7 +56,7 @@ export class WatchedReads {
   }
 
   /** Waits for the first answer or for a newer one. The caller has looked at {@link now} before. */
-  wait(secret: string, request: SizedRead, { minIndex, wait, cancel }: BlockingOptions): Promise<CachedResult<Sized>> {
+  wait(secret: string, request: SharedReadWithSize, { minIndex, wait, cancel }: BlockingOptions): Promise<CachedResult<Sized>> {
     const rejection = this.#waiters.rejectReason(cancel);
     if (rejection !== undefined) return Promise.reject(rejection);
     const { clock, config } = this.#options;
@@ -70,7 +70,7 @@ export class WatchedReads {
     this.#waiters.stop();
   }
 
-  #begin(secret: string, original: SizedRead): Entry {
+  #begin(secret: string, original: SharedReadWithSize): Entry {
     const request = { ...original, options: { ...original.options, token: secret } };
     const cancel = new CancelSource();
     const entry: Entry = { secret, key: request.key, request, cancel, waiters: new Set(), hit: undefined, failedAt: undefined };

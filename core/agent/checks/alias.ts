@@ -55,19 +55,19 @@ function worstOf(target: AliasTarget, view: AliasInput, seen: Set<string>): Chec
       const { status, output } = inner === undefined ? check : worstOf(inner, view, seen);
       found = true;
       const failing = `Aliased check ${JSON.stringify(check.name)} failing: ${output}`;
-      if (status === "critical") return definiteOutcome("critical", failing);
-      if (status === "warning") worst ??= definiteOutcome("warning", failing);
+      if (status === "critical") return certainCheckOutcome("critical", failing);
+      if (status === "warning") worst ??= certainCheckOutcome("warning", failing);
     }
   }
   if (worst !== undefined) return worst;
-  return definiteOutcome("passing", found ? "All checks passing." : "No checks found.");
+  return certainCheckOutcome("passing", found ? "All checks passing." : "No checks found.");
 }
 
 function targetMissing({ service, node }: AliasTarget): CheckOutcome {
-  return definiteOutcome("critical", `Service ${service} could not be found on node ${node}`);
+  return certainCheckOutcome("critical", `Service ${service} could not be found on node ${node}`);
 }
 
-export function definiteOutcome(status: "passing" | "warning" | "critical", output: string): CheckOutcome {
+export function certainCheckOutcome(status: "passing" | "warning" | "critical", output: string): CheckOutcome {
   return { status, output, certain: true };
 }
 
@@ -98,7 +98,7 @@ export class RemoteAlias {
       },
       (error) => {
         if (++failures > forgivenFailuresMax)
-          report(definiteOutcome("critical", `Failure checking aliased node or service: ${messageOf(error)}`));
+          report(certainCheckOutcome("critical", `Failure checking aliased node or service: ${messageOf(error)}`));
       },
     );
   }

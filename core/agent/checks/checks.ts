@@ -28,11 +28,11 @@ import { randomBetween, type Random } from "../../ports/random.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { assert, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { expiredOutput } from "./output.ts";
+import { ttlExpiredOutput } from "./output.ts";
 import { type CheckPlan, intervalMin } from "./plan.ts";
-import type { PersistedStatus, CheckTimes } from "./persisted-status.ts";
+import type { PersistedStatus, CheckTimerState } from "./persisted-status.ts";
 
-export type CheckInput =
+export type ChecksMachineInput =
   /** Handles the deadlines up to `until`, by default all that have passed. */
   | { readonly kind: "wake"; readonly until?: Millis }
   /** Replaces a check with the same ID. */
@@ -69,7 +69,7 @@ export interface CheckOutcome {
   readonly isExcused?: boolean;
 }
 
-export interface CheckRun {
+export interface CheckRunRequest {
   /** The driver returns this number with the outcome. */
   readonly run: number;
   readonly id: string;
@@ -86,13 +86,13 @@ export interface CheckResult {
 }
 
 /** `lastRun` is undefined before the first result, and `nextRun` while no run is planned. */
-export interface CheckProgress<Time> {
+export interface CheckRunStats<Time> {
   readonly failuresInARow: number;
   readonly lastRun: Time | undefined;
   readonly nextRun: Time | undefined;
 }
 
-export interface CheckReap {
+export interface CriticalServiceReap {
   readonly serviceId: string;
   readonly checkId: string;
 }
@@ -130,7 +130,7 @@ interface Entry extends HeapItem {
   criticalSince: Millis | undefined;
 }
 
-export class ChecksMachine implements Machine<CheckInput> {
+export class ChecksMachine implements Machine<ChecksMachineInput> {
   readonly #random: Random;
   readonly #entries = new Map<string, Entry>();
   readonly #due = new Heap<Entry>((left, right) => left.at < right.at);
@@ -140,10 +140,10 @@ export class ChecksMachine implements Machine<CheckInput> {
    * The kind of each run that was handed out and has not finished, by number. Runs of removed
    * checks are in here too.
    */
-  readonly #running = new Map<number, CheckRun["kind"]>();
+  readonly #running = new Map<number, CheckRunRequest["kind"]>();
   readonly #byRun = new Map<number, Entry>();
   #results: CheckResult[] = [];
-  #reaps: CheckReap[] = [];
+  #reaps: CriticalServiceReap[] = [];
   #aliases = 0;
   #reapAt: Millis = Number.POSITIVE_INFINITY;
   #scriptsRunning = 0;
@@ -174,14 +174,14 @@ export class ChecksMachine implements Machine<CheckInput> {
     return this.#entries.get(id)?.plan.kind === "ttl";
   }
 
-  progress(id: string): CheckProgress<Millis> | undefined {
+  progress(id: string): CheckRunStats<Millis> | undefined {
     const entry = this.#entries.get(id);
     if (entry === undefined) return undefined;
     const { failuresInARow, lastRun, plan, run, at } = entry;
     return { failuresInARow, lastRun, nextRun: plan.kind === "ttl" || run !== 0 ? undefined : at };
   }
 
-  times(id: string): CheckTimes | undefined {
+  times(id: string): CheckTimerState | undefined {
     const entry = this.#entries.get(id);
     if (entry === undefined) return undefined;
     const { plan, criticalSince } = entry;
@@ -194,7 +194,7 @@ export class ChecksMachine implements Machine<CheckInput> {
     return { expires, criticalSince, due: Math.min(due, nextRun), nextRun, counts };
   }
 
-  step(now: Millis, input: CheckInput): void {
+  step(now: Millis, input: ChecksMachineInput): void {
     switch (input.kind) {
       case "wake":
         this.#wake(now, Math.min(now, input.until ?? now));
@@ -236,8 +236,8 @@ export class ChecksMachine implements Machine<CheckInput> {
   }
 
   /** Returns the runs to start now. Call it after each step, because a finished run makes room. */
-  takeRuns(): readonly CheckRun[] {
-    const runs: CheckRun[] = [];
+  takeRuns(): readonly CheckRunRequest[] {
+    const runs: CheckRunRequest[] = [];
     while (this.#running.size < runsMax) {
       const queue = this.#waitingScripts.length > 0 && this.#scriptsRunning < scriptsMax ? this.#waitingScripts : this.#waiting;
       const entry = queue.shift();
@@ -259,7 +259,7 @@ export class ChecksMachine implements Machine<CheckInput> {
   }
 
   /** Returns the services to remove. */
-  takeReaps(): readonly CheckReap[] {
+  takeReaps(): readonly CriticalServiceReap[] {
     const reaps = this.#reaps;
     this.#reaps = [];
     return reaps;
@@ -334,7 +334,7 @@ export class ChecksMachine implements Machine<CheckInput> {
     for (let entry = this.#due.peek(); entry !== undefined && entry.at <= until; entry = this.#due.peek()) {
       this.#due.remove(entry);
       if (entry.plan.kind === "ttl")
-        this.#report(now, entry, "missed", { status: "critical", output: expiredOutput(entry.lastOutput) });
+        this.#report(now, entry, "missed", { status: "critical", output: ttlExpiredOutput(entry.lastOutput) });
       else this.#queue(entry);
     }
     if (this.#reapAt <= until) this.#reap(until);

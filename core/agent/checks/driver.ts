@@ -2,10 +2,10 @@
  * Runs the agent's checks: it does the I/O of `ChecksMachine` (checks.ts) over HTTP, streams,
  * datagrams and processes.
  */
-import { timeoutCutoff } from "../../ports/clock.ts";
+import { missedDeadlineCutoff } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { CheckFields, CheckStatus } from "../../catalog/model/records.ts";
-import { ignoredKinds } from "../../config/definitions/check-kind.ts";
+import { shadowedCheckKinds } from "../../config/definitions/check-kind.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
 import type { Cancel } from "../../types/cancel.ts";
@@ -19,7 +19,7 @@ import {
   type WatchNode,
   type LocalStateInput,
   RemoteAlias,
-  definiteOutcome,
+  certainCheckOutcome,
 } from "./alias.ts";
 import { truncateOutput, timedOutOutput } from "./output.ts";
 import { intervalMin, outputLimit, planCheck } from "./plan.ts";
@@ -30,11 +30,11 @@ import { runOsService } from "./os-service.ts";
 import { runHttp, type RunLimits, type RunDependencies, runScript, runTcp } from "./runs.ts";
 import { PersistedStatuses } from "./persisted-status.ts";
 import {
-  type CheckInput,
+  type ChecksMachineInput,
   type CheckOutcome,
-  type CheckProgress,
+  type CheckRunStats,
   type CheckResult,
-  type CheckRun,
+  type CheckRunRequest,
   ChecksMachine,
 } from "./checks.ts";
 import { NameMap, sameName } from "../../types/names.ts";
@@ -67,7 +67,7 @@ const dyingTime: Millis = 5000;
 type Runner = (ports: RunDependencies, definition: CheckDefinition, limits: RunLimits) => Promise<CheckOutcome>;
 
 /** Runs a check of each kind once. */
-const runners: Readonly<Record<Exclude<CheckRun["kind"], "alias">, Runner>> = {
+const runners: Readonly<Record<Exclude<CheckRunRequest["kind"], "alias">, Runner>> = {
   http: runHttp,
   tcp: (ports, definition, limits) => (definition.tcpUseTls ? runSecureTcp : runTcp)(ports, definition, limits),
   grpc: runGrpc,
@@ -127,7 +127,7 @@ export class ChecksDriver {
     if ("interval" in plan && definition.interval < intervalMin) {
       this.#options.logger.log("warn", "check has interval below minimum", { check: definition.id, minimum_interval: "1s" });
     }
-    const ignored = ignoredKinds(definition).join();
+    const ignored = shadowedCheckKinds(definition).join();
     if (ignored !== "") {
       const fields = { check: definition.id, runs: plan.kind, ignored };
       this.#options.logger.log("warn", "check has several targets, and only one runs; define a check for each", fields);
@@ -152,8 +152,8 @@ export class ChecksDriver {
   }
 
   /** After a pause, the updates of TTL checks may still wait in the sockets. */
-  #wake(): CheckInput {
-    return { kind: "wake", until: timeoutCutoff(this.#options.clock) };
+  #wake(): ChecksMachineInput {
+    return { kind: "wake", until: missedDeadlineCutoff(this.#options.clock) };
   }
 
   #keep(id: string): void {
@@ -185,7 +185,7 @@ export class ChecksDriver {
     return this.#definitions.get(id);
   }
 
-  progress(id: string): CheckProgress<EpochMillis> | undefined {
+  progress(id: string): CheckRunStats<EpochMillis> | undefined {
     const { clock } = this.#options;
     const progress = this.#machine.progress(id);
     const offset = clock.wall() - clock.monotonic();
@@ -216,7 +216,7 @@ export class ChecksDriver {
     this.#definitions.clear();
   }
 
-  #feed(input: CheckInput): void {
+  #feed(input: ChecksMachineInput): void {
     if (this.#stopped) return;
     this.#machine.step(this.#options.clock.monotonic(), input);
     this.#turn();
@@ -298,7 +298,7 @@ export class ChecksDriver {
     this.#machine.step(now, this.#wake());
   }
 
-  #start(run: CheckRun): void {
+  #start(run: CheckRunRequest): void {
     const definition = this.#definitions.get(run.id);
     if (definition === undefined) return;
     if (run.kind === "alias") {
@@ -326,7 +326,7 @@ export class ChecksDriver {
     });
   }
 
-  #perform(run: CheckRun, definition: CheckDefinition, cancel: Cancel): Promise<CheckOutcome> {
+  #perform(run: CheckRunRequest, definition: CheckDefinition, cancel: Cancel): Promise<CheckOutcome> {
     if (run.kind === "alias") return Promise.resolve(this.#aliasOutcome(definition));
     const outputBytesMax = outputLimit(definition, this.#options.outputMaxSize());
     return runners[run.kind](this.#options, definition, { timeout: run.timeout, outputBytesMax, cancel });
@@ -347,7 +347,10 @@ export class ChecksDriver {
     const { status = "critical", output = "" } =
       remote.outcome ?? this.#options.localState.checks.get(definition.id)?.check ?? {};
     // Two nodes that alias each other would otherwise quote each other at ever greater length.
-    return definiteOutcome(status as CheckStatus, truncateOutput(output, outputLimit(definition, this.#options.outputMaxSize())));
+    return certainCheckOutcome(
+      status as CheckStatus,
+      truncateOutput(output, outputLimit(definition, this.#options.outputMaxSize())),
+    );
   }
 
   readonly #aliasInput: AliasInput = {

@@ -31,6 +31,6 @@ export function timedOutOutput(timeout: Millis, written: string): string {
   return written === "" ? said : `${said}\n\n${written}`;
 }
 
-export function expiredOutput(lastOutput: string): string {
+export function ttlExpiredOutput(lastOutput: string): string {
   return lastOutput === "" ? "TTL expired" : `TTL expired (last output before timeout follows): ${lastOutput}`;
 }

@@ -3,7 +3,7 @@ import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { Alarms, Clock } from "../../ports/mod.ts";
 import type { Millis } from "../../types/ids.ts";
 
-export interface CheckTimes {
+export interface CheckTimerState {
   /** The end of the TTL. Undefined if it is over, or if the check has none. */
   readonly expires: Millis | undefined;
   readonly criticalSince: Millis | undefined;
@@ -14,7 +14,7 @@ export interface CheckTimes {
   readonly counts?: { readonly successes: number; readonly failures: number };
 }
 
-export interface PersistedStatus extends CheckTimes {
+export interface PersistedStatus extends CheckTimerState {
   readonly status: CheckStatus;
   readonly output: string;
 }

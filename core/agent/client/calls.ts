@@ -15,9 +15,9 @@ import { type Encodable, Malformed, type Value } from "../../codec/msgpack.ts";
 import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
-import { type ReadBody, readReplies, readDecodedBody } from "../../rpc/codec.ts";
+import { type ReadBody, readStreamedReplies, readDecodedBody } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, type ErrorCode, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
+import { AgentError, type ErrorCode, messageOf, noKnownServersMessage, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { isConsulMethod } from "./consul-methods.ts";
 import type { ServerList } from "./server-list.ts";
@@ -135,7 +135,7 @@ export class ServerCalls {
   ): { readonly server: string; readonly ended: Promise<void> } | undefined {
     const { client, servers } = this.#options;
     const server = servers.first();
-    const readAll = (reader: ValueReader): Promise<void> => readReplies(reader, take);
+    const readAll = (reader: ValueReader): Promise<void> => readStreamedReplies(reader, take);
     return server && { server: server.name, ended: client.receive(server.address, method, args, readAll, { cancel }) };
   }
 
@@ -218,17 +218,17 @@ function loggedError(method: string, { message }: AgentError): string {
 }
 
 /** Whether a call has failed because no server could answer it, and not because one refused it. */
-export function isOutage(error: unknown): boolean {
+export function isServerOutageError(error: unknown): boolean {
   if (!(error instanceof AgentError)) return false;
-  return outageCodes.includes(error.code) || error.message === noKnownServers || error.message.startsWith(dialPrefix);
+  return outageCodes.includes(error.code) || error.message === noKnownServersMessage || error.message.startsWith(dialPrefix);
 }
 
 /** Whether a server has answered that it reaches no server of the datacenter that was asked. */
-export function isRemoteOutage(error: unknown): boolean {
+export function isRemoteDatacenterOutage(error: unknown): boolean {
   if (!(error instanceof AgentError)) return false;
   return error.message.endsWith("Remote DC has no server currently reachable") || error.message.includes(dialPrefix);
 }
 
 export function noServersError(): AgentError {
-  return rejected(noKnownServers);
+  return rejected(noKnownServersMessage);
 }

@@ -3,14 +3,14 @@
  * its datacenter, and it passes every question on to one of them.
  *
  *   plugins, anti-entropy ──StoreApi──► ClientStore ──RPC──► a server
- *   ClientCluster: LAN gossip ──alive servers──► ClientServers
+ *   ClientCluster: LAN gossip ──alive servers──► ClientRpcStack
  */
 import { type AclApi, disabledAclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
 import type { Role, RoleOptions } from "../role.ts";
 import type { StoreApi } from "../../api/store.ts";
-import { RemoteArchives } from "../../archive/remote.ts";
+import { RemoteSnapshotApi } from "../../archive/remote.ts";
 import type { Logger, Streams } from "../../ports/mod.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -19,19 +19,19 @@ import { Members } from "../members/members.ts";
 import { aclFromResolver } from "../acl/acl.ts";
 import { RemoteResolver } from "../acl/remote-resolver.ts";
 import { ClientCluster } from "./cluster.ts";
-import { ClientServers } from "./servers.ts";
+import { ClientRpcStack } from "./servers.ts";
 import { argsOf } from "../../endpoints/dispatch/method.ts";
 import type { ClientContext, Rpc } from "../../plugin/rpc.ts";
 import { dialPrerequisites, leadershipTransfers } from "../../plugin/server.ts";
 import { callOnce } from "../../rpc/client.ts";
-import { autopilotCall, clusterHealthCall, configureAutopilotCall } from "../../endpoints/autopilot.ts";
-import type { RoleCluster } from "../../api/cluster.ts";
-import { fromBindAddress } from "../../ports/streams.ts";
+import { getAutopilotConfigCall, clusterHealthCall, configureAutopilotCall } from "../../endpoints/autopilot.ts";
+import type { InternalClusterApi } from "../../api/cluster.ts";
+import { withSourceAddress } from "../../ports/streams.ts";
 
 export class Client implements Role {
   readonly acl: AclApi;
   readonly store: StoreApi;
-  readonly cluster: RoleCluster;
+  readonly cluster: InternalClusterApi;
   readonly rpc: Rpc;
   readonly server = undefined;
   readonly client: ClientContext;
@@ -46,7 +46,7 @@ export class Client implements Role {
   readonly #options: RoleOptions;
   readonly #logger: Logger;
   readonly #members: Members;
-  readonly #servers: ClientServers;
+  readonly #servers: ClientRpcStack;
   readonly #cluster: ClientCluster;
 
   constructor(options: RoleOptions) {
@@ -56,9 +56,9 @@ export class Client implements Role {
       throw new AgentError("config-invalid", { message: `The runtime "${runtime.name}" has no sockets for a client agent` });
     const logger = options.logger.child("client");
     const members = new Members({ ...options, logger, agentLogger: options.logger });
-    const plain = fromBindAddress(streams, config.bindAddr);
+    const plain = withSourceAddress(streams, config.bindAddr);
     const secured = options.tls.secured(plain, { datacenter: config.datacenter });
-    const servers = new ClientServers({
+    const servers = new ClientRpcStack({
       streams: {
         ...secured,
         async connect(to, how) {
@@ -94,11 +94,11 @@ export class Client implements Role {
       callMember: (member, request) => members.call(member, request),
     };
     this.autopilot = {
-      configuration: (where) => store.call(autopilotCall, where),
+      configuration: (where) => store.call(getAutopilotConfigCall, where),
       configure: (settings, where) => store.call(configureAutopilotCall(settings, where.index), where),
       health: (where) => store.call(clusterHealthCall, where),
     };
-    this.snapshots = new RemoteArchives({ connect: () => servers.connect(), datacenter: config.datacenter });
+    this.snapshots = new RemoteSnapshotApi({ connect: () => servers.connect(), datacenter: config.datacenter });
     const transfer = () => options.extensions(leadershipTransfers)[0];
     this.#cluster = new ClientCluster({ clock, config, logger, members, servers, transfer });
     this.cluster = this.#cluster.api;

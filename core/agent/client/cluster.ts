@@ -2,22 +2,22 @@
  * A client agent's view of its cluster. The members come from gossip, and everything else from
  * servers.
  *
- *   gossip ──members──► servers of this datacenter ──► ClientServers
+ *   gossip ──members──► servers of this datacenter ──► ClientRpcStack
  *          ──new leader, restore──► the catalog may lack what was written last: compare
  *
  * Only servers know the leader and the datacenters. The client asks them now and then, and answers
  * with what they said last.
  */
-import type { Member, RoleCluster } from "../../api/cluster.ts";
+import type { Member, InternalClusterApi } from "../../api/cluster.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { gossipApi, type Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
-import type { ClientServers } from "./servers.ts";
+import type { ClientRpcStack } from "./servers.ts";
 import { datacentersCall } from "../../endpoints/catalog.ts";
-import { datacenterMapsCall } from "../../endpoints/coordinate.ts";
+import { datacenterCoordinatesCall } from "../../endpoints/coordinate.ts";
 import type { WriteOptions } from "../../api/store.ts";
 import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
 import { leaderCall, peersCall } from "../../endpoints/status.ts";
@@ -27,7 +27,7 @@ export interface ClientClusterOptions {
   readonly config: AgentConfig;
   readonly logger: Logger;
   readonly members: Members;
-  readonly servers: ClientServers;
+  readonly servers: ClientRpcStack;
   /** Returns the extension of `leadershipTransfers`, if there is one. */
   readonly transfer?: () => ((id: string | undefined, where: WriteOptions) => Promise<void>) | undefined;
 }
@@ -53,7 +53,7 @@ const refreshInterval: Millis = 10_000;
 const refreshesPerSecondMax = 16;
 
 export class ClientCluster {
-  readonly api: RoleCluster;
+  readonly api: InternalClusterApi;
   readonly #options: ClientClusterOptions;
   #events: ClientClusterEvents | undefined;
   #serverCount = 0;
@@ -76,7 +76,7 @@ export class ClientCluster {
       peers: () => this.#peers,
       datacenters: () => this.#datacenters,
       currentDatacenters: () => this.#refreshDatacenters(),
-      datacenterMaps: () => store.call(datacenterMapsCall),
+      datacenterMaps: () => store.call(datacenterCoordinatesCall),
       statusOf: (datacenter) => store.statusOf(datacenter),
       raftServers: (where) => store.call(raftServersCall, where),
       removeRaftServer: (id, where) => store.call(removeServerCall(id), where),

@@ -30,9 +30,9 @@ import {
   decodeEvents,
   type CloseReason,
   encodeSubscriptionKey,
-  queryOf,
+  healthQueryForSubscription,
   readAllPermissionsKey,
-  type ServiceIndex,
+  type ServiceIndexReply,
   type SubscriptionKey,
   serviceIndexCall,
   subscribeMethod,
@@ -47,14 +47,14 @@ import { type AgentError, hasErrorCode } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
-import { isOutage, type ServerCalls } from "./calls.ts";
+import { isServerOutageError, type ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
 import { MaterializedView, estimatedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
 import { StaleViews, type StaleViewsOptions } from "./stale-views.ts";
 import { SharedResponses } from "../acl/shared-responses.ts";
-import { keyForToken } from "../../api/read-key.ts";
+import { tokenScopedCacheKey } from "../../api/read-key.ts";
 import { LruCache } from "../../structures/lru-cache.ts";
-import { isViewQuery, mayServe, trustsView } from "./view-policy.ts";
+import { isViewQuery, mayServeFromView, maySkipIndexConfirmation } from "./view-policy.ts";
 
 type Request = SharedRead<QueryKind, object>;
 type HealthRequest = SharedRead<"checkedInstances", object>;
@@ -143,7 +143,7 @@ export class HealthViews {
   readonly #pending = new Map<string, Promise<unknown>>();
   readonly #sharedResponses = new SharedResponses();
   readonly #waiters: Waiters<Entry, WaitOptions, void>;
-  readonly #indexes: CoalescedReads<ServiceIndex>;
+  readonly #indexes: CoalescedReads<ServiceIndexReply>;
   readonly #turns: SharedTurns;
   readonly #memory: ViewMemory = { bytes: 0 };
   /** The encoded responses whose memory a view has counted. Other views of its group skip them. */
@@ -181,7 +181,7 @@ export class HealthViews {
    * Returns the encoded response of an earlier read with `keepsView`, unless the view has changed.
    */
   now(key: string, token: string | undefined): CachedResult<object> | undefined {
-    const encodedResponse = this.#encodedResponses.get(keyForToken(key, token));
+    const encodedResponse = this.#encodedResponses.get(tokenScopedCacheKey(key, token));
     if (encodedResponse !== undefined) this.#touch(encodedResponse.entry);
     return encodedResponse?.now ?? this.stale.now(key, token);
   }
@@ -192,7 +192,7 @@ export class HealthViews {
     if (query.kind !== "checkedInstances" || !isViewQuery(query, options, this.#options.config().datacenter)) return undefined;
     const { token = "" } = options;
     const subject = { service: query.service, isMesh: query.through === "connect" };
-    const key = keyForToken(keyOf(subject), token);
+    const key = tokenScopedCacheKey(keyOf(subject), token);
     const startsView = blocking.minIndex > 0 || request.keepsView === true;
     const entry =
       this.#entries.get(key) ?? (startsView ? this.#start(key, subject, token) : this.#groups.get(keyOf(subject))?.complete);
@@ -231,7 +231,7 @@ export class HealthViews {
     this.#touch(entry);
     if (!(await this.#waitForIndex(entry, { minIndex: 0, deadline: begun + snapshotTimeout, cancel })))
       this.#end(entry, "too-slow");
-    const isTrusted = trustsView(request, minIndex);
+    const isTrusted = maySkipIndexConfirmation(request, minIndex);
     let meta = isTrusted ? view.meta : await this.#confirm(entry, request.options, cancel);
     if (meta !== undefined && minIndex === view.index) {
       const hasChanged = await this.#waitForIndex(entry, { minIndex, deadline, cancel });
@@ -239,7 +239,7 @@ export class HealthViews {
       meta = hasChanged ? view.meta : await this.#confirm(entry, request.options, cancel);
     }
     const state = { token: entry.token, index: view.index, isSubscribed: !ended.aborted };
-    if (meta !== undefined && mayServe(state, { token: request.options.token ?? "", minIndex, confirmed: meta })) {
+    if (meta !== undefined && mayServeFromView(state, { token: request.options.token ?? "", minIndex, confirmed: meta })) {
       const { meta: shown, rendered } = await this.#render(entry, request);
       const { knownLeader, lastContact } = meta;
       return { meta: meta.isStreamed ? shown : { ...shown, knownLeader, lastContact }, rendered };
@@ -265,7 +265,7 @@ export class HealthViews {
     const send = (shared: Cancel | undefined) =>
       call(serviceIndexCall(entry.subject), { consistency, token, ...(shared && { cancel: shared }) });
     const found = await this.#indexes
-      .read(consistency + keyForToken(entry.group.key, token), cancel, send)
+      .read(consistency + tokenScopedCacheKey(entry.group.key, token), cancel, send)
       .catch((error: unknown) => {
         if (!hasErrorCode(error, "unknown-method")) throw error;
       });
@@ -289,7 +289,7 @@ export class HealthViews {
 
   /** Renders the view as it is now. Equal requests share the result until the view changes. */
   #render(entry: Entry, request: HealthRequest): Promise<CachedResult<object>> {
-    const key = keyForToken(request.key, entry.token);
+    const key = tokenScopedCacheKey(request.key, entry.token);
     const known = this.#encodedResponses.get(key);
     if (known !== undefined) return known.made;
     const made = this.#make(request, entry.view);
@@ -382,12 +382,12 @@ export class HealthViews {
         this.#options.calls.avoid(entry.server);
       }
       if (events === "permissions-changed") this.revoke(entry.token);
-      if (events === "hidden") this.stale.supersede(entry.token, queryOf(entry.subject));
+      if (events === "hidden") this.stale.supersede(entry.token, healthQueryForSubscription(entry.subject));
       this.#end(entry, events);
       return false;
     }
     const { view, group } = entry;
-    if (view.index === 0 && events.index > 0) this.stale.supersede(entry.token, queryOf(entry.subject));
+    if (view.index === 0 && events.index > 0) this.stale.supersede(entry.token, healthQueryForSubscription(entry.subject));
     view.apply(events, group.latest);
     if (events.index > 0) group.latest = view;
     if (view.permissions === readAllPermissionsKey) group.complete = entry;
@@ -402,7 +402,7 @@ export class HealthViews {
     // One reader's bad token must not pause the views of other tokens.
     if (!hasErrorCode(error, "permission-denied"))
       this.#pause(hasErrorCode(error, "unknown-method") ? unsupportedRetryAfter : retryAfter);
-    if (isOutage(error)) this.stale.suspect();
+    if (isServerOutageError(error)) this.stale.suspect();
     this.#end(entry, "cancelled");
   }
 
@@ -446,7 +446,7 @@ export class HealthViews {
     if (group.complete === entry) group.complete = undefined;
     if (--group.count === 0) this.#groups.delete(group.key);
     this.#dropEncodedResponses(entry);
-    this.stale.retain(entry.token, queryOf(entry.subject), entry.view);
+    this.stale.retain(entry.token, healthQueryForSubscription(entry.subject), entry.view);
     for (const waiter of entry.waiters) this.#waiters.resolve(waiter);
     if (this.#entries.size > 0) return;
     this.#sweep?.cancel();

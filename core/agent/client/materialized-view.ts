@@ -14,7 +14,7 @@ import { OrderedMap } from "../../structures/ordered-map.ts";
 import { type Bytes, equalBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
-import { markStable } from "../../catalog/model/memoize-by-row.ts";
+import { markMemoizable } from "../../catalog/model/memoize-by-row.ts";
 
 /** The record and the JSON of an instance take about this many times its bytes on the wire. */
 const decodedWeight = 4;
@@ -152,7 +152,7 @@ function* decoded(rows: readonly Row[], { isMesh }: SubscriptionKey, memory: Vie
 function compact(instance: CheckServiceNode): CheckServiceNode {
   internServiceFields(instance.service, instance.node);
   for (const check of instance.checks) internCheckFields(check, instance.service);
-  return markStable(instance);
+  return markMemoizable(instance);
 }
 
 function gatewayOf({ service }: CheckServiceNode): string {

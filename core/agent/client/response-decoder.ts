@@ -11,11 +11,11 @@ import type { QueryResults, Query, QueryKind } from "../../catalog/model/queries
 import { ByteBudget, ByteReservation } from "../../codec/byte-budget.ts";
 import { Fields, textOf } from "../../codec/fields.ts";
 import { encode, type Value } from "../../codec/msgpack.ts";
-import { sourceOf, ValueReader } from "../../codec/value-stream.ts";
+import { sourceFromBytes, ValueReader } from "../../codec/value-stream.ts";
 import type { ReadMeta, CachedResult, SharedRead } from "../../api/store.ts";
 import type { ListCall } from "../../endpoints/dispatch/method.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { bodyBytesMax, type ReadBody, readDecodedBody } from "../../rpc/codec.ts";
+import { responseBodyBytesMax, type ReadBody, readDecodedBody } from "../../rpc/codec.ts";
 import { Unpacker } from "../../rpc/packed.ts";
 import { decodeQueryMeta } from "../../endpoints/wire/query-options.ts";
 import type { ListField, ReadMethod } from "../../endpoints/dispatch/read-method.ts";
@@ -89,7 +89,7 @@ export class ResponseDecoder {
     if (unpack === undefined) return read;
     return async (reader) => {
       const plain = await inTurns(this.#clock, unpack(new Unpacker(await readDecodedBody(reader)), query));
-      return read(new ValueReader(sourceOf(encode(plain))));
+      return read(new ValueReader(sourceFromBytes(encode(plain))));
     };
   }
 
@@ -164,7 +164,9 @@ export class ResponseDecoder {
       for (let left = count; left > 0; ) {
         const before = reader.taken;
         const countMax = Math.min(left, togetherMax);
-        const items = await (isMap ? reader.entries(countMax, bodyBytesMax) : reader.values(countMax, bodyBytesMax));
+        const items = await (isMap
+          ? reader.entries(countMax, responseBodyBytesMax)
+          : reader.values(countMax, responseBodyBytesMax));
         for (const item of items) take(list.decodeItem(item));
         left -= items.length;
         charge(reader.taken - before);
@@ -194,7 +196,7 @@ async function isLong({ list, encodeLong }: ReadMethod, reader: ValueReader): Pr
 }
 
 async function next(reader: ValueReader): Promise<Value> {
-  return (await reader.values(1, bodyBytesMax))[0] as Value;
+  return (await reader.values(1, responseBodyBytesMax))[0] as Value;
 }
 
 function tooMuch(): AgentError {

@@ -11,10 +11,10 @@ import { RpcClient } from "../../rpc/client.ts";
 import type { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ClientStore } from "./store.ts";
-import { isOutage, noServersError, ServerCalls } from "./calls.ts";
+import { isServerOutageError, noServersError, ServerCalls } from "./calls.ts";
 import { type KnownServer, ServerList } from "./server-list.ts";
 
-export interface ClientServersOptions {
+export interface ClientRpcStackOptions {
   readonly streams: Streams;
   readonly clock: Clock;
   readonly random: Random;
@@ -37,14 +37,14 @@ export interface ClientServersOptions {
 const pingTimeout: Millis = 5000;
 const dialTimeout: Millis = 10_000;
 
-export class ClientServers {
+export class ClientRpcStack {
   readonly store: ClientStore;
   readonly calls: ServerCalls;
   readonly #client: RpcClient;
   readonly #servers: ServerList;
   readonly #streams: Streams;
 
-  constructor(options: ClientServersOptions) {
+  constructor(options: ClientRpcStackOptions) {
     const { streams, clock, random, logger, config, clusterSize, connections, metrics, rejectReason, onEmpty } = options;
     const client = new RpcClient({ streams, clock: pauseAwareClock(clock), ...connections });
     const ping = async ({ address }: KnownServer): Promise<boolean> => {
@@ -108,7 +108,7 @@ export class ClientServers {
       const server = this.#servers.first();
       if (server === undefined) break;
       const call = this.#client.call(server.address, nodeSessions.method, args, { timeout: pingTimeout });
-      if (!(await call.then(() => false, isOutage))) return true;
+      if (!(await call.then(() => false, isServerOutageError))) return true;
       this.#servers.failed(server);
     }
     return false;

@@ -13,9 +13,9 @@
  * views end when they change.
  */
 import { anonymousToken } from "../../acl/acl.ts";
-import { keyForToken } from "../../api/read-key.ts";
+import { tokenScopedCacheKey } from "../../api/read-key.ts";
 import type { ReadMeta, CachedResult, SharedRead } from "../../api/store.ts";
-import type { Grants } from "../../catalog/model/acl-records.ts";
+import type { TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import type { QueryKind, QueryOf } from "../../catalog/model/queries.ts";
 import type { CheckServiceNode } from "../../catalog/model/records.ts";
 import { selectInstances } from "../../catalog/query/instances.ts";
@@ -29,7 +29,7 @@ import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
 import type { Steps } from "../../types/steps.ts";
 import { hasExpired } from "../acl/callers.ts";
-import { isOutage, isRemoteOutage, noServersError } from "./calls.ts";
+import { isServerOutageError, isRemoteDatacenterOutage, noServersError } from "./calls.ts";
 import { MaterializedView, estimatedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
 
 type Request = SharedRead<QueryKind, object>;
@@ -42,7 +42,7 @@ export interface StaleViewsOptions {
   /** Resolves with whether a server answers stale reads. Never rejects. */
   readonly probe: () => Promise<boolean>;
   /** Asks a server. Resolves with undefined if the secret belongs to no token. */
-  readonly grantsOf: (secret: string) => Promise<Grants | "acls-disabled" | undefined>;
+  readonly grantsOf: (secret: string) => Promise<TokenWithRolesAndPolicies | "acls-disabled" | undefined>;
   /** Stale and live views share `bytesMax`. */
   readonly memory: ViewMemory;
   readonly bytesMax: number;
@@ -83,7 +83,7 @@ interface EncodedResponse {
 
 interface TokenState {
   /** Undefined until a server has confirmed the token. */
-  grants: Grants | "acls-disabled" | undefined;
+  grants: TokenWithRolesAndPolicies | "acls-disabled" | undefined;
   confirmedAt: Millis;
   isFetching: boolean;
 }
@@ -132,7 +132,7 @@ export class StaleViews {
         return tryServeStale();
       };
       const onError = (error: unknown): void => {
-        const isServed = isOutage(error) ? onOutage() : isRemoteOutage(error) && tryServeStale();
+        const isServed = isServerOutageError(error) ? onOutage() : isRemoteDatacenterOutage(error) && tryServeStale();
         if (!isServed) reject(error);
       };
       const timer = this.#options.clock.after(responseTimeout, onOutage);
@@ -144,7 +144,8 @@ export class StaleViews {
 
   /** Returns the encoded response of an earlier stale answer, if the outage goes on. */
   now(key: string, token: string | undefined): CachedResult<object> | undefined {
-    const encodedResponse = this.#servers === "responding" ? undefined : this.#encodedResponses.get(keyForToken(key, token));
+    const encodedResponse =
+      this.#servers === "responding" ? undefined : this.#encodedResponses.get(tokenScopedCacheKey(key, token));
     const meta = encodedResponse && this.#metaOf(encodedResponse.from);
     return meta && { meta, rendered: encodedResponse.rendered };
   }
@@ -281,7 +282,7 @@ export class StaleViews {
 
   #render(from: StaleView, request: Request, query: HealthQuery, meta: ReadMeta): Promise<object> {
     const { clock, memory } = this.#options;
-    const key = keyForToken(request.key, from.token);
+    const key = tokenScopedCacheKey(request.key, from.token);
     const known = this.#encodedResponses.get(key);
     if (known !== undefined) return Promise.resolve(known.rendered);
     function* steps(): Steps<object> {
@@ -368,7 +369,7 @@ export class StaleViews {
       if (grants === undefined || (state.grants !== undefined && !deepEqual(state.grants, grants))) this.#endAll(token);
       [state.grants, state.confirmedAt] = [grants, clock.monotonic()];
     } catch (error) {
-      if (!isOutage(error)) state.grants = undefined;
+      if (!isServerOutageError(error)) state.grants = undefined;
     } finally {
       state.isFetching = false;
     }

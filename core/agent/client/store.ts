@@ -2,14 +2,14 @@
  * The catalog as a client agent sees it: through the servers.
  *
  *   HTTP, DNS, anti-entropy ──StoreApi──► ClientStore ──┬─ reads ─► CoalescedReads ─────────► ServerCalls ──► RpcClient
- *                                                       ├─ blocking reads ─► RemoteWatches ──┤
+ *                                                       ├─ blocking reads ─► CoalescedWatches ──┤
  *                                                       └─ service health ─► HealthViews ────┘
  *
  * Apart from the views, the store keeps no answers. The servers decide on consistency and
  * datacenters.
  */
-import { unknownToken } from "../../acl/denial.ts";
-import { keyForToken, readKey } from "../../api/read-key.ts";
+import { unknownTokenError } from "../../acl/denial.ts";
+import { tokenScopedCacheKey, readCacheKey } from "../../api/read-key.ts";
 import type {
   BlockingOptions,
   Consistency,
@@ -20,15 +20,15 @@ import type {
   StoreApi,
   WriteOptions,
 } from "../../api/store.ts";
-import type { Grants } from "../../catalog/model/acl-records.ts";
+import type { TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
-import type { QueryResults, Query, QueryKind, QueryOf, Selection } from "../../catalog/model/queries.ts";
+import type { QueryResults, Query, QueryKind, QueryOf, FilterAndSortOptions } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { instancesByAddress, nodeServiceList } from "../../endpoints/catalog.ts";
 import { fireEventCall } from "../../endpoints/internal.ts";
 import { argsOf, type Call, type ListCall } from "../../endpoints/dispatch/method.ts";
-import { callsFor, readMethodOf } from "../../endpoints/methods.ts";
+import { rpcCallsForCommand, readMethodOf } from "../../endpoints/methods.ts";
 import { encodeQueryOptions } from "../../endpoints/wire/query-options.ts";
 import type { ReadMethod } from "../../endpoints/dispatch/read-method.ts";
 import { renewSessionCall } from "../../endpoints/session.ts";
@@ -43,7 +43,7 @@ import type { Millis } from "../../types/ids.ts";
 import { ResponseDecoder } from "./response-decoder.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
-import { RemoteWatches } from "./watches.ts";
+import { CoalescedWatches } from "./watches.ts";
 import { HealthViews } from "./health-views.ts";
 import type { Random } from "../../ports/random.ts";
 import { jitterMax } from "../../time/waiters.ts";
@@ -74,7 +74,7 @@ type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly result:
 export class ClientStore implements StoreApi {
   readonly views: HealthViews;
   readonly #options: ClientStoreOptions;
-  readonly #watches: RemoteWatches;
+  readonly #watches: CoalescedWatches;
   readonly #merged: CoalescedReads<object>;
   readonly #decoder: ResponseDecoder;
 
@@ -82,7 +82,7 @@ export class ClientStore implements StoreApi {
     this.#options = options;
     this.#decoder = new ResponseDecoder(options.clock);
     this.#merged = new CoalescedReads(options.clock);
-    this.#watches = new RemoteWatches({
+    this.#watches = new CoalescedWatches({
       clock: options.clock,
       config: options.config,
       send: (request, blocking) => this.#rendered(request, blocking),
@@ -97,7 +97,7 @@ export class ClientStore implements StoreApi {
   }
 
   /** Asks a server for a token with its roles and policies. Undefined if there is no such token. */
-  async grantsOf(secret: string): Promise<Grants | undefined> {
+  async grantsOf(secret: string): Promise<TokenWithRolesAndPolicies | undefined> {
     const grants = await fetchGrants((call, where) => this.call(call, where), secret, this.#options.config().datacenter);
     if (grants === undefined) this.views.revoke(secret);
     return grants;
@@ -108,7 +108,7 @@ export class ClientStore implements StoreApi {
   }
 
   read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions): Promise<Found<Kind>> {
-    const key = readKey(query, options, ["answer", options.token ?? ""]);
+    const key = readCacheKey(query, options, ["answer", options.token ?? ""]);
     const send = (cancel: Cancel | undefined) => this.#query<Kind>(query, withCancel(options, cancel));
     return this.#merged.read(key, delayedCancel(this.#options.clock, options.cancel), send) as Promise<Found<Kind>>;
   }
@@ -131,7 +131,7 @@ export class ClientStore implements StoreApi {
 
   async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
     if (command.kind === "barrier") return this.#barrier();
-    const calls = callsFor(command);
+    const calls = rpcCallsForCommand(command);
     if (calls.length === 0)
       throw new AgentError("not-supported", { message: `Only a server may propose this Raft command: ${command.kind}` });
     let result: CommandResult = { kind: "done" };
@@ -171,7 +171,7 @@ export class ClientStore implements StoreApi {
 
   /** Only equal secrets share a call, because only servers know their permissions. */
   #readShared(original: SharedRead<QueryKind, object>, blocking: BlockingOptions): Promise<CachedResult<object>> {
-    const request = { ...original, key: keyForToken(original.key, original.options.token) };
+    const request = { ...original, key: tokenScopedCacheKey(original.key, original.options.token) };
     if (original.servesStale)
       request.render = (result, meta) => {
         this.views.stale.retainResult(original, result, meta);
@@ -210,7 +210,7 @@ export class ClientStore implements StoreApi {
   ): Promise<Reply> {
     const { datacenter, token } = this.#target(options);
     const wait = blocking?.wait ?? 0;
-    const { filter } = query as Pick<Selection, "filter">;
+    const { filter } = query as Pick<FilterAndSortOptions, "filter">;
     const args = {
       Datacenter: datacenter,
       ...encodeQueryOptions({ consistency: options.consistency, token, minIndex: blocking?.minIndex ?? 0, wait }, filter),
@@ -224,7 +224,7 @@ export class ClientStore implements StoreApi {
       .catch((error: unknown) => {
         // Another datacenter does not know the local tokens of this one.
         const isHere = datacenter === this.#options.config().datacenter;
-        if (isHere && hasErrorCode(error, "permission-denied") && messageOf(error).endsWith(unknownToken().message))
+        if (isHere && hasErrorCode(error, "permission-denied") && messageOf(error).endsWith(unknownTokenError().message))
           this.views.revoke(token);
         throw error;
       });

@@ -10,13 +10,16 @@ export function isViewQuery(query: QueryOf<"checkedInstances">, options: ReadOpt
 }
 
 /** Whether a read may use its token's view without a server's confirmation of the index. */
-export function trustsView({ options, keepsView }: SharedRead<"checkedInstances", object>, minIndex: LogIndex): boolean {
+export function maySkipIndexConfirmation(
+  { options, keepsView }: SharedRead<"checkedInstances", object>,
+  minIndex: LogIndex,
+): boolean {
   const { consistency, maxStale = viewStalenessMax } = options;
   return consistency === "stale" && maxStale >= viewStalenessMax && (minIndex > 0 || keepsView === true);
 }
 
 /** The last check before a view serves a read. `confirmed` is from a server, or a trusted view. */
-export function mayServe(
+export function mayServeFromView(
   view: { readonly token: string; readonly index: LogIndex; readonly isSubscribed: boolean },
   read: { readonly token: string; readonly minIndex: LogIndex; readonly confirmed: ReadMeta },
 ): boolean {

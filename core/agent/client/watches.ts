@@ -26,7 +26,7 @@ import { jitterMax, type Waiter, Waiters, type WaitOptions } from "../../time/wa
 
 type Request = SharedRead<QueryKind, object>;
 
-export interface RemoteWatchesOptions {
+export interface CoalescedWatchesOptions {
   readonly clock: Clock;
   readonly config: () => { readonly defaultQueryTime: Millis; readonly maxQueryTime: Millis };
   /** 200,000 by default. */
@@ -60,12 +60,12 @@ interface PendingCall {
   readonly cancel: CancelSource;
 }
 
-export class RemoteWatches {
-  readonly #options: RemoteWatchesOptions;
+export class CoalescedWatches {
+  readonly #options: CoalescedWatchesOptions;
   readonly #entries = new Map<string, Entry>();
   readonly #waiters: Waiters<Entry, BlockingWait, CachedResult<object>>;
 
-  constructor(options: RemoteWatchesOptions) {
+  constructor(options: CoalescedWatchesOptions) {
     this.#options = options;
     this.#waiters = new Waiters({
       clock: options.clock,

@@ -21,7 +21,7 @@ import { compileRegex, type LinearRegex } from "../../go/regexp.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { messageOf, rejected } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
-import { eventBudget } from "../../types/budget.ts";
+import { userEventFilterBudget } from "../../types/budget.ts";
 import { SerialQueue } from "../../time/turns.ts";
 import { decodeUserEvent, encodeUserEvent, userEventVersion } from "./payload.ts";
 
@@ -32,12 +32,12 @@ export interface EventsOptions {
   readonly logger: Logger;
   readonly clock: Clock;
   /** Gossips an encoded event, on a client agent through a server. `name` is without a prefix. */
-  readonly send: (name: string, payload: Bytes, where: EventTarget) => Promise<void>;
+  readonly send: (name: string, payload: Bytes, where: FireEventOptions) => Promise<void>;
   /** Called with each event whose filters select this agent. */
   readonly onEvent: (event: UserEvent) => void;
 }
 
-export interface EventTarget {
+export interface FireEventOptions {
   readonly datacenter?: string;
   readonly token?: string;
 }
@@ -59,7 +59,7 @@ export class Events implements EventsApi {
     this.#lane = new SerialQueue(options.clock, waitingMax);
   }
 
-  async fire(event: EventToFire, where: EventTarget = {}): Promise<UserEvent> {
+  async fire(event: EventToFire, where: FireEventOptions = {}): Promise<UserEvent> {
     const { crypto, send } = this.#options;
     validate(event);
     const fired = { ...event, id: uuid(crypto), version: userEventVersion, time: 0 };
@@ -117,7 +117,7 @@ export class Events implements EventsApi {
     const tag = event.tagFilter === "" ? anything : this.#filter("tag", event.tagFilter, event);
     if (service === undefined || tag === undefined) return false;
     // As in Consul, filters see services by their IDs. They ignore a name that differs from the ID.
-    const budget = eventBudget();
+    const budget = userEventFilterBudget();
     try {
       for (const [id, { service: fields }] of local.services) {
         budget.begin();

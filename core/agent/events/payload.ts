@@ -57,7 +57,7 @@ export function decodeUserEvent(payload: Bytes, time: number): UserEvent {
  * Returns the payload if its event has this name, and else throws `Malformed`. Permissions are
  * checked for the name beside the payload, but agents act on the one inside.
  */
-export function requireEventName(name: string, payload: Bytes): Bytes {
+export function requireMatchingEventName(name: string, payload: Bytes): Bytes {
   if (decodeUserEvent(payload, 0).name !== name) throw new Malformed("the event in Payload has another name than Name");
   return payload;
 }

@@ -33,7 +33,7 @@ import type { LeaderRaft } from "./leader-raft.ts";
 /** The settings that have an effect. */
 type CareSettings = Omit<AutopilotSettings, "redundancyZoneTag" | "disableUpgradeMigration" | "upgradeVersionTag">;
 
-export interface AutopilotState {
+export interface AutopilotInput {
   readonly now: Millis;
   readonly self: NodeId;
   readonly datacenter: string;
@@ -54,7 +54,7 @@ export interface AutopilotAction {
 }
 
 /** Returns the next change of the configuration. Undefined if none is due. */
-export function nextChange(view: AutopilotState): AutopilotAction | undefined {
+export function nextRaftConfigChange(view: AutopilotInput): AutopilotAction | undefined {
   const { servers, members, datacenter, self } = view;
   const known = new Map(servers.map((server) => [server.id, server]));
   const present = new Map(serversAmong(members, datacenter).map((server) => [server.id, server]));
@@ -97,7 +97,7 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
  * cluster without a majority cannot even take a server back.
  */
 export function hasQuorumWithout(
-  view: Pick<AutopilotState, "servers" | "members" | "datacenter" | "self" | "leaving">,
+  view: Pick<AutopilotInput, "servers" | "members" | "datacenter" | "self" | "leaving">,
   gone: readonly NodeId[],
 ): boolean {
   const alive = new Set(serversAmong(view.members, view.datacenter).flatMap(({ alive, id }) => (alive ? [id] : [])));
@@ -129,7 +129,7 @@ export interface DeadServers {
  * Returns the dead servers to remove. The voters among them are always a minority, and at least
  * `min_quorum` voters remain.
  */
-export function deadServers(view: Omit<AutopilotState, "now" | "healthySince">): DeadServers {
+export function removableDeadServers(view: Omit<AutopilotInput, "now" | "healthySince">): DeadServers {
   const { servers, members, datacenter, self, autopilot } = view;
   const present = new Map(serversAmong(members, datacenter).map((server) => [server.id, server]));
   const failed: string[] = [];
@@ -285,7 +285,7 @@ export class Autopilot {
 
   #votersWithout(id: NodeId): { readonly others: number; readonly reached: number; readonly isQuorum: boolean } {
     const others = this.#options.raft.servers().filter((server) => server.voter && server.id !== id);
-    const reached = others.filter((server) => !isOutOfReach(this.#options, server.id)).length;
+    const reached = others.filter((server) => !isFollowerUnreachable(this.#options, server.id)).length;
     return { others: others.length, reached, isQuorum: reached >= majority(others.length) };
   }
 
@@ -327,7 +327,7 @@ export class Autopilot {
     const skipped = new Set(this.#removed.keys());
     for (;;) {
       if (!this.#leading || this.#isLeaving) return;
-      const step = nextChange({
+      const step = nextRaftConfigChange({
         ...this.#view(),
         now: clock.monotonic(),
         healthySince: this.#healthySince,
@@ -381,7 +381,7 @@ export class Autopilot {
 
   #leavingServers(): ReadonlySet<NodeId> {
     const { raft, peers } = this.#options;
-    const isLeaving = (id: NodeId): boolean => peers.isLeaving(id) && !isOutOfReach(this.#options, id);
+    const isLeaving = (id: NodeId): boolean => peers.isLeaving(id) && !isFollowerUnreachable(this.#options, id);
     return new Set(raft.servers().flatMap(({ id }) => (isLeaving(id) ? [id] : [])));
   }
 
@@ -420,7 +420,7 @@ export class Autopilot {
     }
   }
 
-  #view(): Omit<AutopilotState, "now" | "healthySince"> {
+  #view(): Omit<AutopilotInput, "now" | "healthySince"> {
     const { nodeId, config, raft, identities } = this.#options;
     return {
       self: nodeId,
@@ -459,13 +459,13 @@ export class Autopilot {
     this.#cleanupAt = clock.monotonic() + cleanupInterval;
     const view = this.#view();
     if (!view.autopilot.cleanupDeadServers) return;
-    const dead = deadServers(view);
+    const dead = removableDeadServers(view);
     const unknownBefore = this.#unknownBefore;
     this.#unknownBefore = new Set(dead.unknown);
     if (dead.keep !== undefined) logger.log("debug", "Failed to remove dead servers", { reason: dead.keep });
     // The quorum does not depend on non-voters, so they go in any case.
     const { failed, unknown } =
-      dead.keep === undefined ? dead : deadServers({ ...view, servers: view.servers.filter(({ voter }) => !voter) });
+      dead.keep === undefined ? dead : removableDeadServers({ ...view, servers: view.servers.filter(({ voter }) => !voter) });
     for (const name of failed) {
       logger.log("info", "Attempting removal of failed server node", { name });
       await members.forceLeave(name, false);
@@ -482,7 +482,7 @@ export class Autopilot {
 type Contacts = Pick<AutopilotOptions, "clock" | "config"> & { readonly raft: Pick<LeaderRaft, "progressOf"> };
 
 /** Only the leader knows this. */
-export function isOutOfReach(options: Contacts & { readonly peers: Pick<Peers, "isConnected"> }, id: NodeId): boolean {
+export function isFollowerUnreachable(options: Contacts & { readonly peers: Pick<Peers, "isConnected"> }, id: NodeId): boolean {
   return options.raft.progressOf(id) !== undefined && (!options.peers.isConnected(id) || isSilent(options, id));
 }
 

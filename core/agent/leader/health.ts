@@ -23,7 +23,7 @@ import { heartbeatInterval, settingsOf } from "./autopilot.ts";
 import type { NodeIdentityGuard } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 
-export interface HealthInput {
+export interface AutopilotHealthInput {
   readonly servers: readonly RaftServer[];
   readonly members: readonly Member[];
   readonly datacenter: string;
@@ -43,7 +43,7 @@ export interface HealthInput {
 /** Consul shows this value for a server that never had contact. */
 const never: Millis = -1e-6;
 
-export function computeHealth(view: HealthInput): ClusterHealth {
+export function computeClusterHealth(view: AutopilotHealthInput): ClusterHealth {
   const members = new Map(
     view.members.flatMap((member) => {
       const server = serverOf(member, view.datacenter);
@@ -90,7 +90,7 @@ export function computeHealth(view: HealthInput): ClusterHealth {
   };
 }
 
-function isHealthy(stats: RaftStats, { settings, contactGrace, lastTerm, lastIndex }: HealthInput): boolean {
+function isHealthy(stats: RaftStats, { settings, contactGrace, lastTerm, lastIndex }: AutopilotHealthInput): boolean {
   if (stats.writeFailure !== undefined) return false;
   const inTouch = stats.lastContact <= settings.lastContactThreshold + contactGrace;
   return inTouch && stats.lastTerm === lastTerm && lastIndex - stats.lastIndex <= settings.maxTrailingLogs;
@@ -103,7 +103,7 @@ function versionOf({ tags }: Member): string {
 
 const lookInterval: Millis = 2000;
 
-export interface HealthWatchOptions {
+export interface ClusterHealthMonitorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -118,8 +118,8 @@ export interface HealthWatchOptions {
 }
 
 /** Judges the health again and again while this server leads. */
-export class HealthWatch {
-  readonly #options: HealthWatchOptions;
+export class ClusterHealthMonitor {
+  readonly #options: ClusterHealthMonitorOptions;
   #current: ClusterHealth = { healthy: false, failureTolerance: 0, servers: undefined };
   /** Counts starts and stops. Work from an earlier stage has no effect. */
   #stage = 0;
@@ -128,7 +128,7 @@ export class HealthWatch {
   readonly #healthyGauge: { set(value: number): void };
   readonly #toleranceGauge: { set(value: number): void };
 
-  constructor(options: HealthWatchOptions) {
+  constructor(options: ClusterHealthMonitorOptions) {
     this.#options = options;
     const { metrics } = options;
     this.#healthyGauge = metrics.gauge("autopilot.healthy");
@@ -157,7 +157,7 @@ export class HealthWatch {
   withoutLeader(): Promise<ClusterHealth> {
     this.#pendingHealth ??= this.#fetchStats().then((stats) => {
       this.#pendingHealth = undefined;
-      return computeHealth({ ...this.#view(), leader: undefined, stats, before: [], now: this.#options.clock.wall() });
+      return computeClusterHealth({ ...this.#view(), leader: undefined, stats, before: [], now: this.#options.clock.wall() });
     });
     return this.#pendingHealth;
   }
@@ -183,7 +183,7 @@ export class HealthWatch {
     const begun = clock.monotonic();
     const stats = await this.#fetchStats();
     if (stage !== this.#stage) return;
-    this.#current = computeHealth({ ...this.#view(), stats, before: this.#current.servers ?? [], now: clock.wall() });
+    this.#current = computeClusterHealth({ ...this.#view(), stats, before: this.#current.servers ?? [], now: clock.wall() });
     this.#healthyGauge.set(this.#current.healthy ? 1 : 0);
     this.#toleranceGauge.set(this.#current.failureTolerance);
     const rest = Math.max(0, begun + lookInterval - clock.monotonic());
@@ -191,7 +191,7 @@ export class HealthWatch {
   }
 
   /** Returns the current view, without the answers of the servers. */
-  #view(): Omit<HealthInput, "stats" | "before" | "now"> {
+  #view(): Omit<AutopilotHealthInput, "stats" | "before" | "now"> {
     const { nodeId, config, raft, identities } = this.#options;
     return {
       servers: raft.servers(),

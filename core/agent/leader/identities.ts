@@ -20,12 +20,12 @@ import type { NodeId } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, serverOf } from "../members/servers.ts";
 import { standaloneMember } from "../members/tags.ts";
-import { isOutOfReach } from "./autopilot.ts";
+import { isFollowerUnreachable } from "./autopilot.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 import { foldCase, sameName } from "../../types/names.ts";
 
 /** Every agent, also Consul's, registers its node with this key in its metadata. */
-export const agentMetaKey = "consul-network-segment";
+export const networkSegmentMetaKey = "consul-network-segment";
 
 export interface NodeIdentityGuardOptions {
   readonly clock: Clock;
@@ -132,7 +132,7 @@ export class NodeIdentityGuard {
   /** With ACLs, true for an agent's service and for the leader's registration of a member. */
   #isPlacement({ id, address, nodeMeta, service, checks }: RegisterCommand): boolean {
     if (!this.#options.config.acl.isEnabled || address === "") return false;
-    if (service !== undefined) return id !== "" && nodeMeta?.[agentMetaKey] !== undefined;
+    if (service !== undefined) return id !== "" && nodeMeta?.[networkSegmentMetaKey] !== undefined;
     return checks[0]?.checkId === serfHealth;
   }
 
@@ -175,7 +175,7 @@ export class NodeIdentityGuard {
     }
     const report = peers.reportOf(id);
     if (report === undefined || report.isLeaving) return undefined;
-    if (raft.progressOf(id) === undefined || isOutOfReach(this.#options, id)) return undefined;
+    if (raft.progressOf(id) === undefined || isFollowerUnreachable(this.#options, id)) return undefined;
     const at = parseAddress(report.address);
     return at && { id, node: report.name, address: at.host, at };
   }

@@ -30,11 +30,11 @@ import { deepEqual } from "../../types/same.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { Autopilot } from "./autopilot.ts";
-import type { HealthWatch } from "./health.ts";
+import type { ClusterHealthMonitor } from "./health.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 import { LockDelayTimers } from "./lock-delays.ts";
 import { Reconciliation, type ReconciliationOptions } from "./reconcile.ts";
-import type { Sessions } from "./sessions.ts";
+import type { SessionExpiry } from "./sessions.ts";
 import { TombstoneGc } from "./tombstones.ts";
 import type { LeaderRoutine } from "../../plugin/server.ts";
 
@@ -59,9 +59,9 @@ export interface LeaderOptions {
   readonly identities: ReconciliationOptions["identities"];
   /** Those of the plugins, which are set up after this object is made. */
   readonly routines: () => readonly LeaderRoutine[];
-  readonly sessions: Sessions;
+  readonly sessions: SessionExpiry;
   readonly autopilot: Pick<Autopilot, "start" | "look" | "stop" | "onLeaving">;
-  readonly health: Pick<HealthWatch, "start" | "stop">;
+  readonly health: Pick<ClusterHealthMonitor, "start" | "stop">;
   readonly initialRestore: ReconciliationOptions["initialRestore"] & { readonly mayBeNeeded: boolean; run(): Promise<void> };
 }
 

@@ -9,7 +9,7 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { LockDelay } from "../../catalog/model/records.ts";
 import type { Alarms, Clock, Logger } from "../../ports/mod.ts";
-import { type Deadline, Deadlines } from "../../time/deadlines.ts";
+import { type DeadlineEntry, DeadlineQueue } from "../../time/deadlines.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
@@ -27,7 +27,7 @@ export interface LockDelayTimersOptions {
   readonly raft: Pick<LeaderRaft, "write">;
 }
 
-interface Running extends Deadline {
+interface Running extends DeadlineEntry {
   readonly delay: LockDelay;
 }
 
@@ -40,7 +40,7 @@ export class LockDelayTimers {
   /** The table that `#ends` is about. A snapshot or a restore replaces it. */
   #table: Catalog["lockDelays"] | undefined;
   /** Undefined unless this server leads. */
-  #deadlines: Deadlines<Running> | undefined;
+  #deadlines: DeadlineQueue<Running> | undefined;
 
   constructor(options: LockDelayTimersOptions) {
     this.#options = options;
@@ -64,7 +64,7 @@ export class LockDelayTimers {
   start(): void {
     const { catalog, clock } = this.#options;
     this.stop();
-    const deadlines: Deadlines<Running> = new Deadlines(clock, (now) => this.#endLate(deadlines, now));
+    const deadlines: DeadlineQueue<Running> = new DeadlineQueue(clock, (now) => this.#endLate(deadlines, now));
     this.#deadlines = deadlines;
     this.#forgetReplaced();
     for (const delay of catalog.lockDelays.all()) this.#watch(delay);
@@ -96,7 +96,7 @@ export class LockDelayTimers {
     this.#deadlines.add({ delay, deadline, heapAt: -1 });
   }
 
-  #endLate(deadlines: Deadlines<Running>, now: Millis): void {
+  #endLate(deadlines: DeadlineQueue<Running>, now: Millis): void {
     const { clock, raft, logger } = this.#options;
     const delays: LockDelay[] = [];
     for (

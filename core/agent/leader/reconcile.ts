@@ -25,9 +25,9 @@ import { Turns } from "../../time/turns.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
-import { hasReplicaTag, isAgent } from "../members/servers.ts";
+import { hasReplicaTag, isConsulAgentRole } from "../members/servers.ts";
 import { standaloneMember } from "../members/tags.ts";
-import { agentMetaKey, type NodeIdentityGuard, isSameHost } from "./identities.ts";
+import { networkSegmentMetaKey, type NodeIdentityGuard, isSameHost } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 import { foldCase, sameName } from "../../types/names.ts";
 
@@ -189,7 +189,7 @@ export class Reconciliation {
 
   async #reconcile({ member, reaped }: News): Promise<void> {
     const { logger, config, identities } = this.#options;
-    if (!isAgent(member.tags["role"]) || member.tags["dc"] !== config.datacenter) {
+    if (!isConsulAgentRole(member.tags["role"]) || member.tags["dc"] !== config.datacenter) {
       logger.log("warn", "skipping reconcile of node", { member: member.name });
       return;
     }
@@ -224,7 +224,7 @@ export class Reconciliation {
   #isOnlyOfGossip(node: string): boolean {
     if (!this.#isKnown(node)) return false;
     const { result } = this.#options.catalog.evaluate({ kind: "nodeServices", node });
-    return result?.services.length === 0 && result.node.meta?.[agentMetaKey] === undefined;
+    return result?.services.length === 0 && result.node.meta?.[networkSegmentMetaKey] === undefined;
   }
 
   /** Returns the reason why all or a part of the news must wait, or undefined. */
@@ -309,7 +309,7 @@ export class Reconciliation {
    * equal ID proves nothing, because it is no secret.
    */
   #isOfAgent({ node, id, meta }: NodeRecord): boolean {
-    return this.#healthOf(node) !== undefined || (id !== "" && meta?.[agentMetaKey] !== undefined);
+    return this.#healthOf(node) !== undefined || (id !== "" && meta?.[networkSegmentMetaKey] !== undefined);
   }
 
   #healthOf(node: string): string | undefined {
@@ -346,7 +346,7 @@ export class Reconciliation {
     if (before?.node !== member.name || before.meta === undefined) return undefined;
     if (before.id === idOf(member) || !this.#options.config.acl.isEnabled) return before.meta;
     // The rest stays, because this write may overwrite the registration of a replaced machine.
-    const { [agentMetaKey]: _ofAgent, ...rest } = before.meta;
+    const { [networkSegmentMetaKey]: _ofAgent, ...rest } = before.meta;
     return rest;
   }
 }

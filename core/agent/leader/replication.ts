@@ -22,14 +22,14 @@ import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 
 /** The options of all reads at the primary datacenter. */
-export type ReplicationReadOptions = Required<Omit<ReadOptions, "maxStale">>;
+export type PrimaryReadOptions = Required<Omit<ReadOptions, "maxStale">>;
 
 /** One round. */
 export interface ReplicationRound<Table extends string> {
   readonly tables: readonly Table[];
   /** Resolves with the primary's indexes that the copy has reached. */
   update(): Promise<Readonly<Record<Table, LogIndex>>>;
-  /** See {@link waitForChange}. */
+  /** See {@link waitForPrimaryChange}. */
   changeOf(table: Table, minIndex: LogIndex): Promise<unknown>;
 }
 
@@ -40,7 +40,7 @@ interface Progress<Table extends string> {
   readonly lastErrorMessage: string;
 }
 
-export interface ReplicationOptions {
+export interface SecondaryReplicatorOptions {
   readonly clock: Clock;
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
   readonly tokens: Pick<AgentTokensApi, "get">;
@@ -55,18 +55,18 @@ const concurrentWritesMax = 64;
 /** A primary that was restored to a lower index wakes no query, so a round follows anyway. */
 const waitMax: Millis = 60_000;
 
-export class Replication<Table extends string> {
-  readonly #options: ReplicationOptions;
+export class SecondaryReplicator<Table extends string> {
+  readonly #options: SecondaryReplicatorOptions;
   readonly #subject: string;
-  readonly #round: (readOptions: ReplicationReadOptions) => ReplicationRound<Table>;
+  readonly #round: (readOptions: PrimaryReadOptions) => ReplicationRound<Table>;
   #running: CancelSource | undefined;
   #progress: Progress<Table> = { lastSuccess: undefined, lastError: undefined, lastErrorMessage: "" };
 
   /** `subject` names the records in the log. */
   constructor(
-    options: ReplicationOptions,
+    options: SecondaryReplicatorOptions,
     subject: string,
-    round: (readOptions: ReplicationReadOptions) => ReplicationRound<Table>,
+    round: (readOptions: PrimaryReadOptions) => ReplicationRound<Table>,
   ) {
     this.#options = options;
     this.#subject = subject;
@@ -130,18 +130,18 @@ export class Replication<Table extends string> {
 }
 
 /** Resolves when the primary's answer has passed `minIndex`, and after a minute at the latest. */
-export function waitForChange(
+export function waitForPrimaryChange(
   primary: Pick<StoreApi, "readShared">,
   query: Query,
   minIndex: LogIndex,
-  readOptions: ReplicationReadOptions,
+  readOptions: PrimaryReadOptions,
 ): Promise<unknown> {
   const request = { key: `replication ${JSON.stringify(query)}`, query, options: readOptions, render: () => ({}) };
   return primary.readShared<QueryKind, object>(request, { minIndex, wait: waitMax, cancel: readOptions.cancel });
 }
 
 /** Writes in order and in turns. Resolves with the last refusal, which holds up no other record. */
-export async function writeAll<Item>(
+export async function writeReplicatedRecords<Item>(
   { raft, clock }: { readonly raft: Pick<LeaderRaft, "write">; readonly clock: Clock },
   items: readonly Item[],
   commandOf: (item: Item) => Command | undefined,

@@ -9,7 +9,7 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { SessionRecord } from "../../catalog/model/records.ts";
 import { parseDuration } from "../../go/duration.ts";
-import { timeoutCutoff } from "../../ports/clock.ts";
+import { missedDeadlineCutoff } from "../../ports/clock.ts";
 import type { Alarms, Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { Turns } from "../../time/turns.ts";
@@ -17,7 +17,7 @@ import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 
-export interface SessionsOptions {
+export interface SessionExpiryOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -27,12 +27,12 @@ export interface SessionsOptions {
 }
 
 /** The timers of the catalog's sessions, while this server leads. */
-export class Sessions {
-  readonly #options: SessionsOptions;
+export class SessionExpiry {
+  readonly #options: SessionExpiryOptions;
   readonly #catalog: Catalog;
   readonly #timers: SessionTimers;
 
-  constructor(options: SessionsOptions) {
+  constructor(options: SessionExpiryOptions) {
     const { clock, logger, metrics, catalog, raft } = options;
     this.#options = options;
     this.#catalog = catalog;
@@ -218,7 +218,7 @@ export class SessionTimers {
 
   #expire(): void {
     this.#timerAt = Number.POSITIVE_INFINITY;
-    const now = timeoutCutoff(this.#options.clock);
+    const now = missedDeadlineCutoff(this.#options.clock);
     // All sessions of a large service may end together. The rest follows in the next turn.
     const turns = new Turns(this.#options.clock);
     for (let first = this.#byDue.peek(); first !== undefined && first.due <= now && !turns.over; first = this.#byDue.peek()) {

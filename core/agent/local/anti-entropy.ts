@@ -27,20 +27,20 @@ import type { Command } from "../../catalog/model/commands.ts";
 import type { CheckRecord, Locality, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/model/records.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { StringMap } from "../../types/json.ts";
-import { type LocalCheck, type LocalService, tokenOf } from "../../api/local.ts";
+import { type LocalCheck, type LocalService, catalogSyncTokenOf } from "../../api/local.ts";
 import { runInMicrotask } from "../../ports/clock.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
-import { AgentError, hasErrorCode, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
+import { AgentError, hasErrorCode, messageOf, noKnownServersMessage, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
 import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import { RowOwners } from "./row-owners.ts";
 import { SyncWaiters } from "./sync-waiters.ts";
 import { NameMap, sameName } from "../../types/names.ts";
-import { equality, keysOf } from "../../schema/table.ts";
-import { checkFieldsTable, nodeTable, serviceFieldsTable } from "../../catalog/model/record-tables.ts";
+import { recordEqualityFor, propertyNamesWhere } from "../../schema/table.ts";
+import { checkFieldsShape, nodeRecordShape, serviceFieldsShape } from "../../catalog/model/record-tables.ts";
 
 const fullSyncInterval: Millis = 60_000;
 const retryInterval: Millis = 15_000;
@@ -418,7 +418,7 @@ export class AntiEntropy {
     const check = entry?.token === "" && "check" in entry ? entry.check : undefined;
     const isMaintenance = check !== undefined && check.checkId === maintenanceIdOf(check.serviceId);
     const registrant = isMaintenance ? this.#state.services.get(check.serviceId) : entry;
-    return registrant === undefined ? tokens.get("agent") : tokenOf(registrant, tokens);
+    return registrant === undefined ? tokens.get("agent") : catalogSyncTokenOf(registrant, tokens);
   }
 
   #report(denial: Denial, texts: { readonly done: string; readonly denied: string }, subject: StringMap): void {
@@ -598,7 +598,7 @@ function keyOfCheck({ check }: LocalCheck): string {
 
 /** True if the catalog has refused one command. Without a server, all others would fail too. */
 function isRejection(error: unknown): error is AgentError {
-  return hasErrorCode(error, "rejected") && messageOf(error) !== noKnownServers;
+  return hasErrorCode(error, "rejected") && messageOf(error) !== noKnownServersMessage;
 }
 
 /** Returns 1 up to 128 nodes, and one more for each doubling that has begun. */
@@ -608,8 +608,8 @@ function scale(nodes: number): number {
   return factor;
 }
 
-const sameNodeFields = equality(
-  nodeTable,
+const sameNodeFields = recordEqualityFor(
+  nodeRecordShape,
   "node",
   "datacenter",
   "locality",
@@ -643,8 +643,8 @@ function sameService(theirs: ServiceRecord, ours: ServiceFields, wasAccepted: bo
   );
 }
 
-const newerKeys = [...keysOf(serviceFieldsTable, (shape) => shape.isSentOnlyIfSet), "proxy" as const];
-const sameOldFields = equality(serviceFieldsTable, "taggedAddresses", ...newerKeys);
+const newerKeys = [...propertyNamesWhere(serviceFieldsShape, (shape) => shape.isSentOnlyIfSet), "proxy" as const];
+const sameOldFields = recordEqualityFor(serviceFieldsShape, "taggedAddresses", ...newerKeys);
 
 /** True if `part` is `whole` with some fields left out, at any depth. */
 function isPartOf(part: unknown, whole: unknown): boolean {
@@ -654,7 +654,7 @@ function isPartOf(part: unknown, whole: unknown): boolean {
 }
 
 /** Only the catalog API sets `definition` and `exposedPort`. */
-const sameCheckFields = equality(checkFieldsTable, "interval", "timeout", "output", "definition", "exposedPort");
+const sameCheckFields = recordEqualityFor(checkFieldsShape, "interval", "timeout", "output", "definition", "exposedPort");
 
 function sameCheck(theirs: CheckRecord, ours: LocalCheck, outputMayDiffer: boolean): boolean {
   const { check } = ours;

@@ -8,10 +8,15 @@
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { CacheApi } from "../../api/cache.ts";
-import { type RegistrationSource, tokenOf } from "../../api/local.ts";
+import { type RegistrationTokenSource, catalogSyncTokenOf } from "../../api/local.ts";
 import type { QueryOf } from "../../catalog/model/queries.ts";
 import type { ServiceFields } from "../../catalog/model/records.ts";
-import { defaultsNameOf, requestOf, type ServiceConfig, withServiceConfig } from "../../connect/service-config.ts";
+import {
+  serviceDefaultsNameOf,
+  serviceConfigRequestOf,
+  type ServiceConfig,
+  withServiceConfig,
+} from "../../connect/service-config.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, Logger } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
@@ -19,8 +24,8 @@ import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { JsonObject } from "../../types/json.ts";
 import { deepEqual } from "../../types/same.ts";
-import type { LocalState, ServiceDefaults } from "./local.ts";
-import type { PersistedDefaults } from "./file-formats.ts";
+import type { LocalState, ServiceDefaultsMerger } from "./local.ts";
+import type { PersistedServiceDefaults } from "./file-formats.ts";
 import type { LocalPersistence } from "./persisted.ts";
 
 /** A registration waits this long for its defaults. Later ones are merged when they arrive. */
@@ -41,9 +46,9 @@ interface DefaultsRequest {
 }
 
 /** The maps are by the ID of the service. */
-export class CentralConfig implements ServiceDefaults {
+export class CentralConfig implements ServiceDefaultsMerger {
   readonly #options: CentralConfigOptions;
-  readonly #defaults = new Map<string, PersistedDefaults>();
+  readonly #defaults = new Map<string, PersistedServiceDefaults>();
   readonly #followed = new Map<string, { readonly request: DefaultsRequest; stop(): void }>();
   /** For each merged Proxy object, the one that was registered. */
   readonly #unmerged = new WeakMap<JsonObject, JsonObject>();
@@ -87,7 +92,11 @@ export class CentralConfig implements ServiceDefaults {
 
   merged(service: ServiceFields): ServiceFields {
     const defaults = this.#defaults.get(service.id);
-    if (service.kind === "" || defaults === undefined || (defaults.name || defaultsNameOf(service)) !== defaultsNameOf(service))
+    if (
+      service.kind === "" ||
+      defaults === undefined ||
+      (defaults.name || serviceDefaultsNameOf(service)) !== serviceDefaultsNameOf(service)
+    )
       return service;
     const own = this.#registered(service);
     const proxy = withServiceConfig(own, defaults.config);
@@ -119,11 +128,14 @@ export class CentralConfig implements ServiceDefaults {
     }
   }
 
-  #requestOf(service: ServiceFields, registrant: RegistrationSource): DefaultsRequest {
+  #requestOf(service: ServiceFields, registrant: RegistrationTokenSource): DefaultsRequest {
     const { tokens } = this.#options;
-    const query = { kind: "serviceConfig", ...requestOf(defaultsNameOf(service), this.#registered(service)) } as const;
+    const query = {
+      kind: "serviceConfig",
+      ...serviceConfigRequestOf(serviceDefaultsNameOf(service), this.#registered(service)),
+    } as const;
     // A caller of the API chooses the names in the query, so the agent token does not ask for it.
-    return { query, token: tokenOf(registrant, tokens) || (registrant.isFromFile ? tokens.get("agent") : "") };
+    return { query, token: catalogSyncTokenOf(registrant, tokens) || (registrant.isFromFile ? tokens.get("agent") : "") };
   }
 
   #follow(id: string, { query, token }: DefaultsRequest): () => void {
@@ -162,7 +174,7 @@ export class CentralConfig implements ServiceDefaults {
     if (!deepEqual(this.merged(entry.service), entry.service)) state.setService(entry.service, entry.token, entry.isFromFile);
   }
 
-  #keep(id: string, defaults: PersistedDefaults | undefined): void {
+  #keep(id: string, defaults: PersistedServiceDefaults | undefined): void {
     if (deepEqual(defaults, this.#defaults.get(id))) return;
     if (defaults === undefined) this.#defaults.delete(id);
     else this.#defaults.set(id, defaults);

@@ -2,7 +2,7 @@
  * Turns a definition, as a person wrote it, into the catalog's record, with the defaults of Consul
  * 1.8. Also decides which definitions this agent refuses.
  */
-import { checkType } from "../../config/definitions/check-kind.ts";
+import { reportedCheckType } from "../../config/definitions/check-kind.ts";
 import { defaultPort } from "../../catalog/model/ports.ts";
 import type { CheckFields, ServiceAddress, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -37,7 +37,7 @@ export function serviceFields(definition: ServiceDefinition): ServiceFields {
 }
 
 /** Returns the record of a check before its first run. */
-export function checkFields(definition: CheckDefinition): CheckFields {
+export function initialCheckFields(definition: CheckDefinition): CheckFields {
   return {
     checkId: definition.id,
     name: definition.name === "" ? definition.id : definition.name,
@@ -45,7 +45,7 @@ export function checkFields(definition: CheckDefinition): CheckFields {
     notes: definition.notes,
     output: "",
     serviceId: definition.serviceId,
-    type: checkType(definition),
+    type: reportedCheckType(definition),
     interval: definition.interval > 0 ? formatDuration(definition.interval) : undefined,
     timeout: definition.timeout > 0 ? formatDuration(definition.timeout) : undefined,
     definition: {},
@@ -103,7 +103,7 @@ function withIpAddresses(definition: ServiceDefinition): Readonly<Record<string,
   return Object.fromEntries(Object.entries(all).sort(([left], [right]) => (left < right ? -1 : 1)));
 }
 
-export interface PortUsage {
+export interface SidecarPortUsage {
   readonly services: ReadonlyMap<string, Pick<LocalService, "service">>;
   /** The ports that sidecars had before a reload, by ID. Only those that the files still define. */
   readonly earlier: ReadonlyMap<string, number>;
@@ -117,7 +117,7 @@ export interface PortUsage {
  * A sidecar keeps its port, because its proxy listens there. A new one gets the lowest port that no
  * service has. Throws `rejected` with Consul's text.
  */
-export function sidecarPort(id: string, holders: PortUsage, { sidecarMin, sidecarMax }: AgentConfig["ports"]): number {
+export function sidecarPort(id: string, holders: SidecarPortUsage, { sidecarMin, sidecarMax }: AgentConfig["ports"]): number {
   if (sidecarMin < 1 || sidecarMax < 1) throw noPort("auto-assignment disabled in config");
   const { services, earlier, servicePort } = holders;
   const taken = new Set([servicePort]);

@@ -13,35 +13,36 @@ import {
   decodeService,
   encodeCheck,
   encodeService,
-  enterpriseField,
+  findNonDefaultTenancyField,
   requireNoPeer,
 } from "../../endpoints/wire/records.ts";
-import { decodeJson } from "../../endpoints/wire/values.ts";
+import { msgpackValueToJson } from "../../endpoints/wire/values.ts";
 import type { EpochMillis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject, withoutEmpty } from "../../types/json.ts";
 import { serviceFields } from "./definition.ts";
-import { mapFields, variant } from "../../schema/table.ts";
+import { mapFields, shapeVariant } from "../../schema/table.ts";
 import { checkDefinitionTable } from "../../config/definitions/tables.ts";
 import { wireReader } from "../../endpoints/wire/record-codec.ts";
 
 /** The content of one file. */
-export interface FileContent<Item> {
+export interface PersistedItem<Item> {
   readonly id: string;
   readonly item: Item;
 }
 
 /** Consul has the same structs in these files and on the wire, so the wire's codecs serve both. */
 const asFields = (json: Json | undefined): Fields => new Fields(decode(encode(json ?? null)));
-const asJson = (struct: Encodable): Json => decodeJson(decode(encode(struct)));
+const asJson = (struct: Encodable): Json => msgpackValueToJson(decode(encode(struct)));
 
 function localFields(json: Json | undefined): Fields {
   const fields = requireNoPeer(asFields(json));
-  if (enterpriseField(fields) !== undefined) throw new Malformed("namespaces and partitions are Consul Enterprise features");
+  if (findNonDefaultTenancyField(fields) !== undefined)
+    throw new Malformed("namespaces and partitions are Consul Enterprise features");
   return fields;
 }
 
 /** Each check has its own file, and so has the sidecar. */
-export function serviceFile(definition: ServiceDefinition): JsonObject {
+export function serviceFileJson(definition: ServiceDefinition): JsonObject {
   return {
     Token: definition.token,
     Service: asJson(encodeService(serviceFields(definition))),
@@ -50,7 +51,7 @@ export function serviceFile(definition: ServiceDefinition): JsonObject {
   };
 }
 
-export function readServiceFile({ Service: given, ...others }: JsonObject): FileContent<ServiceDefinition> {
+export function parseServiceFile({ Service: given, ...others }: JsonObject): PersistedItem<ServiceDefinition> {
   const { service: name, ports = [], createIndex: _create, modifyIndex: _modify, ...fields } = decodeService(localFields(given));
   if (name === "") throw new Malformed("the service has no name");
   const file = asFields(others);
@@ -63,13 +64,13 @@ export function readServiceFile({ Service: given, ...others }: JsonObject): File
 }
 
 /** Consul's `ChkType`. The file has the other fields beside it. */
-const checkType = variant(checkDefinitionTable, { ID: null, ServiceID: null, Token: null, Status: null });
+const checkType = shapeVariant(checkDefinitionTable, { ID: null, ServiceID: null, Token: null, Status: null });
 const readCheckType = wireReader(checkType);
 /** Rounding must not carry the longest duration beyond Go's 64 bits. */
 const nanosecondsMax = 9.223372036e18;
 
 /** `record` is the check as the agent shows it. */
-export function checkFile(definition: CheckDefinition, record: CheckRecord): JsonObject {
+export function checkFileJson(definition: CheckDefinition, record: CheckRecord): JsonObject {
   const runs = mapFields(checkType, ({ kind, key }) => {
     const value = definition[key as keyof CheckDefinition] ?? null;
     return kind === "millis" ? Math.min(Math.round(Number(value) * 1e6), nanosecondsMax) : value;
@@ -83,7 +84,7 @@ export function checkFile(definition: CheckDefinition, record: CheckRecord): Jso
   };
 }
 
-export function readCheckFile({ Check: given, ...others }: JsonObject): FileContent<CheckDefinition> {
+export function parseCheckFile({ Check: given, ...others }: JsonObject): PersistedItem<CheckDefinition> {
   const { checkId: id, name, notes, serviceId } = decodeCheck(localFields(given));
   if (id === "") throw new Malformed("the check has no ID");
   const file = asFields(others);
@@ -104,11 +105,11 @@ export interface PersistedTtlState {
   readonly expires: EpochMillis;
 }
 
-export function ttlStateFile(checkId: string, status: string, output: string, expires: EpochMillis): JsonObject {
+export function ttlStateFileJson(checkId: string, status: string, output: string, expires: EpochMillis): JsonObject {
   return { CheckID: checkId, Output: output, Status: status, Expires: Math.floor(expires / 1000) };
 }
 
-export function readTtlStateFile(content: JsonObject): FileContent<PersistedTtlState> {
+export function parseTtlStateFile(content: JsonObject): PersistedItem<PersistedTtlState> {
   const file = asFields(content);
   const status = file.text("Status");
   if (status !== "passing" && status !== "warning" && status !== "critical")
@@ -117,18 +118,18 @@ export function readTtlStateFile(content: JsonObject): FileContent<PersistedTtlS
 }
 
 /** The central defaults of the service `name`, as the proxy `id` got them last. */
-export interface PersistedDefaults {
+export interface PersistedServiceDefaults {
   readonly id: string;
   /** "" if Consul wrote the file, which does not name the service. */
   readonly name: string;
   readonly config: ServiceConfig;
 }
 
-export function defaultsFile({ id, name, config }: PersistedDefaults): JsonObject {
+export function serviceDefaultsFileJson({ id, name, config }: PersistedServiceDefaults): JsonObject {
   return { ServiceID: id, ServiceName: name, Defaults: config };
 }
 
-export function readDefaultsFile({ Defaults: given, ...others }: JsonObject): FileContent<PersistedDefaults> {
+export function parseServiceDefaultsFile({ Defaults: given, ...others }: JsonObject): PersistedItem<PersistedServiceDefaults> {
   if (!isObject(given)) throw new Malformed("the persisted service config has no Defaults object");
   const file = asFields(others);
   // In Consul 1.8, `UpstreamConfigs` is a map that only older agents read.

@@ -16,7 +16,7 @@ import type { EpochMillis } from "../../types/ids.ts";
 import { NameMap } from "../../types/names.ts";
 
 /** See central-config.ts. */
-export interface ServiceDefaults {
+export interface ServiceDefaultsMerger {
   /** Accepts its own results, too, and merges them again. */
   merged(service: ServiceFields): ServiceFields;
   /** Called when a service is set or removed. */
@@ -46,7 +46,7 @@ export class LocalState {
   /** Checks that still have their initial status, because they have had no result. */
   readonly untestedChecks = new Set<string>();
   #version = 0;
-  #defaults: ServiceDefaults | undefined;
+  #defaults: ServiceDefaultsMerger | undefined;
   readonly #followers = new Set<() => void>();
   #onChange: () => void = () => {};
 
@@ -127,7 +127,7 @@ export class LocalState {
   }
 
   /** All services that are set from now on get their defaults. */
-  mergeWith(defaults: ServiceDefaults): void {
+  mergeWith(defaults: ServiceDefaultsMerger): void {
     this.#defaults = defaults;
   }
 

@@ -17,23 +17,23 @@ import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject } from "../../types/json.ts";
 import {
-  checkFile,
-  defaultsFile,
-  type FileContent,
+  checkFileJson,
+  serviceDefaultsFileJson,
+  type PersistedItem,
   type PersistedTtlState,
-  type PersistedDefaults,
-  readCheckFile,
-  readDefaultsFile,
-  readServiceFile,
-  readTtlStateFile,
-  serviceFile,
-  ttlStateFile,
+  type PersistedServiceDefaults,
+  parseCheckFile,
+  parseServiceDefaultsFile,
+  parseServiceFile,
+  parseTtlStateFile,
+  serviceFileJson,
+  ttlStateFileJson,
 } from "./file-formats.ts";
 
 export interface LocalPersistence {
-  defaults(): Promise<readonly PersistedDefaults[]>;
+  defaults(): Promise<readonly PersistedServiceDefaults[]>;
   /** Forgets them for undefined. Logs a failure, and never rejects. */
-  saveDefaults(id: string, defaults: PersistedDefaults | undefined): Promise<void>;
+  saveDefaults(id: string, defaults: PersistedServiceDefaults | undefined): Promise<void>;
   services(): Promise<readonly ServiceDefinition[]>;
   checks(): Promise<readonly CheckDefinition[]>;
   /** By the ID of the check. */
@@ -61,24 +61,24 @@ export function createLocalPersistence(options: LocalPersistenceOptions): LocalP
   const checks = new Folder(options, "checks");
   const states = new Folder(options, "checks/state");
   return {
-    defaults: async () => [...(await configs.readAll(readDefaultsFile)).values()],
+    defaults: async () => [...(await configs.readAll(parseServiceDefaultsFile)).values()],
     saveDefaults: (id, defaults) =>
-      (defaults === undefined ? configs.delete(id) : configs.put(id, defaultsFile(defaults))).catch((error: unknown) =>
+      (defaults === undefined ? configs.delete(id) : configs.put(id, serviceDefaultsFileJson(defaults))).catch((error: unknown) =>
         logger.log("error", "failed persisting the defaults of a service", { service: id, error: messageOf(error) }),
       ),
-    services: async () => [...(await services.readAll(readServiceFile)).values()],
-    checks: async () => [...(await checks.readAll(readCheckFile)).values()],
-    ttlStates: () => states.readAll(readTtlStateFile),
-    saveService: (definition, id) => services.put(id, serviceFile({ ...definition, id })),
+    services: async () => [...(await services.readAll(parseServiceFile)).values()],
+    checks: async () => [...(await checks.readAll(parseCheckFile)).values()],
+    ttlStates: () => states.readAll(parseTtlStateFile),
+    saveService: (definition, id) => services.put(id, serviceFileJson({ ...definition, id })),
     forgetService: (id) => services.delete(id),
-    saveCheck: (definition, record) => checks.put(definition.id, checkFile(definition, record)),
+    saveCheck: (definition, record) => checks.put(definition.id, checkFileJson(definition, record)),
     async forgetCheck(id) {
       // After a crash, a later check with this ID would inherit a state that was left behind.
       await states.delete(id);
       await checks.delete(id);
     },
     forgetTtlState: (id) => states.delete(id),
-    saveTtlState: (checkId, status, output, expires) => states.put(checkId, ttlStateFile(checkId, status, output, expires)),
+    saveTtlState: (checkId, status, output, expires) => states.put(checkId, ttlStateFileJson(checkId, status, output, expires)),
   };
 }
 
@@ -127,7 +127,7 @@ class Folder {
   }
 
   /** Returns the items by ID. Renames the files that are named by SHA-256. */
-  async readAll<Item>(read: (content: JsonObject) => FileContent<Item>): Promise<ReadonlyMap<string, Item>> {
+  async readAll<Item>(read: (content: JsonObject) => PersistedItem<Item>): Promise<ReadonlyMap<string, Item>> {
     const { files, logger, clock } = this.#options;
     const turns = new Turns(clock);
     const items = new Map<string, Item>();

@@ -6,10 +6,10 @@
  *        │                  ChecksDriver (runs them)           results come back through `onCheckResult`
  *        └─ persisted below the data directory when it came through the API (group-commit.ts)
  *
- * Consul 1.8: agent.AddService, AddCheck, loadServices, loadChecks.
+ * Consul 1.8: agent.AddService, AddCheck, loadServicesFromFile, loadChecks.
  */
 import {
-  type CheckRuns,
+  type CheckRunReport,
   type LocalApi,
   type LocalCheck,
   type LocalService,
@@ -32,13 +32,20 @@ import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import type { CentralConfig } from "./central-config.ts";
-import { checkFields, checksOf, type PortUsage, requireScriptAllowed, serviceFields, sidecarPort } from "./definition.ts";
+import {
+  initialCheckFields,
+  checksOf,
+  type SidecarPortUsage,
+  requireScriptAllowed,
+  serviceFields,
+  sidecarPort,
+} from "./definition.ts";
 import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import type { PersistedTtlState } from "./file-formats.ts";
 import { type FileChanges, GroupCommit } from "./group-commit.ts";
 import type { LocalPersistence } from "./persisted.ts";
 import { redactDefinition, redactUrls } from "./shown-definition.ts";
-import { TtlStates } from "./ttl-states.ts";
+import { TtlStateWriter } from "./ttl-states.ts";
 import { truncateOutput } from "../checks/output.ts";
 import { NameMap, sameName } from "../../types/names.ts";
 
@@ -72,7 +79,7 @@ export class Registrations implements LocalApi {
   /** The IDs of the services that a `sidecar_service` has defined. */
   readonly #sidecars = new Set<string>();
   readonly #commits: GroupCommit;
-  readonly #ttlStates: TtlStates;
+  readonly #ttlStates: TtlStateWriter;
   /** False while the states are loaded. To write them again would prolong them at each restart. */
   #savesTtlStates: boolean;
   #runner: ChecksDriver | undefined;
@@ -81,7 +88,7 @@ export class Registrations implements LocalApi {
     this.#options = options;
     this.#state = options.state;
     this.#commits = new GroupCommit(options);
-    this.#ttlStates = new TtlStates(this.#commits);
+    this.#ttlStates = new TtlStateWriter(this.#commits);
     this.#savesTtlStates = options.persisted !== undefined;
   }
 
@@ -256,7 +263,7 @@ export class Registrations implements LocalApi {
 
   #acceptSidecar(
     { definition, fields, isFromFile }: AcceptedService,
-    others: Omit<PortUsage, "servicePort">,
+    others: Omit<SidecarPortUsage, "servicePort">,
   ): AcceptedService | undefined {
     const holders = { ...others, servicePort: fields.port };
     const sidecar = sidecarOf(definition, (id) => sidecarPort(id, holders, this.#options.config().ports));
@@ -295,12 +302,12 @@ export class Registrations implements LocalApi {
   /** The record of a check as its file has it. */
   #recordOf(definition: CheckDefinition): CheckRecord {
     const { service: serviceName = "", tags: serviceTags = [] } = this.#state.services.get(definition.serviceId)?.service ?? {};
-    const fields = { ...checkFields(definition), ...(isMaintenance(definition) && { type: maintenanceCheck.type }) };
+    const fields = { ...initialCheckFields(definition), ...(isMaintenance(definition) && { type: maintenanceCheck.type }) };
     return { ...fields, node: this.#options.config().nodeName, serviceName, serviceTags, createIndex: 0, modifyIndex: 0 };
   }
 
   /** Completes a check that stands alone. Throws if this agent cannot or may not have it. */
-  #acceptCheck(given: CheckDefinition, from: "remote" | "file", services: PortUsage["services"]): CheckDefinition {
+  #acceptCheck(given: CheckDefinition, from: "remote" | "file", services: SidecarPortUsage["services"]): CheckDefinition {
     const definition = { ...given, id: idOf(given) };
     requireScriptAllowed(definition, from, this.#options.config());
     if (definition.serviceId !== "" && !services.has(definition.serviceId)) {
@@ -331,7 +338,7 @@ export class Registrations implements LocalApi {
     await this.#ttlStates.written(checkId).finally(() => this.#sent(checkKey(checkId)));
   }
 
-  checkRuns(id: string): CheckRuns {
+  checkRuns(id: string): CheckRunReport {
     const checkId = this.#state.checkId(id);
     const check = this.#state.checks.get(checkId)?.check;
     const since = this.#state.since(checkId);
@@ -342,7 +349,7 @@ export class Registrations implements LocalApi {
     return { checkId, status: check.status, since, failuresInARow, lastRun, nextRun, output, definition };
   }
 
-  async runCheck(checkId: string): Promise<CheckRuns> {
+  async runCheck(checkId: string): Promise<CheckRunReport> {
     if (!this.#state.checks.has(checkId)) throw unknownIdError("check", checkId);
     const output = await this.#runner?.demand(this.#state.checkId(checkId));
     if (output === undefined) {
@@ -505,7 +512,7 @@ export class Registrations implements LocalApi {
     return accepted;
   }
 
-  #acceptFileChecks(services: PortUsage["services"]): readonly CheckDefinition[] {
+  #acceptFileChecks(services: SidecarPortUsage["services"]): readonly CheckDefinition[] {
     return this.#options.config().checks.map((definition) =>
       prefixed(`Failed to register check '${idOf(definition)}': `, () => {
         if (idOf(definition) === "") throw rejected("CheckID missing");
@@ -618,7 +625,7 @@ export class Registrations implements LocalApi {
   }
 
   #setCheck(definition: CheckDefinition, earlier: CheckFields | undefined, isFromFile: boolean): void {
-    const fields = checkFields(definition);
+    const fields = initialCheckFields(definition);
     const { status, output } = earlier ?? fields;
     if (earlier === undefined) this.#state.untestedChecks.add(definition.id);
     this.#state.setCheck({ ...fields, status, output }, definition.token, isFromFile);

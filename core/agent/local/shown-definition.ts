@@ -1,11 +1,11 @@
 /** A check's definition as anybody may see it. */
-import type { CheckRuns } from "../../api/local.ts";
+import type { CheckRunReport } from "../../api/local.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { unreachable } from "../../types/errors.ts";
 import { type CheckPlan, planCheck } from "../checks/plan.ts";
 
 /** `definition` is undefined for a check that nothing triggers, such as that of maintenance. */
-export function redactDefinition(type: string, definition: CheckDefinition | undefined): CheckRuns["definition"] {
+export function redactDefinition(type: string, definition: CheckDefinition | undefined): CheckRunReport["definition"] {
   const none = { type, target: "", method: "", interval: 0, timeout: 0, ttl: 0, failuresBeforeCritical: 0 };
   const plan = definition && planCheck(definition);
   if (definition === undefined || plan === undefined) return none;

@@ -19,7 +19,7 @@ interface TtlState {
   hasFailed: boolean;
 }
 
-export class TtlStates {
+export class TtlStateWriter {
   readonly #commits: Pick<GroupCommit, "add">;
   readonly #states = new Map<string, TtlState>();
 

@@ -7,9 +7,9 @@
  *
  * Quiet attempts come four times a second, and no cloud likes to be asked that often.
  */
-import type { AddressSource, DiscoveryResult, AddressSourceFactory } from "../../api/discovery.ts";
-import type { RoleCluster } from "../../api/cluster.ts";
-import { isDiscovery, parseDiscovery } from "../../config/discovery-text.ts";
+import type { AutoJoinSource, AutoJoinResult, AutoJoinSourceFactory } from "../../api/discovery.ts";
+import type { InternalClusterApi } from "../../api/cluster.ts";
+import { isAutoJoinEntry, parseAutoJoinEntry } from "../../config/discovery-text.ts";
 import { pause } from "../../ports/clock.ts";
 import { type Clock, formatAddress, type Logger, type Random, shuffle } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
@@ -30,16 +30,16 @@ export interface AddressDiscoveryOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly cluster: Pick<RoleCluster, "join" | "joinQuietly" | "members">;
-  readonly open: AddressSourceFactory;
+  readonly cluster: Pick<InternalClusterApi, "join" | "joinQuietly" | "members">;
+  readonly open: AutoJoinSourceFactory;
 }
 
 interface Followed {
   readonly pool: PoolKind;
   readonly provider: string;
-  readonly source: AddressSource;
-  latest: DiscoveryResult | undefined;
-  pending: Promise<DiscoveryResult> | undefined;
+  readonly source: AutoJoinSource;
+  latest: AutoJoinResult | undefined;
+  pending: Promise<AutoJoinResult> | undefined;
   /** Quiet attempts use `latest` until then. */
   freshUntil: Millis;
   rest: Millis;
@@ -54,7 +54,7 @@ export class AddressDiscovery {
     this.#options = options;
   }
 
-  get latest(): readonly DiscoveryResult[] {
+  get latest(): readonly AutoJoinResult[] {
     return [...this.#followed.values()].flatMap(({ latest }) => latest ?? []);
   }
 
@@ -64,9 +64,9 @@ export class AddressDiscovery {
    */
   join(entries: readonly string[], pool: PoolKind, how: "join" | "joinQuietly"): Promise<number> {
     const { cluster } = this.#options;
-    const plain = entries.filter((entry) => !isDiscovery(entry));
+    const plain = entries.filter((entry) => !isAutoJoinEntry(entry));
     if (plain.length === entries.length) return cluster[how](plain, pool);
-    const ways = entries.filter(isDiscovery).map((entry) => this.#joinFound(this.#follow(entry, pool), how));
+    const ways = entries.filter(isAutoJoinEntry).map((entry) => this.#joinFound(this.#follow(entry, pool), how));
     if (plain.length > 0) ways.push(cluster[how](plain, pool));
     return Promise.any(ways).catch(({ errors }: AggregateError) => {
       throw rejected(errors.map(messageOf).join("; "));
@@ -85,7 +85,7 @@ export class AddressDiscovery {
   }
 
   /** The late answer of a slow provider serves the next attempt. */
-  async #recentResult(followed: Followed): Promise<Pick<DiscoveryResult, "addresses" | "error">> {
+  async #recentResult(followed: Followed): Promise<Pick<AutoJoinResult, "addresses" | "error">> {
     const { clock } = this.#options;
     if (clock.monotonic() >= followed.freshUntil) {
       const received = new CancelSource();
@@ -103,7 +103,7 @@ export class AddressDiscovery {
     const known = this.#followed.get(pool + entry);
     if (known !== undefined) return known;
     const source = this.#options.open(entry, pool);
-    const { provider } = parseDiscovery(entry);
+    const { provider } = parseAutoJoinEntry(entry);
     const followed: Followed = { pool, provider, source, latest: undefined, pending: undefined, freshUntil: 0, rest: restMin };
     this.#followed.set(pool + entry, followed);
     this.#watch(followed);
@@ -129,7 +129,7 @@ export class AddressDiscovery {
     }, this.#stopping);
   }
 
-  async #joinUnknown({ pool, addresses, error }: DiscoveryResult): Promise<void> {
+  async #joinUnknown({ pool, addresses, error }: AutoJoinResult): Promise<void> {
     if (error !== "" || this.#stopping.aborted) return;
     const { cluster } = this.#options;
     const alive = cluster.members(pool).filter(({ status }) => status === "alive");
@@ -140,7 +140,7 @@ export class AddressDiscovery {
   }
 
   /** Never rejects. */
-  #discover(followed: Followed): Promise<DiscoveryResult> {
+  #discover(followed: Followed): Promise<AutoJoinResult> {
     followed.pending ??= followed.source.find(this.#stopping).then(
       (addresses) => this.#note(followed, [...addresses].sort(), ""),
       (error: unknown) => this.#note(followed, followed.latest?.addresses ?? [], messageOf(error)),
@@ -148,7 +148,7 @@ export class AddressDiscovery {
     return followed.pending;
   }
 
-  #note(followed: Followed, addresses: readonly string[], error: string): DiscoveryResult {
+  #note(followed: Followed, addresses: readonly string[], error: string): AutoJoinResult {
     const { clock, logger } = this.#options;
     const { pool, provider, latest } = followed;
     if (!this.#stopping.aborted && !deepEqual([latest?.addresses, latest?.error], [addresses, error])) {
@@ -170,7 +170,7 @@ function listed(addresses: readonly string[]): string {
 }
 
 /** The group "discovery" of `consul info`. Absent if no provider was asked. */
-export function discoveryStats(all: readonly DiscoveryResult[]): Readonly<Record<string, Record<string, string>>> {
+export function discoveryStats(all: readonly AutoJoinResult[]): Readonly<Record<string, Record<string, string>>> {
   const discovery: Record<string, string> = {};
   for (const { pool, provider, addresses, error } of all) {
     const name = `${pool}_${provider}`;

@@ -14,7 +14,12 @@
  *
  * An agent without sockets is its only member, and receives its own user events.
  */
-import { type Evidence, type Member, noEvidence, type RoleCluster } from "../../api/cluster.ts";
+import {
+  type FailureDetectorReport,
+  type Member,
+  emptyFailureDetectorReport,
+  type InternalClusterApi,
+} from "../../api/cluster.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import type { AgentConfig, ListenAddress } from "../../config/config.ts";
 import { formatMultiError } from "../../go/text.ts";
@@ -140,8 +145,8 @@ export class Members {
     return this.#lan?.self() ?? this.#alone("lan");
   }
 
-  evidence(pool: PoolKind, node?: string): Evidence {
-    return this.#poolOf(pool)?.evidence(node) ?? noEvidence;
+  evidence(pool: PoolKind, node?: string): FailureDetectorReport {
+    return this.#poolOf(pool)?.evidence(node) ?? emptyFailureDetectorReport;
   }
 
   coordinate(): Coordinate {
@@ -368,7 +373,7 @@ export class Members {
 type FromGossip = "members" | "evidence" | "self" | "coordinate" | "address" | "join" | "joinQuietly" | "forceLeave";
 
 /** The part of the cluster's API that is the same on servers and clients. */
-export function gossipApi(members: Members): Pick<RoleCluster, FromGossip> {
+export function gossipApi(members: Members): Pick<InternalClusterApi, FromGossip> {
   return {
     members: (pool) => members.members(pool),
     evidence: (pool, node) => members.evidence(pool, node),

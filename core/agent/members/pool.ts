@@ -8,7 +8,7 @@ import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../serf/pool.ts";
 import { AgentError } from "../../types/errors.ts";
 import { type PoolKeys, poolEncryption } from "./keyring-files.ts";
-import { poolRules, lanRejectReason, wanRejectReason } from "./servers.ts";
+import { cidrAndReconnectConfig, lanRejectReason, wanRejectReason } from "./servers.ts";
 import { nameInPool } from "./tags.ts";
 
 export interface GossipPoolOptions {
@@ -54,7 +54,7 @@ export function createGossipPool(options: GossipPoolOptions): Pool {
     ...poolEncryption(keys, config),
     ...(files === undefined ? {} : { snapshot: { files, name: memory, rejoinAfterLeave } }),
     serf: {
-      ...poolRules(config, kind),
+      ...cidrAndReconnectConfig(config, kind),
       refuse: kind === "lan" ? (members) => lanRejectReason(members, self) : wanRejectReason,
     },
     onEvent,

@@ -18,9 +18,9 @@
  * Consul joins only at its start. This agent tries its addresses again whenever it knows no live
  * server, because the servers may have been replaced. `retry_max` limits only the first join.
  */
-import type { RoleCluster } from "../../api/cluster.ts";
+import type { InternalClusterApi } from "../../api/cluster.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { isDiscovery } from "../../config/discovery-text.ts";
+import { isAutoJoinEntry } from "../../config/discovery-text.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
@@ -219,12 +219,12 @@ export class RetryJoin {
 
 /** Each provider is one way into a pool, and all plain addresses together are another. */
 function hasSeveralWays(entries: readonly string[]): boolean {
-  return entries.length > 1 && entries.some(isDiscovery);
+  return entries.length > 1 && entries.some(isAutoJoinEntry);
 }
 
 export interface ConfiguredJoinsOptions extends AddressDiscoveryOptions {
   readonly config: AgentConfig;
-  readonly cluster: Pick<RoleCluster, "join" | "joinQuietly" | "members" | "leader">;
+  readonly cluster: Pick<InternalClusterApi, "join" | "joinQuietly" | "members" | "leader">;
   readonly onExhausted: () => void;
   /** Called once this agent has joined the LAN pool, or if it has no addresses to join. */
   readonly onJoined: () => void;

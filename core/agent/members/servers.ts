@@ -79,7 +79,7 @@ export function wanRejectReason(members: readonly Member[]): string | undefined 
 }
 
 /** Returns what the configuration demands of a pool's members. */
-export function poolRules(
+export function cidrAndReconnectConfig(
   config: AgentConfig,
   pool: "lan" | "wan",
 ): Pick<SerfConfig, "refuseAddress"> & Partial<Pick<SerfConfig, "reconnectTimeout">> {
@@ -98,7 +98,7 @@ export function poolRules(
 /**
  * Says whether the tag `role` is that of a Consul agent. Other programs that use Serf have none.
  */
-export function isAgent(role: string | undefined): boolean {
+export function isConsulAgentRole(role: string | undefined): boolean {
   return role === "consul" || role === "node";
 }
 
@@ -121,7 +121,7 @@ export function lanRejectReason(
     if (id === self.id && name !== self.name)
       return `Member '${name}' has conflicting node ID '${id}' with this agent's ID (${address} and ${self.address})`;
     // Other programs may gossip here too. The catalog ignores them.
-    if (isAgent(role) && dc !== self.datacenter) return `Member '${name}' part of wrong datacenter '${dc ?? ""}'`;
+    if (isConsulAgentRole(role) && dc !== self.datacenter) return `Member '${name}' part of wrong datacenter '${dc ?? ""}'`;
   }
   return undefined;
 }

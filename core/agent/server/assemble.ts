@@ -2,47 +2,47 @@
 import { pauseAwareClock } from "../../ports/clock.ts";
 import { disabledAclApi } from "../../api/acl.ts";
 import type { RoleOptions } from "../role.ts";
-import { Archiver, ArchiveFiles } from "../../archive/archive.ts";
-import { RoutedArchives } from "../../archive/remote.ts";
+import { Archiver, LocalSnapshotApi } from "../../archive/archive.ts";
+import { SnapshotRouter } from "../../archive/remote.ts";
 import { Catalog } from "../../catalog/catalog.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
 import { Peers } from "../../peers/peers.ts";
 import { type Logger, uuid } from "../../ports/mod.ts";
 import { Bootstrap } from "../bootstrap/bootstrap.ts";
-import { requireEventName } from "../events/payload.ts";
+import { requireMatchingEventName } from "../events/payload.ts";
 import { aclFromResolver } from "../acl/acl.ts";
 import { serverResolver } from "../acl/secondary-resolver.ts";
 import { AclStore } from "../acl/store.ts";
 import { Autopilot } from "../leader/autopilot.ts";
-import { HealthWatch } from "../leader/health.ts";
+import { ClusterHealthMonitor } from "../leader/health.ts";
 import { NodeIdentityGuard } from "../leader/identities.ts";
 import { Leader } from "../leader/leader.ts";
-import { Sessions } from "../leader/sessions.ts";
+import { SessionExpiry } from "../leader/sessions.ts";
 import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
 import { AutopilotOperations } from "./autopilot.ts";
-import { serverCluster } from "./cluster.ts";
-import { Datacenters, type DatacentersOptions } from "./datacenters.ts";
+import { createServerClusterApi } from "./cluster.ts";
+import { DatacenterRouter, type DatacenterRouterOptions } from "./datacenters.ts";
 import { InitialRestore } from "./initial-restore.ts";
 import { RaftNode } from "./raft/raft-node.ts";
 import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { PeerRequests } from "./peer-requests.ts";
 import { StateMachine } from "./raft/fsm.ts";
-import { ServerStore, queryCacheOf } from "./store.ts";
-import { StoreMetrics } from "./raft/store-metrics.ts";
+import { ServerStore, createQueryCache } from "./store.ts";
+import { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 import { leaderRoutines } from "../../plugin/server.ts";
-import { fromBindAddress } from "../../ports/streams.ts";
+import { withSourceAddress } from "../../ports/streams.ts";
 import type { RpcClient, RpcClientOptions } from "../../rpc/client.ts";
-import type { ClientServers, ClientServersOptions } from "../client/servers.ts";
-import type { createListener } from "./listener.ts";
+import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
+import type { createRpcListener } from "./listener.ts";
 
 /** The parts with which a server talks to other agents. A bundle for the edge has none of them. */
 export interface ServerNetwork {
-  readonly createListener: typeof createListener;
+  readonly createListener: typeof createRpcListener;
   readonly createRpcClient: (options: RpcClientOptions) => RpcClient;
-  readonly createClientServers: (options: ClientServersOptions) => ClientServers;
+  readonly createClientServers: (options: ClientRpcStackOptions) => ClientRpcStack;
 }
 
 export type ServerComponents = Consensus & Stores & Leadership & ReturnType<typeof createApis>;
@@ -63,16 +63,23 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
   const { clock, crypto, metrics, random, memory } = runtime;
   const { datacenter } = config;
   const sockets = createPool !== undefined;
-  const plain = sockets && runtime.streams !== undefined ? fromBindAddress(runtime.streams, config.bindAddr) : undefined;
+  const plain = sockets && runtime.streams !== undefined ? withSourceAddress(runtime.streams, config.bindAddr) : undefined;
   const streamsTo = (datacenter: string) => plain && tls.secured(plain, { datacenter });
   const streams = streamsTo(datacenter);
-  const serversOf: DatacentersOptions["serversOf"] = (name, settings) => {
+  const serversOf: DatacenterRouterOptions["serversOf"] = (name, settings) => {
     const secured = streamsTo(name);
     return secured && network?.createClientServers({ ...settings, streams: secured });
   };
 
   const members = new Members({ runtime, storage, config, nodeId, createPool, onCall, logger, agentLogger: options.logger });
-  const datacenters = new Datacenters({ clock, random: random.fork("datacenters"), logger, currentConfig, members, serversOf });
+  const datacenters = new DatacenterRouter({
+    clock,
+    random: random.fork("datacenters"),
+    logger,
+    currentConfig,
+    members,
+    serversOf,
+  });
   const peers = new Peers({
     clock: pauseAwareClock(clock),
     random: random.fork("raft-transport"),
@@ -85,7 +92,7 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
   const requests = new PeerRequests(peers);
 
   const catalog = new Catalog();
-  const storeMetrics = new StoreMetrics(metrics);
+  const storeMetrics = new RequestAndApplyMetrics(metrics);
   const state = new StateMachine({ catalog, clock, metrics: storeMetrics });
   // The budget limits the Raft log, and leaves that log out of its figures.
   const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, logBytes: () => raft.logBytes });
@@ -112,8 +119,8 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
 function createStores({ runtime, config, currentConfig, denials }: RoleOptions, logger: Logger, consensus: Consensus) {
   const { clock, crypto, metrics, random, alarms } = runtime;
   const { catalog, raft, budget, requests, datacenters, storeMetrics } = consensus;
-  const queryCache = queryCacheOf({ config, catalog, clock, random, raft, metrics: storeMetrics });
-  const sessions = new Sessions({ clock: pauseAwareClock(clock), logger, metrics, alarms, catalog, raft });
+  const queryCache = createQueryCache({ config, catalog, clock, random, raft, metrics: storeMetrics });
+  const sessions = new SessionExpiry({ clock: pauseAwareClock(clock), logger, metrics, alarms, catalog, raft });
   const store = new ServerStore({
     clock,
     currentConfig,
@@ -143,7 +150,7 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
   const { catalog, state, raft, budget, members, identities, peers, requests, calls } = consensus;
   const commonOptions = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
   const autopilot = new Autopilot({ ...commonOptions, members, peers, requests });
-  const health = new HealthWatch({ ...commonOptions, metrics, calls });
+  const health = new ClusterHealthMonitor({ ...commonOptions, metrics, calls });
   const archives = new Archiver({ clock, crypto, logger, catalog, store, raft });
   const initialRestore = new InitialRestore({
     runtime,
@@ -184,10 +191,10 @@ function createApis(options: RoleOptions, logger: Logger, consensus: Consensus, 
   const { catalog, raft, members, identities, datacenters, calls } = consensus;
   const { store, acl, aclStore } = stores;
   const { autopilot, health, archives } = leadership;
-  const cluster = serverCluster({ nodeId, members, identities, datacenters, raft, store, autopilot, health, calls });
+  const cluster = createServerClusterApi({ nodeId, members, identities, datacenters, raft, store, autopilot, health, calls });
   const autopilotOperations = new AutopilotOperations({ config, catalog, store, health, raft, calls, datacenters });
   const keyring = new KeyringOperations({ acl, config, members, datacenters });
-  const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
+  const snapshots = compression && new SnapshotRouter({ config, here: new LocalSnapshotApi(archives, compression), datacenters });
   const endpoints = rpcEndpoints({
     clock,
     crypto,
@@ -200,7 +207,7 @@ function createApis(options: RoleOptions, logger: Logger, consensus: Consensus, 
     autopilot: autopilotOperations,
     keyring,
     raftStats: () => raftStatsOf(raft),
-    fireEvent: (name, payload) => members.fireEvent(name, requireEventName(name, payload)),
+    fireEvent: (name, payload) => members.fireEvent(name, requireMatchingEventName(name, payload)),
   });
   return { cluster, autopilotOperations, keyring, snapshots, endpoints };
 }

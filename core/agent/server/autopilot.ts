@@ -13,12 +13,12 @@ import type { ReadOptions, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { AutopilotRecord, AutopilotSettings } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { autopilotCall, clusterHealthCall, configureAutopilotCall } from "../../endpoints/autopilot.ts";
+import { getAutopilotConfigCall, clusterHealthCall, configureAutopilotCall } from "../../endpoints/autopilot.ts";
 import { rejected } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { ClientStore } from "../client/store.ts";
-import type { HealthWatch } from "../leader/health.ts";
-import type { Datacenters } from "./datacenters.ts";
+import type { ClusterHealthMonitor } from "../leader/health.ts";
+import type { DatacenterRouter } from "./datacenters.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { PeerCalls } from "./peer-calls.ts";
 import type { ServerStore } from "./store.ts";
@@ -27,10 +27,10 @@ export interface AutopilotOperationsOptions {
   readonly config: Pick<AgentConfig, "datacenter">;
   readonly catalog: Pick<Catalog, "autopilot">;
   readonly store: Pick<ServerStore, "fresh" | "write">;
-  readonly health: Pick<HealthWatch, "current" | "withoutLeader">;
+  readonly health: Pick<ClusterHealthMonitor, "current" | "withoutLeader">;
   readonly raft: Pick<RaftNode, "isLeader" | "leader" | "writeFailure">;
   readonly calls: Pick<PeerCalls, "atLeader">;
-  readonly datacenters: Pick<Datacenters, "store">;
+  readonly datacenters: Pick<DatacenterRouter, "store">;
 }
 
 export class AutopilotOperations implements AutopilotApi {
@@ -43,7 +43,7 @@ export class AutopilotOperations implements AutopilotApi {
   async configuration(options: ReadOptions): Promise<AutopilotRecord> {
     const { catalog, store } = this.#options;
     const remote = this.#remote(options.datacenter);
-    if (remote !== undefined) return remote.call(autopilotCall, options);
+    if (remote !== undefined) return remote.call(getAutopilotConfigCall, options);
     await store.fresh(options.consistency);
     const record = catalog.autopilot;
     if (record === undefined) throw rejected("autopilot config not initialized yet");

@@ -25,7 +25,7 @@ import type { Random } from "../../ports/random.ts";
 import { shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
-import { LongReads, type RenderedResult } from "./long-reads.ts";
+import { LargeReadQueue, type RenderedResult } from "./long-reads.ts";
 import { LruCache } from "../../structures/lru-cache.ts";
 
 /** How many encoded responses are kept, and how many bytes they may have together. */
@@ -86,11 +86,11 @@ export class QueryCache {
   /** The negative ones among them, in the order of their creation. */
   readonly #negative = new LruCache<Entry>((entry) => this.#evict(entry));
   readonly #waiters: Waiters<Entry, WaitOptions, CachedResult<object>>;
-  readonly #long: LongReads;
+  readonly #long: LargeReadQueue;
 
   constructor(options: QueryCacheOptions) {
     this.#options = options;
-    this.#long = new LongReads({ ...options, onMade: (request, made) => this.#keep(request, made) });
+    this.#long = new LargeReadQueue({ ...options, onMade: (request, made) => this.#keep(request, made) });
     this.#waiters = new Waiters({
       clock: options.clock,
       waitersMax: options.limits.waitersMax,

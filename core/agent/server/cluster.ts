@@ -2,16 +2,16 @@
  * A server's view of its cluster. Gossip knows the members, Raft knows the leader, and the
  * WAN pool knows the other datacenters.
  */
-import type { RaftPeer, RoleCluster } from "../../api/cluster.ts";
+import type { RaftPeer, InternalClusterApi } from "../../api/cluster.ts";
 import type { ReadOptions } from "../../api/store.ts";
 import { clusterHealthCall } from "../../endpoints/autopilot.ts";
 import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
 import type { LogIndex, NodeId } from "../../types/ids.ts";
 import type { Autopilot } from "../leader/autopilot.ts";
-import type { HealthWatch } from "../leader/health.ts";
+import type { ClusterHealthMonitor } from "../leader/health.ts";
 import type { NodeIdentityGuard } from "../leader/identities.ts";
 import { gossipApi, type Members } from "../members/members.ts";
-import type { Datacenters } from "./datacenters.ts";
+import type { DatacenterRouter } from "./datacenters.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { PeerCalls } from "./peer-calls.ts";
 import type { ServerStore } from "./store.ts";
@@ -20,15 +20,15 @@ export interface ClusterOptions {
   readonly nodeId: NodeId;
   readonly members: Members;
   readonly identities: Pick<NodeIdentityGuard, "servers">;
-  readonly datacenters: Datacenters;
+  readonly datacenters: DatacenterRouter;
   readonly raft: Pick<RaftNode, "leader" | "isLeader" | "servers" | "handOver" | "transferLeadership">;
   readonly store: Pick<ServerStore, "fresh">;
   readonly autopilot: Pick<Autopilot, "remove">;
-  readonly health: Pick<HealthWatch, "current">;
+  readonly health: Pick<ClusterHealthMonitor, "current">;
   readonly calls: Pick<PeerCalls, "atLeader">;
 }
 
-export function serverCluster(options: ClusterOptions): RoleCluster {
+export function createServerClusterApi(options: ClusterOptions): InternalClusterApi {
   const { nodeId, members, raft, datacenters, autopilot, calls } = options;
   return {
     ...gossipApi(members),

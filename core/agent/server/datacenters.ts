@@ -16,7 +16,7 @@ import type { Coordinate } from "../../types/coordinate.ts";
 import type { Fields } from "../../codec/fields.ts";
 import type { Encodable } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import type { DatacenterMap, Member } from "../../api/cluster.ts";
+import type { DatacenterCoordinates, Member } from "../../api/cluster.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { KeyringResponse, KeyringRequest } from "../../api/keyring.ts";
 import { decodeKeyringResponses, encodeKeyringRequest } from "../../endpoints/keyring.ts";
@@ -29,14 +29,14 @@ import type { Pool } from "../../serf/pool.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { type AgentError, noPathToDatacenter, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import type { ClientServers, ClientServersOptions } from "../client/servers.ts";
+import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
 import { type ClientStore, blockingCallTimeout } from "../client/store.ts";
-import { RemoteArchives } from "../../archive/remote.ts";
+import { RemoteSnapshotApi } from "../../archive/remote.ts";
 import { serverOf } from "../members/servers.ts";
 
-export interface DatacentersOptions {
+export interface DatacenterRouterOptions {
   /** Returns undefined if other datacenters cannot be reached. */
-  readonly serversOf: (datacenter: string, options: Omit<ClientServersOptions, "streams">) => ClientServers | undefined;
+  readonly serversOf: (datacenter: string, options: Omit<ClientRpcStackOptions, "streams">) => ClientRpcStack | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -52,13 +52,13 @@ const idleTimeout: Millis = 120_000;
 const idleStreamsMax = 64;
 const areaId = "wan";
 
-export class Datacenters {
-  readonly #options: DatacentersOptions;
+export class DatacenterRouter {
+  readonly #options: DatacenterRouterOptions;
   readonly #own: string;
-  readonly #others = new Map<string, ClientServers>();
+  readonly #others = new Map<string, ClientRpcStack>();
   #stopping: Promise<unknown> | undefined;
 
-  constructor(options: DatacentersOptions) {
+  constructor(options: DatacenterRouterOptions) {
     this.#options = options;
     this.#own = options.currentConfig().datacenter;
   }
@@ -92,7 +92,7 @@ export class Datacenters {
   /** Returns the archives of another datacenter. Throws like {@link store}. */
   snapshots(datacenter: string): SnapshotApi {
     const servers = this.#servers(datacenter);
-    return new RemoteArchives({ connect: () => servers.connect(), datacenter });
+    return new RemoteSnapshotApi({ connect: () => servers.connect(), datacenter });
   }
 
   /**
@@ -153,7 +153,7 @@ export class Datacenters {
   }
 
   /** Returns the servers of each datacenter, with their coordinates if they are known. */
-  maps(): readonly DatacenterMap[] {
+  maps(): readonly DatacenterCoordinates[] {
     const pool = this.#options.members.wan;
     const maps = new Map<string, { readonly node: string; readonly coordinate: Coordinate }[]>();
     for (const { member, datacenter, shortName } of this.#present()) {
@@ -177,7 +177,7 @@ export class Datacenters {
     await this.#stopping;
   }
 
-  #servers(datacenter: string): ClientServers {
+  #servers(datacenter: string): ClientRpcStack {
     const { logger } = this.#options;
     const servers = this.#others.get(datacenter);
     if (servers === undefined) {
@@ -213,7 +213,7 @@ export class Datacenters {
     servers?.set(present);
   }
 
-  #create(datacenter: string): ClientServers | undefined {
+  #create(datacenter: string): ClientRpcStack | undefined {
     const { serversOf, clock, random, logger, currentConfig } = this.#options;
     if (this.#others.size >= datacentersMax) {
       logger.log("error", "too many datacenters: cannot forward requests to this one", {
@@ -222,7 +222,7 @@ export class Datacenters {
       });
       return undefined;
     }
-    const servers: ClientServers | undefined = serversOf(datacenter, {
+    const servers: ClientRpcStack | undefined = serversOf(datacenter, {
       clock,
       random: random.fork(`datacenter ${datacenter}`),
       logger,

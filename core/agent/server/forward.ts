@@ -19,7 +19,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Timer } from "../../ports/mod.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
-import { AgentError, leadershipLost, noLeader, shuttingDown } from "../../types/errors.ts";
+import { AgentError, leadershipLostMessage, noLeader, shuttingDown } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 
@@ -128,7 +128,7 @@ export class LeaderForwarder {
       if (pending.repeatable) pending.fail(noLeader());
       else if (leader !== undefined)
         pending.timer ??= clock.after(currentConfig().rpcHoldTimeout, () =>
-          pending.fail(new AgentError("leadership-lost", { message: leadershipLost })),
+          pending.fail(new AgentError("leadership-lost", { message: leadershipLostMessage })),
         );
     }
     if (leader === undefined && raft.writeFailure === undefined) return;

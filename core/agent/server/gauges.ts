@@ -6,7 +6,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Metrics } from "../../ports/mod.ts";
 import type { NodeId } from "../../types/ids.ts";
-import type { Sessions } from "../leader/sessions.ts";
+import type { SessionExpiry } from "../leader/sessions.ts";
 import type { Members } from "../members/members.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { QueryCache } from "./blocking-queries.ts";
@@ -16,7 +16,7 @@ export interface GaugesOptions {
   readonly metrics: Metrics;
   readonly nodeId: NodeId;
   readonly raft: Pick<RaftNode, "appliedIndex" | "lastIndex" | "isLeader" | "servers" | "progressOf" | "writeFailure">;
-  readonly sessions: Pick<Sessions, "size">;
+  readonly sessions: Pick<SessionExpiry, "size">;
   readonly queryCache: Pick<QueryCache, "counts">;
   readonly config: Pick<AgentConfig, "datacenter">;
   readonly catalog: Pick<Catalog, "sizes" | "past" | "countServiceNames">;
@@ -27,7 +27,7 @@ export interface GaugesOptions {
 const callsBetweenCounts = 10;
 
 /** Returns a function that must be called once a second. */
-export function serverGauges(options: GaugesOptions): () => void {
+export function createServerGaugeEmitter(options: GaugesOptions): () => void {
   const { clock, metrics, nodeId, raft, sessions, queryCache } = options;
   const emitUsage = usageGauges(options);
   const isLeader = metrics.gauge("server.isLeader");

@@ -12,7 +12,7 @@
  * same effect.
  */
 import type { Archiver } from "../../archive/archive.ts";
-import { openArchive, checkRows, requireRestorable, verifyArchive } from "../../archive/verify.ts";
+import { openArchive, dryRunRestore, requireRestorable, verifyArchive } from "../../archive/verify.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
@@ -90,7 +90,7 @@ export class InitialRestore {
         const archive = openArchive(file.content, file.compression);
         const verified = await verifyArchive(runtime.crypto, archive);
         requireRestorable(verified, this.#isPartial, "-restore-partial");
-        await checkRows(runtime.crypto, archive, verified);
+        await dryRunRestore(runtime.crypto, archive, verified);
         await markAsProconsul(files);
       }
       return { restore: toHex(runtime.crypto.sha256().update(file.content).digest()).slice(0, digestLength) };

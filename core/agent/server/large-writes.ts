@@ -14,7 +14,7 @@ import { Assembler, commandBytesMax, splitIntoPieces, unsplitBytesMax } from "..
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError, badRequest, noLeader } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
-import { isCommand, type PeerRequests, type ServerRequest } from "./peer-requests.ts";
+import { isDecodableCommand, type PeerRequests, type ServerRequest } from "./peer-requests.ts";
 
 type WritePiece = Extract<ServerRequest, { readonly kind: "writePiece" }>;
 
@@ -99,7 +99,7 @@ export class WriteReceiver {
       return more;
     }
     this.#forget(key);
-    if (entry === undefined || entry.type === entryPiece || !isCommand(entry.data))
+    if (entry === undefined || entry.type === entryPiece || !isDecodableCommand(entry.data))
       throw badRequest("the chunks of a large write do not form a valid command");
     return write(entry.data);
   }

@@ -11,8 +11,8 @@ import type { AclApi } from "../../api/acl.ts";
 import { requirePermissions } from "../../api/admit.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
-import { snapshotServer } from "../../archive/stream.ts";
-import { type AgentConfig, connectionsMax } from "../../config/config.ts";
+import { snapshotStreamHandler } from "../../archive/stream.ts";
+import { type AgentConfig, clientConnectionLimit } from "../../config/config.ts";
 import { withDatacenterForwarding } from "../../endpoints/dispatch/remote-datacenter.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { ServerProtocol } from "../../plugin/server.ts";
@@ -21,7 +21,7 @@ import { firstByte } from "../../rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler, type RpcServer } from "../../rpc/server.ts";
 import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
-import type { Datacenters } from "./datacenters.ts";
+import type { DatacenterRouter } from "./datacenters.ts";
 import { Fields } from "../../codec/fields.ts";
 import { tokenForRemote } from "../../api/remote-datacenter.ts";
 import type { Resolver } from "../acl/resolver.ts";
@@ -37,7 +37,7 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
   /** Methods that a caller without a client certificate may use. */
   readonly unverifiedMethods: readonly string[];
   readonly protocols: readonly ServerProtocol[];
-  readonly datacenters: Datacenters;
+  readonly datacenters: DatacenterRouter;
   readonly acl: AclApi;
   readonly peers: Peers;
   /** Undefined without ACLs. */
@@ -49,7 +49,7 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
 /**
  * Creates the listener without starting it. Throws `config-invalid` if the runtime has no sockets.
  */
-export function createListener(options: ListenerOptions): RpcServer {
+export function createRpcListener(options: ListenerOptions): RpcServer {
   const { runtime, config, currentConfig, logger, handlers, datacenters, peers } = options;
   const { clock, metrics, streams, datagrams } = runtime;
   if (streams === undefined || datagrams === undefined)
@@ -57,7 +57,7 @@ export function createListener(options: ListenerOptions): RpcServer {
       message: `The runtime "${runtime.name}" has no sockets: start the agent without them (listen: "none")`,
     });
   const { datacenter } = config;
-  const snapshots = snapshotServer({
+  const snapshots = snapshotStreamHandler({
     clock,
     fileBytesMax: archiveBytesMax,
     snapshots: (of) => snapshotsOf(of, options),
@@ -95,7 +95,7 @@ export function createListener(options: ListenerOptions): RpcServer {
       [firstByte.snapshot, snapshots],
     ]),
     limits: {
-      connectionsPerClientMax: () => connectionsMax(currentConfig().limits.rpcMaxConnsPerClient),
+      connectionsPerClientMax: () => clientConnectionLimit(currentConfig().limits.rpcMaxConnsPerClient),
       descriptorsMax: runtime.host?.fileDescriptorsMax(),
       handshakeTimeout: config.limits.rpcHandshakeTimeout,
     },

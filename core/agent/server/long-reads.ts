@@ -13,7 +13,7 @@
  * request for the current state does not wait for that pause.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import { resultFromItems, type LongEvaluation, type QueryKind } from "../../catalog/model/queries.ts";
+import { resultFromItems, type StreamedEvaluation, type QueryKind } from "../../catalog/model/queries.ts";
 import type { Subscription } from "../../catalog/tables/watch.ts";
 import { withFilteredFlag, type ReadMeta, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
@@ -35,7 +35,7 @@ const pauseShare = 1;
 /** How many requests are answered in one go. */
 const responsesPerBatchMax = 128;
 
-export interface LongReadsOptions {
+export interface LargeReadQueueOptions {
   readonly catalog: Pick<Catalog, "evaluate" | "evaluateLong" | "watches">;
   readonly clock: Clock;
   readonly meta: (index: LogIndex) => ReadMeta;
@@ -48,8 +48,8 @@ export interface RenderedResult {
   readonly found: boolean;
   readonly meta: ReadMeta;
   readonly rendered: object;
-  readonly watchTopics: LongEvaluation["watchTopics"];
-  readonly invalidationTopics: LongEvaluation["invalidationTopics"];
+  readonly watchTopics: StreamedEvaluation["watchTopics"];
+  readonly invalidationTopics: StreamedEvaluation["invalidationTopics"];
   /** True if no change since then would wake a watcher. */
   readonly current: boolean;
   /** True if it is also true that nothing else in the answer has changed. */
@@ -73,8 +73,8 @@ interface Job {
   follower: Subscription | undefined;
 }
 
-export class LongReads {
-  readonly #options: LongReadsOptions;
+export class LargeReadQueue {
+  readonly #options: LargeReadQueueOptions;
   /** The jobs that a new reader may join, by the key of the request. */
   readonly #jobs = new Map<string, Job>();
   readonly #waiting: Job[] = [];
@@ -84,7 +84,7 @@ export class LongReads {
   #working = false;
   #stopped = false;
 
-  constructor(options: LongReadsOptions) {
+  constructor(options: LargeReadQueueOptions) {
     this.#options = options;
   }
 

@@ -11,14 +11,14 @@ import { archiveBytesMax } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Retention } from "../../catalog/model/changes.ts";
 import type { Command } from "../../catalog/model/commands.ts";
-import { withShortOutputs } from "../../catalog/apply/growth.ts";
+import { truncateCheckOutputs } from "../../catalog/apply/growth.ts";
 import type { Memory, MemorySizes } from "../../ports/memory.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { memoryShares } from "../../types/thresholds.ts";
+import { memoryUsageThresholds } from "../../types/thresholds.ts";
 
-const { warning: warningShare, full: fullShare } = memoryShares;
+const { warning: warningShare, full: fullShare } = memoryUsageThresholds;
 /** V8 gives up before its heap is full, when collections free too little. */
 const budgetOfHeap = 0.85;
 /** A restore holds the old state, the new one and the snapshot's bytes at once. */
@@ -130,7 +130,7 @@ export class MemoryBudget {
       this.#aclGrown += growth;
       return command;
     }
-    const shortened = withShortOutputs(command);
+    const shortened = truncateCheckOutputs(command);
     if (shortened !== command && !catalog.isGrownBy(shortened)) return shortened;
     throw insufficient(this.#refuse());
   }

@@ -19,7 +19,7 @@ import { pieceBytesMax } from "../../raft/pieces.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { rejected } from "../../types/errors.ts";
-import { checkedIds, checkedInteger, type LogIndex, type Millis, type NodeId } from "../../types/ids.ts";
+import { asNodeIdList, asNonNegativeInteger, type LogIndex, type Millis, type NodeId } from "../../types/ids.ts";
 
 export type ServerRequest =
   /** Writes an encoded command of the catalog. The answer is its {@link CommandResult}. */
@@ -60,9 +60,9 @@ export function decodeRequest(bytes: Bytes): ServerRequest | undefined {
   const { kind, command, consistent, id, number, piece, message } = fields;
   switch (kind) {
     case "write":
-      return command instanceof Uint8Array && isCommand(command) ? { kind, command } : undefined;
+      return command instanceof Uint8Array && isDecodableCommand(command) ? { kind, command } : undefined;
     case "writePiece": {
-      const [numbered, ordered] = [checkedInteger(id), checkedInteger(number)];
+      const [numbered, ordered] = [asNonNegativeInteger(id), asNonNegativeInteger(number)];
       if (numbered === undefined || ordered === undefined || !(piece instanceof Uint8Array) || piece.length > pieceBytesMax)
         return undefined;
       return { kind, id: numbered, number: ordered, piece };
@@ -72,8 +72,8 @@ export function decodeRequest(bytes: Bytes): ServerRequest | undefined {
     case "renewSession":
       return typeof id === "string" && id.length <= sessionIdLengthMax ? { kind, id } : undefined;
     case "claim": {
-      const servers = checkedIds(fields["servers"], serversMax);
-      const lastIndex = checkedInteger(fields["lastIndex"]);
+      const servers = asNodeIdList(fields["servers"], serversMax);
+      const lastIndex = asNonNegativeInteger(fields["lastIndex"]);
       if (servers === undefined || servers.length === 0) return undefined;
       return lastIndex === undefined ? { kind, servers } : { kind, servers, lastIndex };
     }
@@ -87,7 +87,7 @@ export function decodeRequest(bytes: Bytes): ServerRequest | undefined {
 /**
  * Returns true if the bytes can be read as a command. Every server must be able to read the log.
  */
-export function isCommand(bytes: Bytes): boolean {
+export function isDecodableCommand(bytes: Bytes): boolean {
   const value = tryDecode(bytes)?.value;
   return typeof value === "object" && value !== null && typeof (value as { readonly kind?: unknown }).kind === "string";
 }

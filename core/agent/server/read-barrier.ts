@@ -10,11 +10,11 @@
 import type { Consistency } from "../../api/store.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { noLeader } from "../../types/errors.ts";
-import { checkedInteger, type LogIndex, type Millis } from "../../types/ids.ts";
+import { asNonNegativeInteger, type LogIndex, type Millis } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { CancelMode, LeaderForwarder } from "./forward.ts";
 import type { PeerRequests } from "./peer-requests.ts";
-import type { StoreMetrics } from "./raft/store-metrics.ts";
+import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 
 export const readTimeout: Millis = 5000;
 
@@ -28,7 +28,7 @@ export interface ReadBarrierOptions {
   readonly isNew: () => boolean;
   readonly forwarder: LeaderForwarder;
   readonly requests: Pick<PeerRequests, "send">;
-  readonly metrics: Pick<StoreMetrics, "consistentRead">;
+  readonly metrics: Pick<RequestAndApplyMetrics, "consistentRead">;
 }
 
 export class ReadBarrier {
@@ -82,7 +82,7 @@ export class ReadBarrier {
         const index = await round.send(() =>
           forwarder.sendToLeader(leader, true, () => requests.send(leader, { kind: "readIndex", consistent }, readTimeout)),
         );
-        await raft.whenApplied(checkedInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);
+        await raft.whenApplied(asNonNegativeInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);
       },
       repeatable: true,
       ends,

@@ -14,14 +14,14 @@ import { CancelSource } from "../../time/cancel-source.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Members } from "../members/members.ts";
-import type { Datacenters } from "./datacenters.ts";
+import type { DatacenterRouter } from "./datacenters.ts";
 
 interface ServerRpcOptions {
   readonly datacenter: string;
   readonly acl: AclApi;
   readonly store: StoreApi;
   readonly members: Members;
-  readonly datacenters: Datacenters;
+  readonly datacenters: DatacenterRouter;
 }
 
 export class ServerRpc implements Rpc {
@@ -72,7 +72,7 @@ export class ServerRpc implements Rpc {
   /** Sends a call to another datacenter. Returns undefined if the call is for this one. */
   #forward<Reply>(
     { datacenter, token }: Partial<ReadOptions>,
-    send: (store: ReturnType<Datacenters["store"]>, token: string) => Promise<Reply>,
+    send: (store: ReturnType<DatacenterRouter["store"]>, token: string) => Promise<Reply>,
   ): Promise<Reply> | undefined {
     if (!datacenter || datacenter === this.#options.datacenter) return undefined;
     return tokenForRemote(this.acl, token).then((remoteToken) => send(this.#options.datacenters.store(datacenter), remoteToken));

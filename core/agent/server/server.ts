@@ -10,12 +10,12 @@
  */
 import type { AclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
-import type { Member, RoleCluster } from "../../api/cluster.ts";
+import type { Member, InternalClusterApi } from "../../api/cluster.ts";
 import type { Role, RoleOptions } from "../role.ts";
 import type { StoreApi } from "../../api/store.ts";
 import { formatIp, parseSocketIp } from "../../go/ip.ts";
-import type { ServerStatus } from "../../peers/handshake.ts";
-import type { Location } from "../../peers/locator.ts";
+import type { ServerSelfReport } from "../../peers/handshake.ts";
+import type { CandidateAddresses } from "../../peers/locator.ts";
 import { type Address, formatAddress, type Logger, parseAddress } from "../../ports/mod.ts";
 import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { badRequest, messageOf, noLeader, unreachable } from "../../types/errors.ts";
@@ -24,7 +24,7 @@ import type { StringMap } from "../../types/json.ts";
 import type { KeyringOperations } from "../members/keyring.ts";
 import { serverOf } from "../members/servers.ts";
 import type { AutopilotOperations } from "./autopilot.ts";
-import { serverGauges } from "./gauges.ts";
+import { createServerGaugeEmitter } from "./gauges.ts";
 import { leaveRejectReason } from "./leave.ts";
 import { serverStats } from "./stats.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
@@ -38,7 +38,7 @@ import { decodeRequest } from "./peer-requests.ts";
 export class Server implements Role {
   readonly acl: AclApi;
   readonly store: StoreApi;
-  readonly cluster: RoleCluster;
+  readonly cluster: InternalClusterApi;
   readonly rpc: ServerRpc;
   readonly server: ServerContext;
   readonly client = undefined;
@@ -69,7 +69,7 @@ export class Server implements Role {
     this.#options = options;
     this.#logger = logger;
     this.#components = components;
-    this.#emitGauges = serverGauges({ clock, metrics, nodeId, config, raft, sessions, queryCache, catalog, members });
+    this.#emitGauges = createServerGaugeEmitter({ clock, metrics, nodeId, config, raft, sessions, queryCache, catalog, members });
     this.acl = acl;
     this.store = aclStore ?? store;
     this.cluster = components.cluster;
@@ -246,7 +246,7 @@ export class Server implements Role {
   /** Keeps a connection to each server known from gossip, the Raft configuration or bootstrap. */
   #connectServers(): void {
     const { raft, bootstrap, members, peers } = this.#components;
-    const all = new Map<NodeId, Location & { readonly claimed: Address[] }>();
+    const all = new Map<NodeId, CandidateAddresses & { readonly claimed: Address[] }>();
     const known = raft.servers();
     for (const { id, address, voter } of known.length > 0 ? known : bootstrap.enrolledWith) {
       const configured = parseAddress(address);
@@ -282,7 +282,7 @@ export class Server implements Role {
     }
   }
 
-  #report(): ServerStatus {
+  #report(): ServerSelfReport {
     const { raft, members } = this.#components;
     const name = this.#options.config.nodeName;
     const { host, port } = members.serverAddress();

@@ -8,7 +8,7 @@
  *   for another datacenter: asks one of its servers (datacenters.ts)
  */
 import { routeGlobalWrite } from "../../api/remote-datacenter.ts";
-import { readKey } from "../../api/read-key.ts";
+import { readCacheKey } from "../../api/read-key.ts";
 import {
   withFilteredFlag,
   type BlockingOptions,
@@ -26,7 +26,7 @@ import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import {
   resultFromItems,
   type QueryResults,
-  type ItemOf,
+  type ResultItemOf,
   type Query,
   type QueryKind,
   type QueryOf,
@@ -38,7 +38,7 @@ import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, noLeader, unreachable } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
-import type { Sessions } from "../leader/sessions.ts";
+import type { SessionExpiry } from "../leader/sessions.ts";
 import { ReadBarrier, readTimeout } from "./read-barrier.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import { WriteReceiver, WriteSender } from "./large-writes.ts";
@@ -47,7 +47,7 @@ import type { MemoryBudget } from "./memory-budget.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
 import { QueryCache } from "./blocking-queries.ts";
 import { decodeCommand, encodeCommand } from "./raft/fsm.ts";
-import type { StoreMetrics } from "./raft/store-metrics.ts";
+import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 import type { QueryPrerequisite } from "../../plugin/server.ts";
 
 /** How long a write may take to enter the log, as in Consul 1.8. */
@@ -73,10 +73,10 @@ export interface ServerStoreOptions {
   readonly isNew: () => boolean;
   readonly queryCache: QueryCache;
   readonly datacenters: { store(datacenter: string): StoreApi };
-  readonly metrics: StoreMetrics;
+  readonly metrics: RequestAndApplyMetrics;
   readonly raft: RaftNode;
   readonly budget: Pick<MemoryBudget, "admit">;
-  readonly sessions: Pick<Sessions, "renew">;
+  readonly sessions: Pick<SessionExpiry, "renew">;
   readonly requests: Pick<PeerRequests, "send">;
 }
 
@@ -157,13 +157,13 @@ export class ServerStore implements StoreApi {
     const options = { consistency };
     const { meta, rendered } = await this.#options.queryCache.read<Kind, Collected<Kind>>(
       {
-        key: (view?.keyPrefix ?? "") + readKey(query, options, ["whole"]),
+        key: (view?.keyPrefix ?? "") + readCacheKey(query, options, ["whole"]),
         view,
         query,
         options,
         render: (result) => ({ result, bytes: 0 }),
         *renderLong(items) {
-          const found: ItemOf<Kind>[] = [];
+          const found: ResultItemOf<Kind>[] = [];
           for (const item of items) {
             if (item !== undefined) found.push(item);
             yield;
@@ -364,7 +364,7 @@ interface SharingOptions extends Pick<ServerStoreOptions, "catalog" | "clock" | 
 }
 
 /** Makes the `queryCache` of {@link ServerStoreOptions}. */
-export function queryCacheOf({ catalog, clock, raft, metrics, config, random }: SharingOptions): QueryCache {
+export function createQueryCache({ catalog, clock, raft, metrics, config, random }: SharingOptions): QueryCache {
   return new QueryCache({
     catalog,
     clock,

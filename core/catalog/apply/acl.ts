@@ -6,9 +6,9 @@
 import { goQuote } from "../../go/text.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { AclCommand, AclRow } from "../model/acl-records.ts";
+import type { AclCommand, TaggedAclRecord } from "../model/acl-records.ts";
 import { type AclTables, putAclRecord } from "../tables/acl-tables.ts";
-import { updatedRow } from "../tables/plain-table.ts";
+import { updatedRowIfChanged } from "../tables/plain-table.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -23,7 +23,7 @@ export function applyAcl(tables: Tables, index: LogIndex, command: AclCommand): 
       return put(tables, index, command, command.index);
     case "aclDelete":
       if (tables.acl[command.table].delete(caseInsensitiveKey(command.id)) === undefined) return false;
-      for (const dependent of dependentsOf(tables.acl, command)) applyAcl(tables, index, dependent);
+      for (const dependent of cascadedDeletions(tables.acl, command)) applyAcl(tables, index, dependent);
       tables.bump(topics.acl(command.table), index);
       return true;
     case "aclBootstrap": {
@@ -39,7 +39,7 @@ export function applyAcl(tables: Tables, index: LogIndex, command: AclCommand): 
 }
 
 /** The deletions that go with this one, at most `rowsMax`. */
-export function dependentsOf(acl: AclTables, deletion: Deletion, rowsMax = Number.POSITIVE_INFINITY): readonly Deletion[] {
+export function cascadedDeletions(acl: AclTables, deletion: Deletion, rowsMax = Number.POSITIVE_INFINITY): readonly Deletion[] {
   if (deletion.table !== "authMethods") return [];
   const found: Deletion[] = [];
   const isSpared = (row: object): boolean => deletion.sparesGlobal === true && "isLocal" in row && !row.isLocal;
@@ -59,12 +59,12 @@ export function bootstrapResetMessage(given: LogIndex, last: LogIndex): string {
     : `Invalid bootstrap reset index (specified ${given}, reset index: ${last})`;
 }
 
-function put(tables: Tables, index: LogIndex, row: AclRow, expected: LogIndex | undefined): boolean {
+function put(tables: Tables, index: LogIndex, row: TaggedAclRecord, expected: LogIndex | undefined): boolean {
   const before = tables.acl[row.table].get(caseInsensitiveKey(row.record.id));
   if (expected !== undefined && expected !== (before?.modifyIndex ?? 0)) return false;
-  const conflict = conflictOf(tables.acl, row, expected === 0);
+  const conflict = validateAclConstraints(tables.acl, row, expected === 0);
   if (conflict !== undefined) throw new CommandRejected(conflict);
-  const after = updatedRow(before, row.record, index);
+  const after = updatedRowIfChanged(before, row.record, index);
   if (after === undefined) return true;
   putAclRecord(tables.acl, row.table, after);
   tables.bump(topics.acl(row.table), index);
@@ -72,7 +72,11 @@ function put(tables: Tables, index: LogIndex, row: AclRow, expected: LogIndex | 
 }
 
 /** Consul's text if the record does not fit the others. */
-export function conflictOf(acl: AclTables, { table, record }: AclRow, isMadeHere = false): string | undefined {
+export function validateAclConstraints(
+  acl: AclTables,
+  { table, record }: TaggedAclRecord,
+  isMadeHere = false,
+): string | undefined {
   const isOther = ({ id }: { readonly id: string }): boolean => caseInsensitiveKey(id) !== caseInsensitiveKey(record.id);
   const missing = (method: string): string | undefined =>
     acl.authMethods.get(caseInsensitiveKey(method)) === undefined

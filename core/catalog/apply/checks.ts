@@ -3,7 +3,7 @@ import type { LogIndex } from "../../types/ids.ts";
 import type { CheckFields, CheckRecord, LeaderTime } from "../model/records.ts";
 import { sameCheck } from "../model/equal.ts";
 import { invalidateCheck } from "../tables/invalidation.ts";
-import { missingNode, missingService, CommandRejected } from "../model/command-rejected.ts";
+import { missingNodeMessage, missingServiceMessage, CommandRejected } from "../model/command-rejected.ts";
 import { internCheckFields } from "../model/shared-fields.ts";
 import { endSessionsOfCheck } from "./sessions.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
@@ -14,9 +14,9 @@ import type { Tables } from "../tables/tables.ts";
  * of the service shows only when the check is registered again (as in Consul 1.8).
  */
 export function putCheck(tables: Tables, index: LogIndex, node: string, fields: CheckFields, now: LeaderTime): void {
-  if (tables.nodes.get(caseInsensitiveKey(node)) === undefined) throw new CommandRejected(missingNode);
+  if (tables.nodes.get(caseInsensitiveKey(node)) === undefined) throw new CommandRejected(missingNodeMessage);
   const service = fields.serviceId === "" ? undefined : tables.services.get(caseInsensitiveKey(node, fields.serviceId));
-  if (fields.serviceId !== "" && service === undefined) throw new CommandRejected(missingService);
+  if (fields.serviceId !== "" && service === undefined) throw new CommandRejected(missingServiceMessage);
 
   if (fields.checkId === "") throw new CommandRejected("failed inserting check: object missing primary index");
   const before = tables.checks.get(caseInsensitiveKey(node, fields.checkId));

@@ -6,7 +6,7 @@
  */
 import { validateProxy } from "../../connect/proxy-rules.ts";
 import { formatMultiError, goQuote } from "../../go/text.ts";
-import { checksPerEntryMax, copiedNamesLengthMax, effectsPerTxnMax } from "../../types/work-limits.ts";
+import { checksPerRegistrationMax, checkKeyNamesTotalLengthMax, cascadedDeletesPerTxnMax } from "../../types/work-limits.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../model/commands.ts";
 import { findNodeById } from "./nodes.ts";
 import { sessionsInvalidatedBy } from "./split.ts";
@@ -17,8 +17,8 @@ import { checkTreeReadLimit, type TxnError } from "./txn.ts";
 
 /** The result of such a command. Undefined for every other command. */
 export function checkCommandLimits(tables: Tables, command: Command): CommandResult | undefined {
-  if (command.kind === "register" && command.checks.length > checksPerEntryMax) {
-    const message = `Cannot register ${command.checks.length} checks at once: register at most ${checksPerEntryMax} with each request`;
+  if (command.kind === "register" && command.checks.length > checksPerRegistrationMax) {
+    const message = `Cannot register ${command.checks.length} checks at once: register at most ${checksPerRegistrationMax} with each request`;
     return { kind: "rejected", message };
   }
   if (command.kind === "register" && copiesLongNames(tables, command))
@@ -49,13 +49,13 @@ function copiesLongNames(tables: Tables, { node, service, checks }: RegisterComm
   return checks.some(({ serviceId }) => {
     const owner = serviceId === "" ? undefined : tables.services.get(caseInsensitiveKey(node, serviceId));
     length += node.length + Math.max(service?.service.length ?? 0, owner?.service.length ?? 0);
-    return length > copiedNamesLengthMax;
+    return length > checkKeyNamesTotalLengthMax;
   });
 }
 
 /** The error for a transaction that deletes too many rows, or releases too many locks. */
 function excessiveEffect(tables: Tables, ops: readonly TxnOp[]): TxnError | undefined {
-  let left = effectsPerTxnMax;
+  let left = cascadedDeletesPerTxnMax;
   for (const [opIndex, op] of ops.entries()) {
     left -= effectOf(tables, op, left);
     if (left < 0) return { opIndex, what: `cannot ${op.verb} ${nameOf(op)}: ${reason}` };
@@ -63,7 +63,7 @@ function excessiveEffect(tables: Tables, ops: readonly TxnOp[]): TxnError | unde
   return undefined;
 }
 
-const reason = `a transaction may delete or release ${effectsPerTxnMax} services, checks and locks; use /v1/catalog/register or /v1/catalog/deregister, which have no such limit`;
+const reason = `a transaction may delete or release ${cascadedDeletesPerTxnMax} services, checks and locks; use /v1/catalog/register or /v1/catalog/deregister, which have no such limit`;
 
 function nameOf(op: TxnOp): string {
   switch (op.on) {

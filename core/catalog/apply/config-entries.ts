@@ -1,14 +1,19 @@
 /** Config entries: one for each kind and name. */
 import { resolveServiceConfig } from "../../connect/service-config.ts";
-import { entryRecordOf, type IntentionsEntry, intentionsKind, intentionsOf } from "../../connect/service-intentions.ts";
+import {
+  entryFromIntentions,
+  type IntentionsEntry,
+  intentionsKind,
+  intentionsFromEntry,
+} from "../../connect/service-intentions.ts";
 import { filterBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { filterInSteps, type Steps } from "../../types/steps.ts";
-import { checkEntries, type EntryChange, entryFinder } from "./entry-checks.ts";
+import { checkConfigEntryGraph, type EntryChange, entryFinder } from "./entry-checks.ts";
 import { invalidateGatewayLinks } from "./gateways.ts";
-import { intentionsEntry, putIntentionsEntry } from "./intentions.ts";
-import { entryFilter } from "../filter/entry-fields.ts";
-import { updatedRow, evaluationForTopic } from "../tables/plain-table.ts";
+import { findIntentionsEntry, putIntentionsEntry } from "./intentions.ts";
+import { compileConfigEntryFilter } from "../filter/entry-fields.ts";
+import { updatedRowIfChanged, evaluationForTopic } from "../tables/plain-table.ts";
 import { type QueryResults, nonZeroIndex, type Evaluation, type QueryOf, type DeferredEvaluation } from "../model/queries.ts";
 import type { ConfigEntryRecord, ConnectCommandOf } from "../model/connect-records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
@@ -28,7 +33,7 @@ const shortListLengthMax = 32 * 1024;
 export function putConfigEntry(tables: Tables, index: LogIndex, command: ConnectCommandOf<"configEntryPut">): boolean {
   const before = findEntry(tables, command.entry.Kind, command.entry.Name);
   const entry = command.entry.Kind === intentionsKind ? asRead(command.entry) : command.entry;
-  const after = updatedRow(before, { entry }, index);
+  const after = updatedRowIfChanged(before, { entry }, index);
   if (after === undefined) return true;
   if (command.index !== undefined && command.index !== (before?.modifyIndex ?? 0)) return false;
   if (command.entry.Kind === intentionsKind) putIntentionsEntry(tables, index, command.entry);
@@ -38,7 +43,9 @@ export function putConfigEntry(tables: Tables, index: LogIndex, command: Connect
 }
 
 function asRead(entry: IntentionsEntry): IntentionsEntry {
-  return entryRecordOf(intentionsOf(entry).map((row) => ({ ...row, createIndex: 0, modifyIndex: 0 })))?.entry ?? entry;
+  return (
+    entryFromIntentions(intentionsFromEntry(entry).map((row) => ({ ...row, createIndex: 0, modifyIndex: 0 })))?.entry ?? entry
+  );
 }
 
 /** False if the entry has another index than expected. */
@@ -54,11 +61,11 @@ export function deleteConfigEntry(tables: Tables, index: LogIndex, command: Conn
 }
 
 export function findEntry(tables: Tables, kind: string, name: string): ConfigEntryRecord | undefined {
-  return kind === intentionsKind ? intentionsEntry(tables, name) : tables.configEntries.get(caseInsensitiveKey(kind, name));
+  return kind === intentionsKind ? findIntentionsEntry(tables, name) : tables.configEntries.get(caseInsensitiveKey(kind, name));
 }
 
 function afterChange(tables: Tables, index: LogIndex, change: EntryChange, { isCopy }: EntryCommand): void {
-  if (!isCopy) checkEntries(tables, change);
+  if (!isCopy) checkConfigEntryGraph(tables, change);
   if ((change.before ?? change.after)?.Kind === intentionsKind) return;
   tables.bump(topics.configEntries, index);
   for (const entry of [change.before, change.after]) {
@@ -88,13 +95,13 @@ export function queryConfigEntries(
   { entryKinds, filter = "" }: QueryOf<"configEntries">,
   resultFilter?: ResultFilter,
 ): DeferredEvaluation<QueryResults["configEntries"]> {
-  const matches = entryFilter(entryKinds, filter, filterBudget(tables.isFrozen));
+  const matches = compileConfigEntryFilter(entryKinds, filter, filterBudget(tables.isFrozen));
   function* select(): Steps<QueryResults["configEntries"]> {
     const rows = storedRows(tables, entryKinds);
     if (entryKinds.includes(intentionsKind)) {
       const names = new Set<string>();
       for (const { destination } of tables.intentions.rows()) {
-        const row = names.has(caseInsensitiveKey(destination.name)) ? undefined : intentionsEntry(tables, destination.name);
+        const row = names.has(caseInsensitiveKey(destination.name)) ? undefined : findIntentionsEntry(tables, destination.name);
         if (row !== undefined) rows.push(row);
         names.add(caseInsensitiveKey(destination.name));
         yield;
@@ -106,7 +113,7 @@ export function queryConfigEntries(
   return { index: nonZeroIndex(tables.maxIndex(...watchTopics)), result: select(), watchTopics, invalidationTopics: [] };
 }
 
-export function areEntriesLong(tables: Tables, { entryKinds }: QueryOf<"configEntries">): boolean {
+export function isConfigEntryListLong(tables: Tables, { entryKinds }: QueryOf<"configEntries">): boolean {
   if (entryKinds.includes(intentionsKind) && tables.intentions.size > 0) return true;
   let length = 0;
   for (const { entry } of storedRows(tables, entryKinds)) {

@@ -2,7 +2,7 @@
 import { trustDomainFor } from "../../connect/spiffe.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { CaFields, CaRecord } from "../model/ca-records.ts";
-import { updatedRow, evaluationForTopic } from "../tables/plain-table.ts";
+import { updatedRowIfChanged, evaluationForTopic } from "../tables/plain-table.ts";
 import type { QueryResults, Evaluation } from "../model/queries.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
@@ -30,9 +30,10 @@ export function createCa(tables: Tables, index: LogIndex, fields: CaFields): boo
 export function replaceCa(tables: Tables, index: LogIndex, fields: CaFields, expected: LogIndex): boolean {
   const before = tables.ca.get("");
   if (before?.modifyIndex !== expected) return false;
-  const root = updatedRow(before.root.id === fields.root.id ? before.root : undefined, fields.root, index) ?? before.root;
-  const configuration = updatedRow(before.configuration, fields.configuration, index) ?? before.configuration;
-  const after = updatedRow(before, { ...fields, root, configuration }, index);
+  const root =
+    updatedRowIfChanged(before.root.id === fields.root.id ? before.root : undefined, fields.root, index) ?? before.root;
+  const configuration = updatedRowIfChanged(before.configuration, fields.configuration, index) ?? before.configuration;
+  const after = updatedRowIfChanged(before, { ...fields, root, configuration }, index);
   if (after === undefined) return true;
   tables.ca.put(after);
   tables.bump(topics.ca, index);
@@ -40,11 +41,11 @@ export function replaceCa(tables: Tables, index: LogIndex, fields: CaFields, exp
 }
 
 export function queryCaRoots(tables: Tables): Evaluation<QueryResults["caRoots"]> {
-  return evaluationForTopic(tables, topics.ca, rootsOf(tables.ca.get("")));
+  return evaluationForTopic(tables, topics.ca, publicCaRoots(tables.ca.get("")));
 }
 
 /** The public part of the record. Roots are sorted by ID. */
-export function rootsOf(ca: CaRecord | undefined): QueryResults["caRoots"] {
+export function publicCaRoots(ca: CaRecord | undefined): QueryResults["caRoots"] {
   if (ca === undefined) return { roots: [], activeId: "", trustDomain: "" };
   const roots = [ca.root, ...ca.retired.map(({ root }) => root)].sort((left, right) => (left.id < right.id ? -1 : 1));
   return { roots, activeId: ca.root.id, trustDomain: trustDomainFor(ca.root.clusterId) };
@@ -52,5 +53,5 @@ export function rootsOf(ca: CaRecord | undefined): QueryResults["caRoots"] {
 
 /** "" while there is no CA. It changes under `topics.ca`. */
 export function trustDomainOf(tables: Tables): string {
-  return rootsOf(tables.ca.get("")).trustDomain;
+  return publicCaRoots(tables.ca.get("")).trustDomain;
 }

@@ -1,14 +1,14 @@
 /** Checks that config entries still fit together after one of them has changed. */
 import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
-import { type DiscoveryChain, type FindEntry, protocolOf, withTcpDefault } from "../../connect/discovery-chain.ts";
+import { type DiscoveryChain, type ConfigEntryLookup, protocolOf, withTcpDefault } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
-import { configuredLinks, wildcard } from "../../connect/gateways.ts";
+import { gatewayServicesOfEntry, wildcard } from "../../connect/gateways.ts";
 import { needsHttp, jwtProvidersOf } from "../../connect/intentions.ts";
-import { type IntentionsEntry, intentionsKind, intentionsOf } from "../../connect/service-intentions.ts";
+import { type IntentionsEntry, intentionsKind, intentionsFromEntry } from "../../connect/service-intentions.ts";
 import { goQuote } from "../../go/text.ts";
 import { AgentError } from "../../types/errors.ts";
 import { deepEqual } from "../../types/same.ts";
-import { entryCheckStepsMax } from "../../types/work-limits.ts";
+import { chainRevalidationStepsMax } from "../../types/work-limits.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -20,7 +20,7 @@ export interface EntryChange {
 }
 
 /** Call this when the table has the change already. Throws `CommandRejected`. */
-export function checkEntries(tables: Tables, change: EntryChange): void {
+export function checkConfigEntryGraph(tables: Tables, change: EntryChange): void {
   const find = entryFinder(tables);
   try {
     checkWith(tables, change, find);
@@ -35,7 +35,7 @@ export function checkEntries(tables: Tables, change: EntryChange): void {
   }
 }
 
-function checkWith(tables: Tables, { before, after }: EntryChange, find: FindEntry): void {
+function checkWith(tables: Tables, { before, after }: EntryChange, find: ConfigEntryLookup): void {
   const check = new EntryCheck(tables, find);
   const kind = (after ?? before)?.Kind;
   if (kind === "ingress-gateway" || kind === "terminating-gateway") {
@@ -83,11 +83,11 @@ function decisivePart(entry: ConfigEntry | undefined): unknown {
 
 class EntryCheck {
   readonly #tables: Tables;
-  readonly #find: FindEntry;
+  readonly #find: ConfigEntryLookup;
   readonly #chains = new Map<string, DiscoveryChain>();
   #steps = 0;
 
-  constructor(tables: Tables, find: FindEntry) {
+  constructor(tables: Tables, find: ConfigEntryLookup) {
     this.#tables = tables;
     this.#find = find;
   }
@@ -103,7 +103,7 @@ class EntryCheck {
   }
 
   intentions(entry: IntentionsEntry): void {
-    const rows = intentionsOf(entry);
+    const rows = intentionsFromEntry(entry);
     if (rows.some(needsHttp)) this.speaksHttp(entry.Name);
     for (const name of new Set(rows.flatMap(jwtProvidersOf)))
       if (this.#find("jwt-provider", name) === undefined)
@@ -141,7 +141,7 @@ class EntryCheck {
    * service can change its protocol first, and the listener afterwards.
    */
   #listeners(gateway: ConfigEntry, matching: "exactly" | "or-as-tcp"): void {
-    for (const { Service, Protocol = "tcp" } of configuredLinks(gateway)) {
+    for (const { Service, Protocol = "tcp" } of gatewayServicesOfEntry(gateway)) {
       this.#spend(1);
       if (Service.Name === wildcard) continue;
       const chain = this.#chainOf(Service.Name);
@@ -169,14 +169,14 @@ class EntryCheck {
 
   #spend(steps: number): void {
     this.#steps += steps;
-    if (this.#steps > entryCheckStepsMax)
+    if (this.#steps > chainRevalidationStepsMax)
       throw new CommandRejected(
         "the change affects too many discovery chains to be checked at once; change the services one by one",
       );
   }
 }
 
-export function entryFinder(tables: Tables, resultFilter?: ResultFilter): FindEntry {
+export function entryFinder(tables: Tables, resultFilter?: ResultFilter): ConfigEntryLookup {
   return <Kind extends EntryKind>(kind: Kind, name: string) => {
     const row = tables.configEntries.get(caseInsensitiveKey(kind, name));
     if (row === undefined) return undefined;

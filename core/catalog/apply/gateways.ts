@@ -3,11 +3,17 @@
  * so a wildcard costs a registration nothing.
  */
 import { protocolOf } from "../../connect/discovery-chain.ts";
-import { type GatewayKind, type GatewayLink, gatewayKinds, configuredLinks, wildcard } from "../../connect/gateways.ts";
+import {
+  type GatewayKind,
+  type GatewayServiceLink,
+  gatewayKinds,
+  gatewayServicesOfEntry,
+  wildcard,
+} from "../../connect/gateways.ts";
 import { compareAsUtf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { filterInSteps, rowsBetweenPauses, sortInSteps, type Steps } from "../../types/steps.ts";
-import { shortLinksMax } from "../../types/work-limits.ts";
+import { singleTurnGatewayLinksMax } from "../../types/work-limits.ts";
 import { entryFinder } from "./entry-checks.ts";
 import { nonZeroIndex, type DeferredEvaluation, type Topic } from "../model/queries.ts";
 import type { ServiceRecord } from "../model/records.ts";
@@ -25,7 +31,7 @@ export function gatewayServices(
   resultFilter?: ResultFilter,
 ): DeferredEvaluation<readonly GatewayLinkRecord[]> {
   const row = gatewayEntry(tables, gateway);
-  const stated = row === undefined || resultFilter?.configEntry(row) === false ? [] : configuredLinks(row.entry);
+  const stated = row === undefined || resultFilter?.configEntry(row) === false ? [] : gatewayServicesOfEntry(row.entry);
   const wider = stated.some(isWildcard) ? [topics.services, topics.configEntries] : [];
   const index = row?.modifyIndex ?? 0;
   return {
@@ -37,15 +43,15 @@ export function gatewayServices(
 }
 
 /** `withInstances` counts the instances of the linked services, too. */
-export function areLinksLong(tables: Tables, gateway: string, withInstances: boolean): boolean {
+export function isGatewayServiceListLong(tables: Tables, gateway: string, withInstances: boolean): boolean {
   const row = gatewayEntry(tables, gateway);
-  const stated = row === undefined ? [] : configuredLinks(row.entry);
+  const stated = row === undefined ? [] : gatewayServicesOfEntry(row.entry);
   const expanding = withInstances ? stated : stated.filter(isWildcard);
-  return stated.length + expanding.length * tables.services.size > shortLinksMax;
+  return stated.length + expanding.length * tables.services.size > singleTurnGatewayLinksMax;
 }
 
 /** The gateways in front of a service. */
-export interface Gateways {
+export interface GatewaysOfService {
   readonly entries: readonly ConfigEntryRecord[];
   /** A gateway or an instance of one may come or go when one of these changes. */
   readonly watchTopics: readonly Topic[];
@@ -53,7 +59,7 @@ export interface Gateways {
   readonly indexed: readonly Topic[];
 }
 
-export function gatewaysOf(tables: Tables, service: string, kind: GatewayKind): Gateways {
+export function gatewaysOf(tables: Tables, service: string, kind: GatewayKind): GatewaysOfService {
   const naming = tables.configEntries.by("named", caseInsensitiveKey(service), kind);
   const open = tables.configEntries.by("named", wildcard, kind);
   const entries = open.length > 0 && isUnderWildcard(tables, service, kind) ? [...new Set([...naming, ...open])] : naming;
@@ -70,7 +76,7 @@ export function gatewaysOf(tables: Tables, service: string, kind: GatewayKind): 
 /** Call this for the old and for the new form of a config entry. */
 export function invalidateGatewayLinks(tables: Tables, entry: ConfigEntry, index: LogIndex): void {
   if (gatewayKinds.some((kind) => kind === entry.Kind)) tables.bump(topics.gateways, index);
-  for (const { Service } of configuredLinks(entry)) tables.touch(topics.gatewaysOf(Service.Name));
+  for (const { Service } of gatewayServicesOfEntry(entry)) tables.touch(topics.gatewaysOf(Service.Name));
 }
 
 function gatewayEntry(tables: Tables, gateway: string): ConfigEntryRecord | undefined {
@@ -79,11 +85,11 @@ function gatewayEntry(tables: Tables, gateway: string): ConfigEntryRecord | unde
 
 function* linkRecords(
   tables: Tables,
-  stated: readonly GatewayLink[],
+  stated: readonly GatewayServiceLink[],
   index: LogIndex,
   resultFilter?: ResultFilter,
 ): Steps<readonly GatewayLinkRecord[]> {
-  const keyOf = ({ Service, Port = 0 }: GatewayLink): string => caseInsensitiveKey(Service.Name, String(Port).padStart(5));
+  const keyOf = ({ Service, Port = 0 }: GatewayServiceLink): string => caseInsensitiveKey(Service.Name, String(Port).padStart(5));
   const links = new Map<string, GatewayLinkRecord>();
   // A link that names its service comes last, and so replaces that of a wildcard.
   for (const link of [...(yield* expanded(tables, stated.filter(isWildcard))), ...stated.filter((link) => !isWildcard(link))]) {
@@ -98,7 +104,7 @@ function* linkRecords(
 }
 
 /** The wildcard of a listener stands only for services with the listener's protocol. */
-function* expanded(tables: Tables, wildcards: readonly GatewayLink[]): Steps<readonly GatewayLink[]> {
+function* expanded(tables: Tables, wildcards: readonly GatewayServiceLink[]): Steps<readonly GatewayServiceLink[]> {
   const kind = wildcards[0]?.GatewayKind;
   if (kind === undefined) return [];
   const names = new Set<string>();
@@ -106,7 +112,7 @@ function* expanded(tables: Tables, wildcards: readonly GatewayLink[]): Steps<rea
     if (at % rowsBetweenPauses === 0) yield;
     if (matchesWildcard(tables, row, kind)) names.add(row.service);
   }
-  const links: GatewayLink[] = [];
+  const links: GatewayServiceLink[] = [];
   const find = entryFinder(tables);
   for (const Name of names) {
     const protocol = protocolOf(find, Name);
@@ -132,6 +138,6 @@ function matchesWildcard(tables: Tables, { kind, service, connectNative }: Servi
   return gateway === "ingress-gateway" ? tables.services.hasBy("connect", caseInsensitiveKey(service)) : !connectNative;
 }
 
-function isWildcard({ Service }: GatewayLink): boolean {
+function isWildcard({ Service }: GatewayServiceLink): boolean {
   return Service.Name === wildcard;
 }

@@ -5,9 +5,9 @@
 import { findEntry } from "./config-entries.ts";
 import { toWellFormed } from "../../go/text.ts";
 import { unreachable } from "../../types/errors.ts";
-import { statusOutputLengthMax } from "../../types/work-limits.ts";
+import { memoryFullCheckOutputMax } from "../../types/work-limits.ts";
 import type { Command, RegisterCommand, TxnOp } from "../model/commands.ts";
-import { nodeOf } from "./nodes.ts";
+import { nodeFromRegistration } from "./nodes.ts";
 import type { CheckFields, ServiceFields } from "../model/records.ts";
 import type { RowLookup } from "../model/rows.ts";
 import { sizeOf } from "../model/size.ts";
@@ -64,10 +64,10 @@ export function growsState(tables: Tables, rows: RowLookup, command: Command): b
 }
 
 /** Shortens the outputs of the checks in a command, so that their status fits a full memory. */
-export function withShortOutputs(command: Command): Command {
+export function truncateCheckOutputs(command: Command): Command {
   const shortened = <Check extends CheckFields>(check: Check): Check =>
-    check.output.length > statusOutputLengthMax
-      ? { ...check, output: toWellFormed(check.output.slice(0, statusOutputLengthMax - cutMark.length)) + cutMark }
+    check.output.length > memoryFullCheckOutputMax
+      ? { ...check, output: toWellFormed(check.output.slice(0, memoryFullCheckOutputMax - cutMark.length)) + cutMark }
       : check;
   if (command.kind === "register") return { ...command, checks: command.checks.map(shortened) };
   if (command.kind !== "txn") return command;
@@ -99,7 +99,7 @@ function growsByOp(tables: Tables, rows: RowLookup, op: TxnOp): boolean {
 function growsByRegister(rows: RowLookup, command: RegisterCommand): boolean {
   const { node, service, checks } = command;
   const known = rows.node(node);
-  if (known === undefined || (!command.skipNodeUpdate && isLarger(nodeOf(command), known))) return true;
+  if (known === undefined || (!command.skipNodeUpdate && isLarger(nodeFromRegistration(command), known))) return true;
   return (service !== undefined && growsService(rows, node, service)) || checks.some((check) => growsCheck(rows, node, check));
 }
 
@@ -112,7 +112,8 @@ function growsCheck(rows: RowLookup, node: string, check: CheckFields): boolean 
   const known = rows.check(node, check.checkId || check.name);
   if (known === undefined) return true;
   const bringsStatus =
-    (check.status || "critical") !== known.status && Math.max(check.status.length, check.output.length) <= statusOutputLengthMax;
+    (check.status || "critical") !== known.status &&
+    Math.max(check.status.length, check.output.length) <= memoryFullCheckOutputMax;
   return isLarger(check, bringsStatus ? { ...known, status: check.status, output: check.output } : known);
 }
 

@@ -4,28 +4,28 @@
  */
 import {
   type IntentionEnds,
-  endOf,
+  createIntentionEnd,
   type Intention,
   type IntentionEnd,
   intentionText,
   type Side,
   sameEnd,
 } from "../../connect/intentions.ts";
-import { validateIntentionsSize, tooManySources } from "../../connect/entry-rules.ts";
+import { validateIntentionsSize, tooManyIntentionsMessage } from "../../connect/entry-rules.ts";
 import {
-  entryIndexes,
-  entryRecordOf,
+  entryRaftIndexes,
+  entryFromIntentions,
   entrySourceOf,
   type IntentionsEntry,
   intentionsKind,
-  intentionsOf,
+  intentionsFromEntry,
 } from "../../connect/service-intentions.ts";
 import { goQuote } from "../../go/text.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { isEmpty } from "../../types/json.ts";
+import { isZeroValue } from "../../types/json.ts";
 import { deepEqual } from "../../types/same.ts";
 import { intentionsPerDestinationMax } from "../../types/work-limits.ts";
-import { updatedRow } from "../tables/plain-table.ts";
+import { updatedRowIfChanged } from "../tables/plain-table.ts";
 import { nonExistentMessage, CommandRejected } from "../model/command-rejected.ts";
 import type { IntentionRecord, ConnectCommandOf } from "../model/connect-records.ts";
 import { intentionKey } from "../tables/connect-tables.ts";
@@ -48,7 +48,7 @@ function holderOf(tables: Tables, { source, destination }: IntentionEnds): Inten
 }
 
 /** The intentions that have this end, and no wildcard in its place. */
-export function intentionsByEnd(tables: Tables, side: Side, end: IntentionEnd): readonly IntentionRecord[] {
+export function intentionsByExactName(tables: Tables, side: Side, end: IntentionEnd): readonly IntentionRecord[] {
   const rows = side === "source" ? tables.intentions.by(side, ...keyParts(end)) : tables.intentions.rows(...keyParts(end));
   return rows.filter((row) => sameEnd(side, row[side], end));
 }
@@ -65,32 +65,32 @@ function keyParts({ namespace, name }: IntentionEnd): readonly string[] {
 /** The rows behind the entry with this name. */
 function rowsOfEntry(tables: Tables, name: string): readonly IntentionRecord[] {
   return (name === "*" ? ["default", "*"] : ["default"]).flatMap((space) =>
-    intentionsByEnd(tables, "destination", endOf(name, space)),
+    intentionsByExactName(tables, "destination", createIntentionEnd(name, space)),
   );
 }
 
-export function intentionsEntry(tables: Tables, name: string): ReturnType<typeof entryRecordOf> {
-  return entryRecordOf(rowsOfEntry(tables, name));
+export function findIntentionsEntry(tables: Tables, name: string): ReturnType<typeof entryFromIntentions> {
+  return entryFromIntentions(rowsOfEntry(tables, name));
 }
 
 /** Replaces the intentions of a destination. All rows get the indexes of the entry. */
 export function putIntentionsEntry(tables: Tables, index: LogIndex, entry: IntentionsEntry): void {
   const before = rowsOfEntry(tables, entry.Name);
-  const createIndex = entryIndexes(before).createIndex || index;
+  const createIndex = entryRaftIndexes(before).createIndex || index;
   for (const row of before) exchange(tables, index, row, undefined);
-  for (const row of intentionsOf(entry)) exchange(tables, index, undefined, { ...row, createIndex, modifyIndex: index });
+  for (const row of intentionsFromEntry(entry)) exchange(tables, index, undefined, { ...row, createIndex, modifyIndex: index });
 }
 
 /** The entry as it is with one more source, or with another rule for one. It has no IDs. */
 export function entryWithIntention(tables: Tables, intention: Intention): IntentionsEntry {
   const { source, destination, meta } = intention;
-  const entry = intentionsEntry(tables, destination.name)?.entry ?? { Kind: intentionsKind, Name: destination.name };
-  if (!isEmpty(meta) && !deepEqual(meta, entry.Meta))
+  const entry = findIntentionsEntry(tables, destination.name)?.entry ?? { Kind: intentionsKind, Name: destination.name };
+  if (!isZeroValue(meta) && !deepEqual(meta, entry.Meta))
     throw new CommandRejected("Meta must not be specified, or should be unchanged during an update. It belongs to the entry");
-  const others = intentionsOf(entry);
+  const others = intentionsFromEntry(entry);
   const at = others.findIndex((other) => sameEnd("source", other.source, source));
   const rows = at < 0 ? [...others, intention] : others.with(at, intention);
-  const loser = rows.find((row) => row.id !== "" && !isEmpty(row.meta));
+  const loser = rows.find((row) => row.id !== "" && !isZeroValue(row.meta));
   if (loser) throw new CommandRejected(`${intentionText(loser)} would lose its Meta. Remove that first, or write by ID`);
   const after = { ...entry, Sources: rows.map((row) => entrySourceOf({ ...row, id: "" })) };
   const [error] = validateIntentionsSize(after);
@@ -104,7 +104,7 @@ export function putIntention(tables: Tables, index: LogIndex, { mode, intention 
   if (mode === "update" && before === undefined) throw new CommandRejected(nonExistentMessage("intention", intention.id));
   if (mode !== "copy")
     for (const { destination } of [intention, before ?? intention])
-      if (intentionsByEnd(tables, "destination", destination)[0]?.id === "")
+      if (intentionsByExactName(tables, "destination", destination)[0]?.id === "")
         throw new CommandRejected(
           `Cannot write intentions to ${goQuote(destination.name)} by ID, because they were written by names or as an entry. Use /v1/connect/intentions/exact`,
         );
@@ -129,25 +129,25 @@ function write(tables: Tables, index: LogIndex, before: IntentionRecord | undefi
   if (before === undefined && findIntention(tables, id)) throw new CommandRejected(`intention ${id} exists`);
   const holder = holderOf(tables, intention);
   if (holder !== undefined && holder !== before) throw new CommandRejected(`duplicate intention found: ${intentionText(holder)}`);
-  const after = updatedRow(before, { ...intention, id, created, updated }, index);
+  const after = updatedRowIfChanged(before, { ...intention, id, created, updated }, index);
   if (after !== undefined) exchange(tables, index, before, { ...after, updated: intention.updated });
 }
 
 function copy(tables: Tables, index: LogIndex, before: IntentionRecord | undefined, intention: Intention): void {
   const holder = holderOf(tables, intention);
   if (holder !== before) deleteIntention(tables, index, holder);
-  const after = updatedRow(before, intention, index);
+  const after = updatedRowIfChanged(before, intention, index);
   if (after !== undefined) exchange(tables, index, before, after);
 }
 
 function checkRoom(tables: Tables, destination: IntentionEnd): void {
   if (hasMoreIntentionsThan(tables, "destination", destination, intentionsPerDestinationMax))
-    throw new CommandRejected(tooManySources);
+    throw new CommandRejected(tooManyIntentionsMessage);
 }
 
 /** The entry takes the index of a removal, or `?cas` on the entry could undo it. */
 function noteRemoval(tables: Tables, index: LogIndex, destination: IntentionEnd): void {
-  for (const [at, row] of intentionsByEnd(tables, "destination", destination).entries())
+  for (const [at, row] of intentionsByExactName(tables, "destination", destination).entries())
     if (at === 0 || row.id === "") exchange(tables, index, row, { ...row, modifyIndex: index });
 }
 

@@ -2,7 +2,7 @@
  * The records of join codes. No query reads them and no topic follows them, so clients of the
  * catalog never notice them.
  */
-import { joinCodesMax, statusOf, tooManyJoinCodes, withUse } from "../model/join-code-records.ts";
+import { joinCodesMax, statusOf, tooManyJoinCodesMessage, withJoinCodeUseCounted } from "../model/join-code-records.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { JoinCodeCommand } from "../model/commands.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
@@ -14,12 +14,12 @@ export function applyJoinCode({ joinCodes }: Tables, command: JoinCodeCommand): 
     case "inviteCreate": {
       const { keys, options, now } = command;
       for (const old of joinCodes.rows()) if (statusOf(old, now) === "expired") joinCodes.delete(old.id);
-      if (joinCodes.size >= joinCodesMax) throw new CommandRejected(tooManyJoinCodes);
+      if (joinCodes.size >= joinCodesMax) throw new CommandRejected(tooManyJoinCodesMessage);
       joinCodes.put({ ...keys, expires: now + options.ttl, usesMax: options.usesMax, uses: [] });
       return true;
     }
     case "inviteUse": {
-      const used = withUse(joinCodes.get(command.id), command.use, command.now);
+      const used = withJoinCodeUseCounted(joinCodes.get(command.id), command.use, command.now);
       if (typeof used === "string") return false;
       joinCodes.put(used);
       return true;

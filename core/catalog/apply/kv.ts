@@ -34,7 +34,7 @@ export function applyKv(tables: Tables, index: LogIndex, op: KvOp): boolean {
       setKey(tables, index, op);
       return true;
     case "cas":
-      return setKeyIf(tables, index, op, op.index);
+      return setKeyCas(tables, index, op, op.index);
     case "acquire":
       if (tables.lockDelays.holds(op.key)) return false;
       return lockKey(tables, index, op, op.session);
@@ -44,7 +44,7 @@ export function applyKv(tables: Tables, index: LogIndex, op: KvOp): boolean {
       deleteKey(tables, index, op.key);
       return true;
     case "deleteCas":
-      return deleteKeyIf(tables, index, op.key, op.index);
+      return deleteKeyCas(tables, index, op.key, op.index);
     case "deleteTree":
       deleteTree(tables, index, op.prefix);
       return true;
@@ -63,7 +63,7 @@ export function setKey(tables: Tables, index: LogIndex, write: KvWrite): KvRecor
 }
 
 /** Sets a key only if its ModifyIndex is `expected`; 0 means that the key must not exist. */
-export function setKeyIf(tables: Tables, index: LogIndex, write: KvWrite, expected: LogIndex): boolean {
+export function setKeyCas(tables: Tables, index: LogIndex, write: KvWrite, expected: LogIndex): boolean {
   if ((tables.kv.get(write.key)?.modifyIndex ?? 0) !== expected) return false;
   setKey(tables, index, write);
   return true;
@@ -92,7 +92,7 @@ export function unlockKey(tables: Tables, index: LogIndex, write: KvWrite, sessi
 }
 
 /** Unlocks a key whose session has ended. Its value and lock index stay. */
-export function dropLock(tables: Tables, index: LogIndex, key: string): void {
+export function releaseLockOfEndedSession(tables: Tables, index: LogIndex, key: string): void {
   const before = tables.kv.get(key);
   if (before !== undefined) store(tables, index, before, before, undefined, before.lockIndex);
 }
@@ -107,7 +107,7 @@ export function deleteKey(tables: Tables, index: LogIndex, key: string): void {
 }
 
 /** Deletes a key only if its ModifyIndex is `expected`. True also when there is no such key. */
-export function deleteKeyIf(tables: Tables, index: LogIndex, key: string, expected: LogIndex): boolean {
+export function deleteKeyCas(tables: Tables, index: LogIndex, key: string, expected: LogIndex): boolean {
   const before = tables.kv.get(key);
   if (before === undefined) return true;
   if (before.modifyIndex !== expected) return false;

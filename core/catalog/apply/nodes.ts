@@ -31,9 +31,9 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
   if (command.address === "" && !command.skipNodeUpdate) {
     throw new CommandRejected("Must provide address if SkipNodeUpdate is not set");
   }
-  const service = command.service === undefined ? undefined : withServiceId(command.service);
+  const service = command.service === undefined ? undefined : validateAndDefaultService(command.service);
 
-  const node = nodeOf(command);
+  const node = nodeFromRegistration(command);
   const known = tables.nodes.get(caseInsensitiveKey(command.node));
   const changes = known === undefined || (!command.skipNodeUpdate && !sameNode(known, node));
   if (changes)
@@ -60,7 +60,15 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
 }
 
 /** The node as a registration describes it. */
-export function nodeOf({ id, node, address, datacenter, taggedAddresses, nodeMeta, locality }: RegisterCommand): NodeFields {
+export function nodeFromRegistration({
+  id,
+  node,
+  address,
+  datacenter,
+  taggedAddresses,
+  nodeMeta,
+  locality,
+}: RegisterCommand): NodeFields {
   return { id, node, address, datacenter, taggedAddresses, meta: nodeMeta, ...(locality && { locality }) };
 }
 
@@ -133,7 +141,7 @@ export function checkNodeFields(name: string, id: string): void {
  * Throws Consul's refusals of a service. Returns the service with its ID, which defaults to its
  * name.
  */
-export function withServiceId<Fields extends ServiceFields>(service: Fields): Fields {
+export function validateAndDefaultService<Fields extends ServiceFields>(service: Fields): Fields {
   const error = validateService(service);
   if (error !== undefined) throw new CommandRejected(error);
   return service.id === "" ? { ...service, id: service.service } : service;

@@ -7,7 +7,7 @@
  * disturb each other.
  */
 import type { Command, RegisterCommand } from "../model/commands.ts";
-import { isNamed } from "../model/connect-records.ts";
+import { isNamedOrTemplateQuery } from "../model/connect-records.ts";
 import type { Precondition, RowLookup } from "../model/rows.ts";
 
 type Row = ReturnType<RowLookup[keyof RowLookup]>;
@@ -16,7 +16,7 @@ type Row = ReturnType<RowLookup[keyof RowLookup]>;
 const comparedMax = 8;
 
 /** Looks rows up, and notes a precondition for each. */
-export class RecordingRows implements RowLookup {
+export class PreconditionRecorder implements RowLookup {
   readonly preconditions: Precondition[] = [];
   readonly #rows: RowLookup;
 
@@ -80,7 +80,7 @@ function replacesOnlyOwn({ node, id, service, checks }: RegisterCommand, rows: R
 function namesOf(row: Row): string | null {
   if (row === undefined) return null;
   if ("destination" in row) return row.destination.name;
-  if (!("node" in row)) return JSON.stringify([isNamed(row), row.name]);
+  if (!("node" in row)) return JSON.stringify([isNamedOrTemplateQuery(row), row.name]);
   if ("checkId" in row) return JSON.stringify([row.node, row.serviceId, row.serviceName]);
   return "service" in row ? row.service : row.node;
 }

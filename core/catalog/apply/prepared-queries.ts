@@ -1,10 +1,15 @@
 /** Prepared queries. Names are unique without regard to case, and a query ends with its session. */
 import { goQuote } from "../../go/text.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { queriesPerSessionMax } from "../../types/work-limits.ts";
-import { updatedRow } from "../tables/plain-table.ts";
+import { preparedQueriesPerSessionMax } from "../../types/work-limits.ts";
+import { updatedRowIfChanged } from "../tables/plain-table.ts";
 import { nonExistentMessage, CommandRejected } from "../model/command-rejected.ts";
-import { isNamed, type PreparedQuery, type PreparedQueryRecord, type ConnectCommandOf } from "../model/connect-records.ts";
+import {
+  isNamedOrTemplateQuery,
+  type PreparedQuery,
+  type PreparedQueryRecord,
+  type ConnectCommandOf,
+} from "../model/connect-records.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey, validateLookupId } from "../model/uuid.ts";
@@ -17,24 +22,24 @@ export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query 
   const before = tables.preparedQueries.get(idKey(id));
   if (mode === "update" && before === undefined) throw new CommandRejected(nonExistentMessage("prepared query", id));
   if (mode === "create" && before !== undefined) throw new CommandRejected(`prepared query ${id} exists`);
-  const conflict = conflictOfQuery(tables, query);
+  const conflict = validateQueryConstraints(tables, query);
   if (conflict !== undefined) throw new CommandRejected(conflict);
-  const after = updatedRow(before, query, index);
+  const after = updatedRowIfChanged(before, query, index);
   if (after === undefined) return id;
   tables.preparedQueries.put(after);
-  if (query.session !== "" && tables.preparedQueries.exceeds(queriesPerSessionMax, "session", idKey(query.session)))
+  if (query.session !== "" && tables.preparedQueries.exceeds(preparedQueriesPerSessionMax, "session", idKey(query.session)))
     throw new CommandRejected(
-      `A session can hold at most ${queriesPerSessionMax} prepared queries: delete one, or use a template`,
+      `A session can hold at most ${preparedQueriesPerSessionMax} prepared queries: delete one, or use a template`,
     );
   tables.bump(topics.preparedQueries, index);
   return id;
 }
 
 /** Consul's text if the query does not fit the other records. */
-export function conflictOfQuery(tables: Tables, query: PreparedQuery): string | undefined {
+export function validateQueryConstraints(tables: Tables, query: PreparedQuery): string | undefined {
   const { preparedQueries, sessions } = tables;
   const { id, name, session } = query;
-  if (isNamed(query) && idKey(findQueryByName(tables, name)?.id ?? id) !== idKey(id))
+  if (isNamedOrTemplateQuery(query) && idKey(findQueryByName(tables, name)?.id ?? id) !== idKey(id))
     return name === "" ? "a query template with an empty name already exists" : `name '${name}' aliases an existing query name`;
   if (validateLookupId(name) === undefined && preparedQueries.get(idKey(name)))
     return `name '${name}' aliases an existing query ID`;

@@ -2,8 +2,8 @@
 import { goQuote } from "../../go/text.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
-import { prunedPerEntryMax, historyPrefixesMax, historyPrefixLengthMax } from "../../types/work-limits.ts";
-import type { RecordChange, HistoryRule } from "../model/changes.ts";
+import { historyPrunedPerLogEntryMax, historyPrefixesMax, historyPrefixLengthMax } from "../../types/work-limits.ts";
+import type { RecordChange, KvHistoryRule } from "../model/changes.ts";
 import type { BarrierCommand } from "../model/commands.ts";
 import { RemovalLog } from "../tables/removal-log.ts";
 import { deletionMarker, isHistoryEnabled, sortByLongestPrefix, versionsMaxOf } from "../tables/kv-history.ts";
@@ -28,7 +28,7 @@ export function recordChanges(tables: Tables, rows: RowLookup): void {
     } else changes.add(lastIndex, position, now, effect, false);
     changes.removalLog?.note(effect, lastIndex, rows);
   }
-  const rowsMax = 2 * effects.length + prunedPerEntryMax;
+  const rowsMax = 2 * effects.length + historyPrunedPerLogEntryMax;
   changes.trim(rowsMax);
   history.trim(changes.retention.versionsBytesMax, rowsMax);
   tables.effects = [];
@@ -52,12 +52,12 @@ function keepVersion(tables: Tables, { before, after }: RecordChange<"key">, ver
 }
 
 /** Notes the leader, and how much history it wants to be kept. */
-export function recordLeader(tables: Tables, { leadership }: BarrierCommand): void {
+export function applyLeaderAndRetention(tables: Tables, { leadership }: BarrierCommand): void {
   if (leadership === undefined) return;
   const { changes } = tables;
   const hasNewLimits = !deepEqual(changes.retention, leadership.retention);
   changes.retention = leadership.retention;
-  if (hasNewLimits) purgeHistory(tables);
+  if (hasNewLimits) pruneKvHistory(tables);
   if (changes.leader?.term === leadership.leader.term) return;
   tables.now = leadership.time;
   tables.note({ kind: "leader", before: changes.leader, after: leadership.leader });
@@ -68,7 +68,7 @@ export function recordLeader(tables: Tables, { leadership }: BarrierCommand): vo
  * Switching a prefix off removes all rules below it. Switching it on keeps them, so that it never
  * undoes an exception for secrets.
  */
-export function setHistoryRule(tables: Tables, index: LogIndex, { prefix, isEnabled }: HistoryRule): void {
+export function setHistoryRule(tables: Tables, index: LogIndex, { prefix, isEnabled }: KvHistoryRule): void {
   if (prefix.length > historyPrefixLengthMax)
     throw new CommandRejected(`Cannot configure the KV history: a prefix has at most ${historyPrefixLengthMax} characters`);
   const { history, changes } = tables;
@@ -82,11 +82,11 @@ export function setHistoryRule(tables: Tables, index: LogIndex, { prefix, isEnab
   if (deepEqual(rules, history.rules)) return;
   history.rules = rules;
   tables.bump(topics.historyRules, index);
-  if (!isEnabled) purgeHistory(tables);
+  if (!isEnabled) pruneKvHistory(tables);
 }
 
 /** Forgets the old values that the rules and the limits no longer allow. */
-export function purgeHistory(tables: Tables): void {
+export function pruneKvHistory(tables: Tables): void {
   tables.history.purge((key) => versionsMaxOf(tables, key) - (tables.kv.get(key) === undefined ? 0 : 1));
   tables.changes.tracks.key.queue.purgeValues((key) => versionsMaxOf(tables, key) === 0);
 }

@@ -4,22 +4,22 @@ import { deleteCheck } from "./checks.ts";
 import { sameService } from "../model/equal.ts";
 import { invalidateService } from "../tables/invalidation.ts";
 import type { ServiceFields, ServiceRecord } from "../model/records.ts";
-import { missingNode, CommandRejected } from "../model/command-rejected.ts";
+import { missingNodeMessage, CommandRejected } from "../model/command-rejected.ts";
 import { internServiceFields } from "../model/shared-fields.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { validateMetadata } from "../model/validate-service.ts";
 import { topics } from "../tables/watch.ts";
 import { sameName } from "../../types/names.ts";
-import { keysOf } from "../../schema/table.ts";
-import { serviceFieldsTable } from "../model/record-tables.ts";
+import { propertyNamesWhere } from "../../schema/table.ts";
+import { serviceFieldsShape } from "../model/record-tables.ts";
 
-const optionalKeys = keysOf(serviceFieldsTable, (shape) => shape.isSparse || shape.isOptional);
+const optionalKeys = propertyNamesWhere(serviceFieldsShape, (shape) => shape.isSparse || shape.isOptional);
 
 /** Registers or updates a service. The same registration again changes nothing. */
 export function putService(tables: Tables, index: LogIndex, node: string, fields: ServiceFields): void {
   const host = tables.nodes.get(caseInsensitiveKey(node));
-  if (host === undefined) throw new CommandRejected(missingNode);
+  if (host === undefined) throw new CommandRejected(missingNodeMessage);
   const error = validateMetadata(fields.meta);
   if (error !== undefined)
     throw new CommandRejected(`Invalid Service Meta for node ${node} and serviceID ${fields.id}: ${error}`);

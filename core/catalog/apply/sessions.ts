@@ -10,11 +10,11 @@
  */
 import type { LogIndex } from "../../types/ids.ts";
 import type { NewSession } from "../model/commands.ts";
-import { deleteKey, dropLock, findSession } from "./kv.ts";
+import { deleteKey, releaseLockOfEndedSession, findSession } from "./kv.ts";
 import { invalidateCheck } from "../tables/invalidation.ts";
 import { deletePreparedQuery } from "./prepared-queries.ts";
 import type { CheckRecord, CheckStatus, SessionRecord } from "../model/records.ts";
-import { missingNode, CommandRejected } from "../model/command-rejected.ts";
+import { missingNodeMessage, CommandRejected } from "../model/command-rejected.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey, validateLookupId } from "../model/uuid.ts";
@@ -27,8 +27,8 @@ export function createSession(tables: Tables, index: LogIndex, fields: NewSessio
   if (fields.behavior !== "release" && fields.behavior !== "delete") {
     throw new CommandRejected(`Invalid session behavior: ${String(fields.behavior)}`);
   }
-  if (tables.nodes.get(caseInsensitiveKey(fields.node)) === undefined) throw new CommandRejected(missingNode);
-  const checkIds = checksOf(fields);
+  if (tables.nodes.get(caseInsensitiveKey(fields.node)) === undefined) throw new CommandRejected(missingNodeMessage);
+  const checkIds = sessionCheckIds(fields);
   for (const checkId of checkIds) {
     const check = tables.checks.get(caseInsensitiveKey(fields.node, checkId));
     if (check === undefined) throw new CommandRejected(`Missing check '${checkId}' registration`);
@@ -83,7 +83,8 @@ export function endSession(tables: Tables, index: LogIndex, id: string, locksMax
   }
   tables.sessions.delete(idKey(session.id));
   tables.note({ kind: "session", before: session, after: undefined });
-  for (const checkId of checksOf(session)) tables.sessionChecks.delete(caseInsensitiveKey(session.node, checkId, session.id));
+  for (const checkId of sessionCheckIds(session))
+    tables.sessionChecks.delete(caseInsensitiveKey(session.node, checkId, session.id));
   markSession(tables, session, index);
   releaseLocks(tables, index, session, held);
   for (const query of tables.preparedQueries.by("session", idKey(session.id))) deletePreparedQuery(tables, index, query.id);
@@ -96,7 +97,7 @@ function releaseLocks(tables: Tables, index: LogIndex, session: SessionRecord, h
   const delay = { index, duration: session.lockDelay };
   for (const key of held) {
     if (session.behavior === "delete") deleteKey(tables, index, key);
-    else dropLock(tables, index, key);
+    else releaseLockOfEndedSession(tables, index, key);
     tables.lockDelays.add(key, delay);
   }
 }
@@ -112,7 +113,7 @@ export function endSessionsOfNode(tables: Tables, index: LogIndex, node: string)
 }
 
 /** All checks that a session depends on, from each of the fields that can name them. */
-export function checksOf(session: NewSession): readonly string[] {
+export function sessionCheckIds(session: NewSession): readonly string[] {
   const services = session.serviceChecks?.map((check) => check.id) ?? [];
   return [...(session.checks ?? []), ...session.nodeChecks, ...services];
 }

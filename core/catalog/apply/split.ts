@@ -10,10 +10,10 @@
  * finds little left to do. A session that has begun to end takes no new locks and cannot be
  * renewed, so nobody relies on those that it still has.
  */
-import { dependentsOf } from "./acl.ts";
+import { cascadedDeletions } from "./acl.ts";
 import type { Command } from "../model/commands.ts";
 import type { CheckFields, LeaderTime, SessionRecord } from "../model/records.ts";
-import { locksPerEntryMax, rowsPerEntryMax } from "../../types/work-limits.ts";
+import { lockReleasesPerLogEntryMax, rowDeletesPerLogEntryMax } from "../../types/work-limits.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey } from "../model/uuid.ts";
@@ -26,7 +26,7 @@ const commandsMax = 256;
  * The next commands that must be applied before `command`; none when it may follow itself. They
  * depend on the state, so the caller asks again after they were applied.
  */
-export function splitCommand(tables: Tables, command: Command): readonly Command[] {
+export function nextPreparatoryCommands(tables: Tables, command: Command): readonly Command[] {
   switch (command.kind) {
     case "sessionDestroy": {
       const session = tables.sessions.get(idKey(command.id));
@@ -45,7 +45,7 @@ export function splitCommand(tables: Tables, command: Command): readonly Command
         : partsOfNode(tables, node, now);
     }
     case "aclDelete": {
-      const dependents = dependentsOf(tables.acl, command, commandsMax);
+      const dependents = cascadedDeletions(tables.acl, command, commandsMax);
       return dependents.length < commandsMax ? none : dependents;
     }
     default:
@@ -77,9 +77,11 @@ export function sessionsInvalidatedBy(
 /** Ends the sessions one by one if there are many of them, or if they hold many locks. */
 function sessionEndCommands(tables: Tables, sessions: readonly SessionRecord[], now: LeaderTime): readonly Command[] {
   if (sessions.length === 0) return none;
-  const isHeavy = ({ id }: SessionRecord): boolean => tables.kv.holdsMoreThan(id, locksPerEntryMax);
-  const early = sessions.length > rowsPerEntryMax ? sessions : sessions.filter(isHeavy);
-  return early.slice(0, commandsMax).map(({ id }): Command => ({ kind: "sessionDestroy", id, now, locksMax: locksPerEntryMax }));
+  const isHeavy = ({ id }: SessionRecord): boolean => tables.kv.holdsMoreThan(id, lockReleasesPerLogEntryMax);
+  const early = sessions.length > rowDeletesPerLogEntryMax ? sessions : sessions.filter(isHeavy);
+  return early
+    .slice(0, commandsMax)
+    .map(({ id }): Command => ({ kind: "sessionDestroy", id, now, locksMax: lockReleasesPerLogEntryMax }));
 }
 
 function partsOfNode(tables: Tables, node: string, now: LeaderTime): readonly Command[] {
@@ -88,7 +90,7 @@ function partsOfNode(tables: Tables, node: string, now: LeaderTime): readonly Co
   if (sessionEnds.length > 0) return sessionEnds;
   const services = tables.services.rows(key);
   const checks = tables.checks.rows(key);
-  if (services.length + checks.length <= rowsPerEntryMax) return [];
+  if (services.length + checks.length <= rowDeletesPerLogEntryMax) return [];
   const parts = [
     ...services.slice(0, commandsMax).map(({ id }) => ({ serviceId: id, checkId: undefined })),
     ...checks.slice(0, commandsMax).map(({ checkId }) => ({ serviceId: undefined, checkId })),

@@ -8,11 +8,11 @@ import { goQuote } from "../../go/text.ts";
 import { emptyBytes } from "../../types/bytes.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { writeTxnTreesMax, type TreeLimits } from "../../types/work-limits.ts";
+import { writeTxnTreesMax, type KvTreeLimits } from "../../types/work-limits.ts";
 import { deleteCheck, putCheck } from "./checks.ts";
 import type { TxnOp, TxnResult } from "../model/commands.ts";
-import { deleteKey, deleteKeyIf, deleteTree, lockKey, setKey, setKeyIf, unlockKey } from "./kv.ts";
-import { checkNodeFields, deleteNode, findNodeById, putNode, withServiceId } from "./nodes.ts";
+import { deleteKey, deleteKeyCas, deleteTree, lockKey, setKey, setKeyCas, unlockKey } from "./kv.ts";
+import { checkNodeFields, deleteNode, findNodeById, putNode, validateAndDefaultService } from "./nodes.ts";
 import type { KvRecord, LeaderTime, NodeRecord } from "../model/records.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import { deleteService, putService } from "./services.ts";
@@ -79,7 +79,7 @@ export class TreeReadBudget {
   #rows: number;
   #bytes: number;
 
-  constructor({ rows, bytes }: TreeLimits) {
+  constructor({ rows, bytes }: KvTreeLimits) {
     this.#rows = rows;
     this.#bytes = bytes;
   }
@@ -193,7 +193,7 @@ function runKv(tables: Tables, index: LogIndex, op: KvTxnOp): readonly TxnResult
     case "set":
       return withoutValue(setKey(tables, index, op));
     case "cas":
-      refuseUnless(setKeyIf(tables, index, op, op.index), () => `failed to set key ${shown()}, index is stale`);
+      refuseUnless(setKeyCas(tables, index, op, op.index), () => `failed to set key ${shown()}, index is stale`);
       return withoutValue(tables.kv.get(key));
     case "lock":
       refuseUnless(lockKey(tables, index, op, op.session), () => `failed to lock key ${shown()}, lock is already held`);
@@ -238,7 +238,7 @@ function runKv(tables: Tables, index: LogIndex, op: KvTxnOp): readonly TxnResult
       deleteKey(tables, index, key);
       return [];
     case "delete-cas":
-      refuseUnless(deleteKeyIf(tables, index, key, op.index), () => `failed to delete key ${shown()}, index is stale`);
+      refuseUnless(deleteKeyCas(tables, index, key, op.index), () => `failed to delete key ${shown()}, index is stale`);
       return [];
     case "delete-tree":
       deleteTree(tables, index, key);
@@ -272,7 +272,7 @@ function runNode(tables: Tables, index: LogIndex, op: NodeTxnOp): readonly TxnRe
 
 function runService(tables: Tables, index: LogIndex, op: ServiceTxnOp): readonly TxnResult[] {
   const { modifyIndex, ...given } = op.service;
-  const service = op.verb === "get" ? given : withServiceId(given);
+  const service = op.verb === "get" ? given : validateAndDefaultService(given);
   const key = caseInsensitiveKey(op.node, service.id);
   return runVerb(op, {
     kind: "Service",

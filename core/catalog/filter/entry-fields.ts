@@ -1,10 +1,10 @@
 /** The selectors that filter expressions can use for config entries. */
 import { commonShape, entryShapes, isEntryKind } from "../../connect/entry-schema.ts";
-import type { Budget } from "../../types/budget.ts";
+import type { StepBudget } from "../../types/budget.ts";
 import type { JsonObject } from "../../types/json.ts";
 import { compileFilter } from "./filter.ts";
 
 /** A filter for several kinds can use only the fields that all have. */
-export function entryFilter([kind = "", other]: readonly string[], filter: string, budget: Budget) {
+export function compileConfigEntryFilter([kind = "", other]: readonly string[], filter: string, budget: StepBudget) {
   return compileFilter<JsonObject>(filter, other === undefined && isEntryKind(kind) ? entryShapes[kind] : commonShape, budget);
 }

@@ -1,20 +1,23 @@
 /** The selectors that filter expressions can use for each kind of result, under Consul's names. */
 import { type Intention, precedenceOf } from "../../connect/intentions.ts";
 import { int, list, map, struct, text } from "../../schema/schema.ts";
-import { field, type RecordShape, table, variant } from "../../schema/table.ts";
-import { checkTable, nodeTable, serviceFieldsTable } from "../model/record-tables.ts";
-import { fieldsOfPart, nodeInfoHead, serviceNode } from "../model/record-variants.ts";
+import { field, type RecordShape, table, shapeVariant } from "../../schema/table.ts";
+import { checkRecordShape, nodeRecordShape, serviceFieldsShape } from "../model/record-tables.ts";
+import { flattenNestedFields, nodeInfoNodeShape, serviceNodeShape } from "../model/record-variants.ts";
 import type { CheckServiceNode, NodeInfo, ServiceInstance } from "../model/records.ts";
 
 /** No record has a value for it, because all rows are local ones. */
 const peer = { PeerName: text };
 
-export const nodeFields = variant(nodeTable, peer);
-export const serviceFields = variant(serviceFieldsTable, peer);
-export const checkFields = variant(checkTable, peer);
+export const nodeFields = shapeVariant(nodeRecordShape, peer);
+export const serviceFields = shapeVariant(serviceFieldsShape, peer);
+export const checkFields = shapeVariant(checkRecordShape, peer);
 
 /** For catalog/service and catalog/connect. */
-export const instanceFields = variant(serviceNode, { ...peer, Node: { get: ({ service }: ServiceInstance) => service.node } });
+export const instanceFields = shapeVariant(serviceNodeShape, {
+  ...peer,
+  Node: { get: ({ service }: ServiceInstance) => service.node },
+});
 
 /** For health/service, health/connect, health/ingress and internal/ui/services. */
 export const checkServiceNodeFields = table<CheckServiceNode>("structs.CheckServiceNode", {
@@ -25,7 +28,7 @@ export const checkServiceNodeFields = table<CheckServiceNode>("structs.CheckServ
 
 /** For internal/ui/nodes. */
 export const nodeInfoFields: RecordShape<NodeInfo> = struct({
-  ...fieldsOfPart("node", nodeInfoHead),
+  ...flattenNestedFields("node", nodeInfoNodeShape),
   ...peer,
   Services: { ...list(serviceFields), key: "services" },
   Checks: { ...list(checkFields), key: "checks" },

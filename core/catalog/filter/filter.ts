@@ -10,7 +10,7 @@
  */
 import { goQuote } from "../../go/text.ts";
 import { compileRegex } from "../../go/regexp.ts";
-import type { Budget } from "../../types/budget.ts";
+import type { StepBudget } from "../../types/budget.ts";
 import { type AgentError, rejected, unreachable } from "../../types/errors.ts";
 import { type Expression, type Operator, parseFilter } from "./filter-parser.ts";
 import { parseBool, parseInt64 } from "../../go/numbers.ts";
@@ -46,7 +46,7 @@ const searchedPerStep = 8;
  * Undefined for "", which filters nothing. Throws `rejected` with Consul's text. Compiling and the
  * predicate spend the steps of `budget`, and throw its error.
  */
-export function compileFilter<Row>(expression: string, fields: RecordShape<Row>, budget: Budget): Predicate<Row> | undefined {
+export function compileFilter<Row>(expression: string, fields: RecordShape<Row>, budget: StepBudget): Predicate<Row> | undefined {
   if (expression === "") return undefined;
   const parsed = parseFilter(expression);
   if ("error" in parsed) throw rejected(filterErrorPrefix + parsed.error);
@@ -57,7 +57,7 @@ export function compileFilter<Row>(expression: string, fields: RecordShape<Row>,
   };
 }
 
-function compile<Row>(expression: Expression, fields: RecordShape<Row>, budget: Budget): Predicate<Row> {
+function compile<Row>(expression: Expression, fields: RecordShape<Row>, budget: StepBudget): Predicate<Row> {
   switch (expression.kind) {
     case "and": {
       const parts = expression.parts.map((part) => compile(part, fields, budget));
@@ -78,7 +78,7 @@ function compile<Row>(expression: Expression, fields: RecordShape<Row>, budget: 
   }
 }
 
-function compileMatch(match: Match, fields: StructShape, budget: Budget): Test {
+function compileMatch(match: Match, fields: StructShape, budget: StepBudget): Test {
   const path = resolve(match, fields);
   const target = path[path.length - 1] as Shape;
   const selector = goQuote(match.selector.join("."));
@@ -158,7 +158,7 @@ function operatorsOf(shape: Shape): readonly Operator[] {
 
 /** The budget, and the errors for a value that does not fit its selector. */
 interface TestOptions {
-  readonly budget: Budget;
+  readonly budget: StepBudget;
   readonly coerce: (value: string, why: string) => AgentError;
   readonly pattern: (value: string, why: string) => AgentError;
 }

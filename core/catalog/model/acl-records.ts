@@ -4,14 +4,14 @@ import type { JsonObject } from "../../types/json.ts";
 import type { Indexed } from "./records.ts";
 
 /** Names a policy or a role by its ID. Queries fill in the current name, and drop dead links. */
-export interface Link {
+export interface PolicyOrRoleLink {
   readonly id: string;
   readonly name: string;
 }
 
 /** The sources of rules that tokens and roles share. An empty list of datacenters means all. */
 export interface RuleSources {
-  readonly policies: readonly Link[];
+  readonly policies: readonly PolicyOrRoleLink[];
   readonly serviceIdentities: readonly { readonly service: string; readonly datacenters: readonly string[] }[];
   readonly nodeIdentities: readonly { readonly node: string; readonly datacenter: string }[];
   /** `name` is the variable of the template; "" if it has none. */
@@ -38,7 +38,7 @@ export interface TokenRecord extends Replicated, RuleSources {
   readonly secret: string;
   /** Tokens are found by this (core/acl/secrets.ts). */
   readonly secretHash: string;
-  readonly roles: readonly Link[];
+  readonly roles: readonly PolicyOrRoleLink[];
   /** A local token is valid only in the datacenter that made it. */
   readonly isLocal: boolean;
   /** "" unless a login made the token. */
@@ -88,20 +88,22 @@ interface BindingRuleRecord extends Described {
 }
 
 /** The record of each table. */
-export interface AclRecords {
+export interface AclRecordByTable {
   readonly tokens: TokenRecord;
   readonly policies: PolicyRecord;
   readonly roles: RoleRecord;
   readonly authMethods: AuthMethodRecord;
   readonly bindingRules: BindingRuleRecord;
 }
-export type AclTable = keyof AclRecords;
+export type AclTable = keyof AclRecordByTable;
 /** A record before the catalog has given it its indexes. */
-export type AclFields<Table extends AclTable> = Omit<AclRecords[Table], keyof Indexed>;
-export type AclRow = { [Table in AclTable]: { readonly table: Table; readonly record: AclFields<Table> } }[AclTable];
+export type UnindexedAclRecord<Table extends AclTable> = Omit<AclRecordByTable[Table], keyof Indexed>;
+export type TaggedAclRecord = {
+  [Table in AclTable]: { readonly table: Table; readonly record: UnindexedAclRecord<Table> };
+}[AclTable];
 
 /** A token with its roles, and with the policies of both, each once. */
-export interface Grants {
+export interface TokenWithRolesAndPolicies {
   readonly token: TokenRecord;
   readonly roles: readonly RoleRecord[];
   readonly policies: readonly PolicyRecord[];
@@ -113,14 +115,14 @@ export type AclCommand =
    * Creates or replaces a record. With `index` it takes effect only if that is the record's
    * ModifyIndex, or 0 for a missing one. So a late update cannot bring a revoked token back.
    */
-  | ({ readonly kind: "aclPut"; readonly index?: LogIndex } & AclRow)
+  | ({ readonly kind: "aclPut"; readonly index?: LogIndex } & TaggedAclRecord)
   /**
    * An auth method takes its binding rules and its tokens with it. A secondary datacenter spares
    * global tokens, which a method of the same name made in the primary one.
    */
   | { readonly kind: "aclDelete"; readonly table: AclTable; readonly id: string; readonly sparesGlobal?: boolean }
   /** `resetIndex` is 0 the first time, and later the index of the last bootstrap. */
-  | { readonly kind: "aclBootstrap"; readonly token: AclFields<"tokens">; readonly resetIndex: LogIndex };
+  | { readonly kind: "aclBootstrap"; readonly token: UnindexedAclRecord<"tokens">; readonly resetIndex: LogIndex };
 
 /** Lists are ordered by ID. `policy` and `role` are IDs, and "" selects everything. */
 export type AclQuery =
@@ -160,14 +162,14 @@ export interface AclQueryResults {
   readonly aclAuthMethods: readonly AuthMethodRecord[];
   readonly aclBindingRule: BindingRuleRecord | undefined;
   readonly aclBindingRules: readonly BindingRuleRecord[];
-  readonly aclGrants: Grants | undefined;
+  readonly aclGrants: TokenWithRolesAndPolicies | undefined;
   readonly aclExpiring: readonly TokenRecord[];
   /** The index of the last bootstrap; 0 before the first. */
   readonly aclResetIndex: LogIndex;
 }
 
 /** The query for one record. */
-export function aclRecordQuery(table: AclTable, id: string): Extract<AclQuery, { readonly kind: AclRecordKind }> {
+export function aclRecordQuery(table: AclTable, id: string): Extract<AclQuery, { readonly kind: AclRecordQueryKind }> {
   const queries = {
     tokens: { kind: "aclToken", id },
     policies: { kind: "aclPolicy", by: "id", value: id },
@@ -177,5 +179,5 @@ export function aclRecordQuery(table: AclTable, id: string): Extract<AclQuery, {
   } as const;
   return queries[table];
 }
-export type AclRecordKind = "aclToken" | "aclPolicy" | "aclRole" | "aclAuthMethod" | "aclBindingRule";
-export type AclListKind = "aclTokens" | "aclPolicies" | "aclRoles" | "aclAuthMethods" | "aclBindingRules";
+export type AclRecordQueryKind = "aclToken" | "aclPolicy" | "aclRole" | "aclAuthMethod" | "aclBindingRule";
+export type AclListQueryKind = "aclTokens" | "aclPolicies" | "aclRoles" | "aclAuthMethods" | "aclBindingRules";

@@ -19,7 +19,7 @@ import type { LogIndex, Term } from "../../types/ids.ts";
 import type { CheckRecord, KvRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
 
 /** The records that each kind of change is about. */
-export interface ChangedRecords {
+export interface RecordByChangeKind {
   readonly node: NodeRecord;
   readonly service: ServiceRecord;
   readonly check: CheckRecord;
@@ -35,7 +35,7 @@ export interface ChangedRecords {
   /** The state that followed a `reset` is complete. */
   readonly ready: never;
 }
-export type ChangeKind = keyof ChangedRecords;
+export type ChangeKind = keyof RecordByChangeKind;
 
 interface ChangedKey extends KvRecord {
   /** `value` is empty, because the key has no history and this version is no longer current. */
@@ -52,8 +52,8 @@ export interface Leader {
 export type RecordChange<Kinds extends ChangeKind = Exclude<ChangeKind, "reset" | "ready">> = {
   readonly [Kind in Kinds]: {
     readonly kind: Kind;
-    readonly before: ChangedRecords[Kind] | undefined;
-    readonly after: ChangedRecords[Kind] | undefined;
+    readonly before: RecordByChangeKind[Kind] | undefined;
+    readonly after: RecordByChangeKind[Kind] | undefined;
   };
 }[Kinds];
 
@@ -105,13 +105,13 @@ export interface ChangeSelection {
 }
 
 /** A record that the filters `node` and `service` can match. */
-export interface NamedRecord {
+export interface NodeOrServiceNames {
   readonly node: string;
   readonly service?: string;
   readonly serviceName?: string;
 }
 
-export function serviceNameOf(record: NamedRecord): string | undefined {
+export function serviceNameOf(record: NodeOrServiceNames): string | undefined {
   return record.service ?? record.serviceName;
 }
 
@@ -165,7 +165,7 @@ export const defaultRetention: Retention = {
 };
 
 /** Switches the history on or off for a prefix. The longest matching prefix counts. */
-export interface HistoryRule {
+export interface KvHistoryRule {
   readonly prefix: string;
   readonly isEnabled: boolean;
 }

@@ -5,9 +5,9 @@
 export class CommandRejected extends Error {}
 
 /** Consul's text when a service, check or session names a node that is not registered. */
-export const missingNode = "Missing node registration";
+export const missingNodeMessage = "Missing node registration";
 /** Consul's text when a check names a service that its node does not have. */
-export const missingService = "Missing service registration";
+export const missingServiceMessage = "Missing service registration";
 
 /** Consul's text when an update or a deletion names an unknown ID. */
 export function nonExistentMessage(noun: "prepared query" | "intention", id: string): string {

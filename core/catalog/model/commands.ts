@@ -5,7 +5,7 @@
  * that every server and every replay arrives at the same state. The proposer puts in everything
  * that depends on them, such as IDs and times.
  */
-import type { JoinCodeKeys, JoinCodeLimits, JoinCodeUse } from "./join-code-records.ts";
+import type { JoinCodeDerivedKeys, JoinCodeLimits, JoinCodeUse } from "./join-code-records.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { AclCommand } from "./acl-records.ts";
@@ -77,7 +77,12 @@ export interface BarrierCommand {
 
 /** Changes the records of join codes. */
 export type JoinCodeCommand =
-  | { readonly kind: "inviteCreate"; readonly keys: JoinCodeKeys; readonly options: JoinCodeLimits; readonly now: LeaderTime }
+  | {
+      readonly kind: "inviteCreate";
+      readonly keys: JoinCodeDerivedKeys;
+      readonly options: JoinCodeLimits;
+      readonly now: LeaderTime;
+    }
   | { readonly kind: "inviteUse"; readonly id: string; readonly use: JoinCodeUse; readonly now: LeaderTime }
   | { readonly kind: "inviteRevoke"; readonly id: string };
 

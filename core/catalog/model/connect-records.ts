@@ -1,7 +1,7 @@
 /** The records, commands and queries of connect-commands.ts. */
 import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
 import type { ChainRequest, DiscoveryChain } from "../../connect/discovery-chain.ts";
-import type { GatewayLink } from "../../connect/gateways.ts";
+import type { GatewayServiceLink } from "../../connect/gateways.ts";
 import type { IntentionEnds, Intention, IntentionEnd, Side } from "../../connect/intentions.ts";
 import type { ServiceConfig, ServiceConfigRequest } from "../../connect/service-config.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -44,7 +44,7 @@ export type ServiceQuery = {
   readonly Connect: boolean;
 };
 
-export interface RankedInstance {
+export interface DistanceRankedInstance {
   readonly instance: CheckServiceNode;
   /** Finite. A lower rank is nearer. */
   readonly rank: number;
@@ -56,10 +56,10 @@ export interface ConfigEntryRecord extends Indexed {
 
 /** Both indexes are the ModifyIndex of the gateway's entry. */
 export interface GatewayLinkRecord extends Indexed {
-  readonly link: GatewayLink;
+  readonly link: GatewayServiceLink;
 }
 
-export interface GatewayInstance extends GatewayLinkRecord {
+export interface InstanceBehindGateway extends GatewayLinkRecord {
   /** Absent if the linked service has none. */
   readonly instance?: CheckServiceNode;
 }
@@ -123,7 +123,7 @@ export interface ConnectQueryResults {
   readonly preparedQuery: PreparedQueryRecord | "hidden" | undefined;
   readonly preparedQueries: readonly PreparedQueryRecord[];
   readonly preparedLookup: PreparedQueryRecord | "hidden" | undefined;
-  readonly preparedInstances: readonly RankedInstance[];
+  readonly preparedInstances: readonly DistanceRankedInstance[];
   readonly configEntry: ConfigEntryRecord | "hidden" | undefined;
   readonly configEntries: readonly ConfigEntryRecord[];
   readonly discoveryChain: DiscoveryChain;
@@ -144,6 +144,6 @@ export function requireVisible<Result>(result: Result | "hidden"): Result {
 }
 
 /** A query without a name that is no template is protected by its ID alone. */
-export function isNamed({ name, template }: PreparedQuery): boolean {
+export function isNamedOrTemplateQuery({ name, template }: PreparedQuery): boolean {
   return name !== "" || template.type !== "";
 }

@@ -2,10 +2,10 @@
  * Decides when a registration changes nothing. Agents repeat their registrations, and a repetition
  * must move no index and wake nobody.
  */
-import { equality } from "../../schema/table.ts";
-import { checkTable, nodeTable, serviceFieldsTable } from "./record-tables.ts";
+import { recordEqualityFor } from "../../schema/table.ts";
+import { checkRecordShape, nodeRecordShape, serviceFieldsShape } from "./record-tables.ts";
 
-export const sameNode = equality(nodeTable, "createIndex", "modifyIndex");
-export const sameService = equality(serviceFieldsTable);
+export const sameNode = recordEqualityFor(nodeRecordShape, "createIndex", "modifyIndex");
+export const sameService = recordEqualityFor(serviceFieldsShape);
 /** Another type alone is no change. */
-export const sameCheck = equality(checkTable, "createIndex", "modifyIndex", "since", "type");
+export const sameCheck = recordEqualityFor(checkRecordShape, "createIndex", "modifyIndex", "since", "type");

@@ -19,7 +19,7 @@
 import type { EpochMillis, Millis } from "../../types/ids.ts";
 
 /** The values that an issuer keeps instead of a code's secret, in hex. */
-export interface JoinCodeKeys {
+export interface JoinCodeDerivedKeys {
   /** Public. It names the code in lists and logs. */
   readonly id: string;
   readonly requestKey: string;
@@ -29,7 +29,7 @@ export interface JoinCodeKeys {
   readonly grantsToken?: true;
 }
 
-export interface JoinCodeRecord extends JoinCodeKeys {
+export interface JoinCodeRecord extends JoinCodeDerivedKeys {
   /** Wall time of the issuer. */
   readonly expires: EpochMillis;
   readonly usesMax: number;
@@ -58,7 +58,7 @@ export const defaultJoinCodeLimits: JoinCodeLimits = { ttl: 3_600_000, usesMax: 
 const limitsMax: JoinCodeLimits = { ttl: 720 * 3_600_000, usesMax: 1000 };
 /** The maximum number of codes of a datacenter or a rendezvous that have not expired. */
 export const joinCodesMax = 256;
-export const tooManyJoinCodes = `${joinCodesMax} join codes have not expired yet, which is the limit. Revoke some of them`;
+export const tooManyJoinCodesMessage = `${joinCodesMax} join codes have not expired yet, which is the limit. Revoke some of them`;
 
 /** Says what is wrong with the limits, if anything. */
 export function validateJoinCodeLimits({ ttl, usesMax }: JoinCodeLimits): string | undefined {
@@ -69,10 +69,10 @@ export function validateJoinCodeLimits({ ttl, usesMax }: JoinCodeLimits): string
 }
 
 /** The reasons for which a code is refused. A wrong secret is "unknown", too. */
-export type JoinCodeRejection = "unknown" | "expired" | "used-up";
+export type JoinCodeRejectReason = "unknown" | "expired" | "used-up";
 /** The reasons for which a server refuses the holder of an open code. They cost no use. */
-export const enrollmentRejections = ["needs-tls", "name-taken", "name-invalid"] as const;
-export type EnrollmentRejection = (typeof enrollmentRejections)[number];
+export const enrollmentRejectReasons = ["needs-tls", "name-taken", "name-invalid"] as const;
+export type EnrollmentRejectReason = (typeof enrollmentRejectReasons)[number];
 
 export function statusOf(record: JoinCodeRecord, now: EpochMillis): "open" | "expired" | "used-up" {
   if (now >= record.expires) return "expired";
@@ -80,11 +80,11 @@ export function statusOf(record: JoinCodeRecord, now: EpochMillis): "open" | "ex
 }
 
 /** Returns the record with `use` counted, or the same object if it was counted before. */
-export function withUse<Kept extends JoinCodeRecord>(
+export function withJoinCodeUseCounted<Kept extends JoinCodeRecord>(
   record: Kept | undefined,
   use: JoinCodeUse,
   now: EpochMillis,
-): Kept | JoinCodeRejection {
+): Kept | JoinCodeRejectReason {
   if (record === undefined) return "unknown";
   const status = statusOf(record, now);
   const earlier = record.uses.find(({ claim }) => claim === use.claim);

@@ -1,7 +1,7 @@
 /** Caches the encodings of rows, so that a change in a long list encodes only the changed row. */
 
 /** Marks a row that its owner returns to every reader, until a change replaces it. */
-export function markStable<Row extends object>(row: Row): Row {
+export function markMemoizable<Row extends object>(row: Row): Row {
   return Object.freeze(row);
 }
 

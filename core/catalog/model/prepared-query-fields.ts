@@ -10,7 +10,7 @@ const membersOf = (value: unknown): Members => (typeof value === "object" && val
 const text = (value: unknown): string => (typeof value === "string" ? value : "");
 const texts = (value: unknown): readonly string[] | null => (Array.isArray(value) ? value.map(text) : null);
 
-export function queryFields(query: PreparedQuery & Partial<Indexed>): JsonObject {
+export function preparedQueryToJson(query: PreparedQuery & Partial<Indexed>): JsonObject {
   const { type, regexp, removesEmptyTags } = query.template;
   return {
     ID: query.id,
@@ -32,7 +32,7 @@ function serviceFields({ Service, Failover, Connect, ...criteria }: ServiceQuery
 }
 
 /** A field of another type counts as absent. */
-export function queryFrom(fields: unknown): PreparedQuery {
+export function preparedQueryFromJson(fields: unknown): PreparedQuery {
   const { ID, Name, Session, Token, Template, Service, DNS } = membersOf(fields);
   const { Type, Regexp, RemoveEmptyTags } = membersOf(Template);
   return {
@@ -41,13 +41,13 @@ export function queryFrom(fields: unknown): PreparedQuery {
     session: text(Session),
     token: text(Token),
     template: { type: text(Type), regexp: text(Regexp), removesEmptyTags: RemoveEmptyTags === true },
-    service: serviceQueryFrom(Service),
+    service: serviceQueryFromJson(Service),
     dnsTtl: text(membersOf(DNS)["TTL"]),
   };
 }
 
 /** Returns the stored form, whose fields are in the order of Consul's JSON. */
-export function serviceQueryFrom(fields: unknown): ServiceQuery {
+export function serviceQueryFromJson(fields: unknown): ServiceQuery {
   const { Service, Failover, OnlyPassing, IgnoreCheckIDs, Near, Tags, NodeMeta, ServiceMeta, Connect } = membersOf(fields);
   const { NearestN, Datacenters, Targets } = membersOf(Failover);
   const targets = Array.isArray(Targets) ? Targets.map((target) => ({ Datacenter: text(membersOf(target)["Datacenter"]) })) : [];

@@ -3,8 +3,8 @@
  * `match(N)`: the part of HashiCorp's language HIL that Consul documents. `$${` is a literal `${`.
  */
 import { parseInt64 } from "../../go/numbers.ts";
-import { compileGroups, type GroupFinder } from "../../go/regexp.ts";
-import { Budget } from "../../types/budget.ts";
+import { compileGroupFinder, type GroupFinder } from "../../go/regexp.ts";
+import { StepBudget } from "../../types/budget.ts";
 import { rejected } from "../../types/errors.ts";
 import { isObject, type Json } from "../../types/json.ts";
 import { queryTemplateLimits } from "../../types/work-limits.ts";
@@ -22,7 +22,7 @@ const finders = new WeakMap<PreparedQuery["template"], GroupFinder>();
 interface Scope {
   readonly variables: ReadonlyMap<string, string>;
   readonly groups: ReadonlyMap<number, string>;
-  readonly budget: Budget;
+  readonly budget: StepBudget;
 }
 
 /** Returns a query that is no template as it is. Throws `rejected` with Consul's text. */
@@ -30,7 +30,7 @@ export function renderQueryTemplate<Query extends PreparedQuery>(query: Query, n
   const { type, removesEmptyTags } = query.template;
   if (type === "") return query;
   if (type !== "name_prefix_match") throw rejected(`Bad Template.Type '${type}'`);
-  const budget = new Budget(queryTemplateLimits, () =>
+  const budget = new StepBudget(queryTemplateLimits, () =>
     rejected("The template takes too long: use a simpler Regexp or a shorter name"),
   );
   const variables = new Map([
@@ -45,7 +45,7 @@ export function renderQueryTemplate<Query extends PreparedQuery>(query: Query, n
 }
 
 function finderOf({ template }: PreparedQuery): GroupFinder {
-  const finder = finders.get(template) ?? compileGroups(template.regexp);
+  const finder = finders.get(template) ?? compileGroupFinder(template.regexp);
   if ("error" in finder) throw rejected(`Bad Regexp: ${finder.error}`);
   finders.set(template, finder);
   return finder;

@@ -7,12 +7,12 @@
 import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
 import type { AclQueryResults, AclQuery } from "./acl-records.ts";
-import type { Change, ChangeSelection, Cursor, HistoryRule, RetentionHorizon } from "./changes.ts";
+import type { Change, ChangeSelection, Cursor, KvHistoryRule, RetentionHorizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";
 import type {
   CheckServiceNode,
   CheckRecord,
-  CheckSince,
+  CheckStatusSince,
   KvRecord,
   NodeInfo,
   NodeRecord,
@@ -21,11 +21,11 @@ import type {
   SessionRecord,
 } from "./records.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
-import type { GatewayInstance, GatewayLinkRecord, ConnectQueryResults, ConnectQuery } from "./connect-records.ts";
+import type { InstanceBehindGateway, GatewayLinkRecord, ConnectQueryResults, ConnectQuery } from "./connect-records.ts";
 import type { StringMap } from "../../types/json.ts";
 
 /** Options of all reads of nodes, services and checks. */
-export interface Selection {
+export interface FilterAndSortOptions {
   /**
    * A filter expression in Consul's language (core/catalog/filter/filter.ts); "" for none. The
    * evaluation throws `rejected` for an invalid one.
@@ -66,14 +66,14 @@ export type Query =
    * For DNS: `onePerDomain` leaves only the first of the nodes whose names are equal after their
    * first dot. Servers of Consul ignore it.
    */
-  | ({ readonly kind: "nodes"; readonly onePerDomain?: true } & Selection)
-  | ({ readonly kind: "services" } & Pick<Selection, "nodeMeta" | "filter">)
+  | ({ readonly kind: "nodes"; readonly onePerDomain?: true } & FilterAndSortOptions)
+  | ({ readonly kind: "services" } & Pick<FilterAndSortOptions, "nodeMeta" | "filter">)
   | ({ readonly kind: "serviceInstances" } & ServiceSelection)
   /** `node` may also be the beginning of a node ID, of two or more characters. */
-  | ({ readonly kind: "nodeServices"; readonly node: string } & Pick<Selection, "filter"> & MergeDefaultsOption)
-  | ({ readonly kind: "nodeChecks"; readonly node: string } & Pick<Selection, "filter">)
-  | ({ readonly kind: "serviceChecks"; readonly service: string } & Selection)
-  | ({ readonly kind: "checksInState"; readonly state: string } & Selection)
+  | ({ readonly kind: "nodeServices"; readonly node: string } & Pick<FilterAndSortOptions, "filter"> & MergeDefaultsOption)
+  | ({ readonly kind: "nodeChecks"; readonly node: string } & Pick<FilterAndSortOptions, "filter">)
+  | ({ readonly kind: "serviceChecks"; readonly service: string } & FilterAndSortOptions)
+  | ({ readonly kind: "checksInState"; readonly state: string } & FilterAndSortOptions)
   | ({ readonly kind: "checkedInstances"; readonly passingOnly: boolean; readonly withoutCritical?: boolean } & ServiceSelection)
   | { readonly kind: "gatewayServices"; readonly gateway: string }
   | { readonly kind: "gatewayDump"; readonly gateway: string }
@@ -82,12 +82,12 @@ export type Query =
   /** One node with its services and checks, by its exact name. */
   | { readonly kind: "nodeInfo"; readonly node: string }
   /** Every node with its services and checks. */
-  | ({ readonly kind: "nodeDump" } & Pick<Selection, "filter">)
+  | ({ readonly kind: "nodeDump" } & Pick<FilterAndSortOptions, "filter">)
   /**
    * Every instance with its checks. `serviceKind` selects services of that kind; "" selects typical
    * ones.
    */
-  | ({ readonly kind: "serviceDump"; readonly serviceKind?: string } & Pick<Selection, "filter">)
+  | ({ readonly kind: "serviceDump"; readonly serviceKind?: string } & Pick<FilterAndSortOptions, "filter">)
   | { readonly kind: "session"; readonly id: string }
   | { readonly kind: "sessions" }
   | { readonly kind: "nodeSessions"; readonly node: string }
@@ -100,7 +100,7 @@ export type Query =
   /** For DNS PTR: the nodes and service instances at this IP address. */
   | { readonly kind: "byAddress"; readonly address: string };
 
-export interface ServiceSelection extends Selection, MergeDefaultsOption {
+export interface ServiceSelection extends FilterAndSortOptions, MergeDefaultsOption {
   readonly service: string;
   /** All these tags must be present. Case is ignored. */
   readonly tags?: readonly string[];
@@ -124,7 +124,7 @@ export interface QueryResults extends AclQueryResults, ConnectQueryResults {
   /** Newest first. A version with the CreateIndex 0 says that the key was deleted. */
   readonly kvHistory: readonly KvRecord[];
   /** Sorted by prefix. */
-  readonly kvHistoryRules: readonly HistoryRule[];
+  readonly kvHistoryRules: readonly KvHistoryRule[];
   readonly changes: readonly (RetentionHorizon | Change)[];
   readonly nodes: readonly NodeRecord[];
   /** Sorted by name. `tags` is the sorted union of all instances' tags. */
@@ -136,8 +136,8 @@ export interface QueryResults extends AclQueryResults, ConnectQueryResults {
   readonly checksInState: readonly CheckRecord[];
   readonly checkedInstances: readonly CheckServiceNode[];
   readonly gatewayServices: readonly GatewayLinkRecord[];
-  readonly gatewayDump: readonly GatewayInstance[];
-  readonly checksSince: readonly CheckSince[];
+  readonly gatewayDump: readonly InstanceBehindGateway[];
+  readonly checksSince: readonly CheckStatusSince[];
   readonly nodeInfo: NodeInfo | undefined;
   readonly nodeDump: readonly NodeInfo[];
   readonly serviceDump: readonly CheckServiceNode[];
@@ -169,7 +169,7 @@ export type QueryKind = Query["kind"];
  * The type of the items, if the answer to this kind of query is a list or, for a transaction,
  * contains one. A node with all that is on it is an item, too, and the only one of its answer.
  */
-export type ItemOf<Kind extends QueryKind> = QueryResults[Kind] extends readonly (infer Item)[]
+export type ResultItemOf<Kind extends QueryKind> = QueryResults[Kind] extends readonly (infer Item)[]
   ? Item
   : QueryResults[Kind] extends { readonly results: readonly (infer Result)[] }
     ? Result
@@ -178,7 +178,7 @@ export type ItemOf<Kind extends QueryKind> = QueryResults[Kind] extends readonly
       : never;
 
 /** Makes an answer of its items. */
-export function resultFromItems<Kind extends QueryKind>(kind: Kind, items: readonly ItemOf<Kind>[]): QueryResults[Kind] {
+export function resultFromItems<Kind extends QueryKind>(kind: Kind, items: readonly ResultItemOf<Kind>[]): QueryResults[Kind] {
   const isNode = kind === "nodeInfo" || kind === "nodeServices";
   const result = kind === "txnRead" ? { results: items, errors: [] } : isNode ? items[0] : items;
   return result as unknown as QueryResults[Kind];
@@ -214,7 +214,7 @@ export interface Evaluation<Result> {
 }
 
 /** An answer that is made item by item, while commands are applied. */
-export interface LongEvaluation {
+export interface StreamedEvaluation {
   /** See {@link Evaluation}. */
   readonly watchTopics: readonly Topic[];
   readonly invalidationTopics: readonly Topic[];

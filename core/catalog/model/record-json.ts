@@ -1,8 +1,8 @@
 /** Reads nodes, services and checks from the JSON of the HTTP API. */
 import { jsonReader } from "../../schema/read.ts";
-import { type AnyRecord, keysOf, type RecordShape } from "../../schema/table.ts";
+import { type AnyRecord, propertyNamesWhere, type RecordShape } from "../../schema/table.ts";
 import { invalidJsonField } from "../../schema/validate.ts";
-import { checkFieldsTable, nodeTable, serviceFieldsTable } from "./record-tables.ts";
+import { checkFieldsShape, nodeRecordShape, serviceFieldsShape } from "./record-tables.ts";
 import type { CheckFields, NodeRecord, ServiceFields } from "./records.ts";
 
 /**
@@ -13,11 +13,11 @@ export const recordFromJson: {
   node(json: object): NodeRecord;
   service(json: object): ServiceFields;
   check(json: object): CheckFields;
-} = { node: checkedReader(nodeTable), service: checkedReader(serviceFieldsTable), check: checkedReader(checkFieldsTable) };
+} = { node: checkedReader(nodeRecordShape), service: checkedReader(serviceFieldsShape), check: checkedReader(checkFieldsShape) };
 
 function checkedReader<Row>(shape: RecordShape<Row>): (json: object) => Row {
   const read = jsonReader(shape);
-  const unset = Object.fromEntries(keysOf(shape).map((key) => [key, undefined]));
+  const unset = Object.fromEntries(propertyNamesWhere(shape).map((key) => [key, undefined]));
   return (json) => {
     const name = invalidJsonField(shape, json as AnyRecord);
     if (name !== undefined) throw new Error(`the field ${name} of a record has a wrong type`);

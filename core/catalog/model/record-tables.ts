@@ -13,17 +13,17 @@ import {
   list,
   map,
   millis,
-  addedField,
+  addedAfterConsul18,
   pointer,
   type Shape,
-  sparse,
+  undefinedIfEmpty,
   struct,
   text,
   time,
   uint,
-  unfiltered,
+  unfilterable,
 } from "../../schema/schema.ts";
-import { type Columns, field, internal, omitEmpty, table, omit } from "../../schema/table.ts";
+import { type Columns, field, internalColumn, omitEmpty, table, omit } from "../../schema/table.ts";
 import { isRecord } from "../../schema/validate.ts";
 import type { JsonObject } from "../../types/json.ts";
 import type {
@@ -41,8 +41,8 @@ import type {
 } from "./records.ts";
 
 const indexColumns: Columns<Indexed> = {
-  createIndex: field("CreateIndex", unfiltered(uint)),
-  modifyIndex: field("ModifyIndex", unfiltered(uint)),
+  createIndex: field("CreateIndex", unfilterable(uint)),
+  modifyIndex: field("ModifyIndex", unfilterable(uint)),
 };
 
 /** The rows of the catalog always have such a property, so that they share one hidden class. */
@@ -50,10 +50,10 @@ const common = (shape: Shape): Shape => ({ ...shape, isRare: false });
 const texts = list(text);
 const textMap = pointer(map(text));
 
-export const localityTable = table<Locality>("structs.Locality", { region: field("Region", text), zone: field("Zone", text) });
-const locality = omitEmpty("Locality", addedField(unfiltered(pointer(localityTable))));
+export const localityShape = table<Locality>("structs.Locality", { region: field("Region", text), zone: field("Zone", text) });
+const locality = omitEmpty("Locality", addedAfterConsul18(unfilterable(pointer(localityShape))));
 
-export const nodeTable = table<NodeRecord>("api.Node", {
+export const nodeRecordShape = table<NodeRecord>("api.Node", {
   id: field("ID", text),
   node: field("Node", text),
   address: field("Address", text),
@@ -64,23 +64,23 @@ export const nodeTable = table<NodeRecord>("api.Node", {
   ...indexColumns,
 });
 
-export const addressTable = table<ServiceAddress>("structs.ServiceAddress", {
+export const serviceAddressShape = table<ServiceAddress>("structs.ServiceAddress", {
   address: field("Address", text),
   port: field("Port", int),
 });
-export const portTable = table<ServicePort>("structs.ServicePort", {
+export const servicePortShape = table<ServicePort>("structs.ServicePort", {
   name: field("Name", text),
   port: field("Port", int),
   isDefault: field("Default", flag),
 });
-export const weightsTable = table<Weights>("structs.Weights", { passing: field("Passing", int), warning: field("Warning", int) });
+export const weightsShape = table<Weights>("structs.Weights", { passing: field("Passing", int), warning: field("Warning", int) });
 
 /** If one of the weights is invalid, both get their defaults. */
 const validWeights = (given: Weights): Weights => (given.passing < 1 || given.warning < 0 ? { passing: 1, warning: 1 } : given);
 
 /** Our records keep only the flag. */
 const connect: Shape = {
-  ...struct({ Native: flag, SidecarService: unfiltered(anything) }),
+  ...struct({ Native: flag, SidecarService: unfilterable(anything) }),
   get: (service: ServiceFields) => ({ Native: service.connectNative }),
   finish: (given: JsonObject) => given["Native"] === true,
   test: (value) => typeof value === "boolean",
@@ -92,21 +92,21 @@ export const serviceColumns: Columns<ServiceFields> = {
   service: field("Service", text),
   tags: field("Tags", texts),
   address: field("Address", text),
-  taggedAddresses: omitEmpty("TaggedAddresses", pointer(map(addressTable))),
+  taggedAddresses: omitEmpty("TaggedAddresses", pointer(map(serviceAddressShape))),
   meta: field("Meta", textMap),
   port: omitEmpty("Port", int),
-  ports: omitEmpty("Ports", common(addedField(list(portTable)))),
-  socketPath: omitEmpty("SocketPath", addedField(text)),
-  weights: field("Weights", { ...weightsTable, finish: validWeights }),
+  ports: omitEmpty("Ports", common(addedAfterConsul18(list(servicePortShape)))),
+  socketPath: omitEmpty("SocketPath", addedAfterConsul18(text)),
+  weights: field("Weights", { ...weightsShape, finish: validWeights }),
   enableTagOverride: field("EnableTagOverride", flag),
   locality,
-  proxy: field("Proxy", sparse({ ...proxyShape, test: isRecord })),
+  proxy: field("Proxy", undefinedIfEmpty({ ...proxyShape, test: isRecord })),
   connectNative: field("Connect", connect),
 };
 
-export const serviceFieldsTable = table<ServiceFields>("structs.NodeService", serviceColumns);
-export const serviceTable = table<ServiceRecord>("structs.NodeService", {
-  node: internal(text),
+export const serviceFieldsShape = table<ServiceFields>("structs.NodeService", serviceColumns);
+export const serviceRecordShape = table<ServiceRecord>("structs.NodeService", {
+  node: internalColumn(text),
   ...serviceColumns,
   ...indexColumns,
 });
@@ -132,14 +132,14 @@ export const healthDefinitionShape = struct({
   AliasService: text,
   // Consul's JSON has this duration in nanoseconds. It must stay within Go's 64 bits.
   TTL: { ...int, finish: (given: number) => Math.round(millisOfNanoseconds(given) * 1e6) },
-  TLSServerName: addedField(text),
-  DisableRedirects: addedField(flag),
-  TCPUseTLS: addedField(flag),
-  UDP: addedField(text),
-  H2PING: addedField(text),
-  H2PingUseTLS: addedField(flag),
-  OSService: addedField(text),
-  SessionName: addedField(text),
+  TLSServerName: addedAfterConsul18(text),
+  DisableRedirects: addedAfterConsul18(flag),
+  TCPUseTLS: addedAfterConsul18(flag),
+  UDP: addedAfterConsul18(text),
+  H2PING: addedAfterConsul18(text),
+  H2PingUseTLS: addedAfterConsul18(flag),
+  OSService: addedAfterConsul18(text),
+  SessionName: addedAfterConsul18(text),
 });
 
 const checkColumns: Columns<CheckRecord> = {
@@ -153,16 +153,16 @@ const checkColumns: Columns<CheckRecord> = {
   serviceName: field("ServiceName", text),
   serviceTags: field("ServiceTags", texts),
   type: field("Type", text),
-  interval: field("Interval", common(addedField(text))),
-  timeout: field("Timeout", common(addedField(text))),
-  exposedPort: field("ExposedPort", common(addedField(int))),
-  definition: field("Definition", unfiltered({ ...healthDefinitionShape, test: isRecord })),
-  since: internal(sparse(time)),
+  interval: field("Interval", common(addedAfterConsul18(text))),
+  timeout: field("Timeout", common(addedAfterConsul18(text))),
+  exposedPort: field("ExposedPort", common(addedAfterConsul18(int))),
+  definition: field("Definition", unfilterable({ ...healthDefinitionShape, test: isRecord })),
+  since: internalColumn(undefinedIfEmpty(time)),
   ...indexColumns,
 };
 
-export const checkTable = table<CheckRecord>("structs.HealthCheck", checkColumns);
-export const checkFieldsTable = table<CheckFields>(
+export const checkRecordShape = table<CheckRecord>("structs.HealthCheck", checkColumns);
+export const checkFieldsShape = table<CheckFields>(
   "structs.HealthCheck",
   omit(checkColumns, "node", "serviceName", "serviceTags", "since", "createIndex", "modifyIndex"),
 );
@@ -170,7 +170,7 @@ export const checkFieldsTable = table<CheckFields>(
 type ServiceCheck = NonNullable<SessionRecord["serviceChecks"]>[number];
 const serviceCheck = table<ServiceCheck>("structs.ServiceCheck", { id: field("ID", text), namespace: field("Namespace", text) });
 
-export const sessionTable = table<SessionRecord>("structs.Session", {
+export const sessionRecordShape = table<SessionRecord>("structs.Session", {
   id: field("ID", text),
   name: field("Name", text),
   node: field("Node", text),
@@ -179,7 +179,7 @@ export const sessionTable = table<SessionRecord>("structs.Session", {
   ttl: field("TTL", text),
   nodeChecks: field("NodeChecks", texts),
   serviceChecks: field("ServiceChecks", pointer(list(serviceCheck))),
-  checks: omitEmpty("Checks", sparse(pointer(texts))),
-  isEnding: internal(sparse(flag)),
+  checks: omitEmpty("Checks", undefinedIfEmpty(pointer(texts))),
+  isEnding: internalColumn(undefinedIfEmpty(flag)),
   ...indexColumns,
 });

@@ -1,8 +1,14 @@
 /** The other structs in which Consul has the records of record-tables.ts. */
 import { agentProxyShape } from "../../connect/proxy-shape.ts";
 import { emitEmpty, struct, text } from "../../schema/schema.ts";
-import { type AnyRecord, fieldGetter, mapFields, type RecordShape, renameFields, variant } from "../../schema/table.ts";
-import { checkTable, healthDefinitionShape, nodeTable, serviceFieldsTable, serviceTable } from "./record-tables.ts";
+import { type AnyRecord, fieldGetter, mapFields, type RecordShape, renameFields, shapeVariant } from "../../schema/table.ts";
+import {
+  checkRecordShape,
+  healthDefinitionShape,
+  nodeRecordShape,
+  serviceFieldsShape,
+  serviceRecordShape,
+} from "./record-tables.ts";
 import type { NodeInfo, ServiceFields, ServiceInstance } from "./records.ts";
 
 const always = { isAlwaysShown: true };
@@ -10,11 +16,11 @@ const ifSet = { isAlwaysShown: false };
 const metaOrEmpty = { isOptional: false, get: (service: ServiceFields) => service.meta ?? {} };
 
 /** A service in the replies of the catalog. `PeerName` is always empty. */
-export const catalogService = variant(serviceTable, { PeerName: emitEmpty(text) }, "... CreateIndex ModifyIndex");
+export const catalogServiceShape = shapeVariant(serviceRecordShape, { PeerName: emitEmpty(text) }, "... CreateIndex ModifyIndex");
 
 /** api.AgentService: a service as its own agent shows it. */
-export const agentService = variant<ServiceFields & { readonly ContentHash: string; readonly Datacenter: string }>(
-  serviceFieldsTable,
+export const apiAgentServiceShape = shapeVariant<ServiceFields & { readonly ContentHash: string; readonly Datacenter: string }>(
+  serviceFieldsShape,
   {
     Meta: metaOrEmpty,
     Port: always,
@@ -30,31 +36,31 @@ export const agentService = variant<ServiceFields & { readonly ContentHash: stri
 const shownByClients = "Interval Timeout DeregisterCriticalServiceAfter HTTP Header Method Body TLSSkipVerify TCP";
 
 /** api.HealthCheck: a check that has passed through Consul's client library. */
-export const clientCheck = variant(checkTable, {
+export const apiHealthCheckShape = shapeVariant(checkRecordShape, {
   Interval: null,
   Timeout: null,
   ExposedPort: ifSet,
-  Definition: variant(
+  Definition: shapeVariant(
     healthDefinitionShape,
     Object.fromEntries(shownByClients.split(" ").map((name) => [name, always])),
     `${shownByClients} ...`,
   ),
 });
 
-const bareNode = variant(nodeTable, { Locality: null, CreateIndex: null, ModifyIndex: null });
+const bareNode = shapeVariant(nodeRecordShape, { Locality: null, CreateIndex: null, ModifyIndex: null });
 
 /** The fields that structs.NodeInfo has besides services and checks. */
-export const nodeInfoHead = variant(bareNode, { Datacenter: null }) as RecordShape<NodeInfo["node"]>;
+export const nodeInfoNodeShape = shapeVariant(bareNode, { Datacenter: null }) as RecordShape<NodeInfo["node"]>;
 
 const withPrefix = (name: string) =>
   name === "Service" ? "ServiceName" : /^(Create|Modify)Index$/.test(name) ? name : `Service${name}`;
 
 /** The two parts of structs.ServiceNode, for reading it. */
-export const instanceNode = renameFields(bareNode, (name) => (name === "Meta" ? "NodeMeta" : name));
-export const instanceService = renameFields(serviceTable, withPrefix);
+export const nodePartOfServiceNode = renameFields(bareNode, (name) => (name === "Meta" ? "NodeMeta" : name));
+export const servicePartOfServiceNode = renameFields(serviceRecordShape, withPrefix);
 
-const writtenService = variant(
-  serviceTable,
+const writtenService = shapeVariant(
+  serviceRecordShape,
   {
     Kind: always,
     // Here the wire has an empty list as such, and an empty map of addresses as nil.
@@ -71,13 +77,13 @@ const writtenService = variant(
 );
 
 /** structs.ServiceNode: an instance with its node's fields beside its own. */
-export const serviceNode: RecordShape<ServiceInstance> = struct({
-  ...fieldsOfPart("node", instanceNode),
-  ...fieldsOfPart("service", renameFields(writtenService, withPrefix)),
+export const serviceNodeShape: RecordShape<ServiceInstance> = struct({
+  ...flattenNestedFields("node", nodePartOfServiceNode),
+  ...flattenNestedFields("service", renameFields(writtenService, withPrefix)),
 });
 
 /** The fields of the record in the property `part`, as fields of the object that has it. */
-export function fieldsOfPart<Part>(part: string, shape: RecordShape<Part>) {
+export function flattenNestedFields<Part>(part: string, shape: RecordShape<Part>) {
   return mapFields(shape, (field, name) => {
     const get = fieldGetter(field, name);
     return { ...field, get: (whole: AnyRecord) => get(whole[part] as AnyRecord) };

@@ -112,7 +112,7 @@ export interface CheckRecord extends CheckFields, Indexed {
   readonly since?: LeaderTime | undefined;
 }
 
-export type CheckSince = Pick<CheckRecord, "node" | "checkId" | "serviceId" | "serviceName" | "status" | "since">;
+export type CheckStatusSince = Pick<CheckRecord, "node" | "checkId" | "serviceId" | "serviceName" | "status" | "since">;
 
 export interface KvRecord extends Indexed {
   readonly key: string;

@@ -11,7 +11,7 @@ import {
   type ConfigEntryRecord,
   type GatewayLinkRecord,
   type IntentionRecord,
-  isNamed,
+  isNamedOrTemplateQuery,
   type PreparedQueryRecord,
 } from "./connect-records.ts";
 
@@ -20,7 +20,7 @@ const fnvPrime = 16_777_619;
 export type FilteredResource = "key" | "node" | "service" | "session" | "query" | "intention" | "jwt-provider";
 
 /** Names are those of the stored rows. A session has the name of its node. */
-export interface Visibility {
+export interface AclVisibility {
   shows(subject: FilteredResource, name: string): boolean;
   /** True if some key with this prefix would be shown. */
   showsKeysBelow(prefix: string): boolean;
@@ -30,7 +30,7 @@ export interface Visibility {
 
 /** The methods for rows return true if the row is shown, and count it. */
 export class ResultFilter {
-  readonly visibility: Visibility;
+  readonly visibility: AclVisibility;
   /** True once a row was hidden. */
   isFiltered = false;
   /**
@@ -41,7 +41,7 @@ export class ResultFilter {
   #latest = 0;
   #contentHash = 0;
 
-  constructor(visibility: Visibility) {
+  constructor(visibility: AclVisibility) {
     this.visibility = visibility;
   }
 
@@ -118,7 +118,8 @@ export class ResultFilter {
   /** Returns the query as the reader sees it. Only managers get queries without a name listed. */
   preparedQuery(query: PreparedQueryRecord, found: "listed" | "by-id"): PreparedQueryRecord | undefined {
     const { secretMask } = this.visibility;
-    const isShown = secretMask === undefined || (isNamed(query) ? this.#shows("query", query.name) : found === "by-id");
+    const isShown =
+      secretMask === undefined || (isNamedOrTemplateQuery(query) ? this.#shows("query", query.name) : found === "by-id");
     if (!isShown) return undefined;
     this.#count(query.modifyIndex);
     return secretMask === undefined || query.token === "" ? query : { ...query, token: secretMask };

@@ -2,7 +2,7 @@
  * Lets a new row use the memory of equal values that the catalog holds already. Each decoded row
  * has its own copy of its node's name, of its status and so on. No value changes.
  */
-import { isEmpty } from "../../types/json.ts";
+import { isZeroValue } from "../../types/json.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "./records.ts";
 import { deepEqual } from "../../types/same.ts";
 
@@ -24,5 +24,5 @@ export function internCheckFields(check: Unpublished<CheckRecord>, service: Serv
   if (check.serviceName === service?.service) check.serviceName = service.service;
   if (service !== undefined && deepEqual(check.serviceTags, service.tags)) check.serviceTags = service.tags;
   check.status = statuses[statuses.indexOf(check.status)] ?? check.status;
-  if (isEmpty(check.definition)) check.definition = noDefinition;
+  if (isZeroValue(check.definition)) check.definition = noDefinition;
 }

@@ -1,8 +1,16 @@
 /** Evaluates the queries of ACLs. The answers hold secrets and expired tokens. */
 import { unreachable } from "../../types/errors.ts";
 import { finish, type Steps } from "../../types/steps.ts";
-import type { AclQueryResults, AclListKind, AclQuery, Grants, Link, RoleRecord, TokenRecord } from "../model/acl-records.ts";
-import { type AclTables, expiryPrefix } from "../tables/acl-tables.ts";
+import type {
+  AclQueryResults,
+  AclListQueryKind,
+  AclQuery,
+  TokenWithRolesAndPolicies,
+  PolicyOrRoleLink,
+  RoleRecord,
+  TokenRecord,
+} from "../model/acl-records.ts";
+import { type AclTables, tokenExpiryIndexPrefix } from "../tables/acl-tables.ts";
 import { nonZeroIndex, type Evaluation, type QueryOf, type DeferredEvaluation, type Topic } from "../model/queries.ts";
 import { caseInsensitiveKey, type Table } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -74,7 +82,11 @@ function resultOf(tables: Tables, query: AclQuery): AclQueryResults[AclQuery["ki
     }
     case "aclExpiring": {
       const found: TokenRecord[] = [];
-      acl.tokens.scanBy("expiry", expiryPrefix(query.isLocal), (token) => found.push(linkedToken(acl, token)) < query.rowsMax);
+      acl.tokens.scanBy(
+        "expiry",
+        tokenExpiryIndexPrefix(query.isLocal),
+        (token) => found.push(linkedToken(acl, token)) < query.rowsMax,
+      );
       return found;
     }
     case "aclResetIndex":
@@ -92,7 +104,7 @@ function find<Row, Index extends string>(
 }
 
 /** A long list is made and rendered in turns. */
-export function isAclListLong({ acl }: Tables, { kind }: QueryOf<AclListKind>): boolean {
+export function isAclListLong({ acl }: Tables, { kind }: QueryOf<AclListQueryKind>): boolean {
   const lists = {
     aclTokens: acl.tokens,
     aclPolicies: acl.policies,
@@ -104,11 +116,14 @@ export function isAclListLong({ acl }: Tables, { kind }: QueryOf<AclListKind>): 
 }
 
 /** `tables` must be frozen. */
-export function longAclList(tables: Tables, query: QueryOf<AclListKind>): DeferredEvaluation<AclQueryResults[AclListKind]> {
+export function longAclList(
+  tables: Tables,
+  query: QueryOf<AclListQueryKind>,
+): DeferredEvaluation<AclQueryResults[AclListQueryKind]> {
   return { ...headOf(tables, query), result: list(tables.acl, query) };
 }
 
-function* list(acl: AclTables, query: QueryOf<AclListKind>): Steps<AclQueryResults[AclListKind]> {
+function* list(acl: AclTables, query: QueryOf<AclListQueryKind>): Steps<AclQueryResults[AclListQueryKind]> {
   switch (query.kind) {
     case "aclTokens":
       return yield* linkedRows(
@@ -155,11 +170,11 @@ function* linkedRows<Row>(rows: readonly Row[], link: (row: Row) => Row, matches
   return found;
 }
 
-function selects(wanted: string | undefined, links: readonly Link[]): boolean {
+function selects(wanted: string | undefined, links: readonly PolicyOrRoleLink[]): boolean {
   return !wanted || links.some(({ id }) => caseInsensitiveKey(id) === caseInsensitiveKey(wanted));
 }
 
-function grantsOf(acl: AclTables, token: TokenRecord): Grants {
+function grantsOf(acl: AclTables, token: TokenRecord): TokenWithRolesAndPolicies {
   const roles = targets(acl.roles, token.roles).map((role) => linkedRole(acl, role));
   const links = [token, ...roles].flatMap((holder) => holder.policies);
   return { token: linkedToken(acl, token), roles, policies: targets(acl.policies, links) };
@@ -178,10 +193,10 @@ function linkedRole(acl: AclTables, role: RoleRecord): RoleRecord {
 }
 
 /** The records that still exist, each once. */
-function targets<Row>(table: Table<Row, "name">, links: readonly Link[]): readonly Row[] {
+function targets<Row>(table: Table<Row, "name">, links: readonly PolicyOrRoleLink[]): readonly Row[] {
   return [...new Set(links.flatMap(({ id }) => table.get(caseInsensitiveKey(id)) ?? []))];
 }
 
-function linkTo({ id, name }: Link): Link {
+function linkTo({ id, name }: PolicyOrRoleLink): PolicyOrRoleLink {
   return { id, name };
 }

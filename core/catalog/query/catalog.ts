@@ -5,22 +5,22 @@ import { filterInSteps, rowsBetweenPauses, sortInSteps, type Steps, visitAll } f
 import { checkFields, instanceFields, nodeFields, serviceFields } from "../filter/filter-fields.ts";
 import { type QueryResults, nonZeroIndex, type QueryOf, type DeferredEvaluation, type Topic } from "../model/queries.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "../model/records.ts";
-import { hasMeta, select, type Selectable } from "./select.ts";
+import { matchesNodeMeta, filterAndSortRows, type RowAccessors } from "./select.ts";
 import { compileFilter } from "../filter/filter.ts";
-import type { ServiceName, ServiceSummary } from "../tables/service-names.ts";
+import type { ServiceNameRow, ServiceTagsSummary } from "../tables/service-names.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idPrefixKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
-import { markStable } from "../model/memoize-by-row.ts";
+import { markMemoizable } from "../model/memoize-by-row.ts";
 
-const nodeRows: Selectable<NodeRecord> = {
+const nodeRows: RowAccessors<NodeRecord> = {
   fields: nodeFields,
   nodeOf: (node) => node.node,
   isShown: (node, resultFilter) => resultFilter.node(node),
 };
-const checkRows: Selectable<CheckRecord> = {
+const checkRows: RowAccessors<CheckRecord> = {
   fields: checkFields,
   nodeOf: (check) => check.node,
   isShown: (check, resultFilter) => resultFilter.check(check),
@@ -42,13 +42,13 @@ export function nodes(
   query: QueryOf<"nodes">,
   resultFilter?: ResultFilter,
 ): DeferredEvaluation<QueryResults["nodes"]> {
-  const selected = select(tables, tables.nodes.rows(), query, nodeRows, resultFilter);
+  const selected = filterAndSortRows(tables, tables.nodes.rows(), query, nodeRows, resultFilter);
   const result = query.onePerDomain ? onePerDomain(selected) : selected;
   return {
     index: nonZeroIndex(tables.maxIndex(topics.nodes)),
     result,
     watchTopics: nodesOnly,
-    invalidationTopics: nearTopics(query.near),
+    invalidationTopics: nearSortInvalidationTopics(query.near),
   };
 }
 
@@ -75,20 +75,23 @@ function* allServices(tables: Tables, resultFilter?: ResultFilter): Steps<QueryR
   const names = yield* tables.sharedRows.of("services", tables.maxIndex(topics.services), () => summarizedNames(tables));
   const result: QueryResults["services"][number][] = [];
   yield* visitAll(names, ({ service, instances, summary }) => {
-    const { item, modifyIndex } = summary as ServiceSummary;
+    const { item, modifyIndex } = summary as ServiceTagsSummary;
     if (resultFilter?.service({ service, modifyIndex }, instances) !== false) result.push(item);
   });
   return result;
 }
 
 /** Reads only the instances of those names that have changed since the last reader. */
-function* summarizedNames(tables: Tables): Steps<readonly ServiceName[]> {
+function* summarizedNames(tables: Tables): Steps<readonly ServiceNameRow[]> {
   const names = tables.serviceNames.rows();
   for (const name of names) {
     if (name.summary !== undefined) continue;
     // The index ignores case, so this finds the instances of all spellings.
     for (const summary of yield* summaries(tables.services.by("name", caseInsensitiveKey(name.service))))
-      (tables.serviceNames.get(summary.item.service) as ServiceName).summary = { ...summary, item: markStable(summary.item) };
+      (tables.serviceNames.get(summary.item.service) as ServiceNameRow).summary = {
+        ...summary,
+        item: markMemoizable(summary.item),
+      };
     yield;
   }
   return names;
@@ -109,7 +112,7 @@ function* selectedServices(
     if (matches !== undefined || pairs.length > 0) {
       const node = tables.nodes.get(caseInsensitiveKey(service.node));
       if (node === undefined || resultFilter?.node(node) === false) continue;
-      if (!hasMeta(node, pairs) || matches?.({ node, service }) === false) continue;
+      if (!matchesNodeMeta(node, pairs) || matches?.({ node, service }) === false) continue;
     }
     selected.push(service);
   }
@@ -117,7 +120,7 @@ function* selectedServices(
   return yield* sortInSteps(items, (left, right) => compareAsUtf8(left.service, right.service));
 }
 
-function* summaries(instances: readonly ServiceRecord[]): Steps<readonly ServiceSummary[]> {
+function* summaries(instances: readonly ServiceRecord[]): Steps<readonly ServiceTagsSummary[]> {
   const byName = new Map<string, { readonly tags: Set<string>; modifyIndex: number }>();
   yield* visitAll(instances, ({ service, tags, modifyIndex }) => {
     const seen = byName.get(service) ?? { tags: new Set(), modifyIndex };
@@ -125,7 +128,7 @@ function* summaries(instances: readonly ServiceRecord[]): Steps<readonly Service
     seen.modifyIndex = Math.max(seen.modifyIndex, modifyIndex);
     for (const tag of tags) seen.tags.add(tag);
   });
-  const all: ServiceSummary[] = [];
+  const all: ServiceTagsSummary[] = [];
   for (const [service, { tags, modifyIndex }] of byName) {
     const item = { service, tags: yield* sortInSteps([...tags], compareAsUtf8) };
     if (all.push({ item, modifyIndex }) % rowsBetweenPauses === 0) yield;
@@ -198,7 +201,7 @@ export function nodeChecks(
   query: QueryOf<"nodeChecks">,
   resultFilter?: ResultFilter,
 ): DeferredEvaluation<QueryResults["nodeChecks"]> {
-  const result = select(tables, tables.checks.rows(caseInsensitiveKey(query.node)), query, checkRows, resultFilter);
+  const result = filterAndSortRows(tables, tables.checks.rows(caseInsensitiveKey(query.node)), query, checkRows, resultFilter);
   return {
     index: nonZeroIndex(tables.maxIndex(topics.checks)),
     result,
@@ -212,18 +215,29 @@ export function serviceChecks(
   query: QueryOf<"serviceChecks">,
   resultFilter?: ResultFilter,
 ): DeferredEvaluation<QueryResults["serviceChecks"]> {
-  const result = select(tables, tables.checks.by("service", caseInsensitiveKey(query.service)), query, checkRows, resultFilter);
+  const result = filterAndSortRows(
+    tables,
+    tables.checks.by("service", caseInsensitiveKey(query.service)),
+    query,
+    checkRows,
+    resultFilter,
+  );
   const own = topics.serviceChecks(query.service);
   if (isFiltered(query.nodeMeta)) {
     const index = tables.indexOf(topics.service(query.service)) ?? tables.maxIndex(topics.nodes, topics.services, topics.checks);
-    const invalidationTopics = [topics.services, topics.checks, topics.service(query.service), ...nearTopics(query.near)];
+    const invalidationTopics = [
+      topics.services,
+      topics.checks,
+      topics.service(query.service),
+      ...nearSortInvalidationTopics(query.near),
+    ];
     return { index: nonZeroIndex(index), result, watchTopics: [own, topics.nodes], invalidationTopics };
   }
   return {
     index: nonZeroIndex(tables.maxIndex(topics.checks)),
     result,
     watchTopics: [own],
-    invalidationTopics: [...checksOnly, ...nearTopics(query.near)],
+    invalidationTopics: [...checksOnly, ...nearSortInvalidationTopics(query.near)],
   };
 }
 
@@ -234,9 +248,9 @@ export function checksInState(
 ): DeferredEvaluation<QueryResults["checksInState"]> {
   const any = query.state === "any";
   const rows = any ? tables.checks.rows() : tables.checks.by("status", query.state);
-  const result = select(tables, rows, query, checkRows, resultFilter);
+  const result = filterAndSortRows(tables, rows, query, checkRows, resultFilter);
   const own = any ? topics.checks : topics.checksInState(query.state);
-  const invalidationTopics = [...checksOnly, ...nearTopics(query.near)];
+  const invalidationTopics = [...checksOnly, ...nearSortInvalidationTopics(query.near)];
   if (isFiltered(query.nodeMeta)) {
     return {
       index: nonZeroIndex(tables.maxIndex(...nodesAndChecks)),
@@ -256,6 +270,6 @@ function isFiltered(nodeMeta: object | undefined): boolean {
  * Coordinates change all the time. They can change the order of a new read's answer, but must not
  * wake waiting readers.
  */
-export function nearTopics(near: string | undefined): readonly Topic[] {
+export function nearSortInvalidationTopics(near: string | undefined): readonly Topic[] {
   return near === undefined || near === "" ? [] : coordinatesToo;
 }

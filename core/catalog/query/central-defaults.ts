@@ -1,5 +1,5 @@
 /** Merges the central defaults into the proxies and gateways of an answer, if the query asks. */
-import { defaultsNameOf, requestOf, withServiceConfig } from "../../connect/service-config.ts";
+import { serviceDefaultsNameOf, serviceConfigRequestOf, withServiceConfig } from "../../connect/service-config.ts";
 import type { Steps } from "../../types/steps.ts";
 import { queryServiceConfig } from "../apply/config-entries.ts";
 import type { QueryResults, MergeDefaultsOption, DeferredEvaluation } from "../model/queries.ts";
@@ -21,7 +21,7 @@ export function withDefaults<Query extends MergeDefaultsOption, Result>(
     const merge: Merge = (service) => {
       if (service.kind === "") return service;
       const { proxy = {} } = service;
-      const request = { kind: "serviceConfig", ...requestOf(defaultsNameOf(service), proxy) } as const;
+      const request = { kind: "serviceConfig", ...serviceConfigRequestOf(serviceDefaultsNameOf(service), proxy) } as const;
       return { ...service, proxy: withServiceConfig(proxy, queryServiceConfig(tables, request, resultFilter).result) };
     };
     function* computeResult(): Steps<Result> {
@@ -44,7 +44,10 @@ export function* mergeInstanceDefaults<Item extends Pick<ServiceInstance, "servi
   return merged;
 }
 
-export function* mergeNodeDefaults(found: QueryResults["nodeServices"], merge: Merge): Steps<QueryResults["nodeServices"]> {
+export function* mergeNodeServicesDefaults(
+  found: QueryResults["nodeServices"],
+  merge: Merge,
+): Steps<QueryResults["nodeServices"]> {
   if (found === undefined) return undefined;
   const instances = found.services.map((service) => ({ service }));
   return { ...found, services: (yield* mergeInstanceDefaults(instances, merge)).map(({ service }) => service) };

@@ -11,7 +11,7 @@
 import { emptyBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { rowsBetweenPauses } from "../../types/steps.ts";
-import { changesPageBytes, shortBytesMax } from "../../types/work-limits.ts";
+import { changesPageBytes, singleTurnBytesMax } from "../../types/work-limits.ts";
 import type { FrozenChanges, LoggedChange } from "../tables/change-queue.ts";
 import {
   type Change,
@@ -19,7 +19,7 @@ import {
   type RecordChange,
   type LoggedKind,
   loggedKinds,
-  type NamedRecord,
+  type NodeOrServiceNames,
   serviceNameOf,
 } from "../model/changes.ts";
 import { isHistoryEnabled, versionsMaxOf } from "../tables/kv-history.ts";
@@ -29,8 +29,8 @@ import {
   type QueryResults,
   nonZeroIndex,
   type Evaluation,
-  type ItemOf,
-  type LongEvaluation,
+  type ResultItemOf,
+  type StreamedEvaluation,
   type QueryOf,
   type Topic,
 } from "../model/queries.ts";
@@ -50,9 +50,9 @@ interface Source {
 }
 
 /** About a thousand small changes. */
-const shortChangesBytesMax = shortBytesMax / 4;
+const shortChangesBytesMax = singleTurnBytesMax / 4;
 
-export function areChangesLong(tables: Tables, query: ChangesQuery): boolean {
+export function isChangeListLong(tables: Tables, query: ChangesQuery): boolean {
   const kinds = kindsOf(query);
   if (needsReset(tables, query, kinds)) return query.withoutState !== true;
   if (query.after === undefined && query.last === 0) return false;
@@ -62,16 +62,16 @@ export function areChangesLong(tables: Tables, query: ChangesQuery): boolean {
 }
 
 export function changes(tables: Tables, query: ChangesQuery, resultFilter?: ResultFilter): Evaluation<QueryResults["changes"]> {
-  const { watchTopics, invalidationTopics, items, release } = longChanges(tables, query, resultFilter);
-  const result: ItemOf<"changes">[] = [];
+  const { watchTopics, invalidationTopics, items, release } = evaluateLongChangeList(tables, query, resultFilter);
+  const result: ResultItemOf<"changes">[] = [];
   const all = items();
   let next = all.next();
-  for (; next.done !== true; next = all.next()) if (next.value !== undefined) result.push(next.value as ItemOf<"changes">);
+  for (; next.done !== true; next = all.next()) if (next.value !== undefined) result.push(next.value as ResultItemOf<"changes">);
   release();
   return { index: next.value, result, watchTopics, invalidationTopics };
 }
 
-export function longChanges(tables: Tables, query: ChangesQuery, resultFilter?: ResultFilter): LongEvaluation {
+export function evaluateLongChangeList(tables: Tables, query: ChangesQuery, resultFilter?: ResultFilter): StreamedEvaluation {
   const { after, withoutValues } = query;
   const kinds = kindsOf(query);
   const tracks = kinds.map((kind) => tables.changes.tracks[kind]);
@@ -264,7 +264,7 @@ function matcher(selection: ChangeSelection): (effect: RecordChange) => boolean 
   const { kinds, prefix = "" } = selection;
   const [service, node] = [selection.service, selection.node].map((name) => name && foldCase(name));
   const wantsAllChecks = kinds === undefined || kinds.includes("check");
-  const isNamed = (record: NamedRecord | undefined) =>
+  const isNamed = (record: NodeOrServiceNames | undefined) =>
     record !== undefined &&
     (foldCase(record.node) === node || (service !== undefined && foldCase(serviceNameOf(record) ?? "\0") === service));
   return ({ kind, before, after }) => {

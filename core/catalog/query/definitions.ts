@@ -11,41 +11,41 @@
  */
 import { AgentError } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
-import { queryCharactersMax, shortBytesMax, shortRowsMax } from "../../types/work-limits.ts";
-import { areEntriesLong, queryConfigEntries, queryConfigEntry, queryServiceConfig } from "../apply/config-entries.ts";
+import { preparedQueryJsonLengthMax, singleTurnBytesMax, singleTurnRowsMax } from "../../types/work-limits.ts";
+import { isConfigEntryListLong, queryConfigEntries, queryConfigEntry, queryServiceConfig } from "../apply/config-entries.ts";
 import { queryCaRoots } from "../apply/connect-ca.ts";
-import { mergeInstanceDefaults, mergeNodeDefaults, withDefaults } from "./central-defaults.ts";
+import { mergeInstanceDefaults, mergeNodeServicesDefaults, withDefaults } from "./central-defaults.ts";
 import { discoveryChain } from "./discovery-chain.ts";
-import { dump, nodeInfo, wholeDump } from "./dumps.ts";
+import { dumpNodesOrServicesLazily, nodeInfo, dumpNodesOrServicesAtOnce } from "./dumps.ts";
 import { evaluateAcl, isAclListLong, longAclList } from "./acl.ts";
 import { checksInState, findNode, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./catalog.ts";
-import { areChangesLong, changes, kvHistory, kvHistoryRules, longChanges } from "./changes.ts";
-import { areInstancesLong, byAddress, checkServiceNodes, gatewayDump, serviceInstances } from "./instances.ts";
-import { areIntentionsLong, intention, intentionCheck, intentionMatch, intentions } from "./intentions.ts";
+import { isChangeListLong, changes, kvHistory, kvHistoryRules, evaluateLongChangeList } from "./changes.ts";
+import { isInstanceListLong, byAddress, checkServiceNodes, gatewayDump, serviceInstances } from "./instances.ts";
+import { isIntentionListLong, intention, intentionCheck, intentionMatch, intentions } from "./intentions.ts";
 import { kvGet, kvKeys, kvList, longKvKeys, longKvList } from "./kv.ts";
-import { preparedInstances, preparedLookup, preparedQueries, preparedQuery } from "./prepared-queries.ts";
+import { preparedInstances, resolvePreparedQuery, preparedQueries, preparedQuery } from "./prepared-queries.ts";
 import { coordinate, coordinates, nodeSessions, session, sessions } from "./sessions.ts";
 import { isCostly } from "../filter/filter.ts";
-import { areLinksLong, gatewayServices } from "../apply/gateways.ts";
+import { isGatewayServiceListLong, gatewayServices } from "../apply/gateways.ts";
 import { finishEvaluation } from "../tables/plain-table.ts";
 import type {
   QueryResults,
   Evaluation,
-  LongEvaluation,
+  StreamedEvaluation,
   Query,
   QueryKind,
   QueryOf,
   DeferredEvaluation,
 } from "../model/queries.ts";
-import type { AclListKind, AclQuery } from "../model/acl-records.ts";
+import type { AclListQueryKind, AclQuery } from "../model/acl-records.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
-import { checksSince, underlyingQuery } from "./since.ts";
+import { checksWithStatusTime, baseQueryOfChecksSince } from "./since.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { isLongTxn, readLongTxn, readTxn } from "./txn-read.ts";
+import { txnReadsLargeTrees, readLongTxn, readTxn } from "./txn-read.ts";
 import { usage } from "./usage.ts";
 
 type Reader<Kind extends QueryKind, Result> = (tables: Tables, query: QueryOf<Kind>, resultFilter?: ResultFilter) => Result;
@@ -58,7 +58,7 @@ interface QueryDefinition<Kind extends QueryKind> {
     | {
         /** Counts the rows that must be read, even if a filter leaves few. Takes microseconds. */
         readonly applies: Reader<Kind, boolean>;
-        readonly evaluate: Reader<Kind, LongEvaluation>;
+        readonly evaluate: Reader<Kind, StreamedEvaluation>;
       };
 }
 
@@ -67,49 +67,53 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
   kvList: {
     evaluate: kvList,
     long: {
-      applies: (tables, { prefix }) => tables.kv.exceeds(prefix, { rows: shortRowsMax, bytes: shortBytesMax }),
+      applies: (tables, { prefix }) => tables.kv.exceeds(prefix, { rows: singleTurnRowsMax, bytes: singleTurnBytesMax }),
       evaluate: longKvList,
     },
   },
   kvKeys: {
     evaluate: kvKeys,
     long: {
-      applies: (tables, { prefix }) => tables.kv.exceeds(prefix, { rows: shortRowsMax, bytes: Number.POSITIVE_INFINITY }),
+      applies: (tables, { prefix }) => tables.kv.exceeds(prefix, { rows: singleTurnRowsMax, bytes: Number.POSITIVE_INFINITY }),
       evaluate: longKvKeys,
     },
   },
   kvHistory: atOnce(
     kvHistory,
     (tables, query) =>
-      kvHistory(tables, query).result.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0) > shortBytesMax,
+      kvHistory(tables, query).result.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0) >
+      singleTurnBytesMax,
   ),
   kvHistoryRules: short(kvHistoryRules),
-  changes: { evaluate: changes, long: { applies: areChangesLong, evaluate: longChanges } },
+  changes: { evaluate: changes, long: { applies: isChangeListLong, evaluate: evaluateLongChangeList } },
   txnRead: {
     evaluate: (tables, { ops }) => readTxn(tables, ops),
-    long: { applies: (tables, { ops }) => isLongTxn(tables, ops), evaluate: (tables, { ops }) => readLongTxn(tables, ops) },
+    long: {
+      applies: (tables, { ops }) => txnReadsLargeTrees(tables, ops),
+      evaluate: (tables, { ops }) => readLongTxn(tables, ops),
+    },
   },
 
-  nodes: inSteps(nodes, (tables) => tables.nodes.size > shortRowsMax),
-  services: inSteps(services, (tables) => tables.services.size > shortRowsMax),
-  serviceInstances: inSteps<"serviceInstances">(withDefaults(serviceInstances, mergeInstanceDefaults), areInstancesLong),
-  checkedInstances: inSteps<"checkedInstances">(withDefaults(checkServiceNodes, mergeInstanceDefaults), areInstancesLong),
-  nodeServices: inSteps<"nodeServices">(withDefaults(nodeServices, mergeNodeDefaults), (tables, query) => {
+  nodes: inSteps(nodes, (tables) => tables.nodes.size > singleTurnRowsMax),
+  services: inSteps(services, (tables) => tables.services.size > singleTurnRowsMax),
+  serviceInstances: inSteps<"serviceInstances">(withDefaults(serviceInstances, mergeInstanceDefaults), isInstanceListLong),
+  checkedInstances: inSteps<"checkedInstances">(withDefaults(checkServiceNodes, mergeInstanceDefaults), isInstanceListLong),
+  nodeServices: inSteps<"nodeServices">(withDefaults(nodeServices, mergeNodeServicesDefaults), (tables, query) => {
     const { node } = findNode(tables, query.node);
-    return node !== undefined && tables.services.exceeds(shortRowsMax, undefined, caseInsensitiveKey(node.node));
+    return node !== undefined && tables.services.exceeds(singleTurnRowsMax, undefined, caseInsensitiveKey(node.node));
   }),
   nodeChecks: inSteps(nodeChecks, (tables, { node }) =>
-    tables.checks.exceeds(shortRowsMax, "instance", caseInsensitiveKey(node)),
+    tables.checks.exceeds(singleTurnRowsMax, "instance", caseInsensitiveKey(node)),
   ),
   serviceChecks: inSteps(serviceChecks, (tables, { service }) =>
-    tables.checks.exceeds(shortRowsMax, "service", caseInsensitiveKey(service)),
+    tables.checks.exceeds(singleTurnRowsMax, "service", caseInsensitiveKey(service)),
   ),
   checksInState: inSteps(checksInState, (tables, { state }) =>
-    state === "any" ? tables.checks.size > shortRowsMax : tables.checks.exceeds(shortRowsMax, "status", state),
+    state === "any" ? tables.checks.size > singleTurnRowsMax : tables.checks.exceeds(singleTurnRowsMax, "status", state),
   ),
-  checksSince: inSteps(checksSince, (tables, query) => isLong(tables, underlyingQuery(query))),
+  checksSince: inSteps(checksWithStatusTime, (tables, query) => hasLongResult(tables, baseQueryOfChecksSince(query))),
   nodeInfo: atOnce(nodeInfo, (tables, { node }) =>
-    [tables.services, tables.checks].some((table) => table.exceeds(shortRowsMax, undefined, caseInsensitiveKey(node))),
+    [tables.services, tables.checks].some((table) => table.exceeds(singleTurnRowsMax, undefined, caseInsensitiveKey(node))),
   ),
   nodeDump: ofDump(),
   serviceDump: ofDump(),
@@ -117,36 +121,36 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
   usage: short(usage),
 
   session: short(session),
-  sessions: atOnce(sessions, (tables) => tables.sessions.size > shortRowsMax),
+  sessions: atOnce(sessions, (tables) => tables.sessions.size > singleTurnRowsMax),
   nodeSessions: atOnce(nodeSessions, (tables, { node }) =>
-    tables.sessions.exceeds(shortRowsMax, "node", caseInsensitiveKey(node)),
+    tables.sessions.exceeds(singleTurnRowsMax, "node", caseInsensitiveKey(node)),
   ),
   coordinate: short(coordinate),
-  coordinates: atOnce(coordinates, (tables) => tables.coordinates.size > shortRowsMax),
+  coordinates: atOnce(coordinates, (tables) => tables.coordinates.size > singleTurnRowsMax),
 
   preparedQuery: short((tables, { id }, resultFilter) => preparedQuery(tables, id, resultFilter)),
-  preparedLookup: short((tables, { idOrName }, resultFilter) => preparedLookup(tables, idOrName, resultFilter)),
+  preparedLookup: short((tables, { idOrName }, resultFilter) => resolvePreparedQuery(tables, idOrName, resultFilter)),
   preparedQueries: inSteps(
     (tables, _query, resultFilter) => preparedQueries(tables, resultFilter),
-    (tables) => tables.preparedQueries.size * queryCharactersMax > shortBytesMax,
+    (tables) => tables.preparedQueries.size * preparedQueryJsonLengthMax > singleTurnBytesMax,
   ),
-  preparedInstances: inSteps<"preparedInstances">(preparedInstances, areInstancesLong),
+  preparedInstances: inSteps<"preparedInstances">(preparedInstances, isInstanceListLong),
 
   configEntry: short(queryConfigEntry),
-  configEntries: inSteps(queryConfigEntries, areEntriesLong),
+  configEntries: inSteps(queryConfigEntries, isConfigEntryListLong),
   discoveryChain: short(discoveryChain),
   serviceConfig: short(queryServiceConfig),
   gatewayServices: inSteps(
     (tables, { gateway }, resultFilter) => gatewayServices(tables, gateway, resultFilter),
-    (tables, { gateway }) => areLinksLong(tables, gateway, false),
+    (tables, { gateway }) => isGatewayServiceListLong(tables, gateway, false),
   ),
   gatewayDump: inSteps(
     (tables, { gateway }, resultFilter) => gatewayDump(tables, gateway, resultFilter),
-    (tables, { gateway }) => areLinksLong(tables, gateway, true),
+    (tables, { gateway }) => isGatewayServiceListLong(tables, gateway, true),
   ),
   intention: short(intention),
-  intentions: inSteps<"intentions">(intentions, areIntentionsLong),
-  intentionMatch: inSteps<"intentionMatch">(intentionMatch, areIntentionsLong),
+  intentions: inSteps<"intentions">(intentions, isIntentionListLong),
+  intentionMatch: inSteps<"intentionMatch">(intentionMatch, isIntentionListLong),
   intentionCheck: short(intentionCheck),
   caRoots: short(queryCaRoots),
 
@@ -185,7 +189,7 @@ export function evaluate<Kind extends QueryKind>(
   }
 }
 
-export function isLong(tables: Tables, query: Query): boolean {
+export function hasLongResult(tables: Tables, query: Query): boolean {
   if ("filter" in query && isCostly(query.filter))
     return query.kind !== "nodeServices" || findNode(tables, query.node).node !== undefined;
   const { long } = definitionOf(query);
@@ -193,9 +197,9 @@ export function isLong(tables: Tables, query: Query): boolean {
 }
 
 /** Undefined if the answer is short. */
-export function evaluateLong(tables: Tables, query: Query, resultFilter?: ResultFilter): LongEvaluation | undefined {
+export function evaluateLong(tables: Tables, query: Query, resultFilter?: ResultFilter): StreamedEvaluation | undefined {
   const { long } = definitionOf(query);
-  if (long === "never" || !isLong(tables, query)) return undefined;
+  if (long === "never" || !hasLongResult(tables, query)) return undefined;
   const [evaluation, lowest] = [long.evaluate(tables, query, resultFilter), lowestIndex(tables)];
   if (lowest === 0) return evaluation;
   return {
@@ -238,7 +242,7 @@ function atOnce<Kind extends QueryKind>(
     yield;
     return result;
   }
-  const evaluateItems: Reader<Kind, LongEvaluation> = (tables, query, resultFilter) => {
+  const evaluateItems: Reader<Kind, StreamedEvaluation> = (tables, query, resultFilter) => {
     const evaluation = read(tables, query, resultFilter);
     return itemByItem({ ...evaluation, result: known(evaluation.result) });
   };
@@ -246,7 +250,7 @@ function atOnce<Kind extends QueryKind>(
 }
 
 /** An answer that is no list is its own only item. */
-function itemByItem({ index, result, watchTopics, invalidationTopics }: DeferredEvaluation<unknown>): LongEvaluation {
+function itemByItem({ index, result, watchTopics, invalidationTopics }: DeferredEvaluation<unknown>): StreamedEvaluation {
   return {
     watchTopics,
     invalidationTopics,
@@ -265,11 +269,12 @@ const silentRowsMax = 256;
 
 function ofDump<Kind extends "nodeDump" | "serviceDump">(): QueryDefinition<Kind> {
   return {
-    evaluate: (tables, query, resultFilter) => wholeDump(tables, query, resultFilter) as Evaluation<QueryResults[Kind]>,
+    evaluate: (tables, query, resultFilter) =>
+      dumpNodesOrServicesAtOnce(tables, query, resultFilter) as Evaluation<QueryResults[Kind]>,
     long: {
-      applies: (tables) => tables.nodes.size + tables.services.size + tables.checks.size > shortRowsMax,
+      applies: (tables) => tables.nodes.size + tables.services.size + tables.checks.size > singleTurnRowsMax,
       evaluate(tables, query, resultFilter) {
-        const { index, watchTopics, items } = dump(tables, query, true, resultFilter);
+        const { index, watchTopics, items } = dumpNodesOrServicesLazily(tables, query, true, resultFilter);
         function* visible(): Generator<unknown, number> {
           let silent = 0;
           for (const item of items) if (item !== undefined || ++silent % silentRowsMax === 0) yield item;
@@ -285,7 +290,7 @@ function ofAclRecord<Kind extends AclQuery["kind"]>(): QueryDefinition<Kind> {
   return short((tables, query) => evaluateAcl(tables, query as AclQuery) as Evaluation<QueryResults[Kind]>);
 }
 
-function ofAclList<Kind extends AclListKind>(): QueryDefinition<Kind> {
+function ofAclList<Kind extends AclListQueryKind>(): QueryDefinition<Kind> {
   return {
     ...ofAclRecord<Kind>(),
     long: { applies: isAclListLong, evaluate: (tables, query) => itemByItem(longAclList(tables.frozen(), query)) },

@@ -1,4 +1,4 @@
-import { type DiscoveryChain, type FindEntry, withTcpDefault } from "../../connect/discovery-chain.ts";
+import { type DiscoveryChain, type ConfigEntryLookup, withTcpDefault } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
 import { AgentError } from "../../types/errors.ts";
 import { trustDomainOf } from "../apply/connect-ca.ts";
@@ -12,7 +12,7 @@ import { entryFinder } from "../apply/entry-checks.ts";
 export function discoveryChain(tables: Tables, query: QueryOf<"discoveryChain">): Evaluation<DiscoveryChain> {
   const watchTopics = new Set<Topic>();
   const stored = entryFinder(tables);
-  const find: FindEntry = (kind, name) => {
+  const find: ConfigEntryLookup = (kind, name) => {
     watchTopics.add(topics.entriesOf(name));
     return stored(kind, name);
   };
@@ -25,7 +25,7 @@ export function discoveryChain(tables: Tables, query: QueryOf<"discoveryChain">)
 }
 
 /** A write may also pass with the protocol of proxy-defaults, so a chain that needs it gets it. */
-function compiled(query: QueryOf<"discoveryChain">, find: FindEntry, trustDomain: string): DiscoveryChain {
+function compiled(query: QueryOf<"discoveryChain">, find: ConfigEntryLookup, trustDomain: string): DiscoveryChain {
   try {
     return compileChain(query, { find: withTcpDefault(find), trustDomain }).chain;
   } catch (error) {

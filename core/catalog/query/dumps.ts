@@ -7,7 +7,7 @@
  * The items are made as they are asked for, from tables that were frozen before the first one. So
  * commands can be applied between two items of a long dump, and all items show one state.
  */
-import { type Budget, filterBudget } from "../../types/budget.ts";
+import { type StepBudget, filterBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { checkServiceNodeFields, nodeInfoFields } from "../filter/filter-fields.ts";
@@ -21,7 +21,7 @@ import type { RecordShape } from "../../schema/table.ts";
 
 type DumpQuery = QueryOf<"nodeDump"> | QueryOf<"serviceDump">;
 
-export interface Dump {
+export interface LazyNodeOrServiceDump {
   readonly index: LogIndex;
   readonly watchTopics: readonly Topic[];
   /** Can be read once. Undefined stands for an item that the filter leaves out. */
@@ -31,7 +31,12 @@ export interface Dump {
 const shown: readonly Topic[] = [topics.nodes, topics.services, topics.checks];
 
 /** Throws `rejected` for an invalid filter. */
-export function dump(tables: Tables, query: DumpQuery, isInTurns: boolean, resultFilter?: ResultFilter): Dump {
+export function dumpNodesOrServicesLazily(
+  tables: Tables,
+  query: DumpQuery,
+  isInTurns: boolean,
+  resultFilter?: ResultFilter,
+): LazyNodeOrServiceDump {
   const budget = filterBudget(isInTurns);
   const nodes = frozenNodes(tables);
   const items =
@@ -54,12 +59,12 @@ export function dump(tables: Tables, query: DumpQuery, isInTurns: boolean, resul
 }
 
 /** A dump that is made at once. */
-export function wholeDump(
+export function dumpNodesOrServicesAtOnce(
   tables: Tables,
   query: DumpQuery,
   resultFilter?: ResultFilter,
 ): Evaluation<QueryResults["nodeDump" | "serviceDump"]> {
-  const { index, watchTopics, items } = dump(tables, query, false, resultFilter);
+  const { index, watchTopics, items } = dumpNodesOrServicesLazily(tables, query, false, resultFilter);
   const result = [...items].filter((item) => item !== undefined) as QueryResults["nodeDump"] | QueryResults["serviceDump"];
   return { index, result, watchTopics, invalidationTopics: [] };
 }
@@ -119,7 +124,7 @@ function filtered<Row>(
   rows: Iterable<Row>,
   filter = "",
   fields: RecordShape<Row>,
-  budget: Budget,
+  budget: StepBudget,
   narrow?: (row: Row) => Row | undefined,
 ): Iterable<Row | undefined> {
   const matches = compileFilter(filter, fields, budget);

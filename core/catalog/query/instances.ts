@@ -1,11 +1,11 @@
 /** Reads of the instances of a service, with or without the checks that apply to them. */
 import type { LogIndex } from "../../types/ids.ts";
 import { filterInSteps, type Steps, visitAll } from "../../types/steps.ts";
-import { shortRowsMax } from "../../types/work-limits.ts";
-import { nearTopics } from "./catalog.ts";
+import { singleTurnRowsMax } from "../../types/work-limits.ts";
+import { nearSortInvalidationTopics } from "./catalog.ts";
 import { checkServiceNodeFields, instanceFields } from "../filter/filter-fields.ts";
-import { type Gateways, gatewayServices, gatewaysOf } from "../apply/gateways.ts";
-import type { GatewayInstance, GatewayLinkRecord } from "../model/connect-records.ts";
+import { type GatewaysOfService, gatewayServices, gatewaysOf } from "../apply/gateways.ts";
+import type { InstanceBehindGateway, GatewayLinkRecord } from "../model/connect-records.ts";
 import {
   type QueryResults,
   nonZeroIndex,
@@ -16,7 +16,7 @@ import {
   type Topic,
 } from "../model/queries.ts";
 import type { CheckServiceNode, NodeRecord, ServiceInstance, ServiceRecord } from "../model/records.ts";
-import { hasMeta, hasTags, select } from "./select.ts";
+import { matchesNodeMeta, hasTags, filterAndSortRows } from "./select.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
@@ -42,7 +42,7 @@ export function serviceInstances(
     result: instancesOf(tables, found.rows, query, resultFilter),
     watchTopics: [...found.awaited, ...found.names.map(topics.instances)],
     // Checks raise the index of a service, but do not show in this answer.
-    invalidationTopics: [...found.names.map(topics.service), ...invalidationTopics, ...nearTopics(query.near)],
+    invalidationTopics: [...found.names.map(topics.service), ...invalidationTopics, ...nearSortInvalidationTopics(query.near)],
   };
 }
 
@@ -57,7 +57,7 @@ export function checkServiceNodes(
     index,
     result: checkedInstancesOf(tables, found.rows, query, resultFilter),
     watchTopics: [...found.awaited, ...found.names.map(topics.service)],
-    invalidationTopics: [...invalidationTopics, ...nearTopics(query.near)],
+    invalidationTopics: [...invalidationTopics, ...nearSortInvalidationTopics(query.near)],
   };
 }
 
@@ -69,7 +69,7 @@ export interface InstanceLookup {
   of(selection: ServiceSelection): { readonly rows: readonly ServiceRecord[]; readonly index: LogIndex };
   /** That index alone. Outside the mesh, this does not look at the instances. */
   indexOf(selection: ServiceSelection): LogIndex;
-  terminatingGateways(service: string): Gateways;
+  terminatingGateways(service: string): GatewaysOfService;
 }
 
 /** A restore replaces the tables, hence the function. */
@@ -94,9 +94,9 @@ export function instanceLookup(tables: () => Tables): InstanceLookup {
   };
 }
 
-export function areInstancesLong(tables: Tables, query: ServiceSelection): boolean {
-  if (query.through === undefined) return tables.services.exceeds(shortRowsMax, "name", caseInsensitiveKey(query.service));
-  return tables.services.size > shortRowsMax && find(tables, query).rows.length > shortRowsMax;
+export function isInstanceListLong(tables: Tables, query: ServiceSelection): boolean {
+  if (query.through === undefined) return tables.services.exceeds(singleTurnRowsMax, "name", caseInsensitiveKey(query.service));
+  return tables.services.size > singleTurnRowsMax && find(tables, query).rows.length > singleTurnRowsMax;
 }
 
 /** The instances of the services behind a gateway, once for each link. */
@@ -118,8 +118,8 @@ function* linkedInstances(
   tables: Tables,
   links: Steps<readonly GatewayLinkRecord[]>,
   resultFilter?: ResultFilter,
-): Steps<readonly GatewayInstance[]> {
-  const dump: GatewayInstance[] = [];
+): Steps<readonly InstanceBehindGateway[]> {
+  const dump: InstanceBehindGateway[] = [];
   for (const record of yield* links) {
     const query = { kind: "checkedInstances", service: record.link.Service.Name, passingOnly: false } as const;
     const instances = yield* checkServiceNodes(tables, query, resultFilter).result;
@@ -137,7 +137,7 @@ function* instancesOf(
   resultFilter?: ResultFilter,
 ): Steps<readonly ServiceInstance[]> {
   const instances = yield* tagged(tables, rows, query, resultFilter, (instance) => instance);
-  return yield* select(tables, instances, query, { fields: instanceFields, nodeOf, isShown }, resultFilter);
+  return yield* filterAndSortRows(tables, instances, query, { fields: instanceFields, nodeOf, isShown }, resultFilter);
 }
 
 function* checkedInstancesOf(
@@ -149,7 +149,13 @@ function* checkedInstancesOf(
   // An invalid filter is refused even without rows.
   if (rows.length === 0 && !query.filter) return [];
   const instances = yield* tagged(tables, rows, query, resultFilter, (instance) => withChecks(tables, instance));
-  const selected = yield* select(tables, instances, query, { fields: checkServiceNodeFields, nodeOf, isShown }, resultFilter);
+  const selected = yield* filterAndSortRows(
+    tables,
+    instances,
+    query,
+    { fields: checkServiceNodeFields, nodeOf, isShown },
+    resultFilter,
+  );
   return byHealth(selected, query);
 }
 
@@ -165,7 +171,7 @@ export function* selectInstances(
   const [tags, nodeMeta] = [query.tags ?? [], Object.entries(query.nodeMeta ?? {})];
   if (matches === undefined && tags.length + nodeMeta.length === 0) return byHealth(all, query);
   const isWanted = (one: CheckServiceNode): boolean =>
-    hasTags(one.service.tags, tags) && hasMeta(one.node, nodeMeta) && matches?.(one) !== false;
+    hasTags(one.service.tags, tags) && matchesNodeMeta(one.node, nodeMeta) && matches?.(one) !== false;
   return byHealth(yield* filterInSteps(all, isWanted), query);
 }
 
@@ -198,7 +204,7 @@ interface Found {
   readonly names: readonly string[];
   /** Further topics that change when a new instance appears, with indexes of their own. */
   readonly awaited: readonly Topic[];
-  readonly gateways?: Gateways;
+  readonly gateways?: GatewaysOfService;
 }
 
 function find(tables: Tables, { service, through }: ServiceSelection, resultFilter?: ResultFilter): Found {
@@ -256,8 +262,8 @@ function namesOf(rows: readonly ServiceRecord[]): string[] {
 }
 
 /**
- * Makes instances of the rows that have the query's tags. Leaves hidden ones for `select` to drop.
- * Whether it drops any must not depend on their tags.
+ * Makes instances of the rows that have the query's tags. Leaves hidden ones for
+ * `filterAndSortRows` to drop. Whether it drops any must not depend on their tags.
  */
 function* tagged<Instance extends ServiceInstance>(
   tables: Tables,

@@ -1,12 +1,12 @@
 /** The queries about intentions. */
-import { byPrecedence, endsCovering, toLegacyIntention } from "../../connect/intentions.ts";
+import { byPrecedence, exactAndWildcardEnds, toLegacyIntention } from "../../connect/intentions.ts";
 import { filterBudget } from "../../types/budget.ts";
 import { rejected } from "../../types/errors.ts";
 import { filterInSteps, type Steps, sortInSteps } from "../../types/steps.ts";
-import { matchedNamesMax, shortRowsMax } from "../../types/work-limits.ts";
+import { intentionMatchNamesMax, singleTurnRowsMax } from "../../types/work-limits.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { intentionFields } from "../filter/filter-fields.ts";
-import { hasMoreIntentionsThan, findIntention, intentionBetween, intentionsByEnd } from "../apply/intentions.ts";
+import { hasMoreIntentionsThan, findIntention, intentionBetween, intentionsByExactName } from "../apply/intentions.ts";
 import { evaluationForTopic } from "../tables/plain-table.ts";
 import type { QueryResults, Evaluation, QueryOf, DeferredEvaluation } from "../model/queries.ts";
 import type { IntentionRecord } from "../model/connect-records.ts";
@@ -15,7 +15,7 @@ import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
 /** An intention takes several times longer to render than most rows. */
-const shortIntentionsMax = shortRowsMax / 4;
+const shortIntentionsMax = singleTurnRowsMax / 4;
 
 export function intention(
   tables: Tables,
@@ -61,7 +61,7 @@ export function intentionMatch(
   function* select(): Steps<QueryResults["intentionMatch"]> {
     const lists: IntentionRecord[][] = [];
     for (const end of ends) {
-      const rows = endsCovering(end).flatMap((covering) => intentionsByEnd(tables, side, covering));
+      const rows = exactAndWildcardEnds(end).flatMap((covering) => intentionsByExactName(tables, side, covering));
       lists.push(yield* sortInSteps(yield* seenBy(isLegacy, rows), byPrecedence));
       yield;
     }
@@ -77,19 +77,20 @@ export function intentionMatch(
 }
 
 /** Throws `rejected` if a match has too many names. */
-export function checkMatchedNames(count: number): void {
-  if (count > matchedNamesMax) throw rejected(`Cannot match more than ${matchedNamesMax} names at once. Send several requests`);
+export function checkMatchNameLimit(count: number): void {
+  if (count > intentionMatchNamesMax)
+    throw rejected(`Cannot match more than ${intentionMatchNamesMax} names at once. Send several requests`);
 }
 
 export function intentionCheck(tables: Tables, query: QueryOf<"intentionCheck">): Evaluation<boolean> {
-  const [deciding] = endsCovering(query.destination).flatMap((destination) =>
-    endsCovering(query.source).flatMap((source) => intentionBetween(tables, { source, destination }) ?? []),
+  const [deciding] = exactAndWildcardEnds(query.destination).flatMap((destination) =>
+    exactAndWildcardEnds(query.source).flatMap((source) => intentionBetween(tables, { source, destination }) ?? []),
   );
   return evaluationForTopic(tables, topics.intentions, (deciding?.action ?? query.defaultAction) === "allow");
 }
 
-export function areIntentionsLong(tables: Tables, query: QueryOf<"intentions" | "intentionMatch">): boolean {
+export function isIntentionListLong(tables: Tables, query: QueryOf<"intentions" | "intentionMatch">): boolean {
   if (query.kind === "intentions") return tables.intentions.size > shortIntentionsMax;
   const rowsMax = shortIntentionsMax / query.ends.length;
-  return query.ends.flatMap(endsCovering).some((end) => hasMoreIntentionsThan(tables, query.side, end, rowsMax));
+  return query.ends.flatMap(exactAndWildcardEnds).some((end) => hasMoreIntentionsThan(tables, query.side, end, rowsMax));
 }

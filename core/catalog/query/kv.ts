@@ -4,7 +4,7 @@
  */
 import type { LogIndex } from "../../types/ids.ts";
 import type { FrozenKv } from "../tables/kv-table.ts";
-import { nonZeroIndex, type Evaluation, type LongEvaluation, type QueryOf, type Topic } from "../model/queries.ts";
+import { nonZeroIndex, type Evaluation, type StreamedEvaluation, type QueryOf, type Topic } from "../model/queries.ts";
 import type { KvRecord } from "../model/records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -81,16 +81,16 @@ function kvListing<Result>(tables: Tables, prefix: string, latest: LogIndex, res
   return { index: latest, result, watchTopics, invalidationTopics: anyTombstone };
 }
 
-export function longKvList(tables: Tables, { prefix }: QueryOf<"kvList">, resultFilter?: ResultFilter): LongEvaluation {
+export function longKvList(tables: Tables, { prefix }: QueryOf<"kvList">, resultFilter?: ResultFilter): StreamedEvaluation {
   return listing(tables, prefix, (frozen) => records(frozen, prefix, resultFilter));
 }
 
-export function longKvKeys(tables: Tables, query: QueryOf<"kvKeys">, resultFilter?: ResultFilter): LongEvaluation {
+export function longKvKeys(tables: Tables, query: QueryOf<"kvKeys">, resultFilter?: ResultFilter): StreamedEvaluation {
   return listing(tables, query.prefix, (frozen) => keys(frozen, query, resultFilter));
 }
 
 /** `read` yields the items, and returns the latest ModifyIndex among them. */
-function listing(tables: Tables, prefix: string, read: (frozen: FrozenKv) => Generator<unknown, LogIndex>): LongEvaluation {
+function listing(tables: Tables, prefix: string, read: (frozen: FrozenKv) => Generator<unknown, LogIndex>): StreamedEvaluation {
   const frozen = tables.kv.freeze();
   const { kvIndex } = tables;
   return {

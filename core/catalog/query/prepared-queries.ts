@@ -1,15 +1,15 @@
 /** Reads of prepared queries, and of the instances that one of them selects in this datacenter. */
 import { rejected } from "../../types/errors.ts";
 import { filterInSteps, type Steps, visitAll } from "../../types/steps.ts";
-import { queryNameLengthMax } from "../../types/work-limits.ts";
+import { preparedQueryNameLengthMax } from "../../types/work-limits.ts";
 import { checkServiceNodes } from "./instances.ts";
 import { evaluationForTopic } from "../tables/plain-table.ts";
 import { findQueryByName } from "../apply/prepared-queries.ts";
 import { renderQueryTemplate } from "../model/prepared-query-template.ts";
 import type { QueryResults, Evaluation, QueryOf, DeferredEvaluation } from "../model/queries.ts";
 import type { CheckServiceNode } from "../model/records.ts";
-import type { PreparedQueryRecord, RankedInstance, ServiceQuery } from "../model/connect-records.ts";
-import { distancesFrom, hasMeta } from "./select.ts";
+import type { PreparedQueryRecord, DistanceRankedInstance, ServiceQuery } from "../model/connect-records.ts";
+import { distancesFrom, matchesNodeMeta } from "./select.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -47,7 +47,7 @@ function* shownQueries(rows: readonly PreparedQueryRecord[], resultFilter?: Resu
 }
 
 /** Throws `rejected`. */
-export function preparedLookup(
+export function resolvePreparedQuery(
   tables: Tables,
   idOrName: string,
   resultFilter?: ResultFilter,
@@ -60,7 +60,7 @@ export function preparedLookup(
 /** Tries the ID, the name, and then the templates from the longest prefix to the empty one. */
 function lookUp(tables: Tables, idOrName: string): PreparedQueryRecord | undefined {
   if (idOrName === "") throw rejected("Missing Query ID");
-  if (idOrName.length > queryNameLengthMax) return undefined;
+  if (idOrName.length > preparedQueryNameLengthMax) return undefined;
   const byId = validateUuid(idOrName) === undefined ? tables.preparedQueries.get(idKey(idOrName)) : undefined;
   if (byId?.template.type === "") return byId;
   if (byId !== undefined) throw rejected("prepared query templates can only be resolved up by name, not by ID");
@@ -87,12 +87,12 @@ function* ranked(
   all: Steps<readonly CheckServiceNode[]>,
   { criteria, near, sourceIp }: QueryOf<"preparedInstances">,
   resultFilter?: ResultFilter,
-): Steps<readonly RankedInstance[]> {
+): Steps<readonly DistanceRankedInstance[]> {
   const instances = yield* filterInSteps(yield* all, matcherOf(criteria));
   const origin = near === "_ip" ? (tables.nodes.by("address", sourceIp)[0]?.node ?? "") : near;
   const distances = yield* distancesFrom(tables, origin, instances, ({ node }) => node.node, resultFilter);
   const own = caseInsensitiveKey(origin);
-  const found: RankedInstance[] = [];
+  const found: DistanceRankedInstance[] = [];
   yield* visitAll(instances, (instance) => {
     const node = caseInsensitiveKey(instance.node.node);
     found.push({ instance, rank: node === own ? -1 : Math.min(distances?.get(node) ?? 0, Number.MAX_VALUE) });
@@ -110,7 +110,7 @@ function matcherOf(criteria: ServiceQuery): (instance: CheckServiceNode) => bool
   const fails = (status: string) => (criteria.OnlyPassing ? status !== "passing" : status === "critical");
   return ({ node, service, checks }) => {
     if (checks.some(({ status, checkId }) => fails(status) && !ignored.has(checkId))) return false;
-    if (!hasMeta(node, ofNode) || !hasMeta(service, ofService)) return false;
+    if (!matchesNodeMeta(node, ofNode) || !matchesNodeMeta(service, ofService)) return false;
     const own = new Set(service.tags.map((tag) => tag.toLowerCase()));
     return required.every((tag) => own.has(tag)) && ![...own].some((tag) => banned.has(tag));
   };

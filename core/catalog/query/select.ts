@@ -5,14 +5,14 @@ import { distance } from "../apply/coordinates.ts";
 import { filterBudget } from "../../types/budget.ts";
 import { filterInSteps, sortInSteps, type Steps } from "../../types/steps.ts";
 import { compileFilter } from "../filter/filter.ts";
-import type { Selection } from "../model/queries.ts";
+import type { FilterAndSortOptions } from "../model/queries.ts";
 import type { NodeRecord } from "../model/records.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import type { RecordShape } from "../../schema/table.ts";
 
-export interface Selectable<Row> {
+export interface RowAccessors<Row> {
   readonly fields: RecordShape<Row>;
   readonly nodeOf: (row: Row) => string;
   readonly isShown: (row: Row, resultFilter: ResultFilter) => boolean;
@@ -22,11 +22,11 @@ export interface Selectable<Row> {
  * Applies the parts of a selection in Consul's order. Throws `rejected` for an invalid filter, even
  * when there are no rows.
  */
-export function* select<Row>(
+export function* filterAndSortRows<Row>(
   tables: Tables,
   rows: readonly Row[],
-  selection: Selection,
-  { fields, nodeOf, isShown }: Selectable<Row>,
+  selection: FilterAndSortOptions,
+  { fields, nodeOf, isShown }: RowAccessors<Row>,
   resultFilter: ResultFilter | undefined,
 ): Steps<readonly Row[]> {
   const matches = compileFilter(selection.filter ?? "", fields, filterBudget(tables.isFrozen));
@@ -35,7 +35,7 @@ export function* select<Row>(
   if (nodeMeta.length > 0) {
     selected = yield* filterInSteps(selected, (row) => {
       const node = tables.nodes.get(caseInsensitiveKey(nodeOf(row)));
-      return node !== undefined && resultFilter?.node(node) !== false && hasMeta(node, nodeMeta);
+      return node !== undefined && resultFilter?.node(node) !== false && matchesNodeMeta(node, nodeMeta);
     });
   }
   if (matches !== undefined) selected = yield* filterInSteps(selected, matches);
@@ -48,7 +48,10 @@ export function* select<Row>(
   });
 }
 
-export function hasMeta({ meta = {} }: Pick<NodeRecord, "meta">, wanted: readonly (readonly [string, string])[]): boolean {
+export function matchesNodeMeta(
+  { meta = {} }: Pick<NodeRecord, "meta">,
+  wanted: readonly (readonly [string, string])[],
+): boolean {
   return wanted.every(([key, value]) => Object.hasOwn(meta, key) && meta[key] === value);
 }
 

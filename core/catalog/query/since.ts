@@ -9,7 +9,7 @@ import type { Tables } from "../tables/tables.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 
 /** The query that reads the rows. */
-export function underlyingQuery({
+export function baseQueryOfChecksSince({
   node,
   service,
 }: QueryOf<"checksSince">): QueryOf<"checkedInstances" | "nodeChecks" | "checksInState"> {
@@ -17,12 +17,12 @@ export function underlyingQuery({
   return node === "" ? { kind: "checksInState", state: "any" } : { kind: "nodeChecks", node };
 }
 
-export function checksSince(
+export function checksWithStatusTime(
   tables: Tables,
   query: QueryOf<"checksSince">,
   resultFilter?: ResultFilter,
 ): DeferredEvaluation<QueryResults["checksSince"]> {
-  const rows = underlyingQuery(query);
+  const rows = baseQueryOfChecksSince(query);
   if (rows.kind === "checksInState") return checksInState(tables, rows, resultFilter);
   if (rows.kind === "nodeChecks") return nodeChecks(tables, rows, resultFilter);
   const found = checkServiceNodes(tables, rows, resultFilter);

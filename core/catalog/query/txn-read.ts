@@ -6,8 +6,8 @@ import { type AgentError, rejected } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { TxnOp, TxnResult } from "../model/commands.ts";
 import type { FrozenKv } from "../tables/kv-table.ts";
-import { readTxnTreesMax, shortBytesMax, shortRowsMax } from "../../types/work-limits.ts";
-import { type QueryResults, nonZeroIndex, type Evaluation, type LongEvaluation, type Topic } from "../model/queries.ts";
+import { readTxnTreesMax, singleTurnBytesMax, singleTurnRowsMax } from "../../types/work-limits.ts";
+import { type QueryResults, nonZeroIndex, type Evaluation, type StreamedEvaluation, type Topic } from "../model/queries.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { Tables } from "../tables/tables.ts";
 import { isReadOnly, isTreeRead, runOp, runTxn, TreeReadBudget, type TxnOutcome } from "../apply/txn.ts";
@@ -24,14 +24,14 @@ export function readTxn(tables: Tables, ops: readonly TxnOp[]): Evaluation<Query
 }
 
 /** True when the trees that are read are no short answer. Counts no further than that. */
-export function isLongTxn(tables: Tables, ops: readonly TxnOp[]): boolean {
-  const room = new TreeReadBudget({ rows: shortRowsMax, bytes: shortBytesMax });
+export function txnReadsLargeTrees(tables: Tables, ops: readonly TxnOp[]): boolean {
+  const room = new TreeReadBudget({ rows: singleTurnRowsMax, bytes: singleTurnBytesMax });
   for (const op of ops) if (isTreeRead(op) && !room.isExceeded) tables.kv.scanLengths(op.key, (length) => room.take(length));
   return room.isExceeded && failureOf(tables, ops) === undefined;
 }
 
 /** As {@link readTxn}: yields the results one by one. */
-export function readLongTxn(tables: Tables, ops: readonly TxnOp[]): LongEvaluation {
+export function readLongTxn(tables: Tables, ops: readonly TxnOp[]): StreamedEvaluation {
   const index = indexOf(tables);
   // Everything but the trees is short, and is read now.
   const others = ops.map((op) => (isTreeRead(op) ? [] : runOp(tables, 0, op, 0)));

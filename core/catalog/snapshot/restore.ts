@@ -16,7 +16,7 @@
  */
 import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
-import { type DecodedSnapshot, type RestoringRow, SnapshotReader } from "./snapshot.ts";
+import { type DecodedSnapshot, type PendingRestoreChunkRow, SnapshotReader } from "./snapshot.ts";
 import type { Tables } from "../tables/tables.ts";
 
 /** The maximum size in bytes of a snapshot that can be restored. */
@@ -42,7 +42,7 @@ export class PendingRestore {
    */
   static resume(
     before: PendingRestore | undefined,
-    rows: readonly RestoringRow[],
+    rows: readonly PendingRestoreChunkRow[],
     begin: (id: string) => PendingRestore,
   ): PendingRestore | undefined {
     let restoring = before;
@@ -84,7 +84,7 @@ export class PendingRestore {
    * The restore as rows of a server's snapshot: first one for the restore itself, then one for each
    * chunk.
    */
-  rows(): readonly RestoringRow[] {
-    return [[this.id, emptyBytes], ...this.#chunks.map((bytes): RestoringRow => [this.id, bytes])];
+  rows(): readonly PendingRestoreChunkRow[] {
+    return [[this.id, emptyBytes], ...this.#chunks.map((bytes): PendingRestoreChunkRow => [this.id, bytes])];
   }
 }

@@ -8,18 +8,18 @@
  * records that it refers to must come before it, because commands rely on the catalog's invariants.
  */
 import { decodeStruct, isInStoredForm } from "../../connect/entry-decode.ts";
-import { isStoredEntry } from "../../connect/entry-rules.ts";
+import { hasStoredEntryShape } from "../../connect/entry-rules.ts";
 import { validateCaConfiguration } from "../../connect/ca-settings.ts";
-import { requestRulesShape } from "../../connect/entry-schema.ts";
+import { l7IntentionShape } from "../../connect/entry-schema.ts";
 import { goQuote } from "../../go/text.ts";
 import { isUint64, type LogIndex } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
-import { conflictOf } from "../apply/acl.ts";
-import type { AclRow } from "../model/acl-records.ts";
+import { validateAclConstraints } from "../apply/acl.ts";
+import type { TaggedAclRecord } from "../model/acl-records.ts";
 import type { CaRecord } from "../model/ca-records.ts";
 import { findIntention } from "../apply/intentions.ts";
-import { conflictOfQuery } from "../apply/prepared-queries.ts";
-import { serviceQueryFrom } from "../model/prepared-query-fields.ts";
+import { validateQueryConstraints } from "../apply/prepared-queries.ts";
+import { serviceQueryFromJson } from "../model/prepared-query-fields.ts";
 import type { CheckRecord } from "../model/records.ts";
 import type { IntentionRecord, PreparedQuery } from "../model/connect-records.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
@@ -40,7 +40,7 @@ import {
   uint,
 } from "../../schema/schema.ts";
 import { invalidProperty, isRecord, isValid } from "../../schema/validate.ts";
-import { checkTable, nodeTable, serviceTable, sessionTable } from "../model/record-tables.ts";
+import { checkRecordShape, nodeRecordShape, serviceRecordShape, sessionRecordShape } from "../model/record-tables.ts";
 
 type Fields = StructShape["fields"];
 
@@ -86,12 +86,12 @@ const preparedQuery: Fields = {
   session: text,
   token: text,
   template: struct({ type: text, regexp: text, removesEmptyTags: flag }),
-  service: tested((value) => deepEqual(serviceQueryFrom(value), value)),
+  service: tested((value) => deepEqual(serviceQueryFromJson(value), value)),
   dnsTtl: text,
 };
 
 const intentionEnd = struct({ namespace: text, name: text, remote: textMap });
-const requestRules = (rules: object) => isInStoredForm(rules, (json) => decodeStruct(requestRulesShape, json, "agent"));
+const requestRules = (rules: object) => isInStoredForm(rules, (json) => decodeStruct(l7IntentionShape, json, "agent"));
 const intention: Fields = {
   source: intentionEnd,
   destination: intentionEnd,
@@ -133,16 +133,16 @@ const ca: Fields = {
 
 /** For each table whose rows are objects, the type of each field. */
 const objects: Readonly<Record<string, Fields | undefined>> = {
-  nodes: nodeTable.properties,
-  services: serviceTable.properties,
-  checks: checkTable.properties,
-  sessions: sessionTable.properties,
+  nodes: nodeRecordShape.properties,
+  services: serviceRecordShape.properties,
+  checks: checkRecordShape.properties,
+  sessions: sessionRecordShape.properties,
   coordinates: coordinate,
   historyRules: { prefix: text, isEnabled: flag },
   autopilot: { ...autopilot, ...indexed },
   ca,
   preparedQueries: { ...preparedQuery, ...indexed },
-  configEntries: { entry: tested(isStoredEntry), ...indexed },
+  configEntries: { entry: tested(hasStoredEntryShape), ...indexed },
   intentions: { ...described, ...intention },
   policies: { ...described, hash: text, name: text, rules: text, datacenters: texts },
   roles: { ...described, ...ruleSources, hash: text, name: text },
@@ -236,7 +236,7 @@ function validateReferences(table: string, row: unknown, tables: Tables): string
         : "names a session that does not exist";
     }
     case "preparedQueries":
-      return refused(conflictOfQuery(tables, row as PreparedQuery));
+      return refused(validateQueryConstraints(tables, row as PreparedQuery));
     case "intentions":
       return findIntention(tables, (row as IntentionRecord).id) && "has a duplicate ID";
     case "policies":
@@ -244,7 +244,7 @@ function validateReferences(table: string, row: unknown, tables: Tables): string
     case "authMethods":
     case "bindingRules":
     case "tokens":
-      return refused(conflictOf(tables.acl, { table, record: row } as AclRow));
+      return refused(validateAclConstraints(tables.acl, { table, record: row } as TaggedAclRecord));
     default:
       return undefined;
   }

@@ -20,12 +20,12 @@ import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { historyPrefixesMax, versionsPerKeyMax } from "../../types/work-limits.ts";
 import { aclTableNames, putAclRecord } from "../tables/acl-tables.ts";
-import type { ChangeLogHead } from "../tables/change-log.ts";
+import type { ChangeLogMetadata } from "../tables/change-log.ts";
 import type { LoggedChange } from "../tables/change-queue.ts";
-import type { RecordChange, HistoryRule } from "../model/changes.ts";
+import type { RecordChange, KvHistoryRule } from "../model/changes.ts";
 import { isHistoryEnabled, sortByLongestPrefix } from "../tables/kv-history.ts";
 import type { CheckRecord, KvRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
-import { checksOf } from "../apply/sessions.ts";
+import { sessionCheckIds } from "../apply/sessions.ts";
 import { reuseEqual } from "./sharing.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import { internCheckFields, internServiceFields } from "../model/shared-fields.ts";
@@ -35,7 +35,7 @@ import type { Tables } from "../tables/tables.ts";
 import { AuthorRunLengthCodec, type PackedAuthor, withAuthor } from "../tables/authors.ts";
 
 /** The first word of every snapshot. It identifies the content of an archive. */
-export const snapshotFormat = "proconsul-catalog";
+export const snapshotMagic = "proconsul-catalog";
 export const snapshotVersion = 1;
 /**
  * A frame is complete when its rows reach this size: large enough to be efficient, small enough not
@@ -110,7 +110,7 @@ export interface SnapshotExtras {
   readonly lastIndex: LogIndex;
   readonly offset: number;
   /** The parts of an operator's snapshot that is being restored. */
-  readonly restoring: readonly RestoringRow[];
+  readonly restoring: readonly PendingRestoreChunkRow[];
   /**
    * Leaves out the latest changes, which mean nothing to the cluster that restores an archive, and
    * the join codes, because a restore would bring spent ones back. Also leaves out the history
@@ -118,7 +118,7 @@ export interface SnapshotExtras {
    */
   readonly isForArchive?: boolean;
 }
-export type RestoringRow = readonly [id: string, bytes: Bytes];
+export type PendingRestoreChunkRow = readonly [id: string, bytes: Bytes];
 
 export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: () => void): CatalogSnapshot {
   const { lastIndex, offset, restoring } = extras;
@@ -153,7 +153,7 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
 
   function* frames(): Generator<Bytes> {
     try {
-      yield encodeSnapshotFrame([snapshotFormat, snapshotVersion, lastIndex, kvIndex, offset]);
+      yield encodeSnapshotFrame([snapshotMagic, snapshotVersion, lastIndex, kvIndex, offset]);
       let count = 1;
       for (const [name, table] of Object.entries(rows))
         for (const bytes of encodeRowFrames(name, table)) {
@@ -168,7 +168,7 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
   return { lastIndex, kvIndex, tables: rows, release, [Symbol.iterator]: frames };
 }
 
-function* enabledBy(rules: readonly HistoryRule[], versions: Iterable<KvRecord>): Generator<KvRecord> {
+function* enabledBy(rules: readonly KvHistoryRule[], versions: Iterable<KvRecord>): Generator<KvRecord> {
   for (const version of versions) if (isHistoryEnabled(rules, version.key) === true) yield version;
 }
 
@@ -252,7 +252,7 @@ export class SnapshotReader {
   #lastIndex: LogIndex = 0;
   #kvIndex: LogIndex = 0;
   #offset = 0;
-  #restoring: RestoringRow[] = [];
+  #restoring: PendingRestoreChunkRow[] = [];
   readonly #indexes: [string, LogIndex][] = [];
   /** Index of the last tombstone. Infinity once one was older than the one before it. */
   #lastTombstoneIndex: LogIndex = 0;
@@ -297,7 +297,7 @@ export class SnapshotReader {
    * Returns what was read of an unfinished restore since the last call. It is not kept until the
    * end, because it can be as large as everything else.
    */
-  takeRestoring(): readonly RestoringRow[] {
+  takeRestoring(): readonly PendingRestoreChunkRow[] {
     const taken = this.#restoring;
     if (taken.length > 0) this.#restoring = [];
     return taken;
@@ -331,7 +331,7 @@ export class SnapshotReader {
   }
 
   #readHeader([name, found, lastIndex, kvIndex, offset = 0]: Header): void {
-    if (name !== snapshotFormat) throw corrupt("it is not a catalog snapshot");
+    if (name !== snapshotMagic) throw corrupt("it is not a catalog snapshot");
     if (found !== snapshotVersion) throw corrupt(`its version ${String(found)} is not ${snapshotVersion}`);
     this.#lastIndex = wholeNumber(lastIndex);
     this.#kvIndex = wholeNumber(kvIndex);
@@ -349,7 +349,7 @@ export class SnapshotReader {
       }
     }
     if (this.#keepsKeys || (table !== "kv" && table !== "history")) this.#putRows(table, value);
-    else for (const row of value as KvRow[]) kvRecord(row, this.#authors);
+    else for (const row of value as KvRow[]) kvRecordFromRow(row, this.#authors);
   }
 
   #putRows(table: string, value: unknown[]): void {
@@ -361,7 +361,7 @@ export class SnapshotReader {
       case "sessions":
         for (const row of value as SessionRecord[]) {
           tables.sessions.put(this.#reuseEqual("sessions", row));
-          for (const checkId of checksOf(row)) tables.sessionChecks.put({ node: row.node, checkId, session: row.id });
+          for (const checkId of sessionCheckIds(row)) tables.sessionChecks.put({ node: row.node, checkId, session: row.id });
         }
         return;
       case "invites":
@@ -386,10 +386,10 @@ export class SnapshotReader {
         }
         return;
       case "kv":
-        for (const row of value as KvRow[]) tables.kv.put(kvRecord(row, this.#authors));
+        for (const row of value as KvRow[]) tables.kv.put(kvRecordFromRow(row, this.#authors));
         return;
       case "historyRules":
-        tables.history.rules = sortByLongestPrefix([...tables.history.rules, ...(value as HistoryRule[])]);
+        tables.history.rules = sortByLongestPrefix([...tables.history.rules, ...(value as KvHistoryRule[])]);
         if (tables.history.rules.length > historyPrefixesMax) throw corrupt("the history has too many prefixes");
         return;
       case "history":
@@ -398,7 +398,7 @@ export class SnapshotReader {
         return;
       case "changeLog":
         this.#hasChanges = this.#trusted;
-        if (this.#trusted) tables.changes.restoreHead(value[0] as ChangeLogHead);
+        if (this.#trusted) tables.changes.restoreHead(value[0] as ChangeLogMetadata);
         return;
       case "changes":
         if (this.#trusted)
@@ -406,7 +406,7 @@ export class SnapshotReader {
         return;
       case "restoring":
         // The frame's bytes may be reused, and these rows are the only ones that would keep them.
-        for (const [id, bytes] of value as RestoringRow[]) this.#restoring.push([id, bytes.slice()]);
+        for (const [id, bytes] of value as PendingRestoreChunkRow[]) this.#restoring.push([id, bytes.slice()]);
         return;
       default: {
         const name = plainTables.find((plain) => plain === table);
@@ -428,7 +428,7 @@ export class SnapshotReader {
   }
 }
 
-export function kvRecord(
+export function kvRecordFromRow(
   [key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0, author]: KvRow,
   authors: AuthorRunLengthCodec,
 ): KvRecord {
@@ -447,7 +447,7 @@ export function kvRecord(
 
 /** Copies a value that retained-keys.ts would share, because the frame's bytes may be reused. */
 function keptRecord(row: KvRow, authors: AuthorRunLengthCodec): KvRecord {
-  const record = kvRecord(row, authors);
+  const record = kvRecordFromRow(row, authors);
   return hasOwnSlab(record.value.length) ? { ...record, value: new Uint8Array(record.value) } : record;
 }
 

@@ -1,6 +1,6 @@
 import type { Bytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { encodeSnapshotFrame, frameBytesTarget, frameRowsMax, snapshotFormat, snapshotVersion } from "./snapshot.ts";
+import { encodeSnapshotFrame, frameBytesTarget, frameRowsMax, snapshotMagic, snapshotVersion } from "./snapshot.ts";
 
 /**
  * Makes a catalog snapshot from rows of another source. Successive rows of the same table share
@@ -13,7 +13,7 @@ export class SnapshotWriter {
   #frames = 0;
 
   begin(head: { readonly lastIndex: LogIndex; readonly kvIndex: LogIndex }): Bytes {
-    return this.#frame([snapshotFormat, snapshotVersion, head.lastIndex, head.kvIndex, 0]);
+    return this.#frame([snapshotMagic, snapshotVersion, head.lastIndex, head.kvIndex, 0]);
   }
 
   /** Takes a row of about `bytes` bytes, and returns the frames that are complete. */

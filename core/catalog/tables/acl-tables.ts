@@ -1,5 +1,5 @@
 /** The tables of ACLs. */
-import type { AclRecords, AclTable } from "../model/acl-records.ts";
+import type { AclRecordByTable, AclTable } from "../model/acl-records.ts";
 import type { Journal } from "./journal.ts";
 import { caseInsensitiveKey, Table } from "./table.ts";
 
@@ -13,7 +13,7 @@ interface Indexes {
   readonly authMethods: never;
   readonly bindingRules: "authMethod";
 }
-export type AclTables = { readonly [Name in AclTable]: Table<AclRecords[Name], Indexes[Name]> };
+export type AclTables = { readonly [Name in AclTable]: Table<AclRecordByTable[Name], Indexes[Name]> };
 
 /** Times of equal length sort as texts. */
 const timeDigits = 16;
@@ -23,26 +23,28 @@ export function createAclTables(journal: Journal): AclTables {
   const name = (row: { readonly name: string }) => caseInsensitiveKey(row.name);
   const authMethod = (row: { readonly authMethod: string }) => caseInsensitiveKey(row.authMethod) || undefined;
   return {
-    tokens: new Table<AclRecords["tokens"], Indexes["tokens"]>(journal, id, {
+    tokens: new Table<AclRecordByTable["tokens"], Indexes["tokens"]>(journal, id, {
       secretHash: (token) => caseInsensitiveKey(token.secretHash),
       authMethod,
       expiry: ({ isLocal, expires }) =>
-        expires === undefined ? undefined : expiryPrefix(isLocal) + String(Math.ceil(expires)).padStart(timeDigits, "0"),
+        expires === undefined
+          ? undefined
+          : tokenExpiryIndexPrefix(isLocal) + String(Math.ceil(expires)).padStart(timeDigits, "0"),
     }),
-    policies: new Table<AclRecords["policies"], "name">(journal, id, { name }),
-    roles: new Table<AclRecords["roles"], "name">(journal, id, { name }),
-    authMethods: new Table<AclRecords["authMethods"]>(journal, id, {}),
-    bindingRules: new Table<AclRecords["bindingRules"], "authMethod">(journal, id, { authMethod }),
+    policies: new Table<AclRecordByTable["policies"], "name">(journal, id, { name }),
+    roles: new Table<AclRecordByTable["roles"], "name">(journal, id, { name }),
+    authMethods: new Table<AclRecordByTable["authMethods"]>(journal, id, {}),
+    bindingRules: new Table<AclRecordByTable["bindingRules"], "authMethod">(journal, id, { authMethod }),
   };
 }
 
 /** Local and global tokens expire apart: only the primary datacenter deletes global ones. */
-export function expiryPrefix(isLocal: boolean): string {
+export function tokenExpiryIndexPrefix(isLocal: boolean): string {
   return isLocal ? "local" : "global";
 }
 
 /** Stores a record in a table that is chosen at run time. */
-export function putAclRecord<Name extends AclTable>(acl: AclTables, table: Name, record: AclRecords[Name]): void {
+export function putAclRecord<Name extends AclTable>(acl: AclTables, table: Name, record: AclRecordByTable[Name]): void {
   acl[table].put(record);
 }
 

@@ -5,7 +5,7 @@ import type { KvRecord } from "../model/records.ts";
 
 const sharedMax = 1024;
 
-export class Authors {
+export class KvAuthorColumn {
   readonly #byRow: (string | undefined)[] = [];
   /** Each decoded command brings its own string, and a million rows should share one. */
   readonly #interned = new BoundedMap<string, string>(sharedMax);

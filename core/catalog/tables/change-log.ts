@@ -11,7 +11,7 @@ import {
   type Leader,
   type LoggedKind,
   loggedKinds,
-  type NamedRecord,
+  type NodeOrServiceNames,
   type Retention,
   serviceNameOf,
 } from "../model/changes.ts";
@@ -30,7 +30,7 @@ const changeBytes = 256;
 const milestoneShare = 1 / 16;
 
 /** The state of the log besides its changes, as a snapshot holds it. */
-export interface ChangeLogHead {
+export interface ChangeLogMetadata {
   readonly retention: Retention;
   readonly leader: Leader | undefined;
   readonly firstTime: LeaderTime;
@@ -137,7 +137,7 @@ export class ChangeLog {
   }
 
   /** The log of this moment, for a snapshot. Must be released. */
-  freeze(): { readonly head: ChangeLogHead; changes(): Iterable<LoggedChange>; release(): void } {
+  freeze(): { readonly head: ChangeLogMetadata; changes(): Iterable<LoggedChange>; release(): void } {
     const { retention, leader, firstTime, lastTime } = this;
     const horizons = this.#queues.map(({ horizon, horizonTime }) => [horizon, horizonTime] as const);
     const queues = this.#queues.map((queue) => queue.freeze());
@@ -152,7 +152,7 @@ export class ChangeLog {
     };
   }
 
-  restoreHead({ retention, leader, firstTime, lastTime, horizons, removalLog }: ChangeLogHead): void {
+  restoreHead({ retention, leader, firstTime, lastTime, horizons, removalLog }: ChangeLogMetadata): void {
     this.removalLog = removalLog && new RemovalLog(removalLog);
     this.retention = retention;
     this.leader = leader;
@@ -189,7 +189,7 @@ export class ChangeLog {
     return largest;
   }
 
-  #wakeReadersOf(record: NamedRecord | undefined): void {
+  #wakeReadersOf(record: NodeOrServiceNames | undefined): void {
     if (record === undefined) return;
     this.#watches.touch(topics.changesOfNode(record.node));
     const service = serviceNameOf(record);

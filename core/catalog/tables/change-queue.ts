@@ -2,7 +2,7 @@
 import type { RowId } from "../../structures/packed-rows.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { Cursor, RecordChange } from "../model/changes.ts";
-import { RetainedKeys } from "./retained-keys.ts";
+import { RetainedKvVersions } from "./retained-keys.ts";
 import type { LeaderTime } from "../model/records.ts";
 
 /**
@@ -35,7 +35,7 @@ export class ChangeQueue {
   /** Changes up to this index may be forgotten. */
   horizon: LogIndex = 0;
   horizonTime: LeaderTime = 0;
-  readonly #keys = new RetainedKeys();
+  readonly #keys = new RetainedKvVersions();
   /** The slots from `#first` up to `#end` are in use. */
   #slots = new Float64Array(0);
   /** By slot. A change of a key has none, so that a write leaves no object behind. */

@@ -1,15 +1,20 @@
 /** The tables of connect-commands.ts. */
 import { servicesNamedBy } from "../../connect/config-entries.ts";
-import { configuredLinks } from "../../connect/gateways.ts";
-import { type IntentionEnds, idOf, needsHttp, jwtProvidersOf } from "../../connect/intentions.ts";
+import { gatewayServicesOfEntry } from "../../connect/gateways.ts";
+import { type IntentionEnds, storedOrDerivedId, needsHttp, jwtProvidersOf } from "../../connect/intentions.ts";
 import type { Journal } from "./journal.ts";
-import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQueryRecord } from "../model/connect-records.ts";
+import {
+  type ConfigEntryRecord,
+  type IntentionRecord,
+  isNamedOrTemplateQuery,
+  type PreparedQueryRecord,
+} from "../model/connect-records.ts";
 import { caseInsensitiveKey, Table } from "./table.ts";
 import { idKey } from "../model/uuid.ts";
 
 export function preparedQueryTable(journal: Journal): Table<PreparedQueryRecord, "name" | "session"> {
   return new Table(journal, ({ id }) => idKey(id), {
-    name: (query) => (isNamed(query) ? caseInsensitiveKey(query.name) : undefined),
+    name: (query) => (isNamedOrTemplateQuery(query) ? caseInsensitiveKey(query.name) : undefined),
     session: ({ session }) => (session === "" ? undefined : idKey(session)),
   });
 }
@@ -18,7 +23,7 @@ export function preparedQueryTable(journal: Journal): Table<PreparedQueryRecord,
 export function configEntryTable(journal: Journal): Table<ConfigEntryRecord, "named"> {
   return new Table(journal, ({ entry }) => caseInsensitiveKey(entry.Kind, entry.Name), {
     named: ({ entry }) =>
-      [...servicesNamedBy(entry), ...configuredLinks(entry).map(({ Service }) => Service.Name)].map((name) =>
+      [...servicesNamedBy(entry), ...gatewayServicesOfEntry(entry).map(({ Service }) => Service.Name)].map((name) =>
         caseInsensitiveKey(name),
       ),
   });
@@ -28,7 +33,7 @@ type IntentionIndex = "id" | "source" | "provider" | "needsHttp";
 
 export function intentionTable(journal: Journal): Table<IntentionRecord, IntentionIndex> {
   return new Table<IntentionRecord, IntentionIndex>(journal, intentionKey, {
-    id: (row) => idKey(idOf(row)),
+    id: (row) => idKey(storedOrDerivedId(row)),
     source: ({ source }) => caseInsensitiveKey(source.namespace, source.name),
     provider: (row) => jwtProvidersOf(row).map((name) => JSON.stringify(name)),
     needsHttp: (row) => (needsHttp(row) ? caseInsensitiveKey(row.destination.name) : undefined),

@@ -9,7 +9,7 @@
 import type { LogIndex } from "../../types/ids.ts";
 import type { CheckRecord, ServiceRecord } from "../model/records.ts";
 import { caseInsensitiveKey } from "./table.ts";
-import { connectName, type Tables } from "./tables.ts";
+import { connectDestinationName, type Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
 
 export function invalidateNode(tables: Tables, name: string, index: LogIndex): void {
@@ -37,7 +37,7 @@ export function invalidateService(tables: Tables, service: ServiceRecord, index:
  */
 function markInstance(tables: Tables, service: ServiceRecord, index: LogIndex): void {
   tables.touch(topics.instances(service.service));
-  const name = connectName(service);
+  const name = connectDestinationName(service);
   if (name === undefined) return;
   if (tables.services.hasBy("connect", caseInsensitiveKey(name))) tables.bump(topics.connect(name), index);
   else {

@@ -6,12 +6,12 @@
  * A version goes when its key has too many, or when it is the oldest of all and the bytes are used
  * up. So a key that is written all the time pushes out only its own versions.
  */
-import { AgeList } from "../../structures/age-list.ts";
+import { WeightedIdQueue } from "../../structures/age-list.ts";
 import type { RowId } from "../../structures/packed-rows.ts";
 import { emptyBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { HistoryRule, Retention } from "../model/changes.ts";
-import { RetainedKeys } from "./retained-keys.ts";
+import type { KvHistoryRule, Retention } from "../model/changes.ts";
+import { RetainedKvVersions } from "./retained-keys.ts";
 import type { KvRecord, LeaderTime } from "../model/records.ts";
 
 /**
@@ -30,12 +30,12 @@ export function isDeletion(version: KvRecord): boolean {
 }
 
 /** `rules` has the longest prefix first. Undefined if none matches. */
-export function isHistoryEnabled(rules: readonly HistoryRule[], key: string): boolean | undefined {
+export function isHistoryEnabled(rules: readonly KvHistoryRule[], key: string): boolean | undefined {
   for (const rule of rules) if (key.startsWith(rule.prefix)) return rule.isEnabled;
   return undefined;
 }
 
-export function sortByLongestPrefix(rules: readonly HistoryRule[]): readonly HistoryRule[] {
+export function sortByLongestPrefix(rules: readonly KvHistoryRule[]): readonly KvHistoryRule[] {
   return rules.toSorted((one, other) => other.prefix.length - one.prefix.length || (one.prefix < other.prefix ? -1 : 1));
 }
 
@@ -60,14 +60,14 @@ interface Chain {
 
 export class KvHistory {
   /** The longest prefix first. The list is replaced, never changed. */
-  rules: readonly HistoryRule[] = [];
-  readonly #kept = new RetainedKeys();
+  rules: readonly KvHistoryRule[] = [];
+  readonly #kept = new RetainedKvVersions();
   /** No chain is empty. */
   readonly #byKey = new Map<string, Chain>();
   /** By row: its chain, and the next version in it. */
   readonly #chains: (Chain | undefined)[] = [];
   readonly #newer: RowId[] = [];
-  readonly #ages = new AgeList();
+  readonly #ages = new WeightedIdQueue();
 
   get bytes(): number {
     return this.#ages.weight;

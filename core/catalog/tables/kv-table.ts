@@ -20,7 +20,7 @@ import { PackedRows, type RowId } from "../../structures/packed-rows.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { Journal } from "./journal.ts";
 import type { KvRecord } from "../model/records.ts";
-import { Authors, withAuthor } from "./authors.ts";
+import { KvAuthorColumn, withAuthor } from "./authors.ts";
 
 /** The records at one moment. Must be released. */
 export interface FrozenKv {
@@ -62,7 +62,7 @@ export class KvTable {
   readonly #journal: Journal;
   #ids = new OrderedMap<RowId>();
   readonly #rows = new PackedRows();
-  readonly #authors = new Authors();
+  readonly #authors = new KvAuthorColumn();
   readonly #extras = new Map<RowId, Extras>();
   /**
    * The last key that was looked up, and its row. A caller that puts a key has just looked at it,

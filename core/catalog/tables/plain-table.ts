@@ -7,7 +7,7 @@ import type { Indexed } from "../model/records.ts";
 import type { Tables } from "./tables.ts";
 
 /** The row that replaces `before` at `index`. Undefined if the fields are the same. */
-export function updatedRow<Fields extends object>(
+export function updatedRowIfChanged<Fields extends object>(
   before: Indexed | undefined,
   fields: Fields,
   index: LogIndex,

@@ -5,17 +5,17 @@
 import { hasOwnSlab, PackedRows, type RowId } from "../../structures/packed-rows.ts";
 import { emptyBytes } from "../../types/bytes.ts";
 import type { KvRecord } from "../model/records.ts";
-import { Authors, withAuthor } from "./authors.ts";
+import { KvAuthorColumn, withAuthor } from "./authors.ts";
 
 /** Reads the records of one moment, also those that were removed since. Must be released. */
-export interface FrozenKeys {
+export interface FrozenKvVersions {
   read(id: RowId): KvRecord;
   release(): void;
 }
 
-export class RetainedKeys {
+export class RetainedKvVersions {
   readonly #rows = new PackedRows();
-  readonly #authors = new Authors();
+  readonly #authors = new KvAuthorColumn();
   readonly #keys: string[] = [];
   /** The fields that few records have. */
   readonly #extras = new Map<RowId, Partial<KvRecord>>();
@@ -62,7 +62,7 @@ export class RetainedKeys {
   }
 
   /** O(1). */
-  freeze(): FrozenKeys {
+  freeze(): FrozenKvVersions {
     const overlay = new Map<RowId, KvRecord>();
     this.#overlays.add(overlay);
     return { read: (id) => overlay.get(id) ?? this.read(id), release: () => void this.#overlays.delete(overlay) };

@@ -5,12 +5,12 @@
  */
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { ItemOf } from "../model/queries.ts";
+import type { ResultItemOf } from "../model/queries.ts";
 import type { ServiceRecord } from "../model/records.ts";
 
-export interface ServiceSummary {
+export interface ServiceTagsSummary {
   /** The name with the sorted union of the instances' tags. */
-  readonly item: ItemOf<"services">;
+  readonly item: ResultItemOf<"services">;
   /** The highest ModifyIndex of the instances. */
   readonly modifyIndex: LogIndex;
 }
@@ -19,22 +19,22 @@ export interface ServiceSummary {
  * Each change of an instance replaces the row of its name. So all copies of the tables that hold a
  * row have the same instances under that name, and can share its summary.
  */
-export interface ServiceName {
+export interface ServiceNameRow {
   readonly service: string;
   readonly instances: number;
   /** The first reader fills this in, so that a write does no work for it. */
-  summary: ServiceSummary | undefined;
+  summary: ServiceTagsSummary | undefined;
 }
 
 export class ServiceNames {
-  #rows = new OrderedMap<ServiceName>();
+  #rows = new OrderedMap<ServiceNameRow>();
 
-  get(service: string): ServiceName | undefined {
+  get(service: string): ServiceNameRow | undefined {
     return this.#rows.get(service);
   }
 
   /** Sorted by name. */
-  rows(): readonly ServiceName[] {
+  rows(): readonly ServiceNameRow[] {
     return this.#rows.valuesOf("");
   }
 

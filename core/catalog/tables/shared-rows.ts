@@ -10,7 +10,7 @@ import type { Steps } from "../../types/steps.ts";
 /** The watchers of a list are answered one after the other, so few lists are needed at a time. */
 const listsMax = 16;
 
-export class SharedRows {
+export class UnfilteredListCache {
   /** How many lists were evaluated. */
   evaluations = 0;
   readonly #lists = new BoundedMap<string, { readonly index: LogIndex; readonly rows: readonly unknown[] }>(listsMax);

@@ -13,7 +13,7 @@ import { foldCase } from "../../types/names.ts";
  * Returns the index part of a row's key. A row for which it returns undefined is not in that index.
  * With a list, the row is found under each of its items.
  */
-export type KeyOf<Row> = (row: Row) => string | readonly string[] | undefined;
+export type IndexKeyExtractor<Row> = (row: Row) => string | readonly string[] | undefined;
 
 /** Called for each row that is put or deleted, also by a rollback. */
 type OnChange<Row> = (before: Row | undefined, after: Row | undefined) => void;
@@ -21,7 +21,7 @@ type OnChange<Row> = (before: Row | undefined, after: Row | undefined) => void;
 export class Table<Row, Index extends string = never> {
   readonly #journal: Journal;
   readonly #keyOf: (row: Row) => string;
-  readonly #indexes: readonly { readonly name: Index; readonly keyOf: KeyOf<Row>; rows: OrderedMap<Row> }[];
+  readonly #indexes: readonly { readonly name: Index; readonly keyOf: IndexKeyExtractor<Row>; rows: OrderedMap<Row> }[];
   readonly #onChange: OnChange<Row> | undefined;
   #rows = new OrderedMap<Row>();
   /** The latest lookup. A command's preconditions, checks and write ask for the same row. */
@@ -31,13 +31,13 @@ export class Table<Row, Index extends string = never> {
   constructor(
     journal: Journal,
     keyOf: (row: Row) => string,
-    indexes: Readonly<Record<Index, KeyOf<Row>>>,
+    indexes: Readonly<Record<Index, IndexKeyExtractor<Row>>>,
     onChange?: OnChange<Row>,
   ) {
     this.#onChange = onChange;
     this.#journal = journal;
     this.#keyOf = keyOf;
-    this.#indexes = (Object.entries(indexes) as [Index, KeyOf<Row>][]).map(([name, indexKeyOf]) => ({
+    this.#indexes = (Object.entries(indexes) as [Index, IndexKeyExtractor<Row>][]).map(([name, indexKeyOf]) => ({
       name,
       keyOf: indexKeyOf,
       rows: new OrderedMap<Row>(),

@@ -7,7 +7,7 @@
 import type { JoinCodeRecord } from "../model/join-code-records.ts";
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { itemizedTreeDeleteMax, type TreeLimits } from "../../types/work-limits.ts";
+import { itemizedTreeDeleteMax, type KvTreeLimits } from "../../types/work-limits.ts";
 import { copyAclTables, createAclTables } from "./acl-tables.ts";
 import { ChangeLog } from "./change-log.ts";
 import type { RecordChange } from "../model/changes.ts";
@@ -20,7 +20,7 @@ import type { CaRecord } from "../model/ca-records.ts";
 import type { AutopilotRecord, CheckRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
 import { configEntryTable, intentionTable, preparedQueryTable } from "./connect-tables.ts";
 import { ServiceNames } from "./service-names.ts";
-import { SharedRows } from "./shared-rows.ts";
+import { UnfilteredListCache } from "./shared-rows.ts";
 import { caseInsensitiveKey, Table } from "./table.ts";
 import { idKey } from "../model/uuid.ts";
 import { type DeletedKeys, topics, type Watches } from "./watch.ts";
@@ -44,7 +44,7 @@ export class Tables {
     {
       name: (service) => caseInsensitiveKey(service.service),
       connect: (service) => {
-        const name = connectName(service);
+        const name = connectDestinationName(service);
         return name === undefined ? undefined : caseInsensitiveKey(name);
       },
       address: (service) => (service.address === "" ? undefined : service.address),
@@ -96,7 +96,7 @@ export class Tables {
   /** The records that the command has changed so far. */
   effects: RecordChange[] = [];
   /** How many more keys of deleted trees the command may list among its effects. */
-  treeReadBudget: TreeLimits = itemizedTreeDeleteMax;
+  treeReadBudget: KvTreeLimits = itemizedTreeDeleteMax;
   #indexes = new OrderedMap<LogIndex>();
   /**
    * Index of the topic "kv". It is kept apart from the others because every write of a key raises
@@ -105,7 +105,7 @@ export class Tables {
   #kvIndex: LogIndex = 0;
   readonly #watches: Watches;
   #isFrozen = false;
-  #sharedRows = new SharedRows();
+  #sharedRows = new UnfilteredListCache();
 
   constructor(watches: Watches) {
     this.#watches = watches;
@@ -225,7 +225,7 @@ export class Tables {
   }
 
   /** The same for these tables and all their frozen copies. */
-  get sharedRows(): SharedRows {
+  get sharedRows(): UnfilteredListCache {
     return this.#sharedRows;
   }
 
@@ -255,7 +255,9 @@ export class Tables {
  * The name of the service that this one represents in the mesh: a proxy's destination, or a native
  * service's own name.
  */
-export function connectName(service: Pick<ServiceRecord, "kind" | "service" | "proxy" | "connectNative">): string | undefined {
+export function connectDestinationName(
+  service: Pick<ServiceRecord, "kind" | "service" | "proxy" | "connectNative">,
+): string | undefined {
   if (service.kind === "connect-proxy") {
     const destination = service.proxy?.["DestinationServiceName"];
     return typeof destination === "string" ? destination : undefined;

@@ -10,7 +10,7 @@ import { expandTemplate } from "./sockaddr.ts";
 
 export type ListenAddress = { readonly host: string; readonly port: number } | { readonly path: string };
 
-export type InterfaceSource = Pick<Host, "interfaces">;
+export type NetworkInterfaceSource = Pick<Host, "interfaces">;
 
 /** An IP literal without brackets, or the path of a Unix socket. */
 export type ExpandedAddress = { readonly host: string } | { readonly path: string };
@@ -19,7 +19,12 @@ export type ExpandedAddress = { readonly host: string } | { readonly path: strin
  * Splits a list of addresses at its spaces. If one address is invalid, adds a problem and returns
  * an empty list, so that the caller can go on and report further problems as well.
  */
-export function expandAddresses(key: string, text: string, host: InterfaceSource, errors: string[]): readonly ExpandedAddress[] {
+export function expandAddresses(
+  key: string,
+  text: string,
+  host: NetworkInterfaceSource,
+  errors: string[],
+): readonly ExpandedAddress[] {
   const words = expandWords(key, text, host, errors);
   const addresses: ExpandedAddress[] = [];
   for (const word of words) {
@@ -41,7 +46,7 @@ export function expandAddresses(key: string, text: string, host: InterfaceSource
  * Expands a setting that may hold at most one IP address. Returns undefined when it is empty or
  * invalid; an invalid one also adds a problem.
  */
-export function expandIp(key: string, text: string, host: InterfaceSource, errors: string[]): string | undefined {
+export function expandIp(key: string, text: string, host: NetworkInterfaceSource, errors: string[]): string | undefined {
   const words = expandWords(key, text, host, errors);
   if (words.length > 1) {
     errors.push(`${key}: multiple addresses found: ${words.join(" ")}`);
@@ -59,7 +64,7 @@ export function expandIp(key: string, text: string, host: InterfaceSource, error
  * Fills in the templates of a setting that may hold a name. An entry with a provider stays as it
  * is, because its command may have braces of its own.
  */
-export function expandHost(key: string, text: string, host: InterfaceSource, errors: string[]): readonly string[] {
+export function expandHost(key: string, text: string, host: NetworkInterfaceSource, errors: string[]): readonly string[] {
   if (text.includes("{{") && !/^[^{]*=/.test(text)) return expandWords(key, text, host, errors);
   return text === "" ? [] : [text];
 }
@@ -68,7 +73,7 @@ export function expandHost(key: string, text: string, host: InterfaceSource, err
  * Fills in templates that stand for one address within a longer text, such as a URL. Consul takes
  * these settings literally, so braces that call none of the Get functions stay as they are.
  */
-export function expandEmbeddedAddress(key: string, text: string, host: InterfaceSource, errors: string[]): string {
+export function expandEmbeddedAddress(key: string, text: string, host: NetworkInterfaceSource, errors: string[]): string {
   // A loop, a condition or a variable reaches over several pairs of braces.
   const isCompound = /\{\{[-\s]*(?:if\b|with\b|range\b|\$)[^}]*\bGet/.test(text);
   return text.replace(isCompound ? /\{\{.*\}\}/gs : /\{\{[-\s(]*Get.*?\}\}/gs, (template) => {
@@ -80,7 +85,7 @@ export function expandEmbeddedAddress(key: string, text: string, host: Interface
   });
 }
 
-function expandWords(key: string, text: string, host: InterfaceSource, errors: string[]): readonly string[] {
+function expandWords(key: string, text: string, host: NetworkInterfaceSource, errors: string[]): readonly string[] {
   const expanded = expandTemplate(text, host);
   if (expanded.kind === "text") return expanded.text.split(/\s+/).filter((word) => word !== "");
   errors.push(`${key}: error parsing ${goQuote(text)}: ${expanded.error}`);
@@ -99,7 +104,7 @@ export function formatListen(address: ListenAddress): string {
 
 const loopbackAndLink = ["127.0.0.0/8", "169.254.0.0/16", "::1/128", "fe80::/10"];
 
-export type AddressDetection =
+export type DetectedAdvertiseAddress =
   | { readonly kind: "found"; readonly address: string }
   | { readonly kind: "error"; readonly error: string };
 
@@ -108,7 +113,7 @@ export type AddressDetection =
  * address, or the only public IPv6 address. Loopback addresses count only on a machine that has no
  * others.
  */
-export function detectAddress(family: 4 | 6, host: InterfaceSource): AddressDetection {
+export function detectAdvertiseAddress(family: 4 | 6, host: NetworkInterfaceSource): DetectedAdvertiseAddress {
   const all = host.interfaces();
   const outward = all.filter((entry) => !entry.internal);
   const candidates = (outward.length > 0 ? outward : all)

@@ -4,7 +4,7 @@
  */
 import { formatIp, formatIpv6, inNetworks, networkContains, parseNetwork } from "../../go/ip.ts";
 import { compileRegex } from "../../go/regexp.ts";
-import { fail } from "../../go/template.ts";
+import { throwTemplateError } from "../../go/template.ts";
 import { goQuote } from "../../go/text.ts";
 import type { NetworkAddress } from "../../ports/host.ts";
 import { type Bytes, compareBytes } from "../../types/bytes.ts";
@@ -17,7 +17,7 @@ export type Addresses = readonly InterfaceAddress[];
 type Test = (entry: InterfaceAddress) => boolean;
 
 /** The test behind `include` and `exclude`. */
-export function selector(verb: "include" | "exclude", by: string, wanted: string): Test {
+export function addressPredicate(verb: "include" | "exclude", by: string, wanted: string): Test {
   const anyOf = (test: (part: string) => Test): Test => {
     const tests = wanted.split("|").map(test);
     return (entry) => tests.some((each) => each(entry));
@@ -38,34 +38,35 @@ export function selector(verb: "include" | "exclude", by: string, wanted: string
     case "rfcs":
       return anyOf((rfc) => {
         const blocks = Object.hasOwn(blocksByRfc, rfc) ? blocksByRfc[rfc] : undefined;
-        return blocks === undefined ? fail(`unsupported RFC ${goQuote(rfc)}`) : ({ ip }) => inNetworks(ip, blocks);
+        return blocks === undefined ? throwTemplateError(`unsupported RFC ${goQuote(rfc)}`) : ({ ip }) => inNetworks(ip, blocks);
       });
     case "size":
-      if (!/^\d+$/.test(wanted) || Number(wanted) > 128) return fail(`invalid size ${goQuote(wanted)}: a mask has 0 to 128 bits`);
+      if (!/^\d+$/.test(wanted) || Number(wanted) > 128)
+        return throwTemplateError(`invalid size ${goQuote(wanted)}: a mask has 0 to 128 bits`);
       return ({ prefixLength }) => prefixLength === Number(wanted);
     case "type":
       return anyOf((type) => typeTest(type.toLowerCase()));
     default:
-      return fail(`invalid ${verb} selector ${goQuote(by)}`);
+      return throwTemplateError(`invalid ${verb} selector ${goQuote(by)}`);
   }
 }
 
 function matching(what: string, pattern: string, text: (entry: InterfaceAddress) => string): Test {
   const compiled = compileRegex(pattern);
-  if ("error" in compiled) return fail(`Unable to compile ${what} regexp ${goQuote(pattern)}: ${compiled.error}`);
+  if ("error" in compiled) return throwTemplateError(`Unable to compile ${what} regexp ${goQuote(pattern)}: ${compiled.error}`);
   return (entry) => compiled.regex.test(text(entry));
 }
 
 function networkTest(text: string): Test {
   const network = parseNetwork(text.includes("/") ? text : `${text}/${text.includes(":") ? 128 : 32}`);
-  if (network === undefined) return fail(`unable to create an IP address from ${goQuote(text)}`);
+  if (network === undefined) return throwTemplateError(`unable to create an IP address from ${goQuote(text)}`);
   return ({ ip }) => networkContains(network, ip);
 }
 
 function typeTest(type: string): Test {
   if (type === "ip") return () => true;
   if (type === "ipv4" || type === "ipv6") return ({ ip }) => ip.length === (type === "ipv4" ? 4 : 16);
-  return type === "unix" ? () => false : fail(`unsupported type ${goQuote(type)}`);
+  return type === "unix" ? () => false : throwTemplateError(`unsupported type ${goQuote(type)}`);
 }
 
 const interfaceFlags: readonly string[] = ["up", "broadcast", "loopback", "point-to-point", "multicast"];
@@ -92,7 +93,7 @@ const notGlobal = ["0.0.0.0/32", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/4",
 function flagTest(wanted: readonly string[]): Test {
   const known = (flag: string): boolean => interfaceFlags.includes(flag) || flag in addressFlags;
   const unknown = wanted.find((flag) => !known(flag) && flag !== "down" && flag !== "forwardable");
-  if (unknown !== undefined) return fail(`Unknown interface flag: ${goQuote(unknown)}`);
+  if (unknown !== undefined) return throwTemplateError(`Unknown interface flag: ${goQuote(unknown)}`);
   const ofInterface = wanted.filter((flag) => interfaceFlags.includes(flag));
   const testsInterface = ofInterface.length > 0 || wanted.includes("down");
   return ({ ip, flags }) => {
@@ -128,7 +129,9 @@ const orders: Readonly<Record<string, Order>> = {
 export function sortAddresses(by: string, addresses: Addresses): Addresses {
   const criteria = by.split(",").map((clause): Order => {
     const [, sign, name = ""] = /^\s*([+-]?)(.*?)\s*$/.exec(clause.toLowerCase()) as RegExpExecArray;
-    const order = Object.hasOwn(orders, name) ? (orders[name] as Order) : fail(`unknown sort type: ${goQuote(clause)}`);
+    const order = Object.hasOwn(orders, name)
+      ? (orders[name] as Order)
+      : throwTemplateError(`unknown sort type: ${goQuote(clause)}`);
     return sign === "-" ? (left, right) => -order(left, right) : order;
   });
   const isLess = (left: InterfaceAddress, right: InterfaceAddress): boolean => {
@@ -157,7 +160,7 @@ export function uniqueAddresses(by: string, addresses: Addresses): Addresses {
     name: ({ name }) => name,
   };
   const text = Object.hasOwn(texts, by.toLowerCase()) ? texts[by.toLowerCase()] : undefined;
-  if (text === undefined) return fail(`unsupported unique constraint ${goQuote(by)}`);
+  if (text === undefined) return throwTemplateError(`unsupported unique constraint ${goQuote(by)}`);
   return addresses.filter((entry, at) => at === 0 || text(entry) !== text(addresses[at - 1] as InterfaceAddress));
 }
 
@@ -168,20 +171,21 @@ export function applyAddressMath(operation: string, value: string, entry: Interf
   const address = toNumber(entry.ip);
   const kind = operation.toLowerCase();
   if (kind === "mask") {
-    if (!/^\d+$/.test(value) || Number(value) > bits) return fail(`${goQuote(value)} is no mask of 0 to ${bits} bits`);
+    if (!/^\d+$/.test(value) || Number(value) > bits)
+      return throwTemplateError(`${goQuote(value)} is no mask of 0 to ${bits} bits`);
     const masked = 2n ** BigInt(bits - Number(value));
     const prefixLength = Math.min(Number(value), entry.prefixLength);
     return { ...entry, ip: toIp((address / masked) * masked, bits), prefixLength };
   }
-  if (kind !== "address" && kind !== "network") return fail(`unsupported math operation: ${goQuote(operation)}`);
+  if (kind !== "address" && kind !== "network") return throwTemplateError(`unsupported math operation: ${goQuote(operation)}`);
   if (!/^[+-]\d{1,20}$/.test(value))
-    return fail(`math ${goQuote(operation)} needs a number with its sign, like "+1": ${goQuote(value)}`);
+    return throwTemplateError(`math ${goQuote(operation)} needs a number with its sign, like "+1": ${goQuote(value)}`);
   const offset = BigInt(value.replace("+", ""));
   if (kind === "address") return { ...entry, ip: toIp(BigInt.asUintN(bits, address + offset), bits) };
   return { ...entry, ip: toIp((address / hosts) * hosts + (((offset % hosts) + hosts) % hosts), bits) };
 }
 
-export function attribute(name: string, entry: InterfaceAddress): string {
+export function addressAttribute(name: string, entry: InterfaceAddress): string {
   const bits = entry.ip.length * 8;
   const isV4 = bits === 32;
   const hosts = 2n ** BigInt(bits - entry.prefixLength);
@@ -213,7 +217,7 @@ export function attribute(name: string, entry: InterfaceAddress): string {
   };
   const key = name.toLowerCase();
   const value = Object.hasOwn(attributes, key) ? attributes[key]?.() : undefined;
-  return value ?? fail(`unsupported attribute name ${goQuote(name)}`);
+  return value ?? throwTemplateError(`unsupported attribute name ${goQuote(name)}`);
 }
 
 const printed = (ip: Bytes): string => (ip.length === 4 ? (formatIp(ip) as string) : formatIpv6(ip));

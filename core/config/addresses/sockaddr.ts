@@ -6,15 +6,21 @@
  * interface-addresses.ts, and the template language is in core/go/template.ts.
  */
 import { parseIp } from "../../go/ip.ts";
-import { executeTemplate, fail, TemplateError, type TemplateFunction, type TemplateValue } from "../../go/template.ts";
+import {
+  executeTemplate,
+  throwTemplateError,
+  TemplateError,
+  type TemplateFunction,
+  type TemplateValue,
+} from "../../go/template.ts";
 import { goQuote } from "../../go/text.ts";
 import type { Host } from "../../ports/host.ts";
 import {
   type Addresses,
-  attribute,
+  addressAttribute,
   applyAddressMath,
   type InterfaceAddress,
-  selector,
+  addressPredicate,
   sortAddresses,
   uniqueAddresses,
 } from "./interface-addresses.ts";
@@ -52,21 +58,21 @@ const attributesByField: ReadonlyMap<string, string> = new Map([
 function field(entry: object, name: string): TemplateValue | undefined {
   if (name === "Interface") return entry;
   const known = attributesByField.get(name);
-  return known && attribute(known, entry as InterfaceAddress);
+  return known && addressAttribute(known, entry as InterfaceAddress);
 }
 
 type Work = (texts: readonly string[], list: Addresses, all: Addresses) => TemplateValue;
 
-const reachable = (all: Addresses): Addresses => all.filter(selector("include", "flags", "forwardable"));
+const reachable = (all: Addresses): Addresses => all.filter(addressPredicate("include", "flags", "forwardable"));
 const ofPrivate = (order: string, all: Addresses): Addresses =>
-  sortAddresses(order, reachable(all)).filter(selector("include", "rfc", "6890"));
+  sortAddresses(order, reachable(all)).filter(addressPredicate("include", "rfc", "6890"));
 const ofPublic = (order: string, all: Addresses): Addresses =>
-  sortAddresses(order, reachable(all)).filter((entry) => !selector("include", "rfc", "6890")(entry));
+  sortAddresses(order, reachable(all)).filter((entry) => !addressPredicate("include", "rfc", "6890")(entry));
 const named = (pattern: string, all: Addresses): Addresses =>
-  sortAddresses("type,size", all.filter(selector("include", "name", pattern)));
-const first = (list: Addresses): string => (list[0] === undefined ? "" : attribute("address", list[0]));
+  sortAddresses("type,size", all.filter(addressPredicate("include", "name", pattern)));
+const first = (list: Addresses): string => (list[0] === undefined ? "" : addressAttribute("address", list[0]));
 const joined = (name: string, between: string, list: Addresses): string =>
-  list.map((entry) => attribute(name, entry)).join(between);
+  list.map((entry) => addressAttribute(name, entry)).join(between);
 
 /** How many texts each function takes, and whether a list of addresses follows them. */
 const functions: Readonly<Record<string, readonly [texts: number, list: boolean, work: Work]>> = {
@@ -80,12 +86,12 @@ const functions: Readonly<Record<string, readonly [texts: number, list: boolean,
   GetPublicIPs: [0, false, (_texts, _list, all) => joined("address", " ", ofPublic("type,size", all))],
   GetInterfaceIP: [1, false, ([name = ""], _list, all) => first(reachable(named(name, all)))],
   GetInterfaceIPs: [1, false, ([name = ""], _list, all) => joined("address", " ", named(name, all))],
-  include: [2, true, ([by = "", wanted = ""], list) => list.filter(selector("include", by, wanted))],
+  include: [2, true, ([by = "", wanted = ""], list) => list.filter(addressPredicate("include", by, wanted))],
   exclude: [
     2,
     true,
     ([by = "", wanted = ""], list) => {
-      const matches = selector("exclude", by, wanted);
+      const matches = addressPredicate("exclude", by, wanted);
       return list.filter((entry) => !matches(entry));
     },
   ],
@@ -94,36 +100,37 @@ const functions: Readonly<Record<string, readonly [texts: number, list: boolean,
   limit: [1, true, ([count = ""], list) => list.slice(0, whole("limit", count, /^\d+$/))],
   offset: [1, true, ([count = ""], list) => from(whole("offset", count, /^[+-]?\d+$/), list)],
   math: [2, true, ([operation = "", value = ""], list) => list.map((entry) => applyAddressMath(operation, value, entry))],
-  attr: [1, true, ([name = ""], list) => (list[0] === undefined ? "" : attribute(name, list[0]))],
-  Attr: [1, true, ([name = ""], list) => (list[0] === undefined ? "" : attribute(name, list[0]))],
+  attr: [1, true, ([name = ""], list) => (list[0] === undefined ? "" : addressAttribute(name, list[0]))],
+  Attr: [1, true, ([name = ""], list) => (list[0] === undefined ? "" : addressAttribute(name, list[0]))],
   join: [2, true, ([name = "", between = ""], list) => joined(name, between, list)],
 };
 
 function functionOver(all: Addresses, name: string): TemplateFunction | undefined {
   const known = Object.hasOwn(functions, name) ? functions[name] : undefined;
-  if (known === undefined) return parseIp(name) && ((args) => (args.length === 0 ? name : fail(`${name} is not a function`)));
+  if (known === undefined)
+    return parseIp(name) && ((args) => (args.length === 0 ? name : throwTemplateError(`${name} is not a function`)));
   const [textsCount, takesList, work] = known;
   const wanted = textsCount + Number(takesList);
   return (args) => {
-    if (args.length !== wanted) return fail(`wrong number of args for ${name}: want ${wanted} got ${args.length}`);
+    if (args.length !== wanted) return throwTemplateError(`wrong number of args for ${name}: want ${wanted} got ${args.length}`);
     const list = args[textsCount] ?? [];
-    if (typeof list !== "object") return fail(`${name} needs a list of interfaces, not ${goQuote(String(list))}`);
+    if (typeof list !== "object") return throwTemplateError(`${name} needs a list of interfaces, not ${goQuote(String(list))}`);
     const texts = args
       .slice(0, textsCount)
-      .map((value) => (typeof value === "object" ? fail(`${name} needs a text in quotes`) : String(value)));
+      .map((value) => (typeof value === "object" ? throwTemplateError(`${name} needs a text in quotes`) : String(value)));
     // Inside a `range`, the dot is one address.
     return work(texts, [list].flat() as Addresses, all);
   };
 }
 
 function whole(name: string, count: string, pattern: RegExp): number {
-  return pattern.test(count) ? Number(count) : fail(`${name} needs a number, not ${goQuote(count)}`);
+  return pattern.test(count) ? Number(count) : throwTemplateError(`${name} needs a number, not ${goQuote(count)}`);
 }
 
 /** A negative offset counts from the end. */
 function from(offset: number, list: Addresses): Addresses {
   if (Math.abs(offset) > list.length)
-    return fail(`offset (${Math.abs(offset)}) exceeds the number of interfaces (${list.length})`);
+    return throwTemplateError(`offset (${Math.abs(offset)}) exceeds the number of interfaces (${list.length})`);
   return offset === 0 ? list : list.slice(offset);
 }
 

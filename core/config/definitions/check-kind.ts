@@ -61,14 +61,14 @@ export function checkKind(definition: CheckDefinition): CheckKind {
 }
 
 /** The further kinds whose fields a definition has, and which do not run. */
-export function ignoredKinds(definition: CheckDefinition): readonly CheckKind[] {
+export function shadowedCheckKinds(definition: CheckDefinition): readonly CheckKind[] {
   const [running, ...others] = runOrder.filter((kind) => isKind[kind]((field) => isSet(definition[field])));
   // The arguments of a Docker check are no script of their own.
   return others.filter((kind) => !(kind === "script" && running === "docker"));
 }
 
 /** The type that the agent and the catalog show. */
-export function checkType(definition: CheckDefinition): CheckKind {
+export function reportedCheckType(definition: CheckDefinition): CheckKind {
   return first(typeOrder, (field) => isSet(definition[field]));
 }
 

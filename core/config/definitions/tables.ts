@@ -2,10 +2,10 @@
  * The tables of definitions. Request bodies, the keys of configuration files, the agent's own files
  * and the CLI all follow from these.
  */
-import { portTable, serviceColumns, weightsTable } from "../../catalog/model/record-tables.ts";
+import { servicePortShape, serviceColumns, weightsShape } from "../../catalog/model/record-tables.ts";
 import { jsonReader } from "../../schema/read.ts";
 import { anything, flag, int, list, map, millis, pointer, snakeCase, text } from "../../schema/schema.ts";
-import { field, internal, type RecordShape, table, omit } from "../../schema/table.ts";
+import { field, internalColumn, type RecordShape, table, omit } from "../../schema/table.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 
 export const checkDefinitionTable = table<CheckDefinition>("structs.CheckDefinition", {
@@ -48,13 +48,13 @@ export const checkDefinitionTable = table<CheckDefinition>("structs.CheckDefinit
 export const serviceDefinitionTable = table<ServiceDefinition>("structs.ServiceDefinition", {
   name: field("Name", text),
   ...omit(serviceColumns, "service"),
-  ports: field("Ports", list(portTable)),
-  weights: field("Weights", pointer(weightsTable)),
+  ports: field("Ports", list(servicePortShape)),
+  weights: field("Weights", pointer(weightsShape)),
   token: field("Token", text),
   // Each format has its own rules for the definitions inside a definition.
-  checks: internal(list(checkDefinitionTable)),
-  sidecar: internal(anything),
-  isSidecar: internal(flag),
+  checks: internalColumn(list(checkDefinitionTable)),
+  sidecar: internalColumn(anything),
+  isSidecar: internalColumn(flag),
 });
 
 export const readServiceDefinition: (json: object) => Omit<ServiceDefinition, "checks" | "sidecar"> =

@@ -9,7 +9,7 @@ import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import {
   type ExpandedAddress,
-  type InterfaceSource,
+  type NetworkInterfaceSource,
   expandAddresses,
   expandHost,
   expandIp,
@@ -28,10 +28,10 @@ export class Values {
   /** Templates that find nothing. As in Consul, such a setting counts as empty. */
   readonly emptyTemplates: Set<string> = new Set();
   readonly #settings: Settings;
-  readonly #host: InterfaceSource;
+  readonly #host: NetworkInterfaceSource;
   readonly #durations = new Map<string, Millis>();
 
-  constructor(settings: Settings, host: InterfaceSource) {
+  constructor(settings: Settings, host: NetworkInterfaceSource) {
     this.#settings = settings;
     this.#host = host;
     for (const key of durationKeys) {

@@ -15,7 +15,7 @@ interface AgentRequest {
   readonly body?: JsonObject;
 }
 
-export interface AgentLink {
+export interface AgentHttpTransport {
   /** Settles in bounded time. Rejects unless the status is 200. */
   readonly send: (request: AgentRequest) => Promise<unknown>;
   /** Yields the present answer and then each new one, until `cancel`. May throw. */
@@ -29,7 +29,7 @@ export interface AgentLink {
  * Outlives every failure, so that a certificate is renewed once its token is fixed.
  */
 export function watchLatest<Body>(
-  { link, clock }: { readonly link: AgentLink; readonly clock: Clock },
+  { link, clock }: { readonly link: AgentHttpTransport; readonly clock: Clock },
   path: string,
   cancel: Cancel,
   isUsable: (body: Body) => boolean,
@@ -57,7 +57,7 @@ export function watchLatest<Body>(
  * Lets equal questions share the request that is under way. A burst of connections would otherwise
  * exceed the agent's limit for one client.
  */
-export function withSingleFlight(send: AgentLink["send"]): AgentLink["send"] {
+export function withSingleFlight(send: AgentHttpTransport["send"]): AgentHttpTransport["send"] {
   const underWay = new Map<string, Promise<unknown>>();
   return (request) => {
     const key = JSON.stringify(request);

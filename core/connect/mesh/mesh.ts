@@ -16,14 +16,14 @@ import type { PeerCertificate } from "../../ports/streams.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { type AgentLink, watchLatest, withSingleFlight } from "./link.ts";
-import { type Destination, type Target, targetsOf } from "./targets.ts";
+import { type AgentHttpTransport, watchLatest, withSingleFlight } from "./link.ts";
+import { type Destination, type DialTarget, resolveDialTargets } from "./targets.ts";
 
 /** For a connection, and again for its handshake. The same as in Consul. */
-export const timeoutDefault: Millis = 10_000;
+export const connectTimeoutDefault: Millis = 10_000;
 
-export interface MeshOptions {
-  readonly link: AgentLink;
+export interface ConnectServiceOptions {
+  readonly link: AgentHttpTransport;
   readonly clock: Clock;
   readonly random: Random;
   readonly streams: Streams;
@@ -48,28 +48,28 @@ interface Verdict {
 }
 
 /** Not yet escaped. */
-export function leafPath(service: string): string {
+export function leafCertificateApiPath(service: string): string {
   return `/v1/agent/connect/ca/leaf/${service}`;
 }
 
-export class Mesh {
+export class ConnectService {
   readonly service: string;
-  readonly #options: MeshOptions;
-  readonly #send: AgentLink["send"];
+  readonly #options: ConnectServiceOptions;
+  readonly #send: AgentHttpTransport["send"];
   readonly #leaf: () => Leaf;
   readonly #roots: () => Roots;
 
   /** Waits for the certificates, and follows them until `cancel`. Rejects only if cancelled. */
-  static async join(options: MeshOptions, service: string, cancel: Cancel): Promise<Mesh> {
+  static async join(options: ConnectServiceOptions, service: string, cancel: Cancel): Promise<ConnectService> {
     const [leaf, roots] = await Promise.all([
-      watchLatest<Leaf>(options, leafPath(service), cancel, (body) => Boolean(body.CertPEM && body.PrivateKeyPEM)),
+      watchLatest<Leaf>(options, leafCertificateApiPath(service), cancel, (body) => Boolean(body.CertPEM && body.PrivateKeyPEM)),
       // Without roots, TLS would trust the system's root CAs.
       watchLatest<Roots>(options, "/v1/agent/connect/ca/roots", cancel, (body) => body.Roots?.length > 0),
     ]);
-    return new Mesh(options, service, leaf, roots);
+    return new ConnectService(options, service, leaf, roots);
   }
 
-  private constructor(options: MeshOptions, service: string, leaf: () => Leaf, roots: () => Roots) {
+  private constructor(options: ConnectServiceOptions, service: string, leaf: () => Leaf, roots: () => Roots) {
     this.service = service;
     this.#options = options;
     this.#send = withSingleFlight(options.link.send);
@@ -90,12 +90,12 @@ export class Mesh {
   }
 
   /** A few healthy instances, in the order in which to try them. May be empty. */
-  find(destination: Destination): Promise<readonly Target[]> {
-    return targetsOf(this.#send, this.#options.random, destination);
+  find(destination: Destination): Promise<readonly DialTarget[]> {
+    return resolveDialTargets(this.#send, this.#options.random, destination);
   }
 
   /** Connects to the first target that proves its name. Rejects with the first failure. */
-  async dial(targets: readonly Target[], timeout: Millis, cancel: Cancel): Promise<ByteStream> {
+  async dial(targets: readonly DialTarget[], timeout: Millis, cancel: Cancel): Promise<ByteStream> {
     let failure: unknown;
     for (const target of targets) {
       try {
@@ -116,7 +116,7 @@ export class Mesh {
     return { caller, isAllowed: Authorized === true, reason: Reason };
   }
 
-  async #dialOne(target: Target, timeout: Millis, cancel: Cancel): Promise<ByteStream> {
+  async #dialOne(target: DialTarget, timeout: Millis, cancel: Cancel): Promise<ByteStream> {
     const { streams, tls } = this.#options;
     const plain = await streams.connect(target.address, { timeout, cancel, allowsHalfOpen: true });
     const abort = (): void => plain.abort(refused("the connection was aborted"));

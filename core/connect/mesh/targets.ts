@@ -1,7 +1,7 @@
 /** Chooses the instances to which a connection may go. */
 import type { Address } from "../../ports/net.ts";
 import { randomBetween, type Random } from "../../ports/random.ts";
-import type { AgentLink } from "./link.ts";
+import type { AgentHttpTransport } from "./link.ts";
 
 /** A dead instance counts as healthy until its next check, so a connection tries several. */
 const targetsMax = 3;
@@ -14,7 +14,7 @@ export interface Destination {
 }
 
 /** An instance, and the names that its certificate must have. */
-export interface Target {
+export interface DialTarget {
   readonly address: Address;
   readonly service: string;
   readonly datacenter: string;
@@ -38,7 +38,11 @@ interface Found {
 }
 
 /** Draws the instances of a service by their weights. A prepared query gives its own order. */
-export async function targetsOf(send: AgentLink["send"], random: Random, destination: Destination): Promise<readonly Target[]> {
+export async function resolveDialTargets(
+  send: AgentHttpTransport["send"],
+  random: Random,
+  destination: Destination,
+): Promise<readonly DialTarget[]> {
   const { kind, name, datacenter } = destination;
   const get = (path: string, query: object) =>
     send({ method: "GET", path, query: { ...query, stale: "", ...(datacenter !== "" && { dc: datacenter }) } });
@@ -50,7 +54,7 @@ export async function targetsOf(send: AgentLink["send"], random: Random, destina
 }
 
 /** Leaves out gateways, and other spellings, whose certificates do not have the wanted name. */
-function firstOf({ Service: service, Datacenter, Nodes }: Found): readonly Target[] {
+function firstOf({ Service: service, Datacenter, Nodes }: Found): readonly DialTarget[] {
   return (Nodes ?? [])
     .filter(({ Service }) => (Service.Proxy?.DestinationServiceName || Service.Service) === service)
     .slice(0, targetsMax)

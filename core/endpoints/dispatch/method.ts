@@ -75,10 +75,15 @@ export function argsOf(
 export const doneResult: CommandResult = { kind: "done" };
 
 /**
- * Writes a command to the datacenter that `args` names. Rejects as `store.write` does, and with
- * `rejected` if the catalog refuses the command.
+ * Writes a command to the datacenter that `args` names. Rejects as `store.writeCommandForRpc` does,
+ * and with `rejected` if the catalog refuses the command.
  */
-export async function write({ store }: HandlerContext, command: Command, args: Fields, call: RpcCall): Promise<CommandResult> {
+export async function writeCommandForRpc(
+  { store }: HandlerContext,
+  command: Command,
+  args: Fields,
+  call: RpcCall,
+): Promise<CommandResult> {
   const datacenter = requestDatacenter(args);
   const result = await store.write(command, { datacenter, token: args.text("Token"), cancel: call.cancel });
   if (result.kind === "rejected") throw rejected(result.message);

@@ -6,11 +6,11 @@
  *
  * `Datacenter` and the options are the same for all methods, so they are written elsewhere.
  */
-import { readKey } from "../../api/read-key.ts";
+import { readCacheKey } from "../../api/read-key.ts";
 import type { ReadMeta, ReadOptions, SharedRead } from "../../api/store.ts";
-import type { QueryResults, ItemOf, Query, QueryKind, QueryOf, Selection } from "../../catalog/model/queries.ts";
+import type { QueryResults, ResultItemOf, Query, QueryKind, QueryOf, FilterAndSortOptions } from "../../catalog/model/queries.ts";
 import { Fields } from "../../codec/fields.ts";
-import { type Encodable, Encoded, encode, encodeList, type ItemEncoding, type Value } from "../../codec/msgpack.ts";
+import { type Encodable, Encoded, encode, encodeListInSteps, type ListEncodingOptions, type Value } from "../../codec/msgpack.ts";
 import type { Unpacker } from "../../rpc/packed.ts";
 import type { RpcCall, RpcHandler } from "../../rpc/server.ts";
 import { assert } from "../../types/errors.ts";
@@ -39,7 +39,7 @@ export interface ReadMethod<Kind extends QueryKind = QueryKind> {
    */
   readonly list?: ListField<Kind>;
   /** Encodes an answer in turns that is no list, but has a long one. */
-  readonly encodeLong?: (result: ItemOf<Kind>) => Steps<Struct>;
+  readonly encodeLong?: (result: ResultItemOf<Kind>) => Steps<Struct>;
   /** Makes a reply that is no plain struct, of the encoded fields of `encodeResult`. */
   pack?(fields: EncodedReply["fields"], meta: Struct, query: QueryOf<Kind>): Encodable;
   /** Makes a plain struct of such a reply. Throws `Malformed`. */
@@ -49,17 +49,17 @@ export interface ReadMethod<Kind extends QueryKind = QueryKind> {
 }
 
 /** The list that one field of a reply holds. */
-export interface ListField<Kind extends QueryKind> extends ItemEncoding<ItemOf<Kind>> {
+export interface ListField<Kind extends QueryKind> extends ListEncodingOptions<ResultItemOf<Kind>> {
   readonly field: string;
   /** If the field is a map, `item` is a map with one entry. Throws `Malformed`. */
-  readonly decodeItem: (item: Value) => ItemOf<Kind>;
+  readonly decodeItem: (item: Value) => ResultItemOf<Kind>;
   /**
    * Returns a function that sorts or filters the complete list on the client. Undefined if the list
    * is right as it arrives.
    */
   readonly arrange?: (query: QueryOf<Kind>) => ((items: QueryResults[Kind]) => QueryResults[Kind]) | undefined;
   /** Makes the answer of its items. Undefined if the answer is the list itself. */
-  readonly whole?: (items: readonly ItemOf<Kind>[]) => QueryResults[Kind];
+  readonly whole?: (items: readonly ResultItemOf<Kind>[]) => QueryResults[Kind];
   /**
    * Receives the other fields of the reply. Throws the error that they contain, which a list cannot
    * show.
@@ -67,7 +67,7 @@ export interface ListField<Kind extends QueryKind> extends ItemEncoding<ItemOf<K
   readonly refuse?: (fields: Fields) => void;
 }
 
-type Filtered = Pick<Query, "kind"> & Pick<Selection, "filter">;
+type Filtered = Pick<Query, "kind"> & Pick<FilterAndSortOptions, "filter">;
 
 /** The codec for a reply with a list of structs in the field `field`. */
 export function listResultCodec<Item>(
@@ -77,7 +77,7 @@ export function listResultCodec<Item>(
 ) {
   return {
     encodeResult: (found: readonly Item[], query: Filtered): Struct => ({
-      [field]: encodeFilteredList(found.map(encodeItem), query),
+      [field]: listOrNilUnlessFiltered(found.map(encodeItem), query),
     }),
     decodeResult: (fields: Fields): readonly Item[] => structsField(fields, field).map(decodeStruct),
     list: { field, encodeItem, decodeItem: (item: Value): Item => decodeStruct(new Fields(item)) },
@@ -85,7 +85,7 @@ export function listResultCodec<Item>(
 }
 
 /** An empty list is nil, as Consul writes it, unless a filter was given. */
-export function encodeFilteredList(items: readonly Encodable[], query: Filtered): Encodable {
+export function listOrNilUnlessFiltered(items: readonly Encodable[], query: Filtered): Encodable {
   return query.filter === undefined || query.filter === "" ? listOrNil(items) : items;
 }
 
@@ -120,7 +120,7 @@ async function handleRead(
   const query = method.decode(requireNoPeer(args), config().datacenter);
   const { list, encodeLong } = method;
   const request: SharedRead<QueryKind, EncodedReply> = {
-    key: readKey(query, options, ["rpc", method.method]),
+    key: readCacheKey(query, options, ["rpc", method.method]),
     query,
     options,
     render: (result) => encodedReply(method.encodeResult(result, query)),
@@ -144,7 +144,7 @@ function* encodedList(
   query: QueryOf<QueryKind>,
   items: Iterable<unknown>,
 ): Generator<undefined, EncodedReply, undefined> {
-  const { length, list } = yield* encodeList(items as Iterable<never>, field);
+  const { length, list } = yield* encodeListInSteps(items as Iterable<never>, field);
   // An empty list may have to be nil, which `encodeResult` decides.
   return length === 0 ? encodedReply(method.encodeResult([], query)) : measured({ [field.field]: list });
 }

@@ -1,16 +1,16 @@
 /** The fields that select nodes, services and checks. */
-import type { MergeDefaultsOption, Selection, ServiceSelection } from "../../catalog/model/queries.ts";
+import type { MergeDefaultsOption, FilterAndSortOptions, ServiceSelection } from "../../catalog/model/queries.ts";
 import type { Fields } from "../../codec/fields.ts";
 import { encodeMap, listOrNil, stringMapField, type Struct } from "../wire/values.ts";
 import { rejected } from "../../types/errors.ts";
 
 /** Encodes the metadata that nodes must have, and the node from which distance counts. */
-export function encodeSelection(selection: Selection, datacenter: string): Struct {
-  return { NodeMetaFilters: encodeMap(selection.nodeMeta), ...encodeSource(selection.near, datacenter) };
+export function encodeSelection(selection: FilterAndSortOptions, datacenter: string): Struct {
+  return { NodeMetaFilters: encodeMap(selection.nodeMeta), ...encodeNearSource(selection.near, datacenter) };
 }
 
 /** Encodes the node from which distance counts. `near` is undefined or "" if there is none. */
-export function encodeSource(near: string | undefined, datacenter: string): Struct {
+export function encodeNearSource(near: string | undefined, datacenter: string): Struct {
   const [at, node] = near === undefined || near === "" ? ["", ""] : [datacenter, near];
   return { Source: { Datacenter: at, Ip: "", Node: node, Segment: "" } };
 }
@@ -19,7 +19,7 @@ export function encodeSource(near: string | undefined, datacenter: string): Stru
  * `datacenter` is that of this server. It does not know distances from nodes of other datacenters,
  * so it ignores such a node.
  */
-export function decodeSelection(fields: Fields, datacenter: string): Selection {
+export function decodeSelection(fields: Fields, datacenter: string): FilterAndSortOptions {
   const source = fields.fields("Source");
   const near = source.text("Datacenter") === datacenter ? source.text("Node") : "";
   const nodeMeta = stringMapField(fields, "NodeMetaFilters");
@@ -30,7 +30,7 @@ export function decodeSelection(fields: Fields, datacenter: string): Selection {
   };
 }
 
-export function decodeFilter(fields: Fields): Pick<Selection, "filter"> {
+export function decodeFilter(fields: Fields): Pick<FilterAndSortOptions, "filter"> {
   const filter = fields.text("Filter");
   return filter === "" ? {} : { filter };
 }

@@ -1,23 +1,23 @@
 /** The records of ACLs in msgpack, and the names under which Consul's methods carry them. */
 import {
-  type AclDraft,
-  readDraft,
-  writeDraft,
-  readStruct,
+  type AclRecordInput,
+  decodeAclRecordInput,
+  encodeAclRecordInput,
+  decodeAclStruct,
   type StructReader,
   type StructWriter,
-  writeStruct,
+  encodeAclStruct,
 } from "../../acl/structs.ts";
-import type { AclRecords, AclTable } from "../../catalog/model/acl-records.ts";
+import type { AclRecordByTable, AclTable } from "../../catalog/model/acl-records.ts";
 import { Fields } from "../../codec/fields.ts";
 import type { Encodable } from "../../codec/msgpack.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
 import type { JsonObject } from "../../types/json.ts";
 import {
-  decodeJson,
-  encodeJsonObject,
+  msgpackValueToJson,
+  jsonObjectToMsgpackMap,
   encodeTime,
-  millisField,
+  durationFieldAsMillis,
   nanoseconds,
   type Struct,
   structsField,
@@ -26,7 +26,7 @@ import {
 import { decodeRaftIndex } from "./records.ts";
 
 /** `one` begins the names of methods. All are names of fields. */
-export const wireNames = {
+export const rpcNamesByAclTable = {
   tokens: { one: "Token", many: "Tokens", id: "TokenID", ids: "AccessorIDs", draft: "ACLToken" },
   policies: { one: "Policy", many: "Policies", id: "PolicyID", ids: "PolicyIDs", draft: "Policy" },
   roles: { one: "Role", many: "Roles", id: "RoleID", ids: "RoleIDs", draft: "Role" },
@@ -34,33 +34,33 @@ export const wireNames = {
   bindingRules: { one: "BindingRule", many: "BindingRules", id: "BindingRuleID", draft: "BindingRule" },
 } as const;
 
-export function encodeAclRecord<Table extends AclTable>(table: Table, record: AclRecords[Table]): Struct {
-  return writeStruct(table, record, wireWriter);
+export function encodeAclRecord<Table extends AclTable>(table: Table, record: AclRecordByTable[Table]): Struct {
+  return encodeAclStruct(table, record, wireWriter);
 }
 
 /** Throws `Malformed`. The `secretHash` of a token is "". */
-export function decodeAclRecord<Table extends AclTable>(table: Table, fields: Fields): AclRecords[Table] {
-  return { ...readStruct(table, wireReader(fields)), ...decodeRaftIndex(fields) } as AclRecords[Table];
+export function decodeAclRecord<Table extends AclTable>(table: Table, fields: Fields): AclRecordByTable[Table] {
+  return { ...decodeAclStruct(table, wireReader(fields)), ...decodeRaftIndex(fields) } as AclRecordByTable[Table];
 }
 
 /**
  * Clients repeat the expiry of a token that they update. Consul's servers compare it to the
  * nanosecond, which our records lack. So it travels in a field that only our servers compare.
  */
-export function encodeDraft(draft: AclDraft): Struct {
-  const { ExpirationTime: expiry = null, ...struct } = writeDraft(draft, wireWriter);
+export function encodeDraft(draft: AclRecordInput): Struct {
+  const { ExpirationTime: expiry = null, ...struct } = encodeAclRecordInput(draft, wireWriter);
   return { ...struct, [draft.isNew === true || draft.record.id === "" ? "ExpirationTime" : "KeptExpirationTime"]: expiry };
 }
 
-export function decodeDraft(table: AclTable, fields: Fields): AclDraft {
+export function decodeDraft(table: AclTable, fields: Fields): AclRecordInput {
   const expiry = fields.value("ExpirationTime") ?? fields.value("KeptExpirationTime");
-  return readDraft(table, wireReader(new Fields(new Map(fields.map).set("ExpirationTime", expiry))));
+  return decodeAclRecordInput(table, wireReader(new Fields(new Map(fields.map).set("ExpirationTime", expiry))));
 }
 
 const wireWriter: StructWriter<Encodable> = {
   time: encodeTime,
   duration: nanoseconds,
-  json: encodeJsonObject,
+  json: jsonObjectToMsgpackMap,
   variableField: "Name",
   hash(base64) {
     const decoded = fromBase64(base64);
@@ -79,8 +79,8 @@ function wireReader(fields: Fields): StructReader {
       const time = timeField(fields, name);
       return time && Math.floor(time);
     },
-    duration: (name) => millisField(fields, name),
+    duration: (name) => durationFieldAsMillis(fields, name),
     hash: (name) => toBase64(fields.bytes(name) ?? emptyBytes),
-    json: (name) => decodeJson(fields.fields(name).map) as JsonObject,
+    json: (name) => msgpackValueToJson(fields.fields(name).map) as JsonObject,
   };
 }

@@ -1,6 +1,7 @@
 /**
  * Config entries and their parts on the wire, and in Consul's snapshots. The catalog stores an
- * entry of `service-intentions` as rows: `intentionsOf` and `entryRecordOf` convert between them.
+ * entry of `service-intentions` as rows: `intentionsOf` and `entryFromIntentions` convert between
+ * them.
  */
 import type { ConfigEntryRecord } from "../../catalog/model/connect-records.ts";
 import { Fields } from "../../codec/fields.ts";
@@ -13,8 +14,16 @@ import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
 import { packValues, Unpacker } from "../../rpc/packed.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Json, JsonObject } from "../../types/json.ts";
-import { decodeJson, encodeJson, encodeTime, nanoseconds, type Struct, structsField, timeField } from "./values.ts";
-import { enterpriseField } from "./records.ts";
+import {
+  msgpackValueToJson,
+  jsonToMsgpackValue,
+  encodeTime,
+  nanoseconds,
+  type Struct,
+  structsField,
+  timeField,
+} from "./values.ts";
+import { findNonDefaultTenancyField } from "./records.ts";
 
 export function encodeEntryRecord({ entry, createIndex, modifyIndex }: ConfigEntryRecord): Encodable {
   const struct = {
@@ -31,14 +40,14 @@ export function encodeEntryRecord({ entry, createIndex, modifyIndex }: ConfigEnt
 /** An entry may not state its `kind`. Throws `Malformed`, also for a kind that is left out. */
 export function decodeEntryRecord(value: Value, kind: string): ConfigEntryRecord {
   const fields = new Fields(value instanceof Uint8Array ? new Unpacker(value).next() : value);
-  const field = enterpriseField(fields);
+  const field = findNonDefaultTenancyField(fields);
   if (field !== undefined) throw new Malformed(`${field} is a feature of Consul Enterprise`);
   const Sources = structsField(fields, "Sources").map((source) => ({
-    ...(decodeJson(source.map) as JsonObject),
+    ...(msgpackValueToJson(source.map) as JsonObject),
     LegacyCreateTime: timeField(source, "LegacyCreateTime") ?? null,
     LegacyUpdateTime: timeField(source, "LegacyUpdateTime") ?? null,
   }));
-  const json = { ...(decodeJson(fields.map) as JsonObject), Sources, Kind: kind };
+  const json = { ...(msgpackValueToJson(fields.map) as JsonObject), Sources, Kind: kind };
   return {
     entry: orMalformed(() => decodeEntry(json, "agent")),
     createIndex: fields.unsigned("CreateIndex"),
@@ -58,7 +67,7 @@ export function encodeWithShape({ fields }: StructShape, value: JsonObject): Str
 
 /** Returns the stored form. Throws `Malformed`. */
 export function decodeWithShape(shape: StructShape, value: Value): JsonObject {
-  return orMalformed(() => decodeStruct(shape, decodeJson(value), "agent"));
+  return orMalformed(() => decodeStruct(shape, msgpackValueToJson(value), "agent"));
 }
 
 function encodeField(shape: Shape, value: Json = zeroOf(shape)): Encodable {
@@ -77,7 +86,7 @@ function encodeField(shape: Shape, value: Json = zeroOf(shape)): Encodable {
     case "float32":
       return new Float(Math.fround(value as number));
     case "any":
-      return encodeJson(value);
+      return jsonToMsgpackValue(value);
     default:
       return value;
   }

@@ -2,17 +2,17 @@
 import type { Indexed } from "../../catalog/model/records.ts";
 import type { IntentionRecord } from "../../catalog/model/connect-records.ts";
 import type { Fields } from "../../codec/fields.ts";
-import type { JwtRequirement, Permission } from "../../connect/config-entries.ts";
-import { requestRulesShape } from "../../connect/entry-schema.ts";
+import type { JwtRequirement, IntentionPermission } from "../../connect/config-entries.ts";
+import { l7IntentionShape } from "../../connect/entry-schema.ts";
 import type { IntentionDraft } from "../../connect/intention-rules.ts";
 import {
   type IntentionEnds,
-  endFields,
-  endOf,
+  endsToWireFields,
+  createIntentionEnd,
   type Intention,
   type IntentionEnd,
   precedenceOf,
-  readEnds,
+  endsFromWireFields,
 } from "../../connect/intentions.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
 import { decodeWithShape, encodeWithShape } from "./config-entry.ts";
@@ -23,9 +23,9 @@ export function encodeIntention(intention: Intention & Partial<Indexed>): Struct
   const hash = fromBase64(intention.hash);
   return {
     ID: intention.id,
-    ...endFields(intention),
+    ...endsToWireFields(intention),
     Action: permissions.length > 0 ? "" : intention.action,
-    ...encodeWithShape(requestRulesShape, { Permissions: permissions.length > 0 ? permissions : null, JWT: jwt }),
+    ...encodeWithShape(l7IntentionShape, { Permissions: permissions.length > 0 ? permissions : null, JWT: jwt }),
     Description: intention.description,
     Meta: encodeMap(intention.meta),
     DefaultAddr: intention.defaultAddress,
@@ -55,8 +55,8 @@ export function decodeIntention(fields: Fields): IntentionRecord {
 
 export function decodeDraft(fields: Fields): IntentionDraft {
   const rules = new Map(["Permissions", "JWT"].map((name) => [name, fields.value(name)]));
-  const { Permissions = [], JWT } = decodeWithShape(requestRulesShape, rules) as {
-    Permissions?: Permission[];
+  const { Permissions = [], JWT } = decodeWithShape(l7IntentionShape, rules) as {
+    Permissions?: IntentionPermission[];
     JWT?: JwtRequirement;
   };
   return {
@@ -74,7 +74,7 @@ export function decodeDraft(fields: Fields): IntentionDraft {
 }
 
 export function decodeSourceAndDestination(fields: Fields): IntentionEnds {
-  return readEnds((name) => fields.text(name));
+  return endsFromWireFields((name) => fields.text(name));
 }
 
 export function encodeServiceName({ namespace, name }: IntentionEnd): Struct {
@@ -82,5 +82,5 @@ export function encodeServiceName({ namespace, name }: IntentionEnd): Struct {
 }
 
 export function decodeServiceName(fields: Fields): IntentionEnd {
-  return endOf(fields.text("Name"), fields.text("Namespace"));
+  return createIntentionEnd(fields.text("Name"), fields.text("Namespace"));
 }

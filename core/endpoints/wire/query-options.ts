@@ -2,7 +2,7 @@
 import type { Consistency, ReadMeta } from "../../api/store.ts";
 import type { Fields } from "../../codec/fields.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { millisField, nanoseconds, type Struct } from "./values.ts";
+import { durationFieldAsMillis, nanoseconds, type Struct } from "./values.ts";
 
 /** structs.QueryOptions without the filter, which is part of a query. */
 export interface QueryOptions {
@@ -40,7 +40,7 @@ export function decodeQueryOptions(fields: Fields): QueryOptions {
     consistency: fields.flag("AllowStale") ? "stale" : consistent ? "consistent" : "default",
     token: fields.text("Token"),
     minIndex: fields.unsigned("MinQueryIndex"),
-    wait: Math.max(0, millisField(fields, "MaxQueryTime")),
+    wait: Math.max(0, durationFieldAsMillis(fields, "MaxQueryTime")),
   };
 }
 
@@ -59,7 +59,7 @@ export function decodeQueryMeta(fields: Fields): ReadMeta {
   return {
     index: fields.unsigned("Index"),
     knownLeader: fields.flag("KnownLeader"),
-    lastContact: Math.floor(millisField(fields, "LastContact")),
+    lastContact: Math.floor(durationFieldAsMillis(fields, "LastContact")),
     ...(fields.flag("ResultsFilteredByACLs") && { isFiltered: true }),
   };
 }

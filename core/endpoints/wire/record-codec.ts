@@ -6,8 +6,15 @@ import { recordReader } from "../../schema/read.ts";
 import type { Shape } from "../../schema/schema.ts";
 import { type AnyRecord, fieldGetter, type RecordShape } from "../../schema/table.ts";
 import { assert } from "../../types/errors.ts";
-import { isEmpty, isObject, type Json } from "../../types/json.ts";
-import { decodeJson, encodeJson, millisField, nanoseconds, type Struct, structsField } from "./values.ts";
+import { isZeroValue, isObject, type Json } from "../../types/json.ts";
+import {
+  msgpackValueToJson,
+  jsonToMsgpackValue,
+  durationFieldAsMillis,
+  nanoseconds,
+  type Struct,
+  structsField,
+} from "./values.ts";
 
 export function wireWriter<Row>({ fields }: RecordShape<Row>): (row: Row) => Struct {
   // The wire has its fields in this order, so the encoder need not sort each struct.
@@ -23,7 +30,7 @@ export function wireWriter<Row>({ fields }: RecordShape<Row>): (row: Row) => Str
     const struct: Record<string, Encodable> = {};
     for (const { name, get, write, omitsEmpty } of steps) {
       const value = (get(row as AnyRecord) ?? null) as Json;
-      if (!(omitsEmpty && isEmpty(value))) struct[name] = write(value);
+      if (!(omitsEmpty && isZeroValue(value))) struct[name] = write(value);
     }
     return struct;
   };
@@ -36,7 +43,7 @@ function valueWriter(shape: Shape): (value: Json) => Encodable {
       const write = wireWriter<Json>(shape);
       if (shape.properties !== undefined) return (value) => value && write(value);
       // Most checks have no definition. Its empty fields would be two fifths of their bytes.
-      return (value) => (isEmpty(value) ? {} : write(value));
+      return (value) => (isZeroValue(value) ? {} : write(value));
     }
     case "list": {
       // Agents register an empty list as nil, and later compare the catalog with what they sent.
@@ -59,7 +66,7 @@ function valueWriter(shape: Shape): (value: Json) => Encodable {
         return parsed.kind === "duration" ? nanoseconds(parsed.millis) : 0;
       };
     case "any":
-      return encodeJson;
+      return jsonToMsgpackValue;
     default:
       return (value) => (typeof value === "number" ? Math.trunc(value) : 0);
   }
@@ -110,11 +117,11 @@ function presentReader(shape: Shape): ValueReader {
     case "int":
       return (fields, name) => fields.int64(name);
     case "millis":
-      return millisField;
+      return durationFieldAsMillis;
     case "duration":
-      return (fields, name) => (fields.int64(name) === 0 ? "" : formatDuration(millisField(fields, name)));
+      return (fields, name) => (fields.int64(name) === 0 ? "" : formatDuration(durationFieldAsMillis(fields, name)));
     case "any":
-      return (fields, name) => decodeJson(fields.value(name));
+      return (fields, name) => msgpackValueToJson(fields.value(name));
     default:
       return (fields, name) => fields.unsigned(name);
   }

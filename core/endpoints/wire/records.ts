@@ -21,11 +21,17 @@ import type {
 } from "../../catalog/model/records.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import { emptyBytes } from "../../types/bytes.ts";
-import { exactTextField, bytesOrNil, listOrNil, optionalStructField, type Struct, structsField } from "./values.ts";
+import { strictUtf8Field, bytesOrNil, listOrNil, optionalStructField, type Struct, structsField } from "./values.ts";
 import { wireReader, wireWriter } from "./record-codec.ts";
-import { checkTable, localityTable, nodeTable, serviceTable, sessionTable } from "../../catalog/model/record-tables.ts";
-import { instanceNode, instanceService, serviceNode } from "../../catalog/model/record-variants.ts";
-import { variant } from "../../schema/table.ts";
+import {
+  checkRecordShape,
+  localityShape,
+  nodeRecordShape,
+  serviceRecordShape,
+  sessionRecordShape,
+} from "../../catalog/model/record-tables.ts";
+import { nodePartOfServiceNode, servicePartOfServiceNode, serviceNodeShape } from "../../catalog/model/record-variants.ts";
+import { shapeVariant } from "../../schema/table.ts";
 import { flag } from "../../schema/schema.ts";
 
 /** The indexes of a record that a client sends. The catalog has not applied it yet. */
@@ -45,7 +51,7 @@ export function withoutIndexes<Record extends Indexed>(record: Record): Omit<Rec
   return fields;
 }
 
-const [writeLocality, readLocality] = [wireWriter(localityTable), wireReader(localityTable)];
+const [writeLocality, readLocality] = [wireWriter(localityShape), wireReader(localityShape)];
 
 export function encodeLocality(locality: Locality | undefined): Struct | undefined {
   return locality && { Locality: writeLocality(locality) };
@@ -64,7 +70,7 @@ export function requireNoPeer(fields: Fields): Fields {
 }
 
 /** Returns the field that names a namespace or a partition other than the default one. */
-export function enterpriseField(fields: Fields): string | undefined {
+export function findNonDefaultTenancyField(fields: Fields): string | undefined {
   return ["Namespace", "Partition"].find((name) => (fields.text(name) || "default") !== "default");
 }
 
@@ -73,13 +79,15 @@ type Encoder<Given> = (record: Given & Partial<Indexed>) => Struct;
 
 // ---- structs.Node
 
-export const encodeNode = wireWriter(nodeTable);
-export const decodeNode = wireReader(nodeTable);
+export const encodeNode = wireWriter(nodeRecordShape);
+export const decodeNode = wireReader(nodeRecordShape);
 
 // ---- structs.NodeService
 
-export const encodeService = wireWriter(variant(serviceTable, { LocallyRegisteredAsSidecar: flag })) as Encoder<ServiceFields>;
-const readService = wireReader(serviceTable);
+export const encodeService = wireWriter(
+  shapeVariant(serviceRecordShape, { LocallyRegisteredAsSidecar: flag }),
+) as Encoder<ServiceFields>;
+const readService = wireReader(serviceRecordShape);
 
 export function decodeService(fields: Fields): ServiceFields & Indexed {
   const service = readService(fields);
@@ -92,8 +100,8 @@ export function decodeServiceRecord(fields: Fields, node: string): ServiceRecord
 
 // ---- structs.ServiceNode
 
-export const encodeInstance = wireWriter(serviceNode);
-const [readInstanceNode, readInstanceService] = [wireReader(instanceNode), wireReader(instanceService)];
+export const encodeInstance = wireWriter(serviceNodeShape);
+const [readInstanceNode, readInstanceService] = [wireReader(nodePartOfServiceNode), wireReader(servicePartOfServiceNode)];
 
 /** The indexes of the node are 0, because the struct does not have them. */
 export function decodeInstance(fields: Fields): ServiceInstance {
@@ -103,8 +111,8 @@ export function decodeInstance(fields: Fields): ServiceInstance {
 
 // ---- structs.HealthCheck
 
-export const encodeCheck = wireWriter(checkTable);
-export const decodeCheck = wireReader(checkTable);
+export const encodeCheck = wireWriter(checkRecordShape);
+export const decodeCheck = wireReader(checkRecordShape);
 /** Encodes a check of a registration. Without `node`, the check belongs to the registered node. */
 export const encodeCheckFields = encodeCheck as Encoder<CheckFields & { readonly node?: string }>;
 
@@ -135,7 +143,7 @@ export function encodeKv(record: KvRecord): Struct {
 
 export function decodeKv(fields: Fields): KvRecord {
   return {
-    key: exactTextField(fields, "Key"),
+    key: strictUtf8Field(fields, "Key"),
     value: fields.bytes("Value") ?? emptyBytes,
     flags: fields.uint64("Flags"),
     lockIndex: fields.unsigned("LockIndex"),
@@ -147,9 +155,9 @@ export function decodeKv(fields: Fields): KvRecord {
 
 // ---- structs.Session
 
-export const encodeSession = wireWriter(sessionTable) as Encoder<Omit<SessionRecord, keyof Indexed>>;
+export const encodeSession = wireWriter(sessionRecordShape) as Encoder<Omit<SessionRecord, keyof Indexed>>;
 /** Does not check `behavior`. The server does that before it creates a session. */
-export const decodeSession = wireReader(sessionTable);
+export const decodeSession = wireReader(sessionRecordShape);
 
 // ---- coordinate.Coordinate, structs.Coordinate
 

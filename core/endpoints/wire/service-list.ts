@@ -3,16 +3,16 @@
  * instance comes or goes, although only one entry differs. So neither side converts an unchanged
  * entry again.
  */
-import type { ItemOf } from "../../catalog/model/queries.ts";
+import type { ResultItemOf } from "../../catalog/model/queries.ts";
 import { Fields, textsOf } from "../../codec/fields.ts";
-import { DecodedMap, decode, type Encodable, Encoded, encode, encodeAll, type Value } from "../../codec/msgpack.ts";
+import { LazyDecodedMap, decode, type Encodable, Encoded, encode, encodeAll, type Value } from "../../codec/msgpack.ts";
 import { type Bytes, compareAsUtf8, equalBytes } from "../../types/bytes.ts";
-import { markStable, memoizeByRow } from "../../catalog/model/memoize-by-row.ts";
+import { markMemoizable, memoizeByRow } from "../../catalog/model/memoize-by-row.ts";
 
-type Entry = ItemOf<"services">;
+type Entry = ResultItemOf<"services">;
 
 /** Returns the key and the value. */
-export const encodeServiceEntry: (entry: Entry) => readonly Encodable[] = memoizeByRow(({ service, tags }: Entry) => [
+export const encodeServiceTagsEntry: (entry: Entry) => readonly Encodable[] = memoizeByRow(({ service, tags }: Entry) => [
   new Encoded([encodeAll(service, tags)]),
 ]);
 
@@ -24,10 +24,10 @@ const decodedBytesMax = 4 * 1024 * 1024;
 const overheadBytes = 64;
 
 /** Returns the entries in the order of the wire, with sorted tags. Throws `Malformed`. */
-export function decodeServiceEntries(value: Value): readonly Entry[] {
+export function decodeServiceTagsMap(value: Value): readonly Entry[] {
   const { map } = new Fields(value);
   const entries: Entry[] = [];
-  (map instanceof DecodedMap ? map : (decode(encode(map)) as DecodedMap)).forEachEncoded((bytes, service) => {
+  (map instanceof LazyDecodedMap ? map : (decode(encode(map)) as LazyDecodedMap)).forEachEncoded((bytes, service) => {
     const known = decoded.get(service);
     entries.push(known !== undefined && equalBytes(known.bytes, bytes) ? known.entry : decodeEntry(service, bytes));
   });
@@ -38,7 +38,7 @@ function decodeEntry(service: string, bytes: Bytes): Entry {
   const entry = { service, tags: [...textsOf(decode(bytes), "Services")].sort(compareAsUtf8) };
   const replaced = decoded.get(service);
   decodedBytes += bytes.length + (replaced === undefined ? service.length + overheadBytes : -replaced.bytes.length);
-  if (decodedBytes <= decodedBytesMax) decoded.set(service, { bytes: new Uint8Array(bytes), entry: markStable(entry) });
+  if (decodedBytes <= decodedBytesMax) decoded.set(service, { bytes: new Uint8Array(bytes), entry: markMemoizable(entry) });
   else {
     decoded.clear();
     decodedBytes = 0;

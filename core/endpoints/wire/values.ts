@@ -16,7 +16,7 @@ export function nanoseconds(millis: Millis): number | bigint {
 }
 
 /** Reads a duration in nanoseconds. The result may have a fraction. */
-export function millisField(fields: Fields, name: string): Millis {
+export function durationFieldAsMillis(fields: Fields, name: string): Millis {
   return millisOfNanoseconds(fields.int64(name));
 }
 
@@ -24,7 +24,7 @@ export function millisField(fields: Fields, name: string): Millis {
  * Reads text that must come back as the same bytes, such as a key of the KV store. Throws
  * `Malformed` if the bytes are not UTF-8.
  */
-export function exactTextField(fields: Fields, name: string): string {
+export function strictUtf8Field(fields: Fields, name: string): string {
   const bytes = fields.bytes(name);
   if (bytes === undefined) return "";
   const text = strictText(bytes);
@@ -58,26 +58,26 @@ export function bytesOrNil(bytes: Bytes): Bytes | null {
  * Encodes free-form data (`map[string]interface{}`). Numbers become float64, as when Go reads them
  * from JSON.
  */
-export function encodeJson(value: Json): Encodable {
+export function jsonToMsgpackValue(value: Json): Encodable {
   if (typeof value === "number") return new Float(value);
-  if (Array.isArray(value)) return (value as readonly Json[]).map(encodeJson);
-  if (typeof value === "object" && value !== null) return encodeJsonObject(value as JsonObject);
+  if (Array.isArray(value)) return (value as readonly Json[]).map(jsonToMsgpackValue);
+  if (typeof value === "object" && value !== null) return jsonObjectToMsgpackMap(value as JsonObject);
   return value as null | boolean | string;
 }
 
-export function encodeJsonObject(object: JsonObject): ReadonlyMap<string, Encodable> {
-  return new Map(Object.entries(object).map(([key, item]) => [key, encodeJson(item)]));
+export function jsonObjectToMsgpackMap(object: JsonObject): ReadonlyMap<string, Encodable> {
+  return new Map(Object.entries(object).map(([key, item]) => [key, jsonToMsgpackValue(item)]));
 }
 
 /** The codec limits how deep the value can be. A number that JSON cannot write becomes null. */
-export function decodeJson(value: Value): Json {
+export function msgpackValueToJson(value: Value): Json {
   if (value instanceof Uint8Array) return strictText(value) ?? "";
   if (typeof value === "bigint") return Number(value);
   if (typeof value === "number" && !Number.isFinite(value)) return null;
-  if (Array.isArray(value)) return (value as readonly Value[]).map(decodeJson);
+  if (Array.isArray(value)) return (value as readonly Value[]).map(msgpackValueToJson);
   // Object.fromEntries defines properties instead of assigning them, so "__proto__" is a key like
   // any other.
-  if (isMap(value)) return Object.fromEntries([...value].map(([key, item]) => [key, decodeJson(item)]));
+  if (isMap(value)) return Object.fromEntries([...value].map(([key, item]) => [key, msgpackValueToJson(item)]));
   return value as null | boolean | number;
 }
 

@@ -16,19 +16,19 @@
 import {
   type AclApi,
   type AclCommand,
-  type AclFields,
-  type AclRecords,
-  type AclRow,
+  type UnindexedAclRecord,
+  type AclRecordByTable,
+  type TaggedAclRecord,
   type AclTable,
   anonymousToken,
   type BlockingOptions,
   bootstrapResetMessage,
   type Caller,
   type Consistency,
-  type Grants,
+  type TokenWithRolesAndPolicies,
   validateUuid,
   isPrimaryDatacenter,
-  storesTokens,
+  datacenterStoresTokens,
   type NodeId,
   type ReadOptions,
   rejected,
@@ -36,7 +36,7 @@ import {
   tokenForRemote,
   type TokenRecord,
   topics,
-  unknownToken,
+  unknownTokenError,
   effectiveWait,
 } from "../../../core/agent/internal.ts";
 import {
@@ -55,13 +55,20 @@ import {
   unreachable,
 } from "../../../core/plugin/mod.ts";
 import type { Authenticator } from "../login/login.ts";
-import { builtInPolicies, findRecord, findBySecret, managementToken } from "../records.ts";
-import type { AclAdminApi, AclReplicationStatus, AclRequest, AclRequestOf, AclResults, LegacyRequest } from "../requests.ts";
+import { builtInPolicies, findRecord, findBySecret, newManagementToken } from "../records.ts";
+import type {
+  AclAdminApi,
+  AclReplicationStatus,
+  AclRequest,
+  AclRequestOf,
+  AclResultsByRequestKind,
+  LegacyRequest,
+} from "../requests.ts";
 import { aclCall } from "../rpc/rpc.ts";
-import { recordFromDraft, type DraftOptions } from "./drafts.ts";
+import { recordFromDraft, type DraftDependencies } from "./drafts.ts";
 import { buildLegacyToken, listLegacyTokens } from "./legacy.ts";
 import { buildLoginToken } from "./login-token.ts";
-import { checkChosenId, cloneToken } from "./tokens.ts";
+import { checkUserSuppliedTokenId, cloneToken } from "./tokens.ts";
 
 export interface AclAdminOptions extends ServerContext {
   readonly config: AgentConfig;
@@ -83,7 +90,7 @@ const requestLengthMax = 512 * 1024;
 const resetFile = "acl-bootstrap-reset";
 
 export class AclAdmin implements AclAdminApi {
-  readonly #options: AclAdminOptions & DraftOptions;
+  readonly #options: AclAdminOptions & DraftDependencies;
   #logins: Promise<Authenticator> | undefined;
 
   constructor(options: AclAdminOptions) {
@@ -92,7 +99,10 @@ export class AclAdmin implements AclAdminApi {
   }
 
   /** A missing token is the anonymous one here, and never the server's default token. */
-  perform<Request extends AclRequest>(request: Request, options?: Partial<ReadOptions>): Promise<AclResults[Request["kind"]]>;
+  perform<Request extends AclRequest>(
+    request: Request,
+    options?: Partial<ReadOptions>,
+  ): Promise<AclResultsByRequestKind[Request["kind"]]>;
   async perform(request: AclRequest, options: Partial<ReadOptions> = {}): Promise<unknown> {
     const { config, store } = this.#options;
     const { datacenter, token = "" } = options;
@@ -108,11 +118,11 @@ export class AclAdmin implements AclAdminApi {
   }
 
   /** Undefined unless a token that is valid here has this secret. */
-  async grants(secret: string, consistency: Consistency): Promise<Grants | undefined> {
+  async grants(secret: string, consistency: Consistency): Promise<TokenWithRolesAndPolicies | undefined> {
     return (await this.#holder(secret, consistency))?.grants;
   }
 
-  async #self({ blocking }: AclRequestOf<"self">, options: Partial<ReadOptions>): Promise<AclResults["self"]> {
+  async #self({ blocking }: AclRequestOf<"self">, options: Partial<ReadOptions>): Promise<AclResultsByRequestKind["self"]> {
     const { token: secret = "", consistency = "default", cancel } = options;
     if (blocking !== undefined && blocking.minIndex > 0) {
       const caller = await this.#holder(secret, consistency);
@@ -147,7 +157,7 @@ export class AclAdmin implements AclAdminApi {
     try {
       return await acl.resolve(secret);
     } catch (error) {
-      if (messageOf(error).includes(unknownToken().message)) return undefined;
+      if (messageOf(error).includes(unknownTokenError().message)) return undefined;
       throw error;
     }
   }
@@ -204,8 +214,8 @@ export class AclAdmin implements AclAdminApi {
       if (found === 0) throw new AgentError("permission-denied", { message: error });
       if (found !== resetIndex) throw rejected(error);
     }
-    checkChosenId(this.#options, "SecretID", secret);
-    const token = managementToken(this.#options, { description: "Bootstrap Token (Global Management)", secret });
+    checkUserSuppliedTokenId(this.#options, "SecretID", secret);
+    const token = newManagementToken(this.#options, { description: "Bootstrap Token (Global Management)", secret });
     await this.#write({ kind: "aclBootstrap", token, resetIndex });
     logger.log("info", "ACL bootstrap completed", { accessorID: token.id });
     // The index in the file is spent. An error here must not cost the operator the new secret.
@@ -247,7 +257,7 @@ export class AclAdmin implements AclAdminApi {
   #isGlobal(request: AclRequest, secret: string): boolean {
     const options = this.#options;
     const local = (rejectReason: string): false => {
-      if (!storesTokens(options.config)) throw rejected(rejectReason);
+      if (!datacenterStoresTokens(options.config)) throw rejected(rejectReason);
       return false;
     };
     if (request.kind === "logout") return findBySecret(options, secret)?.isLocal !== true;
@@ -276,9 +286,9 @@ export class AclAdmin implements AclAdminApi {
   /** Replaces the `current` record, if there is one, with the `checked` one. */
   async #put(
     secret: string,
-    current: () => AclRecords[AclTable] | undefined,
-    checked: () => Promise<AclRow>,
-  ): Promise<AclRecords[AclTable]> {
+    current: () => AclRecordByTable[AclTable] | undefined,
+    checked: () => Promise<TaggedAclRecord>,
+  ): Promise<AclRecordByTable[AclTable]> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       await this.#writer(secret);
       const index = current()?.modifyIndex ?? 0;
@@ -288,7 +298,7 @@ export class AclAdmin implements AclAdminApi {
     throw rejected("Cannot write the ACL record, because other requests keep changing it. Try again");
   }
 
-  async #create(record: AclFields<"tokens">): Promise<TokenRecord> {
+  async #create(record: UnindexedAclRecord<"tokens">): Promise<TokenRecord> {
     await this.#write({ kind: "aclPut", table: "tokens", index: 0, record });
     return this.#stored("tokens", record.id);
   }
@@ -308,7 +318,7 @@ export class AclAdmin implements AclAdminApi {
 
   async #logOut(secret: string): Promise<void> {
     const token = (await this.#options.acl.resolve(secret)).grants?.token;
-    if (token === undefined || token.id === anonymousToken.accessor) throw unknownToken();
+    if (token === undefined || token.id === anonymousToken.accessor) throw unknownTokenError();
     if (token.authMethod === "")
       throw new AgentError("permission-denied", { message: "Permission denied: token wasn't created via login" });
     await this.#write({ kind: "aclDelete", table: "tokens", id: token.id });
@@ -323,7 +333,7 @@ export class AclAdmin implements AclAdminApi {
     return result.kind === "took" && result.effect;
   }
 
-  #stored<Table extends AclTable>(table: Table, id: string): AclRecords[Table] {
+  #stored<Table extends AclTable>(table: Table, id: string): AclRecordByTable[Table] {
     const record = findRecord(this.#options, table, id);
     if (record === undefined) throw rejected("The ACL record was written, but another request has already deleted it");
     return record;

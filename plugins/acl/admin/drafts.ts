@@ -1,30 +1,30 @@
 /** Turns drafts into the records that are stored. Throws `rejected` with Consul's texts. */
 import {
-  type AclDraft,
-  type AclFields,
-  type AclRow,
+  type AclRecordInput,
+  type UnindexedAclRecord,
+  type TaggedAclRecord,
   checkNewRules,
   formatDuration,
   goQuote,
-  withHash,
+  withContentHash,
   validateUuid,
   isPrimaryDatacenter,
   rejected,
 } from "../../../core/agent/internal.ts";
 import { type AgentConfig, inTurns, unreachable, uuid } from "../../../core/plugin/mod.ts";
 import type { Authenticator } from "../login/login.ts";
-import { builtInPolicies, findRecord, namePatterns, type RecordOptions } from "../records.ts";
+import { builtInPolicies, findRecord, namePatterns, type AclRecordDependencies } from "../records.ts";
 import { allowedCharactersMessage, normalizeRuleSources } from "./sources.ts";
 import { tokenFromDraft, validateTokenTtl } from "./tokens.ts";
 
-export interface DraftOptions extends RecordOptions {
+export interface DraftDependencies extends AclRecordDependencies {
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
   /** Loads the code at its first use. */
   readonly logins: () => Promise<Authenticator>;
 }
 
 /** Reads the catalog only before it first waits, so the record fits the state at the call. */
-export async function recordFromDraft(options: DraftOptions, draft: AclDraft): Promise<AclRow> {
+export async function recordFromDraft(options: DraftDependencies, draft: AclRecordInput): Promise<TaggedAclRecord> {
   switch (draft.table) {
     case "tokens":
       return { table: draft.table, record: tokenFromDraft(options, draft) };
@@ -41,7 +41,10 @@ export async function recordFromDraft(options: DraftOptions, draft: AclDraft): P
   }
 }
 
-async function checkedPolicy(options: RecordOptions, draft: AclFields<"policies">): Promise<AclFields<"policies">> {
+async function checkedPolicy(
+  options: AclRecordDependencies,
+  draft: UnindexedAclRecord<"policies">,
+): Promise<UnindexedAclRecord<"policies">> {
   checkName("Policy", draft.name);
   const before = replacedBy(options, "policies", "Policy", draft);
   const builtIn = builtInPolicies.get(draft.id);
@@ -54,16 +57,23 @@ async function checkedPolicy(options: RecordOptions, draft: AclFields<"policies"
       throw rejected(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`);
   }
   await inTurns(options.clock, checkNewRules(draft.rules));
-  return withHash(options.crypto, { ...draft, id: before?.id ?? uuid(options.crypto) });
+  return withContentHash(options.crypto, { ...draft, id: before?.id ?? uuid(options.crypto) });
 }
 
-function checkedRole(options: RecordOptions, draft: AclFields<"roles">): AclFields<"roles"> {
+function checkedRole(options: AclRecordDependencies, draft: UnindexedAclRecord<"roles">): UnindexedAclRecord<"roles"> {
   checkName("Role", draft.name);
   const id = replacedBy(options, "roles", "Role", draft)?.id ?? uuid(options.crypto);
-  return withHash(options.crypto, { ...draft, id, ...normalizeRuleSources(options, draft, { noun: "role", isLocal: false }) });
+  return withContentHash(options.crypto, {
+    ...draft,
+    id,
+    ...normalizeRuleSources(options, draft, { noun: "role", isLocal: false }),
+  });
 }
 
-async function checkedMethod(options: DraftOptions, draft: AclFields<"authMethods">): Promise<AclFields<"authMethods">> {
+async function checkedMethod(
+  options: DraftDependencies,
+  draft: UnindexedAclRecord<"authMethods">,
+): Promise<UnindexedAclRecord<"authMethods">> {
   checkName("Auth Method", draft.id);
   const type = findRecord(options, "authMethods", draft.id)?.type ?? draft.type;
   if (draft.type !== "" && draft.type !== type) throw rejected("the Type field of an Auth Method is immutable");
@@ -78,7 +88,10 @@ async function checkedMethod(options: DraftOptions, draft: AclFields<"authMethod
   return method;
 }
 
-async function checkedRule(options: DraftOptions, draft: AclFields<"bindingRules">): Promise<AclFields<"bindingRules">> {
+async function checkedRule(
+  options: DraftDependencies,
+  draft: UnindexedAclRecord<"bindingRules">,
+): Promise<UnindexedAclRecord<"bindingRules">> {
   const before = replacedBy(options, "bindingRules", "Binding Rule", draft);
   const authMethod = before?.authMethod ?? draft.authMethod;
   if (draft.authMethod !== "" && draft.authMethod !== authMethod)
@@ -98,7 +111,7 @@ function checkName(noun: keyof typeof namePatterns, name: string): void {
 
 /** The record that a draft with an ID replaces. Undefined for a draft without one. */
 function replacedBy<Table extends "policies" | "roles" | "bindingRules">(
-  options: RecordOptions,
+  options: AclRecordDependencies,
   table: Table,
   noun: string,
   { id }: { readonly id: string },

@@ -1,28 +1,28 @@
 /** Makes and lists the tokens of the API from before Consul 1.4. Throws with Consul's texts. */
 import {
-  type AclFields,
+  type UnindexedAclRecord,
   type BlockingOptions,
   checkNewRules,
   hiddenSecret,
   newToken,
-  readKey,
+  readCacheKey,
   rejected,
   type TokenRecord,
 } from "../../../core/agent/internal.ts";
 import { AgentError, inTurns, messageOf, type Steps, type StoreApi } from "../../../core/plugin/mod.ts";
 import { type LegacyDraft, type LegacyToken, toLegacyTokens } from "../legacy.ts";
-import { findRecord, managementToken, type RecordOptions } from "../records.ts";
-import type { AclResults } from "../requests.ts";
+import { findRecord, newManagementToken, type AclRecordDependencies } from "../records.ts";
+import type { AclResultsByRequestKind } from "../requests.ts";
 
 /** Consul's agents take the first three for built-in policies. */
 const reservedSecrets = ["allow", "deny", "manage", hiddenSecret];
 
 /** The token that replaces `before`, which has the draft's secret. */
 export async function buildLegacyToken(
-  options: RecordOptions,
+  options: AclRecordDependencies,
   { secret, name, type, rules }: LegacyDraft,
   before: TokenRecord | undefined,
-): Promise<AclFields<"tokens">> {
+): Promise<UnindexedAclRecord<"tokens">> {
   if (type !== "client" && type !== "management") throw rejected("Invalid ACL Type");
   if (before !== undefined && before.legacy === undefined)
     throw rejected("Cannot use legacy endpoint to modify a non-legacy token");
@@ -34,7 +34,7 @@ export async function buildLegacyToken(
     throw rejected(`ACL rule compilation failed: ${messageOf(error)}`);
   });
   const kept = before && { id: before.id, created: before.created };
-  return (type === "client" ? newToken : managementToken)(options, {
+  return (type === "client" ? newToken : newManagementToken)(options, {
     ...kept,
     secret,
     description: name,
@@ -46,10 +46,10 @@ export async function buildLegacyToken(
 export async function listLegacyTokens(
   store: Pick<StoreApi, "readShared">,
   blocking: BlockingOptions,
-): Promise<AclResults["legacyList"]> {
+): Promise<AclResultsByRequestKind["legacyList"]> {
   const [query, options] = [{ kind: "aclTokens", isLocal: false }, { consistency: "default" }] as const;
   const { meta, rendered } = await store.readShared<"aclTokens", readonly LegacyToken[]>(
-    { key: readKey(query, options, ["rpc", "legacy"]), query, options, render: toLegacyTokens, renderLong: pickLegacy },
+    { key: readCacheKey(query, options, ["rpc", "legacy"]), query, options, render: toLegacyTokens, renderLong: pickLegacy },
     blocking,
   );
   return { tokens: rendered, index: meta.index };

@@ -1,10 +1,10 @@
 /** Makes the token of a login. */
-import { type AclFields, newToken, rejected, unknownToken } from "../../../core/agent/internal.ts";
+import { type UnindexedAclRecord, newToken, rejected, unknownTokenError } from "../../../core/agent/internal.ts";
 import { AgentError, deepEqual } from "../../../core/plugin/mod.ts";
 import { jsonStringMap } from "../../http/internal.ts";
 import { findRecord, findByName } from "../records.ts";
 import type { AclRequestOf } from "../requests.ts";
-import type { DraftOptions } from "./drafts.ts";
+import type { DraftDependencies } from "./drafts.ts";
 import { resolveLinks, normalizeRuleSources } from "./sources.ts";
 
 /** A login needs no permission to write, so it may store only little. */
@@ -14,15 +14,15 @@ const metaLengthMax = 4096;
  * Rejects with `permission-denied` if the method is unknown or would grant the bearer nothing.
  */
 export async function buildLoginToken(
-  options: DraftOptions,
+  options: DraftDependencies,
   { authMethod, bearer, meta, source }: AclRequestOf<"login">,
-): Promise<AclFields<"tokens">> {
+): Promise<UnindexedAclRecord<"tokens">> {
   const readMethodAndRules = () => ({
     method: findRecord(options, "authMethods", authMethod),
     rules: options.catalog.evaluate<"aclBindingRules">({ kind: "aclBindingRules", authMethod }).result,
   });
   const { method, rules } = readMethodAndRules();
-  if (method === undefined) throw unknownToken();
+  if (method === undefined) throw unknownTokenError();
   const noted = jsonStringMap(meta);
   if (noted.length > metaLengthMax) throw rejected(`Cannot log in: Meta may have at most ${metaLengthMax} characters`);
   const bound = await (await options.logins()).bind(method, rules, bearer, options.config.datacenter, source);

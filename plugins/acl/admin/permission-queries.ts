@@ -8,7 +8,7 @@ import {
   CallerFactory,
   hasExpired,
   validateUuid,
-  storesTokens,
+  datacenterStoresTokens,
   type NodeId,
   type ServerContext,
   type TokenRecord,
@@ -16,13 +16,13 @@ import {
 import { type AgentConfig, AgentError, inTurns, type Millis, unreachable } from "../../../core/plugin/mod.ts";
 import { AclExplainer } from "../explain.ts";
 import { unknownAccessorMessage, type PolicySuggestion } from "../authorization.ts";
-import { findRecord, type RecordOptions } from "../records.ts";
+import { findRecord, type AclRecordDependencies } from "../records.ts";
 import type { PermissionQuery, AclRequestOf } from "../requests.ts";
 import { aclCall } from "../rpc/rpc.ts";
 
 const denialsTimeout: Millis = 2000;
 
-interface PermissionQueryOptions extends RecordOptions, Pick<ServerContext, "raft" | "callServer" | "datacenters"> {
+interface PermissionQueryOptions extends AclRecordDependencies, Pick<ServerContext, "raft" | "callServer" | "datacenters"> {
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
   readonly nodeId: NodeId;
   readonly acl: Pick<AclApi, "resolve" | "demand" | "denied">;
@@ -92,7 +92,7 @@ async function callerByAccessor(options: PermissionQueryOptions, accessor: strin
 
 /** Every datacenter has the roles and the policies, but not every one has the tokens. */
 async function tokenOf(options: PermissionQueryOptions, id: string, token: string): Promise<TokenRecord | undefined> {
-  if (storesTokens(options.config)) return findRecord(options, "tokens", id);
+  if (datacenterStoresTokens(options.config)) return findRecord(options, "tokens", id);
   const datacenter = options.config.acl.primaryDatacenter;
   const read = await options.datacenters
     .store(datacenter)

@@ -1,6 +1,13 @@
 /** Checks the links and identities of a token or a role. Throws `rejected` with Consul's texts. */
-import { goQuote, validateLookupId, type Link, rejected, type RuleSources, templates } from "../../../core/agent/internal.ts";
-import { findRecord, findByName, type RecordOptions } from "../records.ts";
+import {
+  goQuote,
+  validateLookupId,
+  type PolicyOrRoleLink,
+  rejected,
+  type RuleSources,
+  templates,
+} from "../../../core/agent/internal.ts";
+import { findRecord, findByName, type AclRecordDependencies } from "../records.ts";
 
 /** For each kind of link or identity. All rules of a token are compiled in one turn. */
 const sourcesMax = 1000;
@@ -15,7 +22,7 @@ interface Holder {
 
 /** Returns the sources with complete links, and without duplicates. */
 export function normalizeRuleSources(
-  options: RecordOptions,
+  options: AclRecordDependencies,
   sources: RuleSources,
   { noun, isLocal, kept = [] }: Holder,
 ): RuleSources {
@@ -45,9 +52,13 @@ export function normalizeRuleSources(
 }
 
 /** A link with an ID names that record, whatever its name says. */
-export function resolveLinks(options: RecordOptions, table: "policies" | "roles", links: readonly Link[]): readonly Link[] {
+export function resolveLinks(
+  options: AclRecordDependencies,
+  table: "policies" | "roles",
+  links: readonly PolicyOrRoleLink[],
+): readonly PolicyOrRoleLink[] {
   const noun = table === "roles" ? "role" : "policy";
-  const complete = ({ id, name }: Link): Link => {
+  const complete = ({ id, name }: PolicyOrRoleLink): PolicyOrRoleLink => {
     const error = id === "" ? undefined : validateLookupId(id);
     if (error !== undefined)
       throw rejected(`Error looking up ${noun} for id ${goQuote(id)}: failed acl ${noun} lookup: index error: ${error}`);

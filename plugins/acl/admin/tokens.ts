@@ -1,37 +1,37 @@
 /** Makes tokens of drafts and of other tokens. Throws `rejected` with Consul's texts. */
 import {
-  type AclDraft,
-  type AclFields,
+  type AclRecordInput,
+  type UnindexedAclRecord,
   formatDuration,
   goQuote,
   hasExpired,
-  withHash,
+  withContentHash,
   validateUuid,
   validateLookupId,
   newToken,
   rejected,
   type TokenRecord,
-  unknownToken,
+  unknownTokenError,
 } from "../../../core/agent/internal.ts";
 import type { EpochMillis, Millis } from "../../../core/plugin/mod.ts";
-import { findRecord, findBySecret, type RecordOptions, reservedIdPrefix } from "../records.ts";
+import { findRecord, findBySecret, type AclRecordDependencies, reservedIdPrefix } from "../records.ts";
 import type { AclRequestOf } from "../requests.ts";
 import { resolveLinks, normalizeRuleSources } from "./sources.ts";
 
-type Token = AclFields<"tokens">;
-type Draft = Extract<AclDraft, { readonly table: "tokens" }>;
+type Token = UnindexedAclRecord<"tokens">;
+type Draft = Extract<AclRecordInput, { readonly table: "tokens" }>;
 
 const ttlMin: Millis = 60_000;
 /** About the longest duration of Go, which is the limit since Consul 1.16. */
 const ttlMax: Millis = 292 * 8760 * 3_600_000;
 
-export function tokenFromDraft(options: RecordOptions, draft: Draft): Token {
+export function tokenFromDraft(options: AclRecordDependencies, draft: Draft): Token {
   return draft.isNew === true || draft.record.id === "" ? created(options, draft) : replaced(options, draft);
 }
 
-export function cloneToken(options: RecordOptions, { id, description }: AclRequestOf<"clone">): Token {
+export function cloneToken(options: AclRecordDependencies, { id, description }: AclRequestOf<"clone">): Token {
   const original = findValid(options, id);
-  if (original === undefined) throw unknownToken();
+  if (original === undefined) throw unknownTokenError();
   if (original.authMethod !== "") throw rejected("Cannot clone a token created from an auth method");
   if (original.legacy?.rules) throw rejected("Cannot clone a legacy ACL with this endpoint");
   const { isLocal, expires } = original;
@@ -40,7 +40,7 @@ export function cloneToken(options: RecordOptions, { id, description }: AclReque
 }
 
 /** Checks an accessor or a secret that the user chose. Neither may be the other of any token. */
-export function checkChosenId(options: RecordOptions, field: "AccessorID" | "SecretID", id: string): void {
+export function checkUserSuppliedTokenId(options: AclRecordDependencies, field: "AccessorID" | "SecretID", id: string): void {
   if (id === "") return;
   if (validateUuid(id) !== undefined) throw rejected(`Invalid Token: ${field} is not a valid UUID`);
   if ((findRecord(options, "tokens", id) ?? findBySecret(options, id)) !== undefined)
@@ -55,12 +55,12 @@ export function validateTokenTtl(ttl: Millis): string | undefined {
   return ttl < ttlMin ? `cannot be less than ${formatDuration(ttlMin)}` : undefined;
 }
 
-function created(options: RecordOptions, draft: Draft): Token {
+function created(options: AclRecordDependencies, draft: Draft): Token {
   const { record } = draft;
   const error = record.id === "" ? undefined : validateLookupId(record.id);
   if (error !== undefined) throw rejected(`Failed acl token lookup by accessor: failed acl token lookup: index error: ${error}`);
-  checkChosenId(options, "AccessorID", record.id);
-  checkChosenId(options, "SecretID", record.secret);
+  checkUserSuppliedTokenId(options, "AccessorID", record.id);
+  checkUserSuppliedTokenId(options, "SecretID", record.secret);
   if (record.id !== "" && record.id.toLowerCase() === record.secret.toLowerCase())
     throw rejected("Invalid Token: SecretID must differ from the AccessorID, which is public");
   if (record.authMethod !== "") throw rejected("AuthMethod field is disallowed outside of Login");
@@ -79,7 +79,7 @@ function expiryOf({ record, ttl = 0 }: Draft, now: EpochMillis): EpochMillis | u
   return expires;
 }
 
-function replaced(options: RecordOptions, { record, ttl = 0 }: Draft): Token {
+function replaced(options: AclRecordDependencies, { record, ttl = 0 }: Draft): Token {
   const { id, description } = record;
   const before = findValid(options, id);
   if (before === undefined) throw rejected(`Cannot find token ${goQuote(id)}`);
@@ -90,17 +90,17 @@ function replaced(options: RecordOptions, { record, ttl = 0 }: Draft): Token {
   if (ttl !== 0 || (record.expires ?? before.expires) !== before.expires)
     throw rejected(`Cannot change expiration time of ${id}`);
   const { createIndex: _created, modifyIndex: _modified, legacy: _upgraded, ...kept } = before;
-  return withHash(options.crypto, { ...kept, description, ...linksOf(options, record, before.nodeIdentities) });
+  return withContentHash(options.crypto, { ...kept, description, ...linksOf(options, record, before.nodeIdentities) });
 }
 
-function linksOf(options: RecordOptions, token: Token, kept: Token["nodeIdentities"] = []) {
+function linksOf(options: AclRecordDependencies, token: Token, kept: Token["nodeIdentities"] = []) {
   return {
     ...normalizeRuleSources(options, token, { noun: "token", isLocal: token.isLocal, kept }),
     roles: resolveLinks(options, "roles", token.roles),
   };
 }
 
-function findValid(options: RecordOptions, id: string): TokenRecord | undefined {
+function findValid(options: AclRecordDependencies, id: string): TokenRecord | undefined {
   const token = findRecord(options, "tokens", id);
   return hasExpired(token, options.clock) ? undefined : token;
 }

@@ -3,7 +3,7 @@ import {
   anonymousToken,
   type Catalog,
   hasExpired,
-  withHash,
+  withContentHash,
   isPrimaryDatacenter,
   newToken,
   type ServerContext,
@@ -11,10 +11,10 @@ import {
   type Unwatch,
 } from "../../../core/agent/internal.ts";
 import { type AgentConfig, type Logger, messageOf, type Millis, type Timer } from "../../../core/plugin/mod.ts";
-import { builtInPolicies, findRecord, findBySecret, managementToken, type RecordOptions } from "../records.ts";
+import { builtInPolicies, findRecord, findBySecret, newManagementToken, type AclRecordDependencies } from "../records.ts";
 import type { AclReplicator } from "./replication.ts";
 
-interface AclRoutineOptions extends RecordOptions {
+interface AclRoutineOptions extends AclRecordDependencies {
   readonly catalog: Pick<Catalog, "evaluate" | "watches">;
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
   readonly raft: Pick<ServerContext["raft"], "write">;
@@ -47,10 +47,10 @@ export class AclLeaderRoutine {
     const writes: Promise<unknown>[] = [];
     for (const policy of builtInPolicies.values())
       if (findRecord(options, "policies", policy.id) === undefined)
-        writes.push(raft.write({ kind: "aclPut", table: "policies", index: 0, record: withHash(crypto, policy) }));
+        writes.push(raft.write({ kind: "aclPut", table: "policies", index: 0, record: withContentHash(crypto, policy) }));
     const secret = config.acl.initialManagement;
     if (secret !== "" && findBySecret(options, secret) === undefined) {
-      const token = managementToken(options, { description: "Initial Management Token", secret });
+      const token = newManagementToken(options, { description: "Initial Management Token", secret });
       const isFirst = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).result === 0;
       writes.push(
         raft.write(isFirst ? { kind: "aclBootstrap", token, resetIndex: 0 } : { kind: "aclPut", table: "tokens", record: token }),

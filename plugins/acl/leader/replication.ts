@@ -10,33 +10,33 @@
  */
 import {
   type AclCommand,
-  type AclRecords,
-  type AclRow,
+  type AclRecordByTable,
+  type TaggedAclRecord,
   anonymousToken,
-  batchCall,
+  aclBatchReadCall,
   type Call,
-  waitForChange,
+  waitForPrimaryChange,
   hashSecret,
   hiddenSecret,
   isPrimaryDatacenter,
   type LogIndex,
   type ReadOptions,
-  Replication,
-  type ReplicationOptions,
-  type ReplicationReadOptions,
+  SecondaryReplicator,
+  type SecondaryReplicatorOptions,
+  type PrimaryReadOptions,
   type ReplicationRound,
   type ServerContext,
   type TokenRecord,
   Turns,
-  writeAll,
+  writeReplicatedRecords,
 } from "../../../core/agent/internal.ts";
 import { AgentError, type StoreApi } from "../../../core/plugin/mod.ts";
-import { findRecord, findByName, type RecordOptions } from "../records.ts";
+import { findRecord, findByName, type AclRecordDependencies } from "../records.ts";
 import type { AclReplicationStatus } from "../requests.ts";
 
 type Primary = Pick<StoreApi, "read" | "readShared"> & { call<Reply>(call: Call<Reply>, options: ReadOptions): Promise<Reply> };
 
-export interface AclReplicatorOptions extends RecordOptions, ReplicationOptions {
+export interface AclReplicatorOptions extends AclRecordDependencies, SecondaryReplicatorOptions {
   /** This server's store, without ACL checks. */
   readonly store: Pick<StoreApi, "read">;
   readonly raft: Pick<ServerContext["raft"], "write">;
@@ -50,12 +50,12 @@ const lists = {
 } as const;
 type CopiedTable = keyof typeof lists;
 type ListKind = (typeof lists)[CopiedTable]["kind"];
-type Copied = AclRecords[CopiedTable];
+type Copied = AclRecordByTable[CopiedTable];
 
 interface Difference<Table extends CopiedTable> {
   /** Of the primary's list. */
   readonly index: LogIndex;
-  readonly changed: readonly AclRecords[Table][];
+  readonly changed: readonly AclRecordByTable[Table][];
   /** The IDs of the records that only the copy has. */
   readonly gone: readonly string[];
 }
@@ -64,12 +64,12 @@ interface Difference<Table extends CopiedTable> {
 const fetchedMax = { policies: 32, roles: 256, tokens: 1024 };
 
 export class AclReplicator {
-  readonly #config: ReplicationOptions["config"];
-  readonly #replication: Replication<CopiedTable>;
+  readonly #config: SecondaryReplicatorOptions["config"];
+  readonly #replication: SecondaryReplicator<CopiedTable>;
 
   constructor(options: AclReplicatorOptions) {
     this.#config = options.config;
-    this.#replication = new Replication(options, "ACL", (readOptions) => new AclCopy(options, readOptions));
+    this.#replication = new SecondaryReplicator(options, "ACL", (readOptions) => new AclCopy(options, readOptions));
   }
 
   /** Undefined if this datacenter copies nothing. */
@@ -92,11 +92,11 @@ class AclCopy implements ReplicationRound<CopiedTable> {
   readonly tables: readonly CopiedTable[];
   readonly #options: AclReplicatorOptions;
   readonly #primary: Primary;
-  readonly #readOptions: ReplicationReadOptions;
+  readonly #readOptions: PrimaryReadOptions;
   /** A record that cannot be stored fails the round at its end, so that it holds up no other. */
   #deferredError: string | undefined;
 
-  constructor(options: AclReplicatorOptions, readOptions: ReplicationReadOptions) {
+  constructor(options: AclReplicatorOptions, readOptions: PrimaryReadOptions) {
     this.tables = options.config.acl.replicatesTokens ? ["policies", "roles", "tokens"] : ["policies", "roles"];
     this.#options = options;
     this.#primary = options.datacenters.store(readOptions.datacenter);
@@ -118,7 +118,7 @@ class AclCopy implements ReplicationRound<CopiedTable> {
   }
 
   changeOf(table: CopiedTable, minIndex: LogIndex): Promise<unknown> {
-    return waitForChange(this.#primary, lists[table], minIndex, this.#readOptions);
+    return waitForPrimaryChange(this.#primary, lists[table], minIndex, this.#readOptions);
   }
 
   /** The lists of Consul's servers lack rules and secrets, so changed records are read again. */
@@ -138,9 +138,12 @@ class AclCopy implements ReplicationRound<CopiedTable> {
       else if (record.id !== "") wanted.push(record.id); // a token from before 1.4 may have no ID
       if (turns.over) await turns.next();
     }
-    const changed: AclRecords[Table][] = [];
+    const changed: AclRecordByTable[Table][] = [];
     for (let at = 0; at < wanted.length; at += fetchedMax[table]) {
-      const records = await this.#primary.call(batchCall(table, wanted.slice(at, at + fetchedMax[table])), this.#readOptions);
+      const records = await this.#primary.call(
+        aclBatchReadCall(table, wanted.slice(at, at + fetchedMax[table])),
+        this.#readOptions,
+      );
       // A token that was recreated under its ID ends first, which frees its old secret.
       for (const record of records) if (birthOf(unmatched.get(record.id)) === birthOf(record)) unmatched.delete(record.id);
       changed.push(...records);
@@ -149,7 +152,7 @@ class AclCopy implements ReplicationRound<CopiedTable> {
   }
 
   /** Names are unique and may have changed hands, so their former holders step aside first. */
-  async #putNamed(table: "policies" | "roles", records: readonly AclRecords[typeof table][]): Promise<void> {
+  async #putNamed(table: "policies" | "roles", records: readonly AclRecordByTable[typeof table][]): Promise<void> {
     await this.#write(records, ({ id, name }) => {
       const holder = findByName(this.#options, table, name);
       return holder && holder.id !== id ? put(table, { ...holder, name: `renamed ${holder.id}`, hash: "" }) : undefined;
@@ -196,7 +199,8 @@ class AclCopy implements ReplicationRound<CopiedTable> {
 
   async #write<Item>(items: readonly Item[], commandOf: (item: Item) => AclCommand | undefined): Promise<void> {
     const { raft, clock } = this.#options;
-    this.#deferredError = (await writeAll({ raft, clock }, items, commandOf, this.#readOptions.cancel)) ?? this.#deferredError;
+    this.#deferredError =
+      (await writeReplicatedRecords({ raft, clock }, items, commandOf, this.#readOptions.cancel)) ?? this.#deferredError;
   }
 
   #throwDeferredError(): void {
@@ -213,5 +217,5 @@ const birthOf = (record: Copied | undefined) => (record && "created" in record ?
 
 /** The catalog gives the record indexes of its own. */
 function put(table: CopiedTable, { createIndex: _, modifyIndex: __, ...record }: Copied): AclCommand {
-  return { kind: "aclPut", ...({ table, record } as AclRow) };
+  return { kind: "aclPut", ...({ table, record } as TaggedAclRecord) };
 }

@@ -3,25 +3,25 @@
  * is compiled against the same fields when it is written and when it is used.
  */
 import {
-  type AclFields,
+  type UnindexedAclRecord,
   compileFilter,
   filterBudget,
   filterInSteps,
   goQuote,
-  type Link,
+  type PolicyOrRoleLink,
   type Predicate,
   type RuleSources,
   filterErrorPrefix,
 } from "../../../core/agent/internal.ts";
 import { AgentError, messageOf, type Steps } from "../../../core/plugin/mod.ts";
 import { namePatterns } from "../records.ts";
-import { type IdentityAttributes, throwRejected, type Validator } from "./validator.ts";
+import { type IdentityAttributes, throwRejected, type AuthMethodValidator } from "./validator.ts";
 import { isIdentityName, validateTemplatedPolicy } from "../admin/sources.ts";
 
-export type BindingRule = Omit<AclFields<"bindingRules">, "id" | "description">;
-export type StoredRule = BindingRule & { readonly id: string };
-type Schema = Pick<Validator, "fields" | "variables">;
-export type Bindings = RuleSources & { readonly roles: readonly Link[] };
+export type BindingRule = Omit<UnindexedAclRecord<"bindingRules">, "id" | "description">;
+export type BindingRuleWithId = BindingRule & { readonly id: string };
+type Schema = Pick<AuthMethodValidator, "fields" | "variables">;
+export type Bindings = RuleSources & { readonly roles: readonly PolicyOrRoleLink[] };
 
 /** A rule after its variables were replaced. */
 interface Target {
@@ -66,7 +66,7 @@ export function checkRule(rule: BindingRule, method: Schema): void {
  * yields an invalid name.
  */
 export function* applyBindingRules(
-  rules: readonly StoredRule[],
+  rules: readonly BindingRuleWithId[],
   method: Schema,
   facts: IdentityAttributes,
   datacenter: string,
@@ -95,7 +95,7 @@ function compileSelector({ selector }: BindingRule, { fields }: Schema): Predica
 }
 
 /** Any error denies the login, because the rule may be the one that binds a policy that denies. */
-function selects(rule: StoredRule, method: Schema, facts: IdentityAttributes): boolean {
+function selects(rule: BindingRuleWithId, method: Schema, facts: IdentityAttributes): boolean {
   try {
     return compileSelector(rule, method)?.(facts) ?? true;
   } catch (error) {

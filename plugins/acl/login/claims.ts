@@ -44,7 +44,7 @@ function timeOf(claims: JsonObject, claim: string): EpochMillis {
 }
 
 /** Both groups are maps, as in Consul, so a selector can ask whether a claim is there. */
-export const claimFields: RecordShape<IdentityAttributes> = struct({
+export const claimSelectorFields: RecordShape<IdentityAttributes> = struct({
   // Without the option, a rule for the addresses of a domain would select every bearer without one.
   value: { ...map(text), matchesNeedsKey: true },
   list: map(list(text)),

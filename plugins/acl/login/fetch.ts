@@ -1,7 +1,7 @@
 /** Asks the system behind an auth method for JSON. */
-import { goQuote, jsonBodyMax, parseJson } from "../../../core/agent/internal.ts";
+import { goQuote, jsonBodyLimits, parseJson } from "../../../core/agent/internal.ts";
 import { type Bytes, isObject, type JsonObject, type Millis, text, utf8 } from "../../../core/plugin/mod.ts";
-import { type LoginPorts, throwRejected } from "./validator.ts";
+import { type LoginRuntime, throwRejected } from "./validator.ts";
 
 const timeout: Millis = 10_000;
 const responseBytesMax = 1024 * 1024;
@@ -16,7 +16,7 @@ interface JsonRequest {
 }
 
 /** Follows no redirect, because one could lead the bearer elsewhere, or away from TLS. */
-export async function fetchJson({ httpClient }: LoginPorts, { url, ca, bearer, body }: JsonRequest): Promise<JsonObject> {
+export async function fetchJson({ httpClient }: LoginRuntime, { url, ca, bearer, body }: JsonRequest): Promise<JsonObject> {
   if (httpClient === undefined) throwRejected("this runtime cannot make HTTP requests; use JWTValidationPubKeys");
   const response = await httpClient.request({
     url,
@@ -37,7 +37,7 @@ export async function fetchJson({ httpClient }: LoginPorts, { url, ca, bearer, b
 /** Undefined unless the bytes are a JSON object. The parser's error would show some of them. */
 export function tryParseJsonObject(bytes: Bytes): JsonObject | undefined {
   try {
-    const value = parseJson(text(bytes), { extent: "document", limits: jsonBodyMax });
+    const value = parseJson(text(bytes), { extent: "document", limits: jsonBodyLimits });
     return isObject(value) ? value : undefined;
   } catch {
     return undefined;

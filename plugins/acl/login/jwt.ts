@@ -1,12 +1,12 @@
 /** Auth methods of the type "jwt": the bearer is a JSON Web Token that a known key has signed. */
 import { goQuote } from "../../../core/agent/internal.ts";
 import type { JsonObject, Millis, StringMap } from "../../../core/plugin/mod.ts";
-import { checkClaims, claimFields, type ExpectedClaims, mapClaims } from "./claims.ts";
+import { checkClaims, claimSelectorFields, type ExpectedClaims, mapClaims } from "./claims.ts";
 import { tryParseJsonObject } from "./fetch.ts";
 import { KeySet, keysMax } from "./key-set.ts";
 import { AuthMethodConfig } from "./settings.ts";
 import { algorithms, hasCertificate, hasPublicKey, type PublicKey, verifyJwt } from "./signatures.ts";
-import { type LoginPorts, withErrorPrefix, throwRejected, type Validator } from "./validator.ts";
+import { type LoginRuntime, withErrorPrefix, throwRejected, type AuthMethodValidator } from "./validator.ts";
 
 const keys = [
   "JWTValidationPubKeys",
@@ -29,7 +29,7 @@ const lifetimeDefault: Millis = 150_000;
 const clockSkewDefault: Millis = 60_000;
 
 /** Throws `rejected` if the Config is wrong. */
-export function jwtValidator(ports: LoginPorts, config: JsonObject): Validator {
+export function jwtValidator(ports: LoginRuntime, config: JsonObject): AuthMethodValidator {
   const settings = new AuthMethodConfig(config, keys);
   const pems = settings.texts("JWTValidationPubKeys");
   const source = sourceOf(settings);
@@ -38,7 +38,7 @@ export function jwtValidator(ports: LoginPorts, config: JsonObject): Validator {
   const expected = expectationsOf(settings);
   const mappings = { value: mappingOf(settings, "ClaimMappings"), list: mappingOf(settings, "ListClaimMappings") };
   return {
-    fields: claimFields,
+    fields: claimSelectorFields,
     variables: Object.values(mappings.value).map((name) => `value.${name}`),
     async check() {
       await checkPems(pems);

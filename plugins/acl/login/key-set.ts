@@ -2,7 +2,7 @@
 import { goQuote } from "../../../core/agent/internal.ts";
 import { isObject, type JsonObject, type Millis } from "../../../core/plugin/mod.ts";
 import { fetchJson } from "./fetch.ts";
-import { type LoginPorts, withErrorPrefix, throwRejected } from "./validator.ts";
+import { type LoginRuntime, withErrorPrefix, throwRejected } from "./validator.ts";
 
 /** A key that the issuer has withdrawn stops working within this time. */
 const ageMax: Millis = 5 * 60_000;
@@ -20,12 +20,12 @@ interface KeySource {
 type Keys = readonly JsonObject[];
 
 export class KeySet {
-  readonly #ports: LoginPorts;
+  readonly #ports: LoginRuntime;
   readonly #source: KeySource;
   #known: { readonly at: Millis; readonly keys: Keys } | undefined;
   #attempt: { readonly at: Millis; readonly keys: Promise<Keys> } | undefined;
 
-  constructor(ports: LoginPorts, source: KeySource) {
+  constructor(ports: LoginRuntime, source: KeySource) {
     this.#ports = ports;
     this.#source = source;
   }

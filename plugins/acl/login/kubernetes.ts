@@ -5,7 +5,7 @@ import { valueAt } from "./claims.ts";
 import { fetchJson } from "./fetch.ts";
 import { AuthMethodConfig } from "./settings.ts";
 import { hasCertificate } from "./signatures.ts";
-import { type LoginPorts, withErrorPrefix, throwRejected, type Validator } from "./validator.ts";
+import { type LoginRuntime, withErrorPrefix, throwRejected, type AuthMethodValidator } from "./validator.ts";
 
 /** Both names become part of a path, so they may hold only what Kubernetes allows in them. */
 const accountPattern = /^system:serviceaccount:([a-z0-9][a-z0-9-]*):([a-z0-9][a-z0-9.-]*)$/;
@@ -15,7 +15,7 @@ const accountFacts = ["namespace", "name", "uid"];
 const fields = struct({ serviceaccount: struct(Object.fromEntries(accountFacts.map((name) => [name, text]))) });
 
 /** Throws `rejected` if the Config is wrong. */
-export function kubernetesValidator(ports: LoginPorts, config: JsonObject): Validator {
+export function kubernetesValidator(ports: LoginRuntime, config: JsonObject): AuthMethodValidator {
   const settings = new AuthMethodConfig(config, ["Host", "CACert", "ServiceAccountJWT"]);
   const host = settings.text("Host").replace(/\/$/, "") || throwRejected("Config.Host is required");
   const ca = settings.text("CACert") || throwRejected("Config.CACert is required");

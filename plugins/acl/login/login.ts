@@ -11,17 +11,28 @@
  * - The auth method alone chooses keys and addresses. A bearer's own hints are ignored.
  * - No setting names a file, and no error shows a bearer or the body of an answer.
  */
-import { type AclFields, type Charge, TimeBudget, unauthenticatedShare } from "../../../core/agent/internal.ts";
+import {
+  type UnindexedAclRecord,
+  type TimeBudgetCharge,
+  TimeBudget,
+  unauthenticatedCpuShare,
+} from "../../../core/agent/internal.ts";
 import { AgentError, inTurns, type JsonObject, type Millis } from "../../../core/plugin/mod.ts";
-import { applyBindingRules, type BindingRule, type Bindings, checkRule, type StoredRule } from "./binding.ts";
+import { applyBindingRules, type BindingRule, type Bindings, checkRule, type BindingRuleWithId } from "./binding.ts";
 import { jwtValidator } from "./jwt.ts";
 import { kubernetesValidator } from "./kubernetes.ts";
-import { type IdentityAttributes, type LoginPorts, withErrorPrefix, throwRejected, type Validator } from "./validator.ts";
+import {
+  type IdentityAttributes,
+  type LoginRuntime,
+  withErrorPrefix,
+  throwRejected,
+  type AuthMethodValidator,
+} from "./validator.ts";
 
-type Method = Pick<AclFields<"authMethods">, "id" | "type" | "config">;
+type Method = Pick<UnindexedAclRecord<"authMethods">, "id" | "type" | "config">;
 
 interface Opened {
-  readonly validator: Validator;
+  readonly validator: AuthMethodValidator;
   pending: number;
 }
 
@@ -33,14 +44,14 @@ const verifyingCost: Millis = 10;
 
 /** All methods throw `rejected`, in Consul's words. */
 export class Authenticator {
-  readonly #ports: LoginPorts;
+  readonly #ports: LoginRuntime;
   readonly #unauthenticatedTime: TimeBudget;
   /** By the immutable Config, so that fetched keys last until their method changes. */
   readonly #opened = new WeakMap<JsonObject, Opened>();
 
-  constructor(ports: LoginPorts) {
+  constructor(ports: LoginRuntime) {
     this.#ports = ports;
-    this.#unauthenticatedTime = new TimeBudget(ports.clock, unauthenticatedShare);
+    this.#unauthenticatedTime = new TimeBudget(ports.clock, unauthenticatedCpuShare);
   }
 
   /** Checks the type and the Config. Fetches the keys if the Config names their address. */
@@ -53,7 +64,13 @@ export class Authenticator {
   }
 
   /** Verifies the bearer, and adds up all rules that match it. Links have only their name. */
-  async bind(method: Method, rules: readonly StoredRule[], bearer: string, datacenter: string, source = ""): Promise<Bindings> {
+  async bind(
+    method: Method,
+    rules: readonly BindingRuleWithId[],
+    bearer: string,
+    datacenter: string,
+    source = "",
+  ): Promise<Bindings> {
     if (bearer.length > bearerCharactersMax) throwRejected(`The bearer token is longer than ${bearerCharactersMax} characters`);
     const opened = this.#open(method);
     const facts = await this.#unauthenticatedTime.spend(source, verifyingCost, (charge) => this.#verify(opened, bearer, charge));
@@ -61,7 +78,7 @@ export class Authenticator {
     return inTurns(this.#ports.clock, applyBindingRules(own, opened.validator, facts, datacenter));
   }
 
-  async #verify(opened: Opened, bearer: string, charge: Charge): Promise<IdentityAttributes> {
+  async #verify(opened: Opened, bearer: string, charge: TimeBudgetCharge): Promise<IdentityAttributes> {
     if (opened.pending >= pendingPerMethodMax) {
       throw new AgentError("rate-limited", { message: "Too many logins wait for this auth method. Try again shortly" });
     }
@@ -81,7 +98,7 @@ export class Authenticator {
     return opened;
   }
 
-  #validatorOf({ type, config }: Method): Validator {
+  #validatorOf({ type, config }: Method): AuthMethodValidator {
     if (type === "jwt") return jwtValidator(this.#ports, config);
     if (type === "kubernetes") return kubernetesValidator(this.#ports, config);
     return throwRejected("Type should be one of: [jwt kubernetes]");

@@ -1,20 +1,20 @@
 /** The part of a login that depends on the type of the auth method. */
-import type { Charge, RecordShape } from "../../../core/agent/internal.ts";
+import type { TimeBudgetCharge, RecordShape } from "../../../core/agent/internal.ts";
 import { AgentError, type Runtime } from "../../../core/plugin/mod.ts";
 
-export type LoginPorts = Pick<Runtime, "clock" | "httpClient">;
+export type LoginRuntime = Pick<Runtime, "clock" | "httpClient">;
 
 /** The verified facts about a bearer, by group and name, as in `serviceaccount.namespace`. */
 export type IdentityAttributes = Readonly<Record<string, Readonly<Record<string, string | readonly string[]>>>>;
 
-export interface Validator {
+export interface AuthMethodValidator {
   /** The fields that selectors may use. */
   readonly fields: RecordShape<IdentityAttributes>;
   /** The names that a bind name may use, such as "value.team". */
   readonly variables: readonly string[];
   /** Rejects if the keys or certificates of the Config cannot be used. */
   check(): Promise<void>;
-  verify(bearer: string, charge: Pick<Charge, "measure">): Promise<IdentityAttributes>;
+  verify(bearer: string, charge: Pick<TimeBudgetCharge, "measure">): Promise<IdentityAttributes>;
 }
 
 export function throwRejected(message: string): never {

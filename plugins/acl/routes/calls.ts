@@ -6,7 +6,7 @@ import {
   type HttpReply,
   type HttpRequest,
   isPretty,
-  jsonInOrder,
+  jsonInInsertionOrder,
   jsonReply,
   metaHeaders,
   parseWriteOptions,
@@ -26,12 +26,17 @@ export function performAclRequest<Request extends AclRequest>(
   return admin.perform(aclRequest, parseWriteOptions(request, agent));
 }
 
-export function reply({ agent }: ApiContext, request: HttpRequest, body: Json, headers: readonly string[] = []): HttpReply {
-  return jsonReply(jsonInOrder(body), isPretty(request, agent), 200, headers);
+export function aclJsonReply(
+  { agent }: ApiContext,
+  request: HttpRequest,
+  body: Json,
+  headers: readonly string[] = [],
+): HttpReply {
+  return jsonReply(jsonInInsertionOrder(body), isPretty(request, agent), 200, headers);
 }
 
 /** The field `blocking` of a request that may wait. */
-export function blockingFieldOf({ agent }: ApiContext, blocking: BlockingOptions | undefined) {
+export function blockingOptionsField({ agent }: ApiContext, blocking: BlockingOptions | undefined) {
   return blocking && { blocking: { minIndex: blocking.minIndex, wait: effectiveWait(agent.config, blocking.wait) } };
 }
 

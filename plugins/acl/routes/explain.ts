@@ -1,7 +1,7 @@
 /**
  * Questions about a token's permissions: Consul's authorize, and our own explain and suggest.
  */
-import { readJson, resources } from "../../../core/agent/internal.ts";
+import { parseLiteralJsonBody, aclResources } from "../../../core/agent/internal.ts";
 import { hasErrorCode, messageOf } from "../../../core/plugin/mod.ts";
 import {
   callerOf,
@@ -49,7 +49,7 @@ export function aclExplainRoutes(context: RouteContext): readonly Route[] {
 function explain(context: RouteContext, request: HttpRequest): Promise<object> {
   const { query } = request;
   const authorization = { Resource: query.get("resource"), Access: query.get("access"), Segment: query.get("segment") };
-  const hint = `. The resource is one of ${resources.join(", ")}; the access is read or write, for keys also list or write-prefix`;
+  const hint = `. The resource is one of ${aclResources.join(", ")}; the access is read or write, for keys also list or write-prefix`;
   const permission = orBadRequest(() => permissionOf(authorization), hint);
   return runPermissionQuery(context, request, { kind: "explain", accessor: query.get("accessor"), permission });
 }
@@ -63,7 +63,9 @@ async function suggest(context: RouteContext, request: HttpRequest): Promise<obj
 async function authorize(context: RouteContext, request: HttpRequest): Promise<object> {
   const { agent } = context;
   const body = await request.body(jsonBodyBytesMax);
-  const rows = asStructList(decodeOrBadRequest(() => decodeAs(authorizeBody, readJson(body), { unknownFields: "refuse" })));
+  const rows = asStructList(
+    decodeOrBadRequest(() => decodeAs(authorizeBody, parseLiteralJsonBody(body), { unknownFields: "refuse" })),
+  );
   const requested = rows.map((row) => ({
     Resource: asString(row["Resource"]),
     Segment: asString(row["Segment"]),

@@ -1,20 +1,20 @@
 /** The records of ACLs in the JSON of requests and replies. */
 import {
-  type AclRecords,
+  type AclRecordByTable,
   type AclTable,
   formatDuration,
   goQuote,
   JsonError,
-  readJson,
+  parseLiteralJsonBody,
   type StructReader,
   type StructWriter,
-  writeStruct,
+  encodeAclStruct,
 } from "../../../core/agent/internal.ts";
 import { type Bytes, type EpochMillis, type Json, type JsonObject, parseDuration } from "../../../core/plugin/mod.ts";
 import {
   any,
   bool,
-  custom,
+  customUnmarshaler,
   decodeAs,
   type Decoded,
   asStruct,
@@ -22,7 +22,7 @@ import {
   type GoFields,
   type GoType,
   HttpError,
-  jsonValue,
+  jsonWithSortedKeys,
   asStructList,
   map,
   asNumber,
@@ -36,8 +36,8 @@ import {
   zeroTime,
 } from "../../http/internal.ts";
 
-export function recordJson<Table extends AclTable>(table: Table, record: AclRecords[Table]): JsonObject {
-  const written = writeStruct(table, record, jsonWriter);
+export function recordJson<Table extends AclTable>(table: Table, record: AclRecordByTable[Table]): JsonObject {
+  const written = encodeAclStruct(table, record, jsonWriter);
   if (table !== "tokens") return written;
   // Only RPC carries the type of a legacy token.
   const { Type: _, ...shown } = written;
@@ -45,7 +45,7 @@ export function recordJson<Table extends AclTable>(table: Table, record: AclReco
 }
 
 /** A record in a list, without the rules of a policy and the configuration of an auth method. */
-export function listItemJson(table: AclTable, record: AclRecords[AclTable]): JsonObject {
+export function listItemJson(table: AclTable, record: AclRecordByTable[AclTable]): JsonObject {
   const { Rules, Config: _config, ...listed } = recordJson(table, record);
   if (!("rules" in record)) return Rules === undefined ? listed : { ...listed, Legacy: true };
   return { ID: record.id, Name: record.name, Description: record.description, Datacenters: null, ...listed };
@@ -57,7 +57,7 @@ const jsonWriter: StructWriter<Json> = {
   hash: (base64) => base64,
   variableField: "name",
   // Go sorts the keys of a map.
-  json: (object) => JSON.parse(jsonValue(object)),
+  json: (object) => JSON.parse(jsonWithSortedKeys(object)),
 };
 
 export function badRequest(reason: string): HttpError {
@@ -67,7 +67,7 @@ export function badRequest(reason: string): HttpError {
 /** Throws 400 with a text that begins with `failure`. */
 export function decodeBody(body: Bytes, type: GoType, failure: string): StructReader {
   try {
-    return jsonReader(decodeAs(type, readJson(body), { unknownFields: "refuse" }));
+    return jsonReader(decodeAs(type, parseLiteralJsonBody(body), { unknownFields: "refuse" }));
   } catch (error) {
     throw error instanceof JsonError ? badRequest(`${failure}: ${error.message}`) : error;
   }
@@ -89,7 +89,7 @@ function jsonReader(value: Decoded): StructReader {
   };
 }
 
-const time = custom(string, (value) => {
+const time = customUnmarshaler(string, (value) => {
   if (typeof value !== "string" || value === zeroTime) return undefined;
   const parsed = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/.test(value) ? Date.parse(value) : Number.NaN;
   if (Number.isNaN(parsed))
@@ -98,7 +98,7 @@ const time = custom(string, (value) => {
 });
 
 /** A text such as "10m", or nanoseconds. */
-const duration = custom(any, (value) => {
+const duration = customUnmarshaler(any, (value) => {
   if (value === null || value === "") return 0;
   if (typeof value === "number" && Math.abs(value) < 2 ** 63) return value / 1e6;
   const parsed = parseDuration(typeof value === "string" ? value : JSON.stringify(value));
@@ -133,7 +133,7 @@ const identities: GoFields = {
   ),
 };
 
-export const recordBodies: Readonly<Record<AclTable, GoType>> = {
+export const recordBodyGoTypes: Readonly<Record<AclTable, GoType>> = {
   tokens: record("ACLToken", {
     AccessorID: string,
     SecretID: string,
@@ -167,9 +167,9 @@ export const recordBodies: Readonly<Record<AclTable, GoType>> = {
     BindVars: variables,
   }),
 };
-export const loginBody = struct(
+export const loginBodyGoType = struct(
   "structs.ACLLoginParams",
   { AuthMethod: string, BearerToken: string, Meta: map(string) },
   unsupportedFields,
 );
-export const bootstrapBody = struct("api.BootstrapRequest", { BootstrapSecret: string });
+export const bootstrapBodyGoType = struct("api.BootstrapRequest", { BootstrapSecret: string });

@@ -1,5 +1,5 @@
 /** The ACL API from before Consul 1.4. routes.ts has its routes, and loads this on demand. */
-import { type LogIndex, translateRules, unknownToken, visitAll } from "../../../core/agent/internal.ts";
+import { type LogIndex, translateRules, unknownTokenError, visitAll } from "../../../core/agent/internal.ts";
 import { inTurns, messageOf, text, utf8 } from "../../../core/plugin/mod.ts";
 import {
   HttpError,
@@ -7,7 +7,7 @@ import {
   type HttpRequest,
   isPretty,
   jsonBodyBytesMax,
-  jsonInOrder,
+  jsonInInsertionOrder,
   jsonReply,
   readParameters,
   string,
@@ -16,10 +16,10 @@ import {
   uint64,
 } from "../../http/internal.ts";
 import { type LegacyDraft, toLegacyTokens, decodeLegacyDraft, encodeLegacyToken } from "../legacy.ts";
-import type { AclResults } from "../requests.ts";
-import { headersAtIndex, performAclRequest, reply, type RouteContext, blockingFieldOf } from "./calls.ts";
+import type { AclResultsByRequestKind } from "../requests.ts";
+import { headersAtIndex, performAclRequest, aclJsonReply, type RouteContext, blockingOptionsField } from "./calls.ts";
 import { badRequest, decodeBody } from "./json.ts";
-import { parametersOf } from "./reads.ts";
+import { aclReadParameters } from "./reads.ts";
 
 const body = struct("structs.ACL", {
   ID: string,
@@ -41,7 +41,7 @@ export const legacyRouteHandlers = {
 
   async "destroy/"(context, request) {
     await performAclRequest(context, request, { kind: "legacyDelete", secret: secretIn(request) });
-    return reply(context, request, true);
+    return aclJsonReply(context, request, true);
   },
 
   "info/": async (context, request) => listReply(context, request, await named(context, request)),
@@ -59,7 +59,7 @@ export const legacyRouteHandlers = {
     return listReply(
       context,
       request,
-      await context.admin.perform({ kind: "legacyList", ...blockingFieldOf(context, blocking) }, options),
+      await context.admin.perform({ kind: "legacyList", ...blockingOptionsField(context, blocking) }, options),
     );
   },
 
@@ -67,9 +67,9 @@ export const legacyRouteHandlers = {
 
   async "rules/translate/"(context, request) {
     if (request.rest === "") throw badRequest("Missing token ID");
-    const { options } = parametersOf(context, request, "tokens");
+    const { options } = aclReadParameters(context, request, "tokens");
     const { meta, result } = await context.agent.store.read<"aclToken">({ kind: "aclToken", id: request.rest }, options);
-    if (result === undefined) throw unknownToken();
+    if (result === undefined) throw unknownTokenError();
     if (!result.legacy?.rules) throw new HttpError(500, "The specified token does not have any rules set");
     return withIndex(await translated(context, result.legacy.rules), meta.index);
   },
@@ -82,7 +82,7 @@ async function draftOf(request: HttpRequest): Promise<LegacyDraft> {
 }
 
 async function put(context: RouteContext, request: HttpRequest, draft: LegacyDraft): Promise<HttpReply> {
-  return reply(context, request, { ID: await performAclRequest(context, request, { kind: "legacyPut", ...draft }) });
+  return aclJsonReply(context, request, { ID: await performAclRequest(context, request, { kind: "legacyPut", ...draft }) });
 }
 
 function withIndex(response: HttpReply, index: LogIndex): HttpReply {
@@ -95,18 +95,22 @@ function secretIn({ rest }: HttpRequest): string {
 }
 
 /** Needs no permission, because the path has the token's secret. */
-async function named(context: RouteContext, request: HttpRequest): Promise<AclResults["legacyList"]> {
+async function named(context: RouteContext, request: HttpRequest): Promise<AclResultsByRequestKind["legacyList"]> {
   const { options, blocking } = readParameters(request, context.agent);
-  const aclRequest = { kind: "self", ...blockingFieldOf(context, blocking) } as const;
+  const aclRequest = { kind: "self", ...blockingOptionsField(context, blocking) } as const;
   const { token, index } = await context.admin.perform(aclRequest, { ...options, token: secretIn(request) });
   return { tokens: toLegacyTokens([token]), index };
 }
 
-async function listReply({ agent, clock }: RouteContext, request: HttpRequest, { tokens, index }: AclResults["legacyList"]) {
+async function listReply(
+  { agent, clock }: RouteContext,
+  request: HttpRequest,
+  { tokens, index }: AclResultsByRequestKind["legacyList"],
+) {
   const items: string[] = [];
   await inTurns(
     clock,
-    visitAll(tokens, (token) => items.push(jsonInOrder(encodeLegacyToken(token)))),
+    visitAll(tokens, (token) => items.push(jsonInInsertionOrder(encodeLegacyToken(token)))),
   );
   return jsonReply(`[${items.join()}]`, isPretty(request, agent), 200, headersAtIndex(index));
 }

@@ -1,15 +1,15 @@
 /** Reads the records of ACLs: one, a list, or a token with all that it links to. */
 import {
-  type AclListKind,
-  type AclRecordKind,
+  type AclListQueryKind,
+  type AclRecordQueryKind,
   aclRecordQuery,
-  type AclRecords,
+  type AclRecordByTable,
   type AclTable,
-  storesTokens,
+  datacenterStoresTokens,
   type QueryOf,
-  readKey,
+  readCacheKey,
   type TokenRecord,
-  requireSingleFilter,
+  requireAtMostOneTokenFilter,
 } from "../../../core/agent/internal.ts";
 import {
   type ApiContext,
@@ -17,13 +17,13 @@ import {
   type HttpRequest,
   isPretty,
   jsonBody,
-  jsonInOrder,
+  jsonInInsertionOrder,
   jsonReply,
   metaHeaders,
   nonBlockingOptions,
   type ReadParameters,
   readParameters,
-  rendered,
+  buildRenderedReply,
   serveShared,
   textReply,
 } from "../../http/internal.ts";
@@ -39,28 +39,28 @@ function missing(noun: string): HttpReply {
   return noun === "token" ? textReply(403, text) : textReply(404, `Requested ${text}`);
 }
 
-export function readRecord(
+export function serveAclRecord(
   context: ApiContext,
   request: HttpRequest,
   { table, noun }: { readonly table: AclTable; readonly noun: string },
-  query: QueryOf<AclRecordKind> = aclRecordQuery(table, request.rest),
+  query: QueryOf<AclRecordQueryKind> = aclRecordQuery(table, request.rest),
 ): Promise<HttpReply> {
   const { status, body, headers } = missing(noun);
-  return serveShared<AclRecordKind>(context, request, {
+  return serveShared<AclRecordQueryKind>(context, request, {
     ...commonOptions,
-    parameters: parametersOf(context, request, table),
+    parameters: aclReadParameters(context, request, table),
     query,
     render: (record, meta, pretty) =>
       record === undefined
-        ? rendered(status, body, meta, undefined, headers)
-        : rendered(200, jsonBody(jsonInOrder(recordJson(table, record)), pretty), meta, undefined),
+        ? buildRenderedReply(status, body, meta, undefined, headers)
+        : buildRenderedReply(200, jsonBody(jsonInInsertionOrder(recordJson(table, record)), pretty), meta, undefined),
   });
 }
 
-export function readList(context: ApiContext, request: HttpRequest, table: AclTable): Promise<HttpReply> {
+export function serveAclList(context: ApiContext, request: HttpRequest, table: AclTable): Promise<HttpReply> {
   const given = (name: string): string => request.query.get(name) ?? "";
   const [policy, role, authMethod] = [given("policy"), given("role"), given("authmethod")];
-  const queries: Record<AclTable, QueryOf<AclListKind>> = {
+  const queries: Record<AclTable, QueryOf<AclListQueryKind>> = {
     tokens: { kind: "aclTokens", policy, role, authMethod, service: given("servicename") },
     policies: { kind: "aclPolicies" },
     roles: { kind: "aclRoles", policy },
@@ -68,23 +68,23 @@ export function readList(context: ApiContext, request: HttpRequest, table: AclTa
     bindingRules: { kind: "aclBindingRules", authMethod },
   };
   const query = queries[table];
-  const write = (record: AclRecords[AclTable]): string => jsonInOrder(listItemJson(table, record));
-  return serveShared<AclListKind>(context, request, {
+  const write = (record: AclRecordByTable[AclTable]): string => jsonInInsertionOrder(listItemJson(table, record));
+  return serveShared<AclListQueryKind>(context, request, {
     ...commonOptions,
-    parameters: parametersOf(context, request, table),
-    query: query.kind === "aclTokens" ? requireSingleFilter(query) : query,
+    parameters: aclReadParameters(context, request, table),
+    query: query.kind === "aclTokens" ? requireAtMostOneTokenFilter(query) : query,
     list: { write },
   });
 }
 
 /** Answers `?expanded`. The token is read first, because only that read can block. */
-export async function readExpandedToken(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
+export async function serveExpandedToken(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
   const { store, config, tokens } = context.agent;
-  const { options, blocking } = parametersOf(context, request, "tokens");
+  const { options, blocking } = aclReadParameters(context, request, "tokens");
   const query = { kind: "aclToken", id: request.rest } as const;
   const { cancel: _, ...readOptions } = options;
   const { meta, rendered: found } = await store.readShared<"aclToken", { readonly token: TokenRecord | undefined }>(
-    { key: readKey(query, readOptions, ["http", "expanded"]), query, options: readOptions, render: (token) => ({ token }) },
+    { key: readCacheKey(query, readOptions, ["http", "expanded"]), query, options: readOptions, render: (token) => ({ token }) },
     blocking ?? nonBlockingOptions(request),
   );
   const { token } = found;
@@ -105,13 +105,13 @@ export async function readExpandedToken(context: RouteContext, request: HttpRequ
     ResolvedByAgent: resolvedBy,
     ...recordJson("tokens", token),
   };
-  return jsonReply(jsonInOrder(expanded), isPretty(request, context.agent), 200, metaHeaders(meta));
+  return jsonReply(jsonInInsertionOrder(expanded), isPretty(request, context.agent), 200, metaHeaders(meta));
 }
 
 /** A server without tokens of its own reads those of the primary datacenter. */
-export function parametersOf({ agent }: ApiContext, request: HttpRequest, table: AclTable): ReadParameters {
+export function aclReadParameters({ agent }: ApiContext, request: HttpRequest, table: AclTable): ReadParameters {
   const { config } = agent;
   const parameters = readParameters(request, agent);
-  if (table !== "tokens" || !config.server || storesTokens(config) || parameters.options.datacenter) return parameters;
+  if (table !== "tokens" || !config.server || datacenterStoresTokens(config) || parameters.options.datacenter) return parameters;
   return { ...parameters, options: { ...parameters.options, datacenter: config.acl.primaryDatacenter } };
 }

@@ -1,5 +1,5 @@
 /** /v1/acl/: tokens, policies, roles, auth methods and binding rules; bootstrap and logins. */
-import { type AclDraft, type AclTable, readDraft, unknownToken } from "../../../core/agent/internal.ts";
+import { type AclRecordInput, type AclTable, decodeAclRecordInput, unknownTokenError } from "../../../core/agent/internal.ts";
 import { AgentError, type StringMap } from "../../../core/plugin/mod.ts";
 import {
   HttpError,
@@ -14,10 +14,10 @@ import {
   timeJson,
 } from "../../http/internal.ts";
 import { encodeReplicationStatus } from "../requests.ts";
-import { headersAtIndex, performAclRequest, reply, type RouteContext, blockingFieldOf } from "./calls.ts";
+import { headersAtIndex, performAclRequest, aclJsonReply, type RouteContext, blockingOptionsField } from "./calls.ts";
 import { aclExplainRoutes } from "./explain.ts";
-import { badRequest, bootstrapBody, decodeBody, loginBody, recordBodies, recordJson } from "./json.ts";
-import { readExpandedToken, readList, readRecord } from "./reads.ts";
+import { badRequest, bootstrapBodyGoType, decodeBody, loginBodyGoType, recordBodyGoTypes, recordJson } from "./json.ts";
+import { serveExpandedToken, serveAclList, serveAclRecord } from "./reads.ts";
 import { aclTemplateRoutes } from "./templates.ts";
 
 /** A table with its paths, and with the words that Consul's errors have for it. */
@@ -80,31 +80,37 @@ function recordRoutes(context: RouteContext): readonly Route[] {
     route(`${collection.one}/name/`, ["GET"], "store", (request) => {
       if (request.rest === "") throw badRequest(`Missing ${collection.noun} Name`);
       // The Go client escapes the "/" in a name twice.
-      return readRecord(context, request, collection, { kind, by: "name", value: request.rest.replace(/%2f/i, "/") });
+      return serveAclRecord(context, request, collection, { kind, by: "name", value: request.rest.replace(/%2f/i, "/") });
     });
   return [
     ...collections.flatMap((collection) => [
-      route(collection.many, ["GET"], "store", (request) => readList(context, request, collection.table)),
-      route(collection.one, ["PUT"], "inside", (request) => put(context, request, collection), recordBodies[collection.table]),
+      route(collection.many, ["GET"], "store", (request) => serveAclList(context, request, collection.table)),
+      route(
+        collection.one,
+        ["PUT"],
+        "inside",
+        (request) => put(context, request, collection),
+        recordBodyGoTypes[collection.table],
+      ),
       route(
         `${collection.one}/`,
         ["GET", "PUT", "DELETE"],
         "inside",
         (request) => onRecord(context, request, collection),
-        recordBodies[collection.table],
+        recordBodyGoTypes[collection.table],
       ),
     ]),
     byName(policies, "aclPolicy"),
     byName(roles, "aclRole"),
     route("token/self", ["GET"], "inside", (request) => self(context, request)),
-    route("bootstrap", ["PUT"], "open", (request) => bootstrap(context, request), bootstrapBody),
-    route("login", ["POST"], "open", (request) => login(context, request), loginBody),
+    route("bootstrap", ["PUT"], "open", (request) => bootstrap(context, request), bootstrapBodyGoType),
+    route("login", ["POST"], "open", (request) => login(context, request), loginBodyGoType),
     route("logout", ["POST"], "inside", async (request) => {
       await performAclRequest(context, request, { kind: "logout" });
-      return reply(context, request, true);
+      return aclJsonReply(context, request, true);
     }),
     route("replication", ["GET"], "open", async (request) =>
-      reply(
+      aclJsonReply(
         context,
         request,
         encodeReplicationStatus(await performAclRequest(context, request, { kind: "replication" }), timeJson),
@@ -126,10 +132,10 @@ async function onRecord(context: RouteContext, request: HttpRequest, collection:
   if (id === "") throw badRequest(`Missing ${noun} ${table === "authMethods" ? "name" : "ID"}`);
   if (method === "DELETE") {
     await performAclRequest(context, request, { kind: "delete", table, id });
-    return reply(context, request, true);
+    return aclJsonReply(context, request, true);
   }
   const isExpanded = table === "tokens" && request.query.has("expanded") && request.query.get("expanded") !== "false";
-  return isExpanded ? readExpandedToken(context, request) : readRecord(context, request, collection);
+  return isExpanded ? serveExpandedToken(context, request) : serveAclRecord(context, request, collection);
 }
 
 async function put(context: RouteContext, request: HttpRequest, collection: Collection): Promise<HttpReply> {
@@ -140,8 +146,8 @@ async function put(context: RouteContext, request: HttpRequest, collection: Coll
   if (isNew && id !== "" && table !== "tokens" && table !== "authMethods")
     throw badRequest(`Cannot specify the ID when creating a new ${noun}`);
   if (!isNew && id !== request.rest) throw badRequest(`${struct} ${collection.id} in URL and payload do not match`);
-  const draft = { ...given, isNew, record: { ...given.record, id } } as AclDraft;
-  return reply(context, request, recordJson(table, await performAclRequest(context, request, { kind: "put", ...draft })));
+  const draft = { ...given, isNew, record: { ...given.record, id } } as AclRecordInput;
+  return aclJsonReply(context, request, recordJson(table, await performAclRequest(context, request, { kind: "put", ...draft })));
 }
 
 async function clone(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
@@ -151,38 +157,42 @@ async function clone(context: RouteContext, request: HttpRequest): Promise<HttpR
     id: request.rest.slice(0, -cloneSuffix.length),
     description,
   });
-  return reply(context, request, recordJson("tokens", token));
+  return aclJsonReply(context, request, recordJson("tokens", token));
 }
 
 async function self(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
   const { options, blocking } = readParameters(request, context.agent);
-  const waiting = blockingFieldOf(context, blocking);
+  const waiting = blockingOptionsField(context, blocking);
   const { token, index } = await context.admin.perform({ kind: "self", ...waiting }, options);
-  if (token === undefined) throw unknownToken();
-  return reply(context, request, recordJson("tokens", token), headersAtIndex(index));
+  if (token === undefined) throw unknownTokenError();
+  return aclJsonReply(context, request, recordJson("tokens", token), headersAtIndex(index));
 }
 
 async function bootstrap(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
   const body = await request.body(jsonBodyBytesMax);
-  const secret = body.length === 0 ? "" : decodeBody(body, bootstrapBody, "Request decoding failed").text("BootstrapSecret");
+  const secret =
+    body.length === 0 ? "" : decodeBody(body, bootstrapBodyGoType, "Request decoding failed").text("BootstrapSecret");
   const token = await performAclRequest(context, request, { kind: "bootstrap", secret }).catch((error: unknown) => {
     // In Consul, the agent adds these words, and not the server.
     const isUsedUp = error instanceof AgentError && error.code === "permission-denied";
     throw isUsedUp ? new HttpError(403, `Permission denied: ${error.message}`) : error;
   });
-  return reply(context, request, { ID: token.secret, ...recordJson("tokens", token) });
+  return aclJsonReply(context, request, { ID: token.secret, ...recordJson("tokens", token) });
 }
 
 async function login(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
-  const body = decodeBody(await request.body(jsonBodyBytesMax), loginBody, "Failed to decode request body");
+  const body = decodeBody(await request.body(jsonBodyBytesMax), loginBodyGoType, "Failed to decode request body");
   const given = { authMethod: body.text("AuthMethod"), bearer: body.text("BearerToken"), meta: body.json("Meta") as StringMap };
-  return reply(
+  return aclJsonReply(
     context,
     request,
     recordJson("tokens", await performAclRequest(context, request, { kind: "login", ...given, source: request.from.host })),
   );
 }
 
-async function draftOf(request: HttpRequest, { table, struct }: Collection): Promise<AclDraft> {
-  return readDraft(table, decodeBody(await request.body(jsonBodyBytesMax), recordBodies[table], `${struct} decoding failed`));
+async function draftOf(request: HttpRequest, { table, struct }: Collection): Promise<AclRecordInput> {
+  return decodeAclRecordInput(
+    table,
+    decodeBody(await request.body(jsonBodyBytesMax), recordBodyGoTypes[table], `${struct} decoding failed`),
+  );
 }

@@ -3,7 +3,7 @@ import {
   type Call,
   decodeRaftIndex,
   decodeQueryOptions,
-  encodeList,
+  encodeListInSteps,
   Fields,
   type NamedHandler,
   readCall,
@@ -15,7 +15,7 @@ import {
 } from "../../../core/agent/internal.ts";
 import { type Clock, inTurns } from "../../../core/plugin/mod.ts";
 import { toLegacyTokens, decodeLegacyDraft, encodeLegacyToken } from "../legacy.ts";
-import type { AclAdminApi, AclResults, LegacyRequest } from "../requests.ts";
+import type { AclAdminApi, AclResultsByRequestKind, LegacyRequest } from "../requests.ts";
 import { queryMetaAt } from "./reads.ts";
 
 export function legacyCall(request: LegacyRequest): Call<unknown> {
@@ -27,16 +27,16 @@ export function legacyCall(request: LegacyRequest): Call<unknown> {
   );
 }
 
-function decodeList(reply: Value): AclResults["legacyList"] {
+function decodeList(reply: Value): AclResultsByRequestKind["legacyList"] {
   const fields = new Fields(reply);
   const tokens = structsField(fields, "ACLs").map((token) => ({ ...decodeLegacyDraft(token), ...decodeRaftIndex(token) }));
   return { tokens, index: fields.unsigned("Index") };
 }
 
 export function legacyHandlers(admin: AclAdminApi, clock: Clock): readonly NamedHandler[] {
-  const listed = async ({ tokens, index }: AclResults["legacyList"]) => ({
+  const listed = async ({ tokens, index }: AclResultsByRequestKind["legacyList"]) => ({
     ...queryMetaAt(index),
-    ACLs: (await inTurns(clock, encodeList(tokens, { encodeItem: encodeLegacyToken }))).list,
+    ACLs: (await inTurns(clock, encodeListInSteps(tokens, { encodeItem: encodeLegacyToken }))).list,
   });
   const tooOld = rejectingHandler("Agents from before Consul 1.4 cannot use these servers' ACLs: upgrade them first");
   return [

@@ -4,7 +4,7 @@
 import { type Call, denialsPerTokenMax, Fields, type NamedHandler, readCall, type Value } from "../../../core/agent/internal.ts";
 import { type Permission, unreachable } from "../../../core/plugin/mod.ts";
 import {
-  type Explanation,
+  type AclDecisionExplanation,
   permissionOf,
   permissionsOf,
   type AuthorizationRequest,
@@ -73,7 +73,7 @@ function decodeDenied(fields: Fields): readonly Permission[] {
   return fields.list("Denied").slice(-denialsPerTokenMax).map(decodeAuthorizationRequest).map(permissionOf);
 }
 
-function decodeExplanation(reply: Value): Explanation {
+function decodeExplanation(reply: Value): AclDecisionExplanation {
   const fields = new Fields(reply);
   const sources = fields.list("Sources").map((source) => new Fields(source));
   return {

@@ -1,18 +1,18 @@
 /** Answers the methods of ACL that read records: with "acl:read", or with the secret of a token. */
 import {
-  type AclListKind,
+  type AclListQueryKind,
   aclReadMethods,
-  type AclRecords,
-  type BatchTable,
+  type AclRecordByTable,
+  type BatchReadableAclTable,
   decodeQueryOptions,
   permissionDeniedError,
   encodeAclRecord,
-  encodeList,
+  encodeListInSteps,
   encodeQueryMeta,
   Fields,
   type HandlerContext,
   hiddenSecret,
-  storesTokens,
+  datacenterStoresTokens,
   type LogIndex,
   type NamedHandler,
   readHandler,
@@ -21,16 +21,16 @@ import {
   requestDatacenter,
   type RpcHandler,
   type Struct,
-  unknownToken,
-  wireNames,
+  unknownTokenError,
+  rpcNamesByAclTable,
 } from "../../../core/agent/internal.ts";
 import { type Clock, inTurns, utf8 } from "../../../core/plugin/mod.ts";
 import { encodeExpansion, expandToken } from "../expansion.ts";
-import type { AclAdminApi, GrantsSource } from "../requests.ts";
+import type { AclAdminApi, TokenGrantsResolver } from "../requests.ts";
 
 export function aclReadHandlers(
   served: HandlerContext & { readonly clock: Clock },
-  admin: AclAdminApi & GrantsSource,
+  admin: AclAdminApi & TokenGrantsResolver,
 ): readonly NamedHandler[] {
   const { aclToken, aclTokens, ...others } = aclReadMethods;
   const byAccessor = whereTokensAre(served, tokenHandler(served));
@@ -69,22 +69,22 @@ function tokenHandler(served: HandlerContext): RpcHandler {
 
 function batchHandler(
   { store, clock }: HandlerContext & { readonly clock: Clock },
-  table: BatchTable,
-  kind: AclListKind,
+  table: BatchReadableAclTable,
+  kind: AclListQueryKind,
 ): RpcHandler {
-  const names = wireNames[table];
+  const names = rpcNamesByAclTable[table];
   return async (args, { cancel }) => {
     const { consistency, token } = decodeQueryOptions(args);
     const ids = args.texts(names.ids);
-    const { meta, result } = await store.read<AclListKind>(kind === "aclTokens" ? { kind, ids } : { kind }, {
+    const { meta, result } = await store.read<AclListQueryKind>(kind === "aclTokens" ? { kind, ids } : { kind }, {
       consistency,
       token,
       cancel,
       datacenter: requestDatacenter(args),
     });
     const wanted = new Set(ids);
-    const found = (result as readonly AclRecords[BatchTable][]).filter(({ id }) => wanted.has(id));
-    const { list } = await inTurns(clock, encodeList(found, { encodeItem: (record) => encodeAclRecord(table, record) }));
+    const found = (result as readonly AclRecordByTable[BatchReadableAclTable][]).filter(({ id }) => wanted.has(id));
+    const { list } = await inTurns(clock, encodeListInSteps(found, { encodeItem: (record) => encodeAclRecord(table, record) }));
     // Without this flag, Consul's secondary datacenters would store the placeholder as a secret.
     const isRedacted = found.some((record) => "secret" in record && record.secret === hiddenSecret);
     return { ...encodeQueryMeta(meta), [names.many]: list, Redacted: isRedacted };
@@ -95,7 +95,9 @@ function batchHandler(
 function whereTokensAre({ config }: HandlerContext, handler: RpcHandler): RpcHandler {
   return (args, call) =>
     handler(
-      storesTokens(config()) ? args : new Fields(new Map(args.map).set("Datacenter", utf8(config().acl.primaryDatacenter))),
+      datacenterStoresTokens(config())
+        ? args
+        : new Fields(new Map(args.map).set("Datacenter", utf8(config().acl.primaryDatacenter))),
       call,
     );
 }
@@ -113,12 +115,12 @@ function ownTokenHandler(admin: AclAdminApi, datacenter: string): RpcHandler {
   };
 }
 
-function resolveHandler(source: GrantsSource, table: "policies" | "roles"): RpcHandler {
-  const names = wireNames[table];
+function resolveHandler(source: TokenGrantsResolver, table: "policies" | "roles"): RpcHandler {
+  const names = rpcNamesByAclTable[table];
   return async (args) => {
     const { token, consistency } = decodeQueryOptions(args);
     const grants = await source.grants(token, consistency);
-    if (grants === undefined) throw unknownToken();
+    if (grants === undefined) throw unknownTokenError();
     const wanted = new Set(args.texts(names.ids));
     const found = grants[table].filter(({ id }) => wanted.has(id));
     // A denial tells the agent that its copy of the token is out of date.

@@ -19,7 +19,7 @@ import {
   type RpcMethod,
   timeField,
   type Value,
-  wireNames,
+  rpcNamesByAclTable,
   writeCall,
 } from "../../../core/agent/internal.ts";
 import { type Clock, unreachable } from "../../../core/plugin/mod.ts";
@@ -27,8 +27,8 @@ import {
   type AclAdminApi,
   type AclReplicationStatus,
   type AclRequest,
-  type AclResults,
-  type GrantsSource,
+  type AclResultsByRequestKind,
+  type TokenGrantsResolver,
   encodeReplicationStatus,
 } from "../requests.ts";
 import { legacyCall, legacyHandlers } from "./legacy.ts";
@@ -39,17 +39,17 @@ import { aclReadHandlers } from "./reads.ts";
 export function aclCall<Request extends AclRequest>(
   request: Request,
   secret: string | undefined,
-): Call<AclResults[Request["kind"]]>;
+): Call<AclResultsByRequestKind[Request["kind"]]>;
 export function aclCall(request: AclRequest, secret = ""): Call<unknown> {
   const token = (reply: Value) => decodeAclRecord("tokens", new Fields(reply));
   switch (request.kind) {
     case "put": {
-      const { one, draft } = wireNames[request.table];
+      const { one, draft } = rpcNamesByAclTable[request.table];
       const args = { [draft]: encodeDraft(request), Create: request.isNew === true };
       return writeCall(`ACL.${one}Set`, args, (reply) => decodeAclRecord(request.table, new Fields(reply)));
     }
     case "delete": {
-      const { one, id } = wireNames[request.table];
+      const { one, id } = rpcNamesByAclTable[request.table];
       return writeCall(`ACL.${one}Delete`, { [id]: request.id }, () => undefined);
     }
     case "clone":
@@ -87,7 +87,7 @@ const openMethods = ["ACL.Get", "ACL.ReplicationStatus"];
 /** With ACLs off, each method says so. Consul's agents recognise that text. */
 export function aclMethods(
   served: HandlerContext & { readonly clock: Clock },
-  admin: AclAdminApi & GrantsSource,
+  admin: AclAdminApi & TokenGrantsResolver,
 ): readonly RpcMethod[] {
   const { acl } = served.config();
   const handlers: readonly NamedHandler[] = [
@@ -107,7 +107,7 @@ function requestHandlers(admin: AclAdminApi): readonly NamedHandler[] {
   const handler = <const Request extends AclRequest>(
     name: string,
     decode: (args: Fields, source: string) => Request,
-    encode: (result: AclResults[Request["kind"]]) => Encodable,
+    encode: (result: AclResultsByRequestKind[Request["kind"]]) => Encodable,
   ): NamedHandler => [
     `ACL.${name}`,
     async (args, { cancel, from }) => {
@@ -115,7 +115,7 @@ function requestHandlers(admin: AclAdminApi): readonly NamedHandler[] {
       return encode(await admin.perform(decode(args, from.host), { token, consistency, cancel }));
     },
   ];
-  const token = (record: AclResults["login"]) => encodeAclRecord("tokens", record);
+  const token = (record: AclResultsByRequestKind["login"]) => encodeAclRecord("tokens", record);
   const clone = (given: Fields) =>
     ({ kind: "clone", id: given.text("AccessorID"), description: given.text("Description") }) as const;
   const login = (auth: Fields, source: string) =>
@@ -128,7 +128,7 @@ function requestHandlers(admin: AclAdminApi): readonly NamedHandler[] {
     }) as const;
   return [
     ...aclTableNames.flatMap((table) => {
-      const { one, id, draft } = wireNames[table];
+      const { one, id, draft } = rpcNamesByAclTable[table];
       return [
         handler(
           `${one}Set`,

@@ -2,8 +2,8 @@
 import { AwsV4Signer } from "aws4fetch";
 import type { Json, StringMap } from "../../../core/plugin/mod.ts";
 import { badResponseError, type FetchContext, fetchBytes, type ProviderRequest, runCancellableSteps } from "../request.ts";
-import { encodeForm, type Form, formHeaders, throwConfigError, pageBytesMax, throttleMatcher } from "./cloud.ts";
-import { fieldAt } from "./fields.ts";
+import { encodeForm, type FormFields, formHeaders, throwConfigError, pageBytesMax, throttleMatcher } from "./cloud.ts";
+import { jsonValueAtPath } from "./fields.ts";
 import { firstEnv } from "./environment.ts";
 import { parseXml } from "./xml.ts";
 
@@ -25,9 +25,9 @@ type Service = "ec2" | "ecs" | "sts";
 const isThrottled = throttleMatcher(400, /Throttl|RequestLimitExceeded/);
 
 /** Calls an action of the Query protocol, and returns the content of `<ACTIONResponse>`. */
-export async function callAction(caller: AwsContext, service: Service, form: Form & { Action: string }): Promise<Json> {
+export async function callAction(caller: AwsContext, service: Service, form: FormFields & { Action: string }): Promise<Json> {
   const request = await signedRequest(caller, service, formHeaders, encodeForm(form));
-  const response = fieldAt(
+  const response = jsonValueAtPath(
     await runCancellableSteps(caller, parseXml(await fetchBytes(caller, request))),
     `${form.Action}Response`,
   );

@@ -3,8 +3,8 @@ import type { DiscoveryOptions, Json } from "../../../core/plugin/mod.ts";
 import { type AwsContext, type AwsCredentials, callAction } from "./aws-api.ts";
 import { fetchContainerCredentials, fetchInstanceCredentials } from "./aws-metadata.ts";
 import { currentProfileName, type Profile, readProfile } from "./aws-profiles.ts";
-import { type Form, throwConfigError } from "./cloud.ts";
-import { fieldAt, textAt } from "./fields.ts";
+import { type FormFields, throwConfigError } from "./cloud.ts";
+import { jsonValueAtPath, textAt } from "./fields.ts";
 import { rethrowWithHint, runCredentialProcess, isWindows, readText, firstEnv } from "./environment.ts";
 
 const chainedProfilesMax = 8;
@@ -80,7 +80,7 @@ async function fromInstance(caller: AwsContext): Promise<AwsCredentials> {
   return credentialsIn(await fetchInstanceCredentials(caller), "the instance's metadata service");
 }
 
-async function assume(caller: AwsContext, action: string, role: Profile, proof: Form): Promise<AwsCredentials> {
+async function assume(caller: AwsContext, action: string, role: Profile, proof: FormFields): Promise<AwsCredentials> {
   const response = await callAction(caller, "sts", {
     Action: action,
     Version: "2011-06-15",
@@ -88,7 +88,7 @@ async function assume(caller: AwsContext, action: string, role: Profile, proof: 
     RoleSessionName: role.role_session_name ?? "consul-auto-join",
     ...proof,
   });
-  return credentialsIn(fieldAt(response, `${action}Result`, "Credentials"), action);
+  return credentialsIn(jsonValueAtPath(response, `${action}Result`, "Credentials"), action);
 }
 
 function credentialsIn(response: Json | undefined, source: string): AwsCredentials {

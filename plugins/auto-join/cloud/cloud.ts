@@ -11,7 +11,7 @@
  */
 import { AgentError, type HttpClientResponse, type Json, type Steps, text } from "../../../core/plugin/mod.ts";
 import { badResponseError, type FetchContext, fetchJson, type ProviderRequest, runCancellableSteps } from "../request.ts";
-import { fieldAt, listAt } from "./fields.ts";
+import { jsonValueAtPath, listAt } from "./fields.ts";
 
 /** Azure lets nobody choose the size of its pages, and they have several megabytes. */
 export const pageBytesMax = 16 * 1024 * 1024;
@@ -58,7 +58,7 @@ export async function fetchPage(
   nextIn: (response: Json) => string | undefined,
 ): Promise<Page> {
   const response = await fetchJson(caller, { ...request, bytesMax: pageBytesMax });
-  if (!Array.isArray(fieldAt(response, list))) throw badResponseError(request, `the response has no list "${list}"`);
+  if (!Array.isArray(jsonValueAtPath(response, list))) throw badResponseError(request, `the response has no list "${list}"`);
   return { items: listAt(response, list), next: nextIn(response) };
 }
 
@@ -67,19 +67,19 @@ export function throttleMatcher(status: number, code: RegExp): (response: HttpCl
   return (response) => response.status === status && code.test(text(response.body.subarray(0, errorBytesMax)));
 }
 
-export type Form = Readonly<Record<string, string | number | undefined>>;
+export type FormFields = Readonly<Record<string, string | number | undefined>>;
 
 export const formHeaders = { "content-type": "application/x-www-form-urlencoded" };
 
 /** The text of a query or of a posted form. Leaves out the fields that are undefined. */
-export function encodeForm(form: Form): string {
+export function encodeForm(form: FormFields): string {
   return Object.entries(form)
     .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${encodeURIComponent(value)}`))
     .join("&");
 }
 
 /** `base` may end in a slash. Each part of `path` is escaped. */
-export function urlOf(base: string, path: readonly string[], query: Form = {}): string {
+export function urlOf(base: string, path: readonly string[], query: FormFields = {}): string {
   const url = [base.replace(/\/$/, ""), ...path.map(encodeURIComponent)].join("/");
   return [url, encodeForm(query)].filter(Boolean).join("?");
 }

@@ -5,7 +5,7 @@ import { AgentError, isObject, type Json } from "../../../core/plugin/mod.ts";
 const itemsMax = 10_000;
 
 /** The value that the names in `path` lead to. */
-export function fieldAt(value: Json | undefined, ...path: readonly string[]): Json | undefined {
+export function jsonValueAtPath(value: Json | undefined, ...path: readonly string[]): Json | undefined {
   let found = value;
   for (const name of path) found = isObject(found) && Object.hasOwn(found, name) ? found[name] : undefined;
   return found;
@@ -13,13 +13,13 @@ export function fieldAt(value: Json | undefined, ...path: readonly string[]): Js
 
 /** A number counts as its digits, and an empty text as absent. */
 export function textAt(value: Json | undefined, ...path: readonly string[]): string | undefined {
-  const found = fieldAt(value, ...path);
+  const found = jsonValueAtPath(value, ...path);
   return (typeof found === "string" && found !== "") || typeof found === "number" ? String(found) : undefined;
 }
 
 /** Empty if the list is absent. Throws `too-large`. */
 export function listAt(value: Json | undefined, ...path: readonly string[]): readonly Json[] {
-  const found = fieldAt(value, ...path);
+  const found = jsonValueAtPath(value, ...path);
   if (!Array.isArray(found)) return [];
   if (found.length <= itemsMax) return found;
   throw new AgentError("too-large", { message: `the list "${path.join(".")}" has more than ${itemsMax} items` });

@@ -3,7 +3,7 @@ import { SignJWT } from "jose/jwt/sign";
 import { importPKCS8 } from "jose/key/import";
 import type { Json } from "../../../core/plugin/mod.ts";
 import { type FetchContext, fetchText, type ProviderRequest } from "../request.ts";
-import { type Form, throwConfigError } from "./cloud.ts";
+import { type FormFields, throwConfigError } from "./cloud.ts";
 import { textAt } from "./fields.ts";
 import { fetchToken, exchangeGrant } from "./oauth.ts";
 import {
@@ -47,7 +47,7 @@ async function grantOf(
   { runtime }: FetchContext,
   credentials: Json,
   { path, url }: { path: string; url: string },
-): Promise<Form> {
+): Promise<FormFields> {
   const field = (name: string): string => textAt(credentials, name) ?? throwConfigError(`${path} has no ${name}`);
   const type = field("type");
   if (type === "authorized_user")

@@ -11,7 +11,7 @@ import {
 } from "../../../core/plugin/mod.ts";
 import type { FetchContext, ProviderRequest } from "../request.ts";
 import { throwConfigError } from "./cloud.ts";
-import { fieldAt, findByField, listAt, textAt } from "./fields.ts";
+import { jsonValueAtPath, findByField, listAt, textAt } from "./fields.ts";
 import { bearerHeaders } from "./oauth.ts";
 import { runCredentialProcess, pathIfExists, homePath, isWindows, readText, firstEnv } from "./environment.ts";
 
@@ -44,7 +44,7 @@ export async function apiServerRequest(caller: FetchContext, path: string | unde
   const { headers, certificatePem, keyPem }: Identity =
     user === undefined ? { headers: {} } : await identityOf(caller, sectionOf(files, "user", user), cluster);
   const tls = {
-    skipVerify: fieldAt(cluster.value, "insecure-skip-tls-verify") === true,
+    skipVerify: jsonValueAtPath(cluster.value, "insecure-skip-tls-verify") === true,
     ...(authority && { caPem: [authority] }),
     ...(serverName && { serverName }),
     ...(certificatePem && {
@@ -87,7 +87,7 @@ async function readConfig(caller: FetchContext, path: string): Promise<Section> 
 function sectionOf(files: readonly Section[], kind: "context" | "cluster" | "user", name: string): Section {
   for (const { path, value } of files) {
     const found = findByField(listAt(value, `${kind}s`), "name", name);
-    if (found !== undefined) return { path, value: fieldAt(found, kind) };
+    if (found !== undefined) return { path, value: jsonValueAtPath(found, kind) };
   }
   return throwConfigError(`there is no ${kind} "${name}" in ${files.map(({ path }) => path).join(", ")}`);
 }
@@ -95,8 +95,9 @@ function sectionOf(files: readonly Section[], kind: "context" | "cluster" | "use
 async function identityOf(caller: FetchContext, user: Section, cluster: Section): Promise<Identity> {
   const { path, value } = user;
   for (const field of ["auth-provider", "as"])
-    if (fieldAt(value, field)) throwConfigError(`"${field}" in ${path} is not supported. Use a token, a certificate or exec`);
-  const exec = fieldAt(value, "exec");
+    if (jsonValueAtPath(value, field))
+      throwConfigError(`"${field}" in ${path} is not supported. Use a token, a certificate or exec`);
+  const exec = jsonValueAtPath(value, "exec");
   if (isObject(exec)) return identityFromProgram(caller, { path, value: exec }, cluster);
   const token = (await fileOf(caller, user, "tokenFile")) ?? textAt(value, "token");
   const [name, password = ""] = [textAt(value, "username"), textAt(value, "password")];
@@ -112,7 +113,7 @@ async function identityOf(caller: FetchContext, user: Section, cluster: Section)
 async function identityFromProgram(caller: FetchContext, exec: Section, cluster: Section): Promise<Identity> {
   const { path, value } = exec;
   const command = textAt(value, "command") ?? throwConfigError(`exec in ${path} has no command`);
-  const spec = { interactive: false, cluster: fieldAt(value, "provideClusterInfo") === true ? cluster.value : undefined };
+  const spec = { interactive: false, cluster: jsonValueAtPath(value, "provideClusterInfo") === true ? cluster.value : undefined };
   const output = await runCredentialProcess(caller, command, {
     argv: [/[\\/]/.test(command) ? resolvedIn(exec, command) : command, ...listAt(value, "args").map(String)],
     env: {

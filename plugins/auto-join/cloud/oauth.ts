@@ -1,7 +1,7 @@
 /** Access tokens of OAuth 2 (RFC 6749). */
 import type { StringMap } from "../../../core/plugin/mod.ts";
 import { badResponseError, type FetchContext, fetchJson, type ProviderRequest } from "../request.ts";
-import { encodeForm, type Form, formHeaders } from "./cloud.ts";
+import { encodeForm, type FormFields, formHeaders } from "./cloud.ts";
 import { textAt } from "./fields.ts";
 
 /** The headers that present `token`. */
@@ -17,6 +17,6 @@ export async function fetchToken(caller: FetchContext, request: ProviderRequest)
 }
 
 /** Trades `grant` for a token. */
-export function exchangeGrant(caller: FetchContext, url: string, grant: Form): Promise<string> {
+export function exchangeGrant(caller: FetchContext, url: string, grant: FormFields): Promise<string> {
   return fetchToken(caller, { url, headers: formHeaders, body: encodeForm(grant) });
 }

@@ -10,7 +10,7 @@ import {
   type Runtime,
   type StringMap,
 } from "../../../core/plugin/mod.ts";
-import { mdnsPort, openLinks } from "./mdns.ts";
+import { mdnsPort, openMulticastLinks } from "./mdns.ts";
 
 /** The limit for plain resolvers (RFC 6762, section 6.7). So short a lifetime needs no goodbye. */
 const ttlSeconds = 10;
@@ -34,7 +34,7 @@ export async function announce(
   const { clock } = runtime;
   const records = recordsOf(instance);
   const answers = new RateLimit(answersAtOnceMax, clock.monotonic());
-  const links = await openLinks(runtime, interfaces, ({ id, isResponse, questions }, from, link) => {
+  const links = await openMulticastLinks(runtime, interfaces, ({ id, isResponse, questions }, from, link) => {
     const matched = questions.find(({ name, type }) => records.some((record) => isAnswer(record, name, typeNames.get(type))));
     if (isResponse || matched === undefined || !answers.take(clock.monotonic(), answersPerSecondMax, answersAtOnceMax)) return;
     if (from.port === mdnsPort) return link.send(response({ answers: records }));

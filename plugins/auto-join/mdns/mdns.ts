@@ -48,7 +48,7 @@ type Receive = (message: DnsMessage, from: Address, link: MulticastLink) => void
  * The addresses of the interface on which `self` can be reached. So an agent on loopback stays
  * invisible to the LAN. If no interface has the address, as behind NAT, all but loopback are used.
  */
-export function interfacesFor(host: Pick<Host, "interfaces">, self: Address | undefined): readonly NetworkAddress[] {
+export function interfaceAddressesFor(host: Pick<Host, "interfaces">, self: Address | undefined): readonly NetworkAddress[] {
   // Linux has no IPv6 multicast on loopback.
   const all = host.interfaces().filter(({ internal, family }) => !internal || family === 4);
   if (self === undefined) return all;
@@ -57,7 +57,7 @@ export function interfacesFor(host: Pick<Host, "interfaces">, self: Address | un
 }
 
 /** Rejects only if no link can be opened. */
-export async function openLinks(
+export async function openMulticastLinks(
   runtime: Runtime,
   interfaces: readonly NetworkAddress[],
   receive: Receive,

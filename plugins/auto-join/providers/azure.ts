@@ -1,6 +1,6 @@
 import type { DiscoveryOptions, DiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { type FetchContext, linkedPageRequest, type ProviderRequest } from "../request.ts";
-import { fetchPage, type Form, throwConfigError, type Page, collectFromPages, urlOf } from "../cloud/cloud.ts";
+import { fetchPage, type FormFields, throwConfigError, type Page, collectFromPages, urlOf } from "../cloud/cloud.ts";
 import { bearerHeaders, fetchToken, exchangeGrant } from "../cloud/oauth.ts";
 import { rethrowWithHint, readText, metadataRequestOptions, firstEnv } from "../cloud/environment.ts";
 import { listAt, textAt } from "../cloud/fields.ts";
@@ -79,7 +79,7 @@ async function azureToken(caller: FetchContext, options: DiscoveryOptions, endpo
   return exchangeGrant(caller, urlOf(authority, [tenant, "oauth2", "v2.0", "token"]), grant);
 }
 
-async function proofOfClient(caller: FetchContext, options: DiscoveryOptions): Promise<Form | undefined> {
+async function proofOfClient(caller: FetchContext, options: DiscoveryOptions): Promise<FormFields | undefined> {
   const secret = options.secret_access_key ?? firstEnv(caller, "ARM_CLIENT_SECRET", "AZURE_CLIENT_SECRET");
   if (secret !== undefined) return { client_secret: secret };
   const file = firstEnv(caller, "AZURE_FEDERATED_TOKEN_FILE");
@@ -91,7 +91,7 @@ async function proofOfClient(caller: FetchContext, options: DiscoveryOptions): P
 }
 
 /** App Service and Container Apps name their own endpoint; virtual machines have a fixed one. */
-function managedIdentity(caller: FetchContext, query: Form): ProviderRequest {
+function managedIdentity(caller: FetchContext, query: FormFields): ProviderRequest {
   const [endpoint, secret] = [firstEnv(caller, "IDENTITY_ENDPOINT"), firstEnv(caller, "IDENTITY_HEADER")];
   if (endpoint !== undefined && secret !== undefined)
     return {

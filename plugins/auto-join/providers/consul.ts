@@ -1,6 +1,6 @@
 /** `provider=consul`: the instances of a service in the catalog of another Consul. */
 import type { DiscoveryOptions, DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
-import { credentialOptionKeys, credentialsOf } from "../access-keys.ts";
+import { credentialOptionKeys, loadAuthHeadersAndTls } from "../access-keys.ts";
 import { valuesAt } from "../json-path.ts";
 import { parsePort, withPort } from "../port-key.ts";
 import { badResponseError, fetchJson } from "../request.ts";
@@ -26,7 +26,7 @@ By default it finds the servers of that Consul. For the WAN pool, WAN addresses 
 
   async discover(options, signal, { runtime, pool }) {
     const port = parsePort(options["port"]);
-    const request = { url: urlOf(options), ...(await credentialsOf(options, runtime)) };
+    const request = { url: urlOf(options), ...(await loadAuthHeadersAndTls(options, runtime)) };
     const instances = await fetchJson({ runtime, signal }, request);
     if (!Array.isArray(instances))
       throw badResponseError(request, "the response is not a list of instances. Set address to Consul's HTTP API");

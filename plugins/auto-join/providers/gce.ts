@@ -1,6 +1,6 @@
 import { type DiscoveryOptions, type DiscoveryProvider, isObject, type Json } from "../../../core/plugin/mod.ts";
 import {
-  type Form,
+  type FormFields,
   throwConfigError,
   type Page,
   pageBytesMax,
@@ -8,7 +8,7 @@ import {
   throttleMatcher,
   urlOf,
 } from "../cloud/cloud.ts";
-import { fieldAt, listAt, textAt } from "../cloud/fields.ts";
+import { jsonValueAtPath, listAt, textAt } from "../cloud/fields.ts";
 import { googleToken, detectProject } from "../cloud/google-credentials.ts";
 import { bearerHeaders } from "../cloud/oauth.ts";
 import { badResponseError, fetchJson } from "../request.ts";
@@ -38,7 +38,7 @@ Needs compute.instances.list, and compute.zones.list for zone_pattern.`,
     const project = options.project_name ?? (await detectProject(caller));
     const headers = bearerHeaders(await googleToken(caller, options.credentials_file));
     const pagesOf =
-      (path: readonly string[], query: Form, itemsIn: (response: Json) => readonly Json[]) =>
+      (path: readonly string[], query: FormFields, itemsIn: (response: Json) => readonly Json[]) =>
       async (pageToken: string | undefined): Promise<Page> => {
         const url = urlOf(projects, [project, ...path], { ...query, pageToken });
         const response = await fetchJson(caller, { url, headers, bytesMax: pageBytesMax, isThrottled });
@@ -63,7 +63,7 @@ Needs compute.instances.list, and compute.zones.list for zone_pattern.`,
 };
 
 function instancesIn(response: Json, zones: readonly string[] | undefined): readonly Json[] {
-  const byZone = fieldAt(response, "items");
+  const byZone = jsonValueAtPath(response, "items");
   if (!isObject(byZone)) return [];
   return (zones?.map((zone) => `zones/${zone}`) ?? Object.keys(byZone)).flatMap((zone) => listAt(byZone, zone, "instances"));
 }

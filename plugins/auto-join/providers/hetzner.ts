@@ -1,6 +1,6 @@
 import type { DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
 import { fetchPage, throwConfigError, type Page, collectFromPages, urlOf } from "../cloud/cloud.ts";
-import { fieldAt, listAt, textAt } from "../cloud/fields.ts";
+import { jsonValueAtPath, listAt, textAt } from "../cloud/fields.ts";
 import { bearerHeaders } from "../cloud/oauth.ts";
 import { firstEnv } from "../cloud/environment.ts";
 
@@ -40,7 +40,7 @@ function locationOf(server: Json): string | undefined {
 
 function addressOf(server: Json, type: string | undefined): string | undefined {
   if (type === "private_v4") return textAt(listAt(server, "private_net")[0], "ip");
-  const address = fieldAt(server, "public_net", type === "public_v4" ? "ipv4" : "ipv6");
+  const address = jsonValueAtPath(server, "public_net", type === "public_v4" ? "ipv4" : "ipv6");
   // A server gets a whole IPv6 network, and Hetzner's images take its first address.
-  return fieldAt(address, "blocked") === true ? undefined : textAt(address, "ip")?.replace(/::\/64$/, "::1");
+  return jsonValueAtPath(address, "blocked") === true ? undefined : textAt(address, "ip")?.replace(/::\/64$/, "::1");
 }

@@ -1,5 +1,5 @@
 /** `provider=http`: a URL answers with JSON that has the addresses somewhere in it. */
-import { credentialOptionKeys, credentialsOf } from "../access-keys.ts";
+import { credentialOptionKeys, loadAuthHeadersAndTls } from "../access-keys.ts";
 import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { valuesAt } from "../json-path.ts";
 import { badResponseError, fetchJson } from "../request.ts";
@@ -20,7 +20,7 @@ field=servers.ip reads {"servers": [{"ip": "10.0.0.1"}, {"ip": "10.0.0.2"}]}.`,
 
   async discover(options, signal, { runtime }) {
     const { url = "", field = "" } = options;
-    const request = { url, redirectsMax, ...(await credentialsOf(options, runtime)) };
+    const request = { url, redirectsMax, ...(await loadAuthHeadersAndTls(options, runtime)) };
     const values = valuesAt(await fetchJson({ runtime, signal }, request), field);
     const addresses = values.filter((value) => typeof value === "string");
     if (addresses.length === 0 && field !== "")

@@ -20,7 +20,7 @@ import {
 } from "../../../core/plugin/mod.ts";
 import { announce } from "../mdns/announce.ts";
 import { type BrowseQuery, DiscoveredInstances, type Question } from "../mdns/instances.ts";
-import { interfacesFor, mdnsPort, openLinks } from "../mdns/mdns.ts";
+import { interfaceAddressesFor, mdnsPort, openMulticastLinks } from "../mdns/mdns.ts";
 import { requireCapability } from "../needs.ts";
 
 /** Shorter than the limit for all providers. */
@@ -45,7 +45,7 @@ Anybody on the LAN can answer, so set a gossip key on a network that you share.`
     const [service, timeout, self] = [serviceOf(options), timeoutOf(options), selfOf(context)];
     const families = ([6, 4] as const).filter((family) => flagOf(options, `v${family}`));
     if (families.length === 0) throw invalid("v4 and v6 cannot both be false");
-    const interfaces = interfacesFor(requireCapability(runtime, "host"), self);
+    const interfaces = interfaceAddressesFor(requireCapability(runtime, "host"), self);
     const others = await browse(runtime, interfaces, { service, tags: tagsOf(context), families, self, timeout }, signal);
     if (others.length > 0) return others;
     // The first server finds itself, as it does in a list of all servers. It goes on looking.
@@ -60,7 +60,7 @@ Anybody on the LAN can answer, so set a gossip key on a network that you share.`
     const self = selfOf(context);
     if (self === undefined) return;
     const instance = { service: serviceOf(options), tags: tagsOf(context), address: self };
-    await announce(runtime, interfacesFor(requireCapability(runtime, "host"), self), instance, signal);
+    await announce(runtime, interfaceAddressesFor(requireCapability(runtime, "host"), self), instance, signal);
   },
 };
 
@@ -113,7 +113,7 @@ async function browse(
   cancel: Cancel,
 ): Promise<readonly string[]> {
   const discovered = new DiscoveredInstances(sought);
-  const links = await openLinks(runtime, interfaces, ({ isResponse, answers, extras }, from) => {
+  const links = await openMulticastLinks(runtime, interfaces, ({ isResponse, answers, extras }, from) => {
     if (isResponse && from.port === mdnsPort) discovered.add([...answers, ...extras], from);
   });
   const sendQuery = ({ name, type }: Question): void => {

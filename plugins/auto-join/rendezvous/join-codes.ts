@@ -3,7 +3,12 @@
  * so the rendezvous server sees neither its secret nor the gossip key. Each use gets its own token.
  */
 import { infrastructureNamePattern } from "../../../core/config/atlas-names.ts";
-import { openRequest, type AuthenticatedRequest, type RedeemResponse, redeemPath } from "../../../core/acl/join-code-exchange.ts";
+import {
+  openRequest,
+  type VerifiedRedeemRequest,
+  type RedeemResponse,
+  redeemPath,
+} from "../../../core/acl/join-code-exchange.ts";
 import {
   joinCodeIdPattern,
   type JoinCodeRecord,
@@ -11,8 +16,8 @@ import {
   toListedJoinCode,
   statusOf,
   validateJoinCodeLimits,
-  tooManyJoinCodes,
-  withUse,
+  tooManyJoinCodesMessage,
+  withJoinCodeUseCounted,
 } from "../../../core/catalog/model/join-code-records.ts";
 import type { WebCrypto } from "../../../core/ports/web-crypto.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
@@ -79,12 +84,12 @@ export async function joinCodeRoutes(
 async function redeem(
   { codes, responses, tokens }: Records,
   id: string,
-  request: AuthenticatedRequest,
+  request: VerifiedRedeemRequest,
   now: EpochMillis,
 ): Promise<RedeemResponse> {
   const { claim, node } = request.use;
   const before = codes.rows.get(id);
-  const row = withUse(before, request.use, now);
+  const row = withJoinCodeUseCounted(before, request.use, now);
   if (typeof row === "string") return { Denied: row };
   if (row !== before) await codes.put(id, row);
   const given = responses.rows.get(`${id}-${claim}`);
@@ -104,7 +109,7 @@ async function add(records: Records, row: Row, now: EpochMillis): Promise<void> 
   const { rows } = records.codes;
   if (rows.has(row.id)) throw httpException(409, "A join code with this ID exists.");
   for (const old of [...rows.values()]) if (statusOf(old, now) === "expired") await remove(records, old.id);
-  if (rows.size >= joinCodesMax) throw httpException(409, `${tooManyJoinCodes}.`);
+  if (rows.size >= joinCodesMax) throw httpException(409, `${tooManyJoinCodesMessage}.`);
   await records.codes.put(row.id, row);
 }
 

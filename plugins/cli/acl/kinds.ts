@@ -1,9 +1,9 @@
 /** The five kinds of ACL records. Most layouts end with an empty line, as Consul's do. */
 import { anonymousToken, readOnlyPolicyId } from "../../../core/acl/acl.ts";
-import { indentJson, jsonValue } from "../../../core/go/json-write.ts";
+import { indentJson, jsonWithSortedKeys } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import type { AclKindDescriptor } from "./acl.ts";
-import { indentedBlock, labelledLines, metaOf, pickFields, grantLines } from "./print.ts";
+import { indentedBlock, labelledLines, hashAndIndexFields, pickFields, grantLines } from "./print.ts";
 import { type Fields, fieldsOf, textOf } from "../api/fields.ts";
 
 /** The columns at which values begin. */
@@ -11,10 +11,10 @@ const widths = { usual: 14, authMethod: 15, token: 18 };
 
 /** The named fields, followed by those of -meta. */
 function head(record: Fields, withMeta: boolean, ...names: readonly string[]): readonly string[] {
-  return labelledLines(widths.usual, { ...pickFields(record, ...names), ...metaOf(record, withMeta) });
+  return labelledLines(widths.usual, { ...pickFields(record, ...names), ...hashAndIndexFields(record, withMeta) });
 }
 
-export const tokens: AclKindDescriptor = {
+export const tokenDescriptor: AclKindDescriptor = {
   word: "token",
   plural: "tokens",
   key: "AccessorID",
@@ -34,7 +34,7 @@ function tokenLines(token: Fields, withMeta: boolean): readonly string[] {
     "Create Time": goTime(CreateTime),
     "Expiration Time": goTime(ExpirationTime),
   };
-  const values = { AccessorID, SecretID, Description, Local, ...origin, Legacy, ...metaOf(token, withMeta) };
+  const values = { AccessorID, SecretID, Description, Local, ...origin, Legacy, ...hashAndIndexFields(token, withMeta) };
   return [
     ...labelledLines(widths.token, values),
     ...grantLines(token),
@@ -51,7 +51,7 @@ function goTime(time: ExactJson | undefined): string | undefined {
     .replace(/([+-]\d\d):(\d\d)$/, " $1$2 $1$2");
 }
 
-export const policies: AclKindDescriptor = {
+export const policyDescriptor: AclKindDescriptor = {
   word: "policy",
   plural: "policies",
   key: "ID",
@@ -67,7 +67,7 @@ export const policies: AclKindDescriptor = {
   showInList: (policy, withMeta) => indentedBlock(policy["Name"], head(policy, withMeta, "ID", "Description", "Datacenters")),
 };
 
-export const roles: AclKindDescriptor = {
+export const roleDescriptor: AclKindDescriptor = {
   word: "role",
   plural: "roles",
   key: "ID",
@@ -76,22 +76,25 @@ export const roles: AclKindDescriptor = {
     indentedBlock(role["Name"], [...head(role, withMeta, "ID", "Description"), ...grantLines(role)]),
 };
 
-export const authMethods: AclKindDescriptor = {
+export const authMethodDescriptor: AclKindDescriptor = {
   word: "auth-method",
   plural: "auth-methods",
   key: "Name",
   show(method, withMeta) {
     const { Name, Type, DisplayName, Description = "", MaxTokenTTL, TokenLocality, Config = null } = method;
-    const values = { Name, Type, DisplayName, Description, MaxTokenTTL, TokenLocality, ...metaOf(method, withMeta) };
-    return [...labelledLines(widths.authMethod, values), "Config:", indentJson(jsonValue(Config), "  ")];
+    const values = { Name, Type, DisplayName, Description, MaxTokenTTL, TokenLocality, ...hashAndIndexFields(method, withMeta) };
+    return [...labelledLines(widths.authMethod, values), "Config:", indentJson(jsonWithSortedKeys(Config), "  ")];
   },
   showInList(method, withMeta) {
     const { Name, Type, DisplayName, Description = "" } = method;
-    return indentedBlock(Name, labelledLines(widths.usual, { Type, DisplayName, Description, ...metaOf(method, withMeta) }));
+    return indentedBlock(
+      Name,
+      labelledLines(widths.usual, { Type, DisplayName, Description, ...hashAndIndexFields(method, withMeta) }),
+    );
   },
 };
 
-export const bindingRules: AclKindDescriptor = {
+export const bindingRuleDescriptor: AclKindDescriptor = {
   word: "binding-rule",
   plural: "binding-rules",
   key: "ID",

@@ -4,15 +4,15 @@ import { messageOf } from "../../../core/types/errors.ts";
 import { finish } from "../../../core/types/steps.ts";
 import type { Api } from "../api/api.ts";
 import { CommandError, orFail } from "../command.ts";
-import { tokens } from "./kinds.ts";
-import { completeId, readRecord } from "./records.ts";
-import { listOf, textOf } from "../api/fields.ts";
+import { tokenDescriptor } from "./kinds.ts";
+import { resolveIdPrefix, readRecord } from "./records.ts";
+import { recordListOf, textOf } from "../api/fields.ts";
 
 /** The token's own rules. `id` is its secret, or its accessor or the beginning of that. */
 export async function legacyRulesOf(api: Api, id: string, isSecret: boolean): Promise<string> {
   const token = isSecret
-    ? listOf(await orFail("Error reading token", api.getJson(`/v1/acl/info/${id.trim()}`)))[0]
-    : await readRecord(api, tokens, await completeId(api, tokens, id.trim()));
+    ? recordListOf(await orFail("Error reading token", api.getJson(`/v1/acl/info/${id.trim()}`)))[0]
+    : await readRecord(api, tokenDescriptor, await resolveIdPrefix(api, tokenDescriptor, id.trim()));
   const rules = textOf(token?.["Rules"]);
   if (rules === "") throw new CommandError("Token is not a legacy token with rules");
   return rules;

@@ -1,10 +1,10 @@
 /** Prints ACL records in Consul's layouts, because scripts cut them apart with grep and awk. */
-import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { fromBase64, toHex } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { type Call, CommandError, printLine } from "../command.ts";
 import { switchFlag } from "../flags.ts";
-import { type Fields, fieldsOf, listOf, textOf } from "../api/fields.ts";
+import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 
 export const printFlags = {
   format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "The form of the output." },
@@ -21,7 +21,8 @@ export function createPrinter({ context, flags: { format, meta } }: Call<typeof 
   if (format !== "pretty" && format !== "json") throw new CommandError(`Unknown format: ${format}`);
   return (value, show) => {
     // A terminal would obey the control characters in an untrusted description.
-    const output = format === "json" ? indentJson(jsonInOrder(value)) : show(value, meta).join("\n").replace(controls, "\ufffd");
+    const output =
+      format === "json" ? indentJson(jsonInInsertionOrder(value)) : show(value, meta).join("\n").replace(controls, "\ufffd");
     if (output !== "") printLine(context, output);
     return 0;
   };
@@ -47,7 +48,7 @@ export function indentedBlock(heading: ExactJson | undefined, lines: readonly st
 }
 
 /** The values that -meta adds. */
-export function metaOf({ Hash, CreateIndex = 0, ModifyIndex = 0 }: Fields, withMeta: boolean): Fields {
+export function hashAndIndexFields({ Hash, CreateIndex = 0, ModifyIndex = 0 }: Fields, withMeta: boolean): Fields {
   if (!withMeta) return {};
   const hash = typeof Hash === "string" && fromBase64(Hash);
   return {
@@ -68,10 +69,10 @@ export function grantLines({ Policies, Roles, ServiceIdentities, NodeIdentities,
     `   Datacenters: ${textOf(Datacenters) || "all"}`,
   ];
   return [
-    ...indentedBlock("Policies", listOf(Policies).map(link)),
-    ...indentedBlock("Roles", listOf(Roles).map(link)),
-    ...indentedBlock("Service Identities", listOf(ServiceIdentities).map(service)),
-    ...indentedBlock("Node Identities", listOf(NodeIdentities).map(node)),
-    ...indentedBlock("Templated Policies", listOf(TemplatedPolicies).flatMap(templated)),
+    ...indentedBlock("Policies", recordListOf(Policies).map(link)),
+    ...indentedBlock("Roles", recordListOf(Roles).map(link)),
+    ...indentedBlock("Service Identities", recordListOf(ServiceIdentities).map(service)),
+    ...indentedBlock("Node Identities", recordListOf(NodeIdentities).map(node)),
+    ...indentedBlock("Templated Policies", recordListOf(TemplatedPolicies).flatMap(templated)),
   ];
 }

@@ -1,18 +1,18 @@
 /** The records of one kind at the agent. Failures are `CommandError`s with Consul's texts. */
-import { jsonInOrder } from "../../../core/go/json-write.ts";
+import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
-import { type Api, readBody } from "../api/api.ts";
+import { type Api, parseJsonBody } from "../api/api.ts";
 import { CommandError, orFail } from "../command.ts";
 import { type AclKindDescriptor, nounOf } from "./acl.ts";
-import { type Fields, fieldsOf, listOf, textOf } from "../api/fields.ts";
+import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 
 const uuidLength = 36;
 
 /** Sends JSON to a path below /v1/acl/, and returns the object in the answer. */
-export async function send(api: Api, method: "PUT" | "POST", path: string, body: Fields): Promise<Fields> {
-  return fieldsOf(readBody(await api.request({ method, path: `/v1/acl/${path}`, body: utf8(jsonInOrder(body)) })));
+export async function sendAclRequest(api: Api, method: "PUT" | "POST", path: string, body: Fields): Promise<Fields> {
+  return fieldsOf(parseJsonBody(await api.request({ method, path: `/v1/acl/${path}`, body: utf8(jsonInInsertionOrder(body)) })));
 }
 
 export async function listRecords(
@@ -20,7 +20,7 @@ export async function listRecords(
   kind: Pick<AclKindDescriptor, "plural">,
   query: QueryParameters = {},
 ): Promise<readonly Fields[]> {
-  return listOf(await api.getJson(`/v1/acl/${kind.plural}`, query));
+  return recordListOf(await api.getJson(`/v1/acl/${kind.plural}`, query));
 }
 
 export async function readRecord(api: Api, kind: AclKindDescriptor, key: string, query: QueryParameters = {}): Promise<Fields> {
@@ -30,7 +30,7 @@ export async function readRecord(api: Api, kind: AclKindDescriptor, key: string,
 }
 
 /** The whole ID of the only record whose ID begins with `prefix`. */
-export async function completeId(api: Api, kind: AclKindDescriptor, prefix: string): Promise<string> {
+export async function resolveIdPrefix(api: Api, kind: AclKindDescriptor, prefix: string): Promise<string> {
   const known = prefix.length === uuidLength ? prefix : kind.builtIn?.get(prefix);
   if (known !== undefined) return known;
   const failure = `Error determining ${nounOf(kind)} ID`;
@@ -42,12 +42,12 @@ export async function completeId(api: Api, kind: AclKindDescriptor, prefix: stri
 }
 
 /** The ID of a policy or a role. If both are given, `id` decides, and `name` is its new name. */
-export async function findId(
+export async function findPolicyOrRoleId(
   api: Api,
   kind: AclKindDescriptor,
   { id, name }: { readonly id: string; readonly name: string },
 ): Promise<string> {
-  if (id !== "") return completeId(api, kind, id);
+  if (id !== "") return resolveIdPrefix(api, kind, id);
   if (name === "") throw new CommandError("Must specify either the -id or -name parameters");
   const failure = `Error determining ${kind.word} ID`;
   const found = (await orFail(failure, listRecords(api, kind))).find((record) => record["Name"] === name);

@@ -3,11 +3,11 @@ import { goQuote } from "../../../core/go/text.ts";
 import { CommandError } from "../command.ts";
 import { type FlagValues, listFlag } from "../flags.ts";
 import type { AclKindDescriptor } from "./acl.ts";
-import { policies, roles } from "./kinds.ts";
-import { completeId } from "./records.ts";
+import { policyDescriptor, roleDescriptor } from "./kinds.ts";
+import { resolveIdPrefix } from "./records.ts";
 import { templatedPoliciesOf, templateFlags } from "./templates.ts";
 import type { AclCall } from "./verbs.ts";
-import { type Fields, fieldsOf, listOf } from "../api/fields.ts";
+import { type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
 
 export const grantFlags = {
   "policy-name": listFlag("A policy, by its name.", "name"),
@@ -31,14 +31,14 @@ export async function grantListsOf(call: SourceCall): Promise<GrantLists> {
   const { api, flags } = call;
   const links = async (kind: AclKindDescriptor, names: readonly string[] = [], prefixes: readonly string[] = []) => [
     ...names.map((Name) => ({ Name })),
-    ...(await Promise.all(prefixes.map(async (prefix) => ({ ID: await completeId(api, kind, prefix) })))),
+    ...(await Promise.all(prefixes.map(async (prefix) => ({ ID: await resolveIdPrefix(api, kind, prefix) })))),
   ];
   const lists: GrantLists = {
     ServiceIdentities: flags["service-identity"].map(serviceIdentity),
     NodeIdentities: flags["node-identity"].map(nodeIdentity),
     TemplatedPolicies: await templatedPoliciesOf(call.context, flags),
-    Policies: await links(policies, flags["policy-name"], flags["policy-id"]),
-    Roles: await links(roles, flags["role-name"], flags["role-id"]),
+    Policies: await links(policyDescriptor, flags["policy-name"], flags["policy-id"]),
+    Roles: await links(roleDescriptor, flags["role-name"], flags["role-id"]),
   };
   return Object.fromEntries(Object.entries(lists).filter(([, list]) => list.length > 0));
 }
@@ -70,7 +70,7 @@ export function updateGrantLists(before: Fields, given: GrantLists, keeps: (list
   const lists = Object.entries(identities).filter(([list]) => list in before || list in given);
   return Object.fromEntries(
     lists.map(([list, identity]) => {
-      const entries = [...(keeps(list) ? listOf(before[list]) : []), ...(given[list] ?? [])];
+      const entries = [...(keeps(list) ? recordListOf(before[list]) : []), ...(given[list] ?? [])];
       return [list, [...new Map(entries.map((entry) => [identity(entry), entry])).values()]];
     }),
   );

@@ -4,7 +4,7 @@ import type { ExactJson } from "../../../core/types/json.ts";
 import { CommandError, orFail } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { type FlagValues, listFlag, textFlag } from "../flags.ts";
-import { type Fields, fieldsOf, listOf } from "../api/fields.ts";
+import { type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
 
 export const templateFlags = {
   "templated-policy": textFlag(
@@ -53,7 +53,7 @@ export function variablesOf(given: Fields): Fields | null {
 async function readTemplates(context: CliContext, path: string): Promise<readonly Fields[]> {
   const source = text(await context.host.readFile(path));
   const { parseHcl } = await import("../../../core/hcl/hcl.ts");
-  const blocks = (value: ExactJson) => (Array.isArray(value) ? listOf(value) : [fieldsOf(value)]);
+  const blocks = (value: ExactJson) => (Array.isArray(value) ? recordListOf(value) : [fieldsOf(value)]);
   const found = Object.entries<ExactJson>(source.trimStart().startsWith("{") ? JSON.parse(source) : parseHcl(source))
     .flatMap(([key, value]) => (/^templated_?policy$/i.test(key) ? blocks(value) : []))
     .flatMap((block) => Object.entries(block))

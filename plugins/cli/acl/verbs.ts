@@ -6,7 +6,7 @@ import { type Call, CommandError, type LoadedCommand, orFail, refuseArguments, p
 import { type Flags, type FlagValues, textFlag } from "../flags.ts";
 import { type AclKindDescriptor, nounOf } from "./acl.ts";
 import { createPrinter, printFlags } from "./print.ts";
-import { findId, listRecords, readRecord, send } from "./records.ts";
+import { findPolicyOrRoleId, listRecords, readRecord, sendAclRequest } from "./records.ts";
 import { type Fields, textOf } from "../api/fields.ts";
 
 /** A call with its way to the agent, and to the terminal. */
@@ -54,7 +54,7 @@ export function defineCreateCommand<Own extends Flags>(
   fields: (call: AclCall<Own>) => Promise<Fields>,
 ): LoadedCommand {
   return aclCommand(`${kind.word} create`, verb, async (call) => {
-    const sent = send(call.api, "PUT", kind.word, await fields(call));
+    const sent = sendAclRequest(call.api, "PUT", kind.word, await fields(call));
     return call.print(await orFail(`Failed to create new ${nounOf(kind)}`, sent), kind.show);
   });
 }
@@ -78,7 +78,7 @@ export function defineUpdateCommand<Own extends Flags>(
   return aclCommand(`${kind.word} update`, verb, async (call) => {
     const key = await verb.find(call);
     const before = await readRecord(call.api, kind, key);
-    const sent = send(call.api, "PUT", `${kind.word}/${key}`, { ...before, ...(await changes(call, before)) });
+    const sent = sendAclRequest(call.api, "PUT", `${kind.word}/${key}`, { ...before, ...(await changes(call, before)) });
     return call.print(await orFail(`Error updating ${nounOf(kind)} ${goQuote(key)}`, sent), kind.show);
   });
 }
@@ -133,5 +133,5 @@ export function fieldsToUpdate(flags: { readonly "no-merge": boolean }, fields: 
 const idOrName = { id: textFlag("Its ID, or the beginning of it.", "id"), name: textFlag("Its name.", "name") };
 
 export function byIdOrName(kind: AclKindDescriptor): RecordSelector<typeof idOrName> {
-  return { flags: idOrName, example: "-name=shop", find: ({ api, flags }) => findId(api, kind, flags) };
+  return { flags: idOrName, example: "-name=shop", find: ({ api, flags }) => findPolicyOrRoleId(api, kind, flags) };
 }

@@ -144,7 +144,7 @@ export class Api {
   }
 
   async getJson(path: string, query: QueryParameters = {}): Promise<ExactJson> {
-    return readBody(await this.request({ method: "GET", path, query }));
+    return parseJsonBody(await this.request({ method: "GET", path, query }));
   }
 
   async put(path: string, query: QueryParameters = {}, body: Bytes = utf8("")): Promise<HttpClientResponse> {
@@ -196,7 +196,7 @@ function remedyFor(reason: string, tls: ClientSettings["tls"]): string {
     : "\nIf the agent has verify_incoming, the client's certificate must be valid, and come from the agent's CA.";
 }
 
-export function readBody(response: HttpClientResponse): ExactJson {
+export function parseJsonBody(response: HttpClientResponse): ExactJson {
   const body = strictText(response.body);
   if (body === undefined) throw new ApiError("The response is not valid UTF-8: is this the address of a Consul agent?");
   try {

@@ -5,7 +5,7 @@
 import { type Bytes, text } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type Api, readBody, unexpectedResponseError } from "./api.ts";
+import { type Api, parseJsonBody, unexpectedResponseError } from "./api.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { readPairs } from "./kv.ts";
 
@@ -28,7 +28,7 @@ export async function* execResults(api: Api, folder: string, wait: Millis, cance
     const response = await api.send({ method: "GET", path: `/v1/kv/${folder}/`, query, cancel });
     if (response.status !== 200 && response.status !== 404) throw unexpectedResponseError(response);
     index = response.headers["x-consul-index"] ?? "0";
-    const body = response.status === 404 ? [] : readBody(response);
+    const body = response.status === 404 ? [] : parseJsonBody(response);
     const keys = Array.isArray(body) ? body.filter((key: ExactJson) => typeof key === "string") : [];
     for (const key of keys) {
       if (seen.has(key)) continue;

@@ -7,10 +7,11 @@ export type Fields = { readonly [name: string]: ExactJson };
 export const fieldsOf = (value: ExactJson | undefined): Fields => (isObject(value) ? value : {});
 
 /** Go writes an empty list as null, or leaves it out. */
-export const listOf = (value: ExactJson | undefined): readonly Fields[] => (Array.isArray(value) ? value.map(fieldsOf) : []);
+export const recordListOf = (value: ExactJson | undefined): readonly Fields[] =>
+  Array.isArray(value) ? value.map(fieldsOf) : [];
 
 /** "" for a missing value. The items of a list are joined by commas. */
 export const textOf = (value: ExactJson | undefined): string => (Array.isArray(value) ? value.join(", ") : String(value ?? ""));
 
 /** A field of an answer as text. "" if it is missing or null. */
-export const field = (json: ExactJson | undefined, name: string): string => String(fieldsOf(json)[name] ?? "");
+export const fieldText = (json: ExactJson | undefined, name: string): string => String(fieldsOf(json)[name] ?? "");

@@ -3,7 +3,7 @@ import {
   type IntentionEnds,
   type IntentionEnd,
   parseEnd,
-  readEnds,
+  endsFromWireFields,
   sameEnd,
   sameEnds,
 } from "../../../core/connect/intentions.ts";
@@ -31,7 +31,7 @@ export function intentionFrom(json: ExactJson): ApiIntention {
   const text = (name: string) => String(folded.get(name.toLowerCase()) ?? "");
   const count = [folded.get("permissions") ?? []].flat().length;
   const action = count === 0 ? text("Action") : `${count} permission${count === 1 ? "" : "s"}`;
-  return { ...readEnds(text), id: text("ID"), action, fields };
+  return { ...endsFromWireFields(text), id: text("ID"), action, fields };
 }
 
 export function intentionsFrom(json: ExactJson | undefined): readonly ApiIntention[] {
@@ -44,7 +44,7 @@ export async function findIntention(api: Api, ends: IntentionEnds): Promise<ApiI
 
 type Address = readonly [path: string, query: QueryParameters];
 
-export function addressOf({ id, source, destination }: IntentionEnds & { readonly id: string }): Address {
+export function intentionEndpoint({ id, source, destination }: IntentionEnds & { readonly id: string }): Address {
   if (id !== "") return [`${intentionsPath}/${id}`, {}];
   return [`${intentionsPath}/exact`, { source: intentionEndText(source), destination: intentionEndText(destination) }];
 }
@@ -57,17 +57,17 @@ export async function createIntention(api: Api, ends: IntentionEnds, body: Bytes
   const isByNames = all.some(({ id, destination }) => id === "" && sameEnd("destination", destination, ends.destination));
   if (!isByNames) return void (await api.post(intentionsPath, {}, body));
   if (all.some((other) => sameEnds(other, ends))) throw new CommandError("the intention exists already. Use -replace");
-  await api.put(...addressOf({ ...ends, id: "" }), body);
+  await api.put(...intentionEndpoint({ ...ends, id: "" }), body);
 }
 
 /** The address of the intention that the arguments name: an ID, or a source and a destination. */
-export async function addressFromArguments(api: Api, args: readonly string[]): Promise<Address> {
+export async function endpointFromArguments(api: Api, args: readonly string[]): Promise<Address> {
   if (args.length === 1) return [`${intentionsPath}/${args[0]}`, {}];
   if (args.length !== 2) throw new CommandError("Error: command requires exactly 1 or 2 arguments");
   const [source, destination] = args.map(parseEnd);
   const found = source && destination && (await orFail("Error", findIntention(api, { source, destination })));
   if (found === undefined) throw new CommandError(`Error: Intention ${sourceAndDestinationText(args)} not found.`);
-  return addressOf(found);
+  return intentionEndpoint(found);
 }
 
 export function sourceAndDestinationText([source = "", destination = ""]: readonly string[]): string {

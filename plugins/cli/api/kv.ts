@@ -2,10 +2,10 @@
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { type Bytes, fromBase64, text } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { type Api, ApiError, readBody, unexpectedResponseError } from "./api.ts";
+import { type Api, ApiError, parseJsonBody, unexpectedResponseError } from "./api.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
-import { type Fields, listOf } from "./fields.ts";
+import { type Fields, recordListOf } from "./fields.ts";
 
 export interface KvPair {
   readonly key: string;
@@ -22,7 +22,7 @@ export interface KvPair {
 /** Returns the pairs, or an empty list if there are none. Rejects with {@link ApiError}. */
 export async function readPairs(api: Api, key: string, query: QueryParameters): Promise<readonly KvPair[]> {
   const response = await readKv(api, key, query);
-  return response === undefined ? [] : listOf(readBody(response)).map(pairOf);
+  return response === undefined ? [] : recordListOf(parseJsonBody(response)).map(pairOf);
 }
 
 export interface WatchPairsResult {
@@ -37,7 +37,7 @@ export async function watchPairs(api: Api, key: string, query: QueryParameters, 
   const index = response.headers["x-consul-index"] ?? "0";
   if (response.status === 404) return { pairs: [], index };
   if (response.status !== 200) throw unexpectedResponseError(response);
-  return { pairs: listOf(readBody(response)).map(pairOf), index };
+  return { pairs: recordListOf(parseJsonBody(response)).map(pairOf), index };
 }
 
 /**
@@ -47,7 +47,7 @@ export async function watchPairs(api: Api, key: string, query: QueryParameters, 
 export async function readKeys(api: Api, prefix: string, separator: string): Promise<readonly string[]> {
   const response = await readKv(api, prefix, { keys: "", ...(separator !== "" && { separator }) });
   if (response === undefined) return [];
-  const body = readBody(response);
+  const body = parseJsonBody(response);
   return Array.isArray(body) ? body.filter((key: ExactJson) => typeof key === "string") : [];
 }
 

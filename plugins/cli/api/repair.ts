@@ -16,7 +16,7 @@ export function agentPath(node: string, path: string): string {
 }
 
 /** Like `orFail`, and explains the bare 404 with which an original Consul answers our own paths. */
-export function orFailWithHint<Result>(what: string, work: Promise<Result>): Promise<Result> {
+export function orFailWithNotFoundHint<Result>(what: string, work: Promise<Result>): Promise<Result> {
   const explained = work.catch((error: unknown) => {
     if (!(error instanceof ApiError && error.status === 404 && error.message.endsWith("()"))) throw error;
     throw new CommandError(`${what}: this agent does not support the request. Select a Proconsul agent with -http-addr.`);

@@ -1,12 +1,12 @@
 /** `consul acl explain` and `consul acl suggest`, which Consul does not have. */
-import { tokens } from "../acl/kinds.ts";
+import { tokenDescriptor } from "../acl/kinds.ts";
 import { indentedBlock, labelledLines, createPrinter, printFlags } from "../acl/print.ts";
-import { completeId } from "../acl/records.ts";
+import { resolveIdPrefix } from "../acl/records.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, refuseArguments } from "../command.ts";
 import { textFlag } from "../flags.ts";
-import { type Fields, fieldsOf, listOf, textOf } from "../api/fields.ts";
+import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 
 const flags = {
   "accessor-id": textFlag('Ask about another token: its ID, a unique prefix, or "anonymous". Needs acl:read.', "id"),
@@ -62,7 +62,7 @@ async function report(
   const print = createPrinter({ ...call, flags: { ...call.flags, meta: false } });
   const api = await openApi(call);
   const given = call.flags["accessor-id"];
-  const accessor = given === "" ? "" : await completeId(api, tokens, given);
+  const accessor = given === "" ? "" : await resolveIdPrefix(api, tokenDescriptor, given);
   const pending = api.getJson(`/v1/acl/${verb}`, { ...query, accessor });
   const response = fieldsOf(await orFail(`Failed to ${verb}`, pending));
   print(response, show);
@@ -72,7 +72,7 @@ async function report(
 const labelWidth = 13;
 
 function explanationLines({ AccessorID, Allow, Reason, Rule, Sources, WouldAllow, Notes }: Fields): readonly string[] {
-  const sources = listOf(Sources).map(({ Kind, Name, Role }) => `${Kind} "${Name}"${Role ? ` of role "${Role}"` : ""}`);
+  const sources = recordListOf(Sources).map(({ Kind, Name, Role }) => `${Kind} "${Name}"${Role ? ` of role "${Role}"` : ""}`);
   return [
     ...labelledLines(labelWidth, {
       Decision: Allow === true ? "allowed" : "denied",

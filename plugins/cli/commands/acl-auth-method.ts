@@ -4,7 +4,7 @@ import { parseExactJson } from "../../../core/go/json.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { isObject, withoutEmpty } from "../../../core/types/json.ts";
 import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
-import { authMethods } from "../acl/kinds.ts";
+import { authMethodDescriptor } from "../acl/kinds.ts";
 import {
   type AclCall,
   type RecordSelector,
@@ -69,7 +69,7 @@ async function fields({ context, flags }: AclCall<typeof methodFlags>, kept: Fie
 
 export const commands = {
   create: defineCreateCommand(
-    authMethods,
+    authMethodDescriptor,
     {
       description: "Creates an auth method. A login through it succeeds only if one of its binding rules matches.",
       examples: { "Trust the JWTs of a build system": "-name=ci -type=jwt -config=@ci.json -max-token-ttl=1h" },
@@ -80,9 +80,9 @@ export const commands = {
       return { Name: call.flags.name, Type: call.flags.type, ...(await fields(call, {})) };
     },
   ),
-  read: defineReadCommand(authMethods, chooser),
+  read: defineReadCommand(authMethodDescriptor, chooser),
   update: defineUpdateCommand(
-    authMethods,
+    authMethodDescriptor,
     {
       description: "Changes an auth method. The tokens of earlier logins stay as they are.",
       examples: { "Replace its keys": "-name=ci -config=@ci.json" },
@@ -91,6 +91,10 @@ export const commands = {
     },
     async (call, { Config }) => fieldsToUpdate(call.flags, await fields(call, call.flags["no-merge"] ? {} : fieldsOf(Config))),
   ),
-  delete: defineDeleteCommand(authMethods, chooser, "Its binding rules and the tokens of its logins are deleted with it."),
-  list: defineListCommand(authMethods, {}),
+  delete: defineDeleteCommand(
+    authMethodDescriptor,
+    chooser,
+    "Its binding rules and the tokens of its logins are deleted with it.",
+  ),
+  list: defineListCommand(authMethodDescriptor, {}),
 };

@@ -1,7 +1,7 @@
 /** `consul acl binding-rule`: the permissions that a login gets. */
 import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
-import { bindingRules } from "../acl/kinds.ts";
-import { completeId } from "../acl/records.ts";
+import { bindingRuleDescriptor } from "../acl/kinds.ts";
+import { resolveIdPrefix } from "../acl/records.ts";
 import { variablesOf } from "../acl/templates.ts";
 import {
   type RecordSelector,
@@ -25,7 +25,7 @@ const chooser: RecordSelector<typeof idFlag> = {
   example: "-id=6ec6d523",
   async find({ api, flags }) {
     if (flags.id === "") throw new CommandError("Must specify the -id parameter");
-    return completeId(api, bindingRules, flags.id);
+    return resolveIdPrefix(api, bindingRuleDescriptor, flags.id);
   },
 };
 
@@ -45,7 +45,7 @@ function fields(flags: FlagValues<typeof ruleFlags>): Fields {
 
 export const commands = {
   create: defineCreateCommand(
-    bindingRules,
+    bindingRuleDescriptor,
     {
       description: "Creates a binding rule. A login gets the permissions of all rules of its auth method that match.",
       examples: {
@@ -58,9 +58,9 @@ export const commands = {
       return { AuthMethod: flags.method, ...fields(flags) };
     },
   ),
-  read: defineReadCommand(bindingRules, chooser),
+  read: defineReadCommand(bindingRuleDescriptor, chooser),
   update: defineUpdateCommand(
-    bindingRules,
+    bindingRuleDescriptor,
     {
       description: "Changes a binding rule. The tokens of earlier logins stay as they are.",
       examples: { "Bind another name": `${chooser.example} -bind-name=release` },
@@ -78,6 +78,6 @@ export const commands = {
       };
     },
   ),
-  delete: defineDeleteCommand(bindingRules, chooser, "The tokens of earlier logins keep their permissions."),
-  list: defineListCommand(bindingRules, methodFlag, ({ method }) => (method === "" ? {} : { authmethod: method })),
+  delete: defineDeleteCommand(bindingRuleDescriptor, chooser, "The tokens of earlier logins keep their permissions."),
+  list: defineListCommand(bindingRuleDescriptor, methodFlag, ({ method }) => (method === "" ? {} : { authmethod: method })),
 };

@@ -1,8 +1,8 @@
 /** `consul acl bootstrap`: makes the first management token. */
 import { text } from "../../../core/types/bytes.ts";
-import { tokens } from "../acl/kinds.ts";
+import { tokenDescriptor } from "../acl/kinds.ts";
 import { createPrinter, printFlags } from "../acl/print.ts";
-import { send } from "../acl/records.ts";
+import { sendAclRequest } from "../acl/records.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail } from "../command.ts";
@@ -28,9 +28,9 @@ the leader's data directory, and run it again.`,
     const [file] = args;
     const secret = file && text(await readDataArgument(context, file === "-" ? file : `@${file}`)).trim();
     if (secret === "") throw new CommandError("The file for the secret is empty. Leave it out to get a random secret.");
-    const sent = send(await openApi(call), "PUT", "bootstrap", secret === undefined ? {} : { BootstrapSecret: secret });
+    const sent = sendAclRequest(await openApi(call), "PUT", "bootstrap", secret === undefined ? {} : { BootstrapSecret: secret });
     // ID repeats the secret for clients from before Consul 1.4.
     const { ID: _, ...token } = await orFail("Failed ACL bootstrapping", sent);
-    return print(token, tokens.show);
+    return print(token, tokenDescriptor.show);
   },
 });

@@ -1,7 +1,7 @@
 /** `consul acl policy`: named sets of rules. */
 import { text } from "../../../core/types/bytes.ts";
 import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
-import { policies } from "../acl/kinds.ts";
+import { policyDescriptor } from "../acl/kinds.ts";
 import { legacyRulesOf, translateLegacyRules } from "../acl/legacy.ts";
 import {
   type AclCall,
@@ -19,7 +19,7 @@ import { readDataArgument } from "../data-argument.ts";
 import { listFlag, switchFlag, textFlag } from "../flags.ts";
 import type { Fields } from "../api/fields.ts";
 
-const chooser = byIdOrName(policies);
+const chooser = byIdOrName(policyDescriptor);
 
 const flags = {
   name: chooser.flags.name,
@@ -35,7 +35,7 @@ async function fields({ context, flags: given }: AclCall<typeof flags>): Promise
 
 export const commands = {
   create: defineCreateCommand(
-    policies,
+    policyDescriptor,
     {
       description: "Creates a policy. It has no effect until a token or a role links to it.",
       examples: {
@@ -57,9 +57,9 @@ export const commands = {
       return { ...(await fields(call)), Rules: translateLegacyRules(legacy) };
     },
   ),
-  read: defineReadCommand(policies, chooser),
+  read: defineReadCommand(policyDescriptor, chooser),
   update: defineUpdateCommand(
-    policies,
+    policyDescriptor,
     {
       description: "Changes a policy, and with it the permissions of all tokens that link to it.",
       examples: { "Replace the rules": "-name=shop -rules=@shop.hcl", "Rename it": "-id=610b -name=store" },
@@ -68,6 +68,6 @@ export const commands = {
     },
     async (call) => fieldsToUpdate(call.flags, await fields(call)),
   ),
-  delete: defineDeleteCommand(policies, chooser, "Tokens and roles that link to it lose its rules."),
-  list: defineListCommand(policies, {}),
+  delete: defineDeleteCommand(policyDescriptor, chooser, "Tokens and roles that link to it lose its rules."),
+  list: defineListCommand(policyDescriptor, {}),
 };

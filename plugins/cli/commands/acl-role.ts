@@ -1,6 +1,6 @@
 /** `consul acl role`: named sets of policies and identities. */
 import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
-import { roles } from "../acl/kinds.ts";
+import { roleDescriptor } from "../acl/kinds.ts";
 import { grantFlags, grantListsOf, updateGrantLists } from "../acl/sources.ts";
 import { replacesTemplates, templateUpdateFlags } from "../acl/templates.ts";
 import {
@@ -15,12 +15,12 @@ import {
 } from "../acl/verbs.ts";
 import { CommandError } from "../command.ts";
 
-const chooser = byIdOrName(roles);
+const chooser = byIdOrName(roleDescriptor);
 const flags = { name: chooser.flags.name, ...descriptionFlag, ...grantFlags };
 
 export const commands = {
   create: defineCreateCommand(
-    roles,
+    roleDescriptor,
     {
       description: "Creates a role. A token with the role has the permissions of all its policies and identities.",
       examples: { "Create a role for a team": "-name=shop -policy-name=shop-keys -service-identity=web" },
@@ -36,9 +36,9 @@ export const commands = {
       return { Name: call.flags.name, Description: call.flags.description, ...sources };
     },
   ),
-  read: defineReadCommand(roles, chooser),
+  read: defineReadCommand(roleDescriptor, chooser),
   update: defineUpdateCommand(
-    roles,
+    roleDescriptor,
     {
       description: "Changes a role. Policies and identities are added to the present ones, unless -no-merge is given.",
       examples: { "Add a policy": "-name=shop -policy-name=readers" },
@@ -54,6 +54,6 @@ export const commands = {
       };
     },
   ),
-  delete: defineDeleteCommand(roles, chooser, "Tokens that link to it lose its permissions."),
-  list: defineListCommand(roles, {}),
+  delete: defineDeleteCommand(roleDescriptor, chooser, "Tokens that link to it lose its permissions."),
+  list: defineListCommand(roleDescriptor, {}),
 };

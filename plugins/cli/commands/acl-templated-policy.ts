@@ -1,8 +1,8 @@
 /** `consul acl templated-policy`: built-in policies that take a name. */
 import { goQuote } from "../../../core/go/text.ts";
-import { policies } from "../acl/kinds.ts";
+import { policyDescriptor } from "../acl/kinds.ts";
 import { indentedBlock, labelledLines } from "../acl/print.ts";
-import { send } from "../acl/records.ts";
+import { sendAclRequest } from "../acl/records.ts";
 import { templatedPoliciesOf, templateFlags } from "../acl/templates.ts";
 import { aclCommand, requireFlags } from "../acl/verbs.ts";
 import { CommandError, orFail } from "../command.ts";
@@ -59,8 +59,13 @@ export const commands = {
       });
       if (one === undefined || another !== undefined)
         throw new CommandError("Give exactly one templated policy, with -name or -file");
-      const sent = send(api, "POST", `templated-policy/preview/${one["TemplateName"]}`, fieldsOf(one["TemplateVariables"]));
-      return print(await orFail("Failed to generate the templated policy preview", sent), policies.show);
+      const sent = sendAclRequest(
+        api,
+        "POST",
+        `templated-policy/preview/${one["TemplateName"]}`,
+        fieldsOf(one["TemplateVariables"]),
+      );
+      return print(await orFail("Failed to generate the templated policy preview", sent), policyDescriptor.show);
     },
   ),
 };

@@ -2,9 +2,9 @@
 import { formatDuration } from "../../../core/go/duration.ts";
 import { withoutEmpty } from "../../../core/types/json.ts";
 import { descriptionFlag } from "../acl/acl.ts";
-import { roles, tokens } from "../acl/kinds.ts";
+import { roleDescriptor, tokenDescriptor } from "../acl/kinds.ts";
 import { indentedBlock } from "../acl/print.ts";
-import { completeId, readRecord, send } from "../acl/records.ts";
+import { resolveIdPrefix, readRecord, sendAclRequest } from "../acl/records.ts";
 import { roleFlags, grantFlags, grantListsOf, updateGrantLists } from "../acl/sources.ts";
 import { templateUpdateFlags } from "../acl/templates.ts";
 import {
@@ -18,7 +18,7 @@ import {
 } from "../acl/verbs.ts";
 import { CommandError, orFail } from "../command.ts";
 import { listFlag, switchFlag, textFlag } from "../flags.ts";
-import { type Fields, listOf, textOf } from "../api/fields.ts";
+import { type Fields, recordListOf, textOf } from "../api/fields.ts";
 
 const idFlags = {
   "accessor-id": textFlag('The AccessorID of the token, the beginning of it, or "anonymous".', "id"),
@@ -31,12 +31,12 @@ const chooser: RecordSelector<typeof idFlags> = {
   async find({ api, flags }) {
     const prefix = flags["accessor-id"] || flags.id;
     if (prefix === "") throw new CommandError("Must specify the -accessor-id parameter");
-    return completeId(api, tokens, prefix);
+    return resolveIdPrefix(api, tokenDescriptor, prefix);
   },
 };
 
 const create = defineCreateCommand(
-  tokens,
+  tokenDescriptor,
   {
     description: "Creates a token. Requests carry its SecretID; its AccessorID names it in lists, logs and errors.",
     examples: {
@@ -81,9 +81,9 @@ const read = aclCommand(
   },
   async (call) => {
     const { api, flags, print } = call;
-    const token = await readRecord(api, tokens, flags.self ? "self" : await chooser.find(call));
-    if (!flags.expanded) return print(token, tokens.show);
-    return print(await readRecord(api, tokens, textOf(token["AccessorID"]), { expanded: "true" }), showExpanded);
+    const token = await readRecord(api, tokenDescriptor, flags.self ? "self" : await chooser.find(call));
+    if (!flags.expanded) return print(token, tokenDescriptor.show);
+    return print(await readRecord(api, tokenDescriptor, textOf(token["AccessorID"]), { expanded: "true" }), showExpanded);
   },
 );
 
@@ -91,14 +91,14 @@ function showExpanded(token: Fields, withMeta: boolean): readonly string[] {
   const { ExpandedRoles, ExpandedPolicies, AgentACLDefaultPolicy, AgentACLDownPolicy, ResolvedByAgent } = token;
   if (AgentACLDefaultPolicy === undefined) throw new CommandError("This agent cannot expand tokens: Consul can since 1.12");
   return [
-    ...tokens.show(token, withMeta),
+    ...tokenDescriptor.show(token, withMeta),
     ...indentedBlock(
       "Its Roles",
-      listOf(ExpandedRoles).flatMap((role, at) => roles.showInList(role, withMeta, at)),
+      recordListOf(ExpandedRoles).flatMap((role, at) => roleDescriptor.showInList(role, withMeta, at)),
     ),
     ...indentedBlock(
       "Its Rules",
-      listOf(ExpandedPolicies).flatMap(({ Name, Rules }) => indentedBlock(Name, textOf(Rules).trim().split(/\r?\n/))),
+      recordListOf(ExpandedPolicies).flatMap(({ Name, Rules }) => indentedBlock(Name, textOf(Rules).trim().split(/\r?\n/))),
     ),
     ...indentedBlock(`Defaults of ${ResolvedByAgent}`, [
       `Default Policy: ${AgentACLDefaultPolicy}`,
@@ -155,7 +155,7 @@ async function changes(call: AclCall<typeof updateFlags>, before: Fields): Promi
 }
 
 const update = defineUpdateCommand(
-  tokens,
+  tokenDescriptor,
   {
     description: `
 Changes the permissions or the description of a token. Its secret stays. A flag such as -policy-name replaces that list, and
@@ -178,8 +178,10 @@ const clone = aclCommand(
     flags: { ...idFlags, ...descriptionFlag },
   },
   async (call) => {
-    const sent = send(call.api, "PUT", `token/${await chooser.find(call)}/clone`, { Description: call.flags.description });
-    return call.print(await orFail("Error cloning token", sent), tokens.show);
+    const sent = sendAclRequest(call.api, "PUT", `token/${await chooser.find(call)}/clone`, {
+      Description: call.flags.description,
+    });
+    return call.print(await orFail("Error cloning token", sent), tokenDescriptor.show);
   },
 );
 
@@ -188,6 +190,6 @@ export const commands = {
   read,
   update,
   clone,
-  delete: defineDeleteCommand(tokens, chooser, "Requests that wait with it end at once."),
-  list: defineListCommand(tokens, {}),
+  delete: defineDeleteCommand(tokenDescriptor, chooser, "Requests that wait with it end at once."),
+  list: defineListCommand(tokenDescriptor, {}),
 };

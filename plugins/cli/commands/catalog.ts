@@ -5,7 +5,7 @@ import { printError, defineCommand, orFail, refuseArguments, printLine } from ".
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { formatRecord, formatTable } from "../table.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { field, type Fields, listOf } from "../api/fields.ts";
+import { fieldText, type Fields, recordListOf } from "../api/fields.ts";
 
 const datacenters = defineCommand({
   usage: "consul catalog datacenters [options]",
@@ -50,7 +50,7 @@ const nodes = defineCommand({
       flags.service === ""
         ? await orFail("Error listing nodes", api.getJson("/v1/catalog/nodes", query))
         : await orFail("Error listing nodes for service", api.getJson(`/v1/catalog/service/${flags.service}`, query));
-    const nodes = listOf(response);
+    const nodes = recordListOf(response);
     if (nodes.length === 0) {
       printError(context, "No nodes match the given query - try expanding your search.");
       api.explainEmptyList(flags.service === "" ? "node:read" : "service:read");
@@ -63,8 +63,13 @@ const nodes = defineCommand({
 });
 
 function row(node: Fields, detailed: boolean): string[] {
-  const id = field(node, "ID");
-  const common = [field(node, "Node"), detailed ? id : id.slice(0, 8), field(node, "Address"), field(node, "Datacenter")];
+  const id = fieldText(node, "ID");
+  const common = [
+    fieldText(node, "Node"),
+    detailed ? id : id.slice(0, 8),
+    fieldText(node, "Address"),
+    fieldText(node, "Datacenter"),
+  ];
   // In answers of /v1/catalog/service the node's metadata is called NodeMeta.
   return detailed ? [...common, pairs(node["TaggedAddresses"]), pairs(node["NodeMeta"] ?? node["Meta"])] : common;
 }

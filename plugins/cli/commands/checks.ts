@@ -1,13 +1,13 @@
 /** `consul checks`: lists health checks, shows how their runs went, and runs them. */
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
-import { openApi, readBody } from "../api/api.ts";
-import { agentPath, nodeFlag, orFailWithHint } from "../api/repair.ts";
+import { openApi, parseJsonBody } from "../api/api.ts";
+import { agentPath, nodeFlag, orFailWithNotFoundHint } from "../api/repair.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, printError, defineCommand, refuseArguments, printLine } from "../command.ts";
 import { formatRecord, formatTable } from "../table.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 import { httpRequestOf } from "../../../core/api/repair.ts";
-import { field } from "../api/fields.ts";
+import { fieldText } from "../api/fields.ts";
 
 const list = defineCommand({
   usage: "consul checks list [options]",
@@ -26,15 +26,15 @@ const list = defineCommand({
     const { context, flags, args } = call;
     refuseArguments(args);
     const api = await openApi(call);
-    const found = await orFailWithHint(
+    const found = await orFailWithNotFoundHint(
       "Error listing checks",
       api.getJson("/v1/health/since", { node: flags.node, service: flags.service }),
     );
-    const rank = (check: ExactJson): number => ["warning", "passing"].indexOf(field(check, "Status"));
+    const rank = (check: ExactJson): number => ["warning", "passing"].indexOf(fieldText(check, "Status"));
     const rows = (Array.isArray(found) ? (found as readonly ExactJson[]) : [])
-      .filter((check) => !flags.failing || field(check, "Status") !== "passing")
+      .filter((check) => !flags.failing || fieldText(check, "Status") !== "passing")
       .sort((left, right) => rank(left) - rank(right))
-      .map((check) => ["Node", "CheckID", "ServiceID", "Status", "Since"].map((name) => field(check, name) || "-"));
+      .map((check) => ["Node", "CheckID", "ServiceID", "Status", "Since"].map((name) => fieldText(check, name) || "-"));
     if (rows.length === 0) printError(context, "No checks match the given query.");
     else printLine(context, formatTable([["Node", "Check", "Service", "Status", "Since"], ...rows]));
     if (Array.isArray(found) && found.length === 0) api.explainEmptyList("node:read");
@@ -74,13 +74,16 @@ async function reportCheck(call: Call<typeof checkFlags>, kind: "check/runs" | "
     throw new CommandError("Name one check by its ID. `consul checks list` shows the IDs.");
   const api = await openApi(call);
   const pending = api.request({ method: httpRequestOf({ kind, id }).method, path: agentPath(call.flags.node, `${kind}/${id}`) });
-  const runs = await orFailWithHint(`Error ${kind === "check/run" ? "running" : "reading"} the check`, pending.then(readBody));
+  const runs = await orFailWithNotFoundHint(
+    `Error ${kind === "check/run" ? "running" : "reading"} the check`,
+    pending.then(parseJsonBody),
+  );
   const definition = isObject(runs) ? runs["Definition"] : undefined;
   const rows = [
-    ...["CheckID", "Status", "Since", "FailuresInARow", "LastRun", "NextRun"].map((name) => [name, field(runs, name)]),
-    ...["Type", "Method", "Target", "Interval", "Timeout", "TTL"].map((name) => [name, field(definition, name)]),
-    ["Output", field(runs, "Output").trimEnd()],
+    ...["CheckID", "Status", "Since", "FailuresInARow", "LastRun", "NextRun"].map((name) => [name, fieldText(runs, name)]),
+    ...["Type", "Method", "Target", "Interval", "Timeout", "TTL"].map((name) => [name, fieldText(definition, name)]),
+    ["Output", fieldText(runs, "Output").trimEnd()],
   ];
   printLine(call.context, formatRecord(rows.filter(([, value]) => value !== "")));
-  return field(runs, "Status");
+  return fieldText(runs, "Status");
 }

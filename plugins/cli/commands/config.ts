@@ -1,11 +1,11 @@
 /** `consul config`: writes, reads, lists and deletes config entries. */
 import { decodeEntry } from "../../../core/connect/entry-decode.ts";
-import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { parseHcl } from "../../../core/hcl/hcl.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { type ExactJson, isObject, type JsonObject } from "../../../core/types/json.ts";
-import { openApi, readBody } from "../api/api.ts";
+import { openApi, parseJsonBody } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -38,7 +38,7 @@ const write = defineCommand({
       throw new CommandError("Must provide exactly one positional argument to specify the config entry to write");
     const { entry, path } = await readEntry(context, file);
     const api = await openApi(call);
-    const written = api.put("/v1/config", conditionOf(flags), utf8(jsonInOrder(entry))).then(readBody);
+    const written = api.put("/v1/config", conditionOf(flags), utf8(jsonInInsertionOrder(entry))).then(parseJsonBody);
     if (!(await orFail(`Error writing config entry ${path}`, written)))
       throw new CommandError(`Config entry not updated: ${path}`);
     printLine(context, `Config entry written: ${path}`);
@@ -55,7 +55,7 @@ const read = defineCommand({
     const path = pathOf(call.flags);
     const api = await openApi(call);
     const entry = await orFail(`Error reading config entry ${path}`, api.getJson(`/v1/config/${path}`));
-    printLine(call.context, indentJson(jsonInOrder(withoutBlanks(entry))));
+    printLine(call.context, indentJson(jsonInInsertionOrder(withoutBlanks(entry))));
     return 0;
   },
 });
@@ -95,7 +95,7 @@ const remove = defineCommand({
     if (flags.filename && (flags.kind || flags.name)) throw new CommandError("Cannot specify -filename with -kind or -name");
     const path = flags.filename === "" ? pathOf(flags) : (await readEntry(context, flags.filename)).path;
     const api = await openApi(call);
-    const deleted = api.delete(`/v1/config/${path}`, conditionOf(flags)).then(readBody);
+    const deleted = api.delete(`/v1/config/${path}`, conditionOf(flags)).then(parseJsonBody);
     if (!(await orFail(`Error deleting config entry ${path}`, deleted)))
       throw new CommandError(`Config entry not deleted: ${path}`);
     printLine(context, `Config entry deleted: ${path}`);

@@ -1,5 +1,5 @@
 /** `consul connect ca`: shows and changes the configuration of the certificate authority. */
-import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { isObject } from "../../../core/types/json.ts";
 import { openOperatorApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
@@ -20,7 +20,7 @@ Shows the configuration of the mesh's certificate authority as JSON. It holds a 
     const response = await orFail("Error querying CA configuration", api.getJson("/v1/connect/ca/configuration"));
     // The output is the input of set-config, and one forced rotation must not force the next.
     const shown = Object.entries(fieldsOf(response)).filter(([key]) => key !== "ForceWithoutCrossSigning");
-    printLine(call.context, indentJson(jsonInOrder(Object.fromEntries(shown)), "\t"));
+    printLine(call.context, indentJson(jsonInInsertionOrder(Object.fromEntries(shown)), "\t"));
     return 0;
   },
 });
@@ -54,7 +54,7 @@ async function bodyOf(file: Bytes, isForced: boolean): Promise<Bytes> {
   const given = parseExactJson(text(file));
   if (!isObject(given)) throw new Error("expected a JSON object");
   const known = Object.entries(given).filter(([key]) => /^(Provider|Config|State|ForceWithoutCrossSigning)$/i.test(key));
-  return utf8(jsonInOrder({ ...Object.fromEntries(known), ...(isForced && { ForceWithoutCrossSigning: true }) }));
+  return utf8(jsonInInsertionOrder({ ...Object.fromEntries(known), ...(isForced && { ForceWithoutCrossSigning: true }) }));
 }
 
 export const commands = { getConfig, setConfig };

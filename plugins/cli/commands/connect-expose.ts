@@ -1,11 +1,11 @@
 /** `consul connect expose`: adds a service to an ingress gateway, and lets the gateway call it. */
-import type { ConfigEntry, Listener } from "../../../core/connect/config-entries.ts";
-import { endFields, type IntentionEnds, type IntentionEnd, parseEnd } from "../../../core/connect/intentions.ts";
-import { jsonInOrder } from "../../../core/go/json-write.ts";
+import type { ConfigEntry, IngressListener } from "../../../core/connect/config-entries.ts";
+import { endsToWireFields, type IntentionEnds, type IntentionEnd, parseEnd } from "../../../core/connect/intentions.ts";
+import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
-import { type Api, ApiError, openOperatorApi, readBody } from "../api/api.ts";
-import { addressOf, createIntention, findIntention } from "../api/intentions.ts";
+import { type Api, ApiError, openOperatorApi, parseJsonBody } from "../api/api.ts";
+import { intentionEndpoint, createIntention, findIntention } from "../api/intentions.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { textFlag } from "../flags.ts";
@@ -46,9 +46,11 @@ async function run(call: Call<typeof flags>): Promise<number> {
     "Error fetching existing ingress gateway configuration",
     readGateway(api, ends.source.name),
   );
-  const entry = utf8(jsonInOrder({ ...gateway, Listeners: withService(call, gateway.Listeners ?? [], ends.destination.name) }));
+  const entry = utf8(
+    jsonInInsertionOrder({ ...gateway, Listeners: withService(call, gateway.Listeners ?? [], ends.destination.name) }),
+  );
   const written = await orFail("Error writing ingress config entry", api.put("/v1/config", { cas: String(ModifyIndex) }, entry));
-  if (readBody(written) !== true)
+  if (parseJsonBody(written) !== true)
     throw new CommandError("Ingress config entry was changed while attempting to update, please try again.");
   printLine(context, `Successfully updated config entry for ingress service ${goQuote(ends.source.name)}`);
 
@@ -72,7 +74,7 @@ async function readGateway(api: Api, name: string): Promise<Gateway> {
   }
 }
 
-function withService(call: Call<typeof flags>, listeners: readonly Listener[], name: string): readonly Listener[] {
+function withService(call: Call<typeof flags>, listeners: readonly IngressListener[], name: string): readonly IngressListener[] {
   const { context, flags } = call;
   const listener = listeners.find(({ Port }) => Port === flags.port);
   const { Protocol = flags.protocol, Services = [] } = listener ?? {};
@@ -94,8 +96,8 @@ function replaced<Item>(items: readonly Item[], before: Item | undefined, after:
 async function allow(api: Api, ends: IntentionEnds): Promise<boolean> {
   const known = await orFail("Error looking up existing intention", findIntention(api, ends));
   if (known?.action === "allow") return false;
-  const body = utf8(jsonInOrder({ ...endFields(ends), SourceType: "consul", Action: "allow" }));
+  const body = utf8(jsonInInsertionOrder({ ...endsToWireFields(ends), SourceType: "consul", Action: "allow" }));
   if (known === undefined) await orFail("Error creating intention", createIntention(api, ends, body));
-  else await orFail("Error updating intention", api.put(...addressOf(known), body));
+  else await orFail("Error updating intention", api.put(...intentionEndpoint(known), body));
   return true;
 }

@@ -1,6 +1,6 @@
 /** `consul connect proxy`: flags, banner and signals around proxy/proxy.ts. */
-import { invalidLogLevel, parseLogLevel } from "../../../core/config/log-level.ts";
-import type { AgentLink } from "../../../core/connect/mesh/link.ts";
+import { invalidLogLevelMessage, parseLogLevel } from "../../../core/config/log-level.ts";
+import type { AgentHttpTransport } from "../../../core/connect/mesh/link.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
@@ -56,7 +56,7 @@ async function run(call: ProxyCall): Promise<number> {
   const { host, clock } = context;
   if (args.length > 0) throw new CommandError("==> Should have no non-flag arguments.");
   const level = parseLogLevel(flags["log-level"]);
-  if (level === undefined) throw new CommandError(`==> ${invalidLogLevel(flags["log-level"])}`);
+  if (level === undefined) throw new CommandError(`==> ${invalidLogLevelMessage(flags["log-level"])}`);
   if (context.proxy === undefined) throw new CommandError("This runtime cannot run a proxy, because it has no sockets.");
   const logger = context.proxy.logger.child("proxy");
   const parts = { ...context.proxy, clock, logger, link: createAgentLink(await openApi(call), clock, logger) };
@@ -88,7 +88,7 @@ async function run(call: ProxyCall): Promise<number> {
 }
 
 /** Prints the banner. Resolves with the plan of the flags, or with the ID of a registration. */
-async function configure({ context, flags }: ProxyCall, link: AgentLink): Promise<ProxyPlan | string> {
+async function configure({ context, flags }: ProxyCall, link: AgentHttpTransport): Promise<ProxyPlan | string> {
   const show = (label: string, value: string): void => printLine(context, `${label.padStart(labelWidth)}: ${value}`);
   const givenId = flags["proxy-id"] || context.host.env["CONNECT_PROXY_ID"];
   const parent = flags["sidecar-for"] || context.host.env["CONNECT_SIDECAR_FOR"] || "";
@@ -107,7 +107,7 @@ async function configure({ context, flags }: ProxyCall, link: AgentLink): Promis
   return plan;
 }
 
-async function sidecarOf(link: AgentLink, parent: string): Promise<string> {
+async function sidecarOf(link: AgentHttpTransport, parent: string): Promise<string> {
   const pending = link.send({ method: "GET", path: "/v1/agent/services" }) as Promise<Record<string, ProxyRegistration>>;
   const ids = Object.values(await orFail(`Failed looking up sidecar proxy info for ${parent}`, pending))
     .filter((one) => one.Kind === "connect-proxy" && sameName(one.Proxy?.DestinationServiceID ?? "", parent))

@@ -1,8 +1,8 @@
 /** `consul discover`: prints the addresses that a provider finds, or its help. */
-import { isDiscovery } from "../../../core/config/discovery-text.ts";
+import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import type { DiscoveryKey, DiscoveryProvider } from "../../../core/plugin/discovery.ts";
 import { defineCommand, orFail, printLine } from "../command.ts";
-import { joinDiscoveryArguments, openDiscovery, pluginFlags } from "../discovery.ts";
+import { joinDiscoveryArguments, loadAutoJoinProviders, pluginFlags } from "../discovery.ts";
 import { formatTable } from "../table.ts";
 import { switchFlag } from "../flags.ts";
 
@@ -22,7 +22,7 @@ nobody. With the name of a provider alone, prints its keys. Without an argument,
   flagsAnywhere: true,
   async run(call) {
     const { context, flags, args } = call;
-    const discovery = await openDiscovery(call);
+    const discovery = await loadAutoJoinProviders(call);
     const entry = joinDiscoveryArguments(args);
     if (entry === "") {
       const providers = await Promise.all(discovery.names.map(discovery.provider));
@@ -30,7 +30,7 @@ nobody. With the name of a provider alone, prints its keys. Without an argument,
         context,
         formatTable([["Provider", "Finds"], ...providers.map(({ name, help = "" }) => [name, help.trim().split("\n")[0] ?? ""])]),
       );
-    } else if (isDiscovery(entry))
+    } else if (isAutoJoinEntry(entry))
       printLine(
         context,
         (await orFail("Error discovering addresses", discovery.find(entry, flags.wan ? "wan" : "lan"))).join("\n"),

@@ -6,7 +6,7 @@ import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { checkCluster, clusterChecks } from "../doctor/cluster.ts";
 import { AgentReader } from "../doctor/reader.ts";
 import { formatReport, Report } from "../doctor/report.ts";
-import { explainService } from "../doctor/service.ts";
+import { diagnoseService } from "../doctor/service.ts";
 import { textFlag } from "../flags.ts";
 
 const checkNames = Object.keys(clusterChecks);
@@ -45,7 +45,9 @@ the policy builtin/global-read-only.`,
     const report = new Report();
     const agent = new AgentReader({ context, settings, api: new Api(context, settings), report });
     await orFail("Error reaching the agent", agent.connect());
-    await (service === undefined ? checkCluster(agent, report, skipped) : report.attempt(explainService(agent, report, service)));
+    await (service === undefined
+      ? checkCluster(agent, report, skipped)
+      : report.attempt(diagnoseService(agent, report, service)));
     printLine(context, formatReport(report, flags.format));
     return report.findings.length === 0 ? 0 : 2;
   },

@@ -4,8 +4,8 @@ import { isObject } from "../../../core/types/json.ts";
 import { openApi } from "../api/api.ts";
 import {
   type ApiIntention,
-  addressFromArguments,
-  addressOf,
+  endpointFromArguments,
+  intentionEndpoint,
   createIntention,
   intentionEndText,
   findIntention,
@@ -17,9 +17,9 @@ import {
 } from "../api/intentions.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
-import { endFields, parseEnd, precedenceOf, type Side } from "../../../core/connect/intentions.ts";
+import { endsToWireFields, parseEnd, precedenceOf, type Side } from "../../../core/connect/intentions.ts";
 import { parseJson } from "../../../core/go/json.ts";
-import { jsonInOrder } from "../../../core/go/json-write.ts";
+import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { readDataArgument } from "../data-argument.ts";
@@ -84,14 +84,14 @@ async function run(call: CreateCall): Promise<number> {
   const intentions = flags.file ? await orFail("Error", fromFiles(call)) : [fromArguments(call)];
   const api = await openApi(call);
   for (const intention of intentions) {
-    const body = utf8(jsonInOrder(intention.fields));
+    const body = utf8(jsonInInsertionOrder(intention.fields));
     const [line, ends] = [
       intentionLine(intention),
       sourceAndDestinationText([intention.source, intention.destination].map(intentionEndText)),
     ];
     const old =
       flags.replace && (await orFail(`Error looking up intention for replacement ${ends}`, findIntention(api, intention)));
-    if (old) await orFail(`Error replacing intention ${ends}`, api.put(...addressOf(old), body));
+    if (old) await orFail(`Error replacing intention ${ends}`, api.put(...intentionEndpoint(old), body));
     else {
       await orFail(`Error creating intention ${goQuote(line)}`, createIntention(api, intention, body));
       printLine(context, `Created: ${line}`);
@@ -107,7 +107,7 @@ function fromArguments({ flags, args }: CreateCall): ApiIntention {
     if (parsed === undefined) throw new CommandError(`Error: Invalid intention ${side}: target can contain at most one '/'`);
     return parsed;
   };
-  const ends = endFields({ source: end("source", args[0]), destination: end("destination", args[1]) });
+  const ends = endsToWireFields({ source: end("source", args[0]), destination: end("destination", args[1]) });
   return intentionFrom({ ...ends, Action: flags.deny ? "deny" : "allow", Meta: flags.meta });
 }
 
@@ -128,7 +128,7 @@ const remove = defineCommand({
   async run(call) {
     const api = await openApi(call);
     // Consul says "reading" here, too.
-    await orFail("Error reading the intention", api.delete(...(await addressFromArguments(api, call.args))));
+    await orFail("Error reading the intention", api.delete(...(await endpointFromArguments(api, call.args))));
     printLine(call.context, "Intention deleted.");
     return 0;
   },
@@ -141,7 +141,7 @@ const get = defineCommand({
   flags: clientAndServerFlags,
   async run(call) {
     const api = await openApi(call);
-    const found = await orFail("Error reading the intention", api.getJson(...(await addressFromArguments(api, call.args))));
+    const found = await orFail("Error reading the intention", api.getJson(...(await endpointFromArguments(api, call.args))));
     const { source, destination, action, id, fields } = intentionFrom(found);
     const { Description, Meta, CreatedAt } = fields;
     const rows = [

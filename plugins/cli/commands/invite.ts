@@ -1,6 +1,6 @@
 /** `consul invite`: makes, lists and revokes the join codes of a datacenter. */
 import type { ListedJoinCode } from "../../../core/catalog/model/join-code-records.ts";
-import { openApi, readBody } from "../api/api.ts";
+import { openApi, parseJsonBody } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { defineCommand, refuseArguments } from "../command.ts";
 import { inviteFlags, type JoinCodeIssuer, runInvite } from "../join-codes.ts";
@@ -27,7 +27,7 @@ shown only once.`,
     const api = await openApi(call);
     return runInvite(call, {
       create: async ({ ttl, usesMax }) =>
-        readBody(await api.put(path, { ttl: `${ttl}ms`, uses: String(usesMax) })) as Awaited<
+        parseJsonBody(await api.put(path, { ttl: `${ttl}ms`, uses: String(usesMax) })) as Awaited<
           ReturnType<JoinCodeIssuer["create"]>
         >,
       list: async () => (await api.getJson(path)) as readonly ListedJoinCode[],

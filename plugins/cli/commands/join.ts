@@ -1,11 +1,11 @@
 /** `consul join`: makes the agent join the cluster of other agents. */
-import { isDiscovery } from "../../../core/config/discovery-text.ts";
-import { rejectJoinCodes } from "../../../core/acl/join-code.ts";
+import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
+import { rejectJoinCodeAsAddress } from "../../../core/acl/join-code.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, printError, defineCommand, printLine } from "../command.ts";
-import { joinDiscoveryArguments, namesProvider, openDiscovery, pluginFlags } from "../discovery.ts";
+import { joinDiscoveryArguments, hasProviderKey, loadAutoJoinProviders, pluginFlags } from "../discovery.ts";
 import { switchFlag } from "../flags.ts";
 
 const flags = {
@@ -34,7 +34,7 @@ gives the agent only the addresses.`,
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags, args } = call;
   if (args.length === 0) throw new CommandError(`At least one address to join must be specified.\n\nUsage: ${usage}\n`);
-  rejectJoinCodes(args);
+  rejectJoinCodeAsAddress(args);
   const api = await openApi(call);
   let joined = 0;
   for (const address of await addressesOf(call)) {
@@ -55,11 +55,11 @@ const foundMax = 16;
 
 async function addressesOf(call: Call<typeof flags>): Promise<readonly string[]> {
   const { context, flags, args } = call;
-  const addresses = args.filter((word) => !isDiscovery(word));
-  const words = args.filter(isDiscovery);
+  const addresses = args.filter((word) => !isAutoJoinEntry(word));
+  const words = args.filter(isAutoJoinEntry);
   if (words.length === 0) return addresses;
-  const discovery = await openDiscovery(call);
-  for (const entry of words.every(namesProvider) ? words : [joinDiscoveryArguments(words)]) {
+  const discovery = await loadAutoJoinProviders(call);
+  for (const entry of words.every(hasProviderKey) ? words : [joinDiscoveryArguments(words)]) {
     try {
       addresses.push(...(await discovery.find(entry, flags.wan ? "wan" : "lan")).slice(0, foundMax));
     } catch (error) {

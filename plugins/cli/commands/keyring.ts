@@ -10,7 +10,7 @@ import { type Call, CommandError, printError, defineCommand, printLine } from ".
 import { commandHelp } from "../command-help.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { type Fields, fieldsOf, listOf } from "../api/fields.ts";
+import { type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
 
 const flags = {
   install: textFlag("Install a key on all members. It decrypts from then on.", "key"),
@@ -100,7 +100,7 @@ function actionsOf(given: Call<typeof flags>["flags"]): readonly Action[] {
 /** Carries out the action and returns the lines to print. */
 async function act(api: Api, action: Action, query: QueryParameters): Promise<readonly string[]> {
   if (!("key" in action)) {
-    const pools = listOf(await api.getJson(path, query));
+    const pools = recordListOf(await api.getJson(path, query));
     return pools.flatMap((pool) => poolLines(pool, action.kind === "list" ? "Keys" : "PrimaryKeys"));
   }
   await api.request({ method: methods[action.kind], path, query, body: utf8(JSON.stringify({ Key: action.key })) });

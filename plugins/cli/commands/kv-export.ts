@@ -3,7 +3,7 @@ import { toBase64 } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { defineCommand, keyArgument, orFail, printLine, withoutLeadingSlash } from "../command.ts";
-import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { readPairs } from "../api/kv.ts";
 
 export const command = defineCommand({
@@ -22,7 +22,7 @@ PREFIX all of them. Sessions and indexes are not part of it.`,
     const api = await openApi(call);
     const pairs = await orFail("Error querying Consul agent", readPairs(api, prefix, { recurse: "" }));
     const entries = pairs.map((pair) => ({ key: pair.key, flags: pair.flags, value: toBase64(pair.value) }));
-    printLine(context, indentJson(jsonInOrder(entries), "\t"));
+    printLine(context, indentJson(jsonInInsertionOrder(entries), "\t"));
     return 0;
   },
 });

@@ -1,5 +1,5 @@
 /** `consul kv history`, `kv diff` and `kv restore`: the earlier versions of a key. */
-import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { concat, equalBytes, strictText, utf8 } from "../../../core/types/bytes.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { type Api, ApiError, openApi } from "../api/api.ts";
@@ -52,7 +52,8 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (flags.prefixes) return listPrefixes(call);
   const versions = await readVersions(await openApi(call), keyArgument(args));
   const chosen = given.has("version") ? findVersion(versions, String(flags.version)) : undefined;
-  if (flags.format === "json") printLine(context, indentJson(jsonInOrder(chosen?.json ?? versions.map(({ json }) => json))));
+  if (flags.format === "json")
+    printLine(context, indentJson(jsonInInsertionOrder(chosen?.json ?? versions.map(({ json }) => json))));
   else if (chosen === undefined) printLine(context, listing(versions));
   else if (chosen.isDeletion) throw new CommandError(`Error! Version ${flags.version} has no value: it deleted ${chosen.key}`);
   else context.host.stdout(concat([chosen.value, utf8("\n")]));
@@ -82,7 +83,7 @@ async function listPrefixes(call: Call<typeof flags>): Promise<number> {
   const body = await orFail("Error querying Consul agent", (await openApi(call)).getJson(rulesPath));
   const rules = Array.isArray(body) ? body.filter(isObject) : [];
   const rows = rules.map((rule) => [String(rule["Prefix"]) || "(all keys)", rule["Enabled"] === true ? "on" : "off"]);
-  if (flags.format === "json") printLine(context, indentJson(jsonInOrder(body)));
+  if (flags.format === "json") printLine(context, indentJson(jsonInInsertionOrder(body)));
   else printLine(context, rows.length === 0 ? "The history is off for all keys." : formatTable([["Prefix", "History"], ...rows]));
   return 0;
 }

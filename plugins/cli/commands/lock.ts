@@ -3,7 +3,7 @@
  * program if it loses the lock.
  */
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
-import { ttlDefault } from "../../../core/time/lease.ts";
+import { sessionTtlDefault } from "../../../core/time/lease.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
 import { type Cancel, unlessCancelled } from "../../../core/types/cancel.ts";
@@ -76,7 +76,7 @@ async function run(call: LockCall): Promise<number> {
   if (processes === undefined) throw new CommandError("consul lock: this runtime cannot run other programs");
   // A stale read cannot tell who holds a lock.
   const api = await openApi({ ...call, flags: { ...flags, stale: false } });
-  await orFail("Error querying Consul agent", withTimeout(clock, ttlDefault, api.getJson("/v1/agent/self")));
+  await orFail("Error querying Consul agent", withTimeout(clock, sessionTtlDefault, api.getJson("/v1/agent/self")));
 
   const stop = new CancelSource();
   const over = new CancelSource();
@@ -158,7 +158,7 @@ async function hold(
   if (error !== undefined) printError(context, `Error ${end.kind === "failed" ? "starting" : "running"} handler: ${error}`);
   await orFail("Lock release failed", release(acquisition.lockable, clock, acquisition.session));
   await acquisition.session.destroy();
-  const cleaned = await orFail("Lock cleanup failed", withTimeout(clock, ttlDefault, acquisition.lockable.cleanUp()));
+  const cleaned = await orFail("Lock cleanup failed", withTimeout(clock, sessionTtlDefault, acquisition.lockable.cleanUp()));
   log(call, cleaned === "removed" ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
   return error !== undefined && flags["child-exit-code"] ? childFailed : 0;
 }

@@ -1,13 +1,13 @@
 /** `consul login`: exchanges the credentials of another system for a token. */
 import { text, toHex, utf8 } from "../../../core/types/bytes.ts";
-import { send } from "../acl/records.ts";
+import { sendAclRequest } from "../acl/records.ts";
 import { requireFlags } from "../acl/verbs.ts";
 import { Api } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { clientSettings } from "../client-settings.ts";
 import { CommandError, defineCommand, orFail, refuseArguments } from "../command.ts";
 import type { CliContext } from "../context.ts";
-import { isStream } from "../output-path.ts";
+import { isPipeOrDevice } from "../output-path.ts";
 import { textFlag } from "../flags.ts";
 import { textOf } from "../api/fields.ts";
 
@@ -34,7 +34,11 @@ rules of the auth method decide the token's permissions. "consul logout" ends th
     if (BearerToken === "") throw new CommandError(`No bearer token found in ${flags["bearer-token-file"]}`);
     // A login needs no token, and CONSUL_HTTP_TOKEN_FILE often names the file that it will write.
     const settings = await clientSettings(context, given, flags, { sendsToken: false });
-    const sent = send(new Api(context, settings), "POST", "login", { AuthMethod: flags.method, BearerToken, Meta: flags.meta });
+    const sent = sendAclRequest(new Api(context, settings), "POST", "login", {
+      AuthMethod: flags.method,
+      BearerToken,
+      Meta: flags.meta,
+    });
     const { SecretID } = await orFail("Error logging in", sent);
     await orFail("Error writing token to file sink", writeSecret(context, flags["token-sink-file"], textOf(SecretID)));
     return 0;
@@ -45,7 +49,7 @@ const ownerOnly = 0o600;
 
 /** Writes a new file and renames it, because a file that exists would keep its permissions. */
 async function writeSecret({ host, crypto }: CliContext, path: string, secret: string): Promise<void> {
-  if (await isStream(host, path)) return host.writeFile(path, utf8(secret));
+  if (await isPipeOrDevice(host, path)) return host.writeFile(path, utf8(secret));
   const unfinished = `${path}.${toHex(crypto.randomBytes(8))}`;
   try {
     await host.createFile(unfinished, utf8(secret), ownerOnly);

@@ -4,12 +4,12 @@
  */
 import { goQuote } from "../../../core/go/text.ts";
 import { type Api, openApi } from "../api/api.ts";
-import { agentPath, nodeFlag, orFailWithHint } from "../api/repair.ts";
+import { agentPath, nodeFlag, orFailWithNotFoundHint } from "../api/repair.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { field, fieldsOf } from "../api/fields.ts";
+import { fieldText, fieldsOf } from "../api/fields.ts";
 
 export const command = defineCommand({
   usage: "consul maint [options]",
@@ -49,13 +49,13 @@ restart of the agent. Without options, lists what is in maintenance here.`,
     const query = { enable: String(flags.enable), ...(flags.enable && { reason: flags.reason }) };
     const done = flags.enable ? "enabled" : "disabled";
     if (flags.service !== "") {
-      await orFailWithHint(
+      await orFailWithNotFoundHint(
         `Error ${doing} service maintenance`,
         api.put(agentPath(flags.node, `service/maintenance/${flags.service}`), query),
       );
       printLine(context, `Service maintenance is now ${done} for ${goQuote(flags.service)}`);
     } else {
-      await orFailWithHint(`Error ${doing} node maintenance`, api.put(agentPath(flags.node, "maintenance"), query));
+      await orFailWithNotFoundHint(`Error ${doing} node maintenance`, api.put(agentPath(flags.node, "maintenance"), query));
       printLine(context, `Node maintenance is now ${done}`);
     }
     return 0;
@@ -66,11 +66,11 @@ restart of the agent. Without options, lists what is in maintenance here.`,
 async function listed(api: Api, node: string): Promise<readonly string[]> {
   if (node !== "") {
     const checks = await api.getJson(`/v1/health/node/${node}`);
-    return inMaintenance(node, Array.isArray(checks) ? checks.map((check) => [field(check, "CheckID"), check]) : []);
+    return inMaintenance(node, Array.isArray(checks) ? checks.map((check) => [fieldText(check, "CheckID"), check]) : []);
   }
   const self = await api.getJson("/v1/agent/self");
   const checks = await api.getJson("/v1/agent/checks");
-  return inMaintenance(field(isObject(self) ? self["Config"] : undefined, "NodeName"), Object.entries(fieldsOf(checks)));
+  return inMaintenance(fieldText(isObject(self) ? self["Config"] : undefined, "NodeName"), Object.entries(fieldsOf(checks)));
 }
 
 function inMaintenance(node: string, checks: (readonly [id: string, check: ExactJson])[]): readonly string[] {

@@ -3,11 +3,11 @@ import { formatAddress } from "../../../core/ports/net.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
-import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { compileRegex } from "../../../core/go/regexp.ts";
 import { formatTable } from "../table.ts";
-import { evidenceTable } from "../evidence-table.ts";
+import { formatSuspicionEvidence } from "../evidence-table.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 import { fieldsOf } from "../api/fields.ts";
 
@@ -82,7 +82,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const members = (Array.isArray(response) ? response : []).filter((member) => status.regex.test(rowOf(member).status));
   if (members.length === 0) return 2;
   if (flags.format === "json") {
-    printLine(context, indentJson(jsonInOrder(members)));
+    printLine(context, indentJson(jsonInInsertionOrder(members)));
     return 0;
   }
   const rows = members.map(rowOf);
@@ -96,7 +96,7 @@ async function evidence(call: Call<typeof flags>, api: Api): Promise<number> {
   const { context, flags } = call;
   const query = { ...(flags.node !== "" && { node: flags.node }), ...(flags.wan && { wan: "1" }) };
   const response = await orFail("Error retrieving evidence", api.getJson("/v1/agent/evidence", query));
-  printLine(context, flags.format === "json" ? indentJson(jsonInOrder(response)) : evidenceTable(response));
+  printLine(context, flags.format === "json" ? indentJson(jsonInInsertionOrder(response)) : formatSuspicionEvidence(response));
   return 0;
 }
 

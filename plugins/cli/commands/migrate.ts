@@ -4,13 +4,13 @@
 import { type ArchiveMeta, archiveBytesMax, raftMeta, readArchive } from "../../../core/archive/format.ts";
 import {
   openArchive,
-  checkRows,
+  dryRunRestore,
   formatDroppedRecords,
   requireRestorable,
   verifyArchive,
-  withMeta,
+  rewriteArchiveMeta,
 } from "../../../core/archive/verify.ts";
-import { consulPeersInfo, migrationSnapshotPath, proconsulMarker } from "../../../core/config/migration.ts";
+import { consulPeersInfoPhrase, migrationSnapshotPath, consulStartBlockerFile } from "../../../core/config/migration.ts";
 import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { type Api, openApi } from "../api/api.ts";
@@ -19,15 +19,15 @@ import { type Call, CommandError, printError, defineCommand, orFail, refuseArgum
 import type { CliContext } from "../context.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 import { Crc64 } from "../migrate/crc64.ts";
-import { type MoveOptions, moveDirectory, putFile } from "../migrate/directory.ts";
-import { namesIn } from "../migrate/logs.ts";
-import { Inventory, report, virtualIpsNote } from "../migrate/report.ts";
+import { type MigrationOptions, migrateDataDirectory, writeFileAtomically } from "../migrate/directory.ts";
+import { listDirectory } from "../migrate/logs.ts";
+import { SnapshotInventory, report, virtualIpsNote } from "../migrate/report.ts";
 import { awaitStepDown, requireLeader } from "../migrate/save.ts";
 import {
   fileArgument,
   ownerOnlyMode,
   readSnapshotFile,
-  replaceFile,
+  saveVerifiedSnapshot,
   verifySnapshot,
   warnOfUnsupportedEntries,
 } from "./snapshot.ts";
@@ -50,8 +50,11 @@ not, and with 1 if the cluster cannot be read.`,
     const failed = "Error reading the cluster";
     const archive = openArchive(await fetchSnapshot(api), compression);
     const verified = await orFail(failed, verifyArchive(crypto, archive));
-    const inventory = new Inventory();
-    const restoreError = await checkRows(crypto, archive, verified, (row) => inventory.add(row)).then(() => undefined, messageOf);
+    const inventory = new SnapshotInventory();
+    const restoreError = await dryRunRestore(crypto, archive, verified, (row) => inventory.add(row)).then(
+      () => undefined,
+      messageOf,
+    );
     const self = await orFail(failed, api.getJson("/v1/agent/self"));
     const members = await orFail(failed, api.getJson("/v1/agent/members"));
     const datacenters = await orFail(failed, api.getJson("/v1/catalog/datacenters"));
@@ -79,7 +82,7 @@ acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs 
     const api = await openApi(call);
     const leadership = await requireLeader(api);
     // A missing permission or a full disk must show before any server is stopped.
-    const trial = await replaceFile(context, file, await fetchSnapshot(api));
+    const trial = await saveVerifiedSnapshot(context, file, await fetchSnapshot(api));
     warnOfUnsupportedEntries(context, trial);
     const voters = trial.meta.servers.filter(({ voter }) => voter).length;
     if (voters === 1) {
@@ -95,8 +98,8 @@ acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs 
     );
     const lastCommit = await awaitStepDown(context, api, leadership);
     const last = await fetchSnapshot(api, { stale: "" });
-    const content = await orFail("Error verifying snapshot", withMeta(context, last, { lastCommit }));
-    const { meta } = await replaceFile(context, file, content);
+    const content = await orFail("Error verifying snapshot", rewriteArchiveMeta(context, last, { lastCommit }));
+    const { meta } = await saveVerifiedSnapshot(context, file, content);
     printLine(context, `Saved ${file} at index ${meta.index}. Stop this server, too, and copy the file to all servers.`);
     return 0;
   },
@@ -135,7 +138,7 @@ ${moveRules}`,
       "Error verifying snapshot",
       (async () => {
         requireRestorable(verified, flags.partial, "-partial");
-        await checkRows(crypto, archive, verified);
+        await dryRunRestore(crypto, archive, verified);
       })(),
     );
     const { meta, summary } = verified;
@@ -145,10 +148,10 @@ ${moveRules}`,
       const put = async (name: string, bytes: Bytes): Promise<void> => {
         const path = folder + name.slice("raft".length);
         await host.makeDirectory(path.slice(0, path.lastIndexOf("/")));
-        await putFile(host, path, bytes);
+        await writeFileAtomically(host, path, bytes);
       };
       await put(migrationSnapshotPath, content);
-      await put(proconsulMarker.name, utf8(proconsulMarker.text));
+      await put(consulStartBlockerFile.name, utf8(consulStartBlockerFile.text));
     };
     return move(call, { to: "Proconsul", snapshot: { content, meta }, fill });
   },
@@ -175,7 +178,7 @@ ${moveRules}`,
     const fill = (folder: string) => writeForConsul(context, folder, content, meta);
     const code = await move(call, { to: "Consul", snapshot: { content, meta }, fill });
     const joinCodes = `${call.flags["data-dir"]}/join-codes`;
-    if ((await namesIn(context.host, joinCodes)).length > 0)
+    if ((await listDirectory(context.host, joinCodes)).length > 0)
       printError(context, `Note: this server has settings from a join code, in ${joinCodes}. Add them to Consul's configuration`);
     return code;
   },
@@ -190,11 +193,11 @@ async function fetchSnapshot(api: Api, query: Readonly<Record<string, string>> =
 
 async function move(
   { context, flags }: Call<typeof moveFlags>,
-  what: Pick<MoveOptions, "to" | "snapshot" | "fill">,
+  what: Pick<MigrationOptions, "to" | "snapshot" | "fill">,
 ): Promise<number> {
   const { "data-dir": dataDir, "dry-run": isDryRun, force: isForced } = flags;
   if (!dataDir) throw new CommandError("Missing -data-dir, the data directory of the server");
-  const isNew = await moveDirectory(context, { ...what, dataDir, isDryRun, isForced });
+  const isNew = await migrateDataDirectory(context, { ...what, dataDir, isDryRun, isForced });
   const { id, index, servers } = what.snapshot.meta;
   const saved = new Date(Number(id.split("-")[2])).toUTCString();
   const outcome = !isNew ? "Had already prepared" : isDryRun ? "Changed nothing. Would prepare" : "Prepared";
@@ -217,8 +220,12 @@ async function writeForConsul(context: CliContext, raft: string, content: Bytes,
     onState: (piece) => host.appendFile(`${folder}/state.tmp`, crc.update(piece)),
   });
   await host.renameFile(`${folder}/state.tmp`, `${folder}/state.bin`);
-  await putFile(host, `${folder}/meta.json`, utf8(JSON.stringify({ ...raftMeta(meta), CRC: toBase64(crc.digest()) })));
+  await writeFileAtomically(
+    host,
+    `${folder}/meta.json`,
+    utf8(JSON.stringify({ ...raftMeta(meta), CRC: toBase64(crc.digest()) })),
+  );
   // This file keeps Proconsul out. Without it, Consul would also delete a peers.json unread.
-  const info = `${consulPeersInfo} 0.7.0, a file peers.json in this folder replaces the list of servers at the next start.\n`;
-  await putFile(host, `${raft}/peers.info`, utf8(info));
+  const info = `${consulPeersInfoPhrase} 0.7.0, a file peers.json in this folder replaces the list of servers at the next start.\n`;
+  await writeFileAtomically(host, `${raft}/peers.info`, utf8(info));
 }

@@ -6,9 +6,9 @@ import type { ExactJson } from "../../../core/types/json.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
-import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { textFlag } from "../flags.ts";
-import { field, type Fields, fieldsOf } from "../api/fields.ts";
+import { fieldText, type Fields, fieldsOf } from "../api/fields.ts";
 
 const autopilotPath = "/v1/operator/autopilot/configuration";
 
@@ -97,7 +97,7 @@ someone else changes them at the same time.`,
     const changed = changes
       .filter(([flag]) => given.has(flag))
       .map(([, field, value]): readonly [string, ExactJson] => [field, value]);
-    const body = utf8(jsonInOrder({ ...before, ...Object.fromEntries(changed) }));
+    const body = utf8(jsonInInsertionOrder({ ...before, ...Object.fromEntries(changed) }));
     const cas = String(before["ModifyIndex"] ?? 0);
     const response = await orFail("Error setting Autopilot configuration", api.put(autopilotPath, { cas }, body));
     if (!text(response.body).includes("true"))
@@ -122,7 +122,7 @@ knows of each.`,
     if (format !== "pretty" && format !== "json") throw new CommandError(`Unknown format: ${format}`);
     const api = await openOperatorApi(call);
     const state = await orFail("Error querying Autopilot state", api.getJson("/v1/operator/autopilot/state"));
-    printLine(call.context, format === "json" ? indentJson(jsonInOrder(state)) : describe(fieldsOf(state)));
+    printLine(call.context, format === "json" ? indentJson(jsonInInsertionOrder(state)) : describe(fieldsOf(state)));
     return 0;
   },
 });
@@ -146,10 +146,10 @@ function describe(state: Fields): string {
   const replicas = Array.isArray(state["ReadReplicas"]) ? state["ReadReplicas"].map(String) : [];
   const servers = Object.entries(fieldsOf(state["Servers"]));
   return [
-    `Healthy:                      ${field(state, "Healthy")}`,
-    `Failure Tolerance:            ${field(state, "FailureTolerance")}`,
-    `Optimistic Failure Tolerance: ${field(state, "OptimisticFailureTolerance")}`,
-    `Leader:                       ${field(state, "Leader")}`,
+    `Healthy:                      ${fieldText(state, "Healthy")}`,
+    `Failure Tolerance:            ${fieldText(state, "FailureTolerance")}`,
+    `Optimistic Failure Tolerance: ${fieldText(state, "OptimisticFailureTolerance")}`,
+    `Leader:                       ${fieldText(state, "Leader")}`,
     "Voters:",
     ...voters.map((id) => `   ${id}`),
     ...(replicas.length === 0 ? [] : ["Read Replicas:"]),
@@ -164,7 +164,7 @@ function describeServer(id: string, server: Fields): readonly string[] {
   const meta = Object.entries(fieldsOf(server["Meta"]));
   return [
     `   ${id}`,
-    ...serverLines.map(([label, name]) => `      ${label.padEnd(17)}${field(server, name)}`),
+    ...serverLines.map(([label, name]) => `      ${label.padEnd(17)}${fieldText(server, name)}`),
     ...(server["ReadReplica"] === true ? ["      Read Replica:    true"] : []),
     ...(meta.length === 0 ? [] : ["      Meta"]),
     ...meta.map(([key, value]) => `         ${goQuote(key)}: ${goQuote(String(value))}`),

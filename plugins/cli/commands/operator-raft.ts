@@ -4,7 +4,7 @@ import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { formatTable } from "../table.ts";
 import { textFlag } from "../flags.ts";
-import { field, type Fields, fieldsOf, listOf } from "../api/fields.ts";
+import { fieldText, type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
 
 const listPeers = defineCommand({
   usage: "consul operator raft list-peers [options]",
@@ -22,7 +22,7 @@ it works without a leader.`,
       "Error getting peers: Failed to retrieve raft configuration",
       api.getJson("/v1/operator/raft/configuration"),
     );
-    const servers = listOf(fieldsOf(response)["Servers"]);
+    const servers = recordListOf(fieldsOf(response)["Servers"]);
     const head = ["Node", "ID", "Address", "State", "Voter", "RaftProtocol"];
     const leaderIndex = lastIndexOf(servers.find((server) => server["Leader"] === true) ?? {});
     // Servers of Consul 1.8 do not say how long their logs are. Without a leader, nobody does.
@@ -51,8 +51,8 @@ function lag(server: Fields, leaderIndex: number): string[] {
 
 function row(server: Fields): string[] {
   const state = server["Leader"] === true ? "leader" : "follower";
-  const names = ["Node", "ID", "Address"].map((name) => field(server, name));
-  return [...names, state, String(server["Voter"] === true), field(server, "ProtocolVersion") || "<=1"];
+  const names = ["Node", "ID", "Address"].map((name) => fieldText(server, name));
+  return [...names, state, String(server["Voter"] === true), fieldText(server, "ProtocolVersion") || "<=1"];
 }
 
 const removePeer = defineCommand({

@@ -1,8 +1,8 @@
 /** `consul rendezvous invite`: makes, lists and revokes the join codes of a rendezvous server. */
-import { detectAddress } from "../../../core/config/addresses/addresses.ts";
+import { detectAdvertiseAddress } from "../../../core/config/addresses/addresses.ts";
 import { parseRendezvousUrl } from "../../../core/config/atlas-names.ts";
 import { urlCharactersMax } from "../../../core/acl/join-code.ts";
-import { createCode, sealDeposit } from "../../../core/acl/join-code-exchange.ts";
+import { createCode, sealGrantForRendezvous } from "../../../core/acl/join-code-exchange.ts";
 import type { JoinCodeLimits, ListedJoinCode } from "../../../core/catalog/model/join-code-records.ts";
 import { fromBase64, text } from "../../../core/types/bytes.ts";
 import { type Call, CommandError, defineCommand, refuseArguments } from "../command.ts";
@@ -58,7 +58,7 @@ async function create(call: Call<typeof flags>, limits: JoinCodeLimits): ReturnT
     throw new CommandError(`-url must be a URL such as https://meet.example.com, of at most ${urlCharactersMax} characters.`);
   const web = call.context.crypto.web();
   const { code, secret, keys } = await createCode(web, { kind: "rendezvous", url });
-  const deposit = await sealDeposit(web, secret, { datacenter, gossipKey });
+  const deposit = await sealGrantForRendezvous(web, secret, { datacenter, gossipKey });
   await sendAdminRequest(call, { method: "POST", path, body: { ...keys, ...limits, infrastructure, deposit } });
   return { ID: keys.id, Code: code, Encrypted: gossipKey !== "" };
 }
@@ -70,7 +70,7 @@ async function urlOfHost({ context, flags: given }: Call<typeof flags>): Promise
   const everywhere = /(?<=\/)(?:0\.0\.0\.0|\[::\])/;
   if (url.startsWith("http:")) {
     if (!everywhere.test(url)) return url;
-    const own = detectAddress(4, context.host);
+    const own = detectAdvertiseAddress(4, context.host);
     if (own.kind !== "error") return url.replace(everywhere, own.address);
   }
   throw new CommandError("Cannot determine the rendezvous server's address for agents. Name it: -url=https://meet.example.com");

@@ -7,7 +7,13 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
-import { adminFile, adminTokenVariable, dataDirectoryFlag, dataDirectoryOf, withRendezvous } from "../rendezvous/rendezvous.ts";
+import {
+  adminFile,
+  adminTokenVariable,
+  dataDirectoryFlag,
+  dataDirectoryOf,
+  withRendezvousDirectory,
+} from "../rendezvous/rendezvous.ts";
 import { listFlag, textFlag } from "../flags.ts";
 
 const flags = {
@@ -57,7 +63,7 @@ async function run(call: HostCall): Promise<number> {
     JSON.stringify({ time: new Date(clock.wall()).toISOString(), event, ...fields });
   const audit = (event: string, fields: StringMap): void => printLine(context, line(event, fields));
   const options = { directory, audit, adminToken: host.env[adminTokenVariable], limits: { leaseTime: flags.lease } };
-  await withRendezvous(context, options, async (held) => {
+  await withRendezvousDirectory(context, options, async (held) => {
     const listeners: HttpListener[] = [];
     const listen = async (at: Address, how: Pick<HttpServeOptions, "fetch" | "tls">): Promise<string> => {
       const listener = await orFail("Error serving the rendezvous server", httpServer.serve({ at, limits, ...how }));

@@ -6,7 +6,7 @@ import { clientFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { switchFlag } from "../flags.ts";
-import { field, type Fields, fieldsOf, listOf } from "../api/fields.ts";
+import { fieldText, type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
 
 export const command = defineCommand({
   usage: "consul rtt [options] node1 [node2]",
@@ -47,11 +47,11 @@ type Pair = readonly [from: Coordinate | undefined, to: Coordinate | undefined];
 
 async function ownName(api: Api, wan: boolean): Promise<string> {
   const config = fieldsOf(await api.getJson("/v1/agent/self"))["Config"];
-  return wan ? `${field(config, "NodeName")}.${field(config, "Datacenter")}` : field(config, "NodeName");
+  return wan ? `${fieldText(config, "NodeName")}.${fieldText(config, "Datacenter")}` : fieldText(config, "NodeName");
 }
 
 async function lanCoordinates(api: Api, first: string, second: string): Promise<Pair> {
-  const entries = listOf(await orFail("Error getting coordinates", api.getJson("/v1/coordinate/nodes")));
+  const entries = recordListOf(await orFail("Error getting coordinates", api.getJson("/v1/coordinate/nodes")));
   const of = (name: string): ReadonlyMap<string, Coordinate> =>
     new Map(
       entries.filter((entry) => entry["Node"] === name).map((entry) => [String(entry["Segment"] ?? ""), coordinateOf(entry)]),
@@ -69,12 +69,12 @@ async function wanCoordinates(api: Api, first: string, second: string): Promise<
   const names = [first.split("."), second.split(".")] as const;
   if (names.some((parts) => parts.length !== 2))
     throw new CommandError("Node names must be specified as <node name>.<datacenter> with -wan");
-  const datacenters = listOf(await orFail("Error getting coordinates", api.getJson("/v1/coordinate/datacenters")));
+  const datacenters = recordListOf(await orFail("Error getting coordinates", api.getJson("/v1/coordinate/datacenters")));
   const find = ([node, datacenter]: readonly string[]): ReadonlyMap<string, Coordinate> => {
     const found = new Map<string, Coordinate>();
     for (const each of datacenters) {
       if (each["Datacenter"] !== datacenter) continue;
-      const entry = listOf(each["Coordinates"]).find((one) => one["Node"] === node);
+      const entry = recordListOf(each["Coordinates"]).find((one) => one["Node"] === node);
       if (entry !== undefined) found.set(String(each["AreaID"] ?? ""), coordinateOf(entry));
     }
     return found;

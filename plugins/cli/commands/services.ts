@@ -1,19 +1,19 @@
 /** `consul services`: registers services with the local agent, and removes them. */
 import { goQuote } from "../../../core/go/text.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
-import { openApi, readBody } from "../api/api.ts";
+import { openApi, parseJsonBody } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { type Call, CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import type { ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
-import { loadServices } from "../../../core/config/load.ts";
+import { loadServicesFromFile } from "../../../core/config/load.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { CliContext } from "../context.ts";
 import { registrationBody } from "../service-registration.ts";
 import { atoi } from "../../../core/go/numbers.ts";
 import { listFlag, textFlag } from "../flags.ts";
-import { agentPath, nodeFlag, orFailWithHint } from "../api/repair.ts";
-import { field } from "../api/fields.ts";
+import { agentPath, nodeFlag, orFailWithNotFoundHint } from "../api/repair.ts";
+import { fieldText } from "../api/fields.ts";
 import { splitHostPort } from "../../../core/go/ip.ts";
 
 const flags = {
@@ -127,9 +127,9 @@ the next reload.`,
       // The word "registering" is a mistake in Consul's own command, and is kept.
       const what =
         flags.node === "" ? `Error registering service ${goQuote(name)}` : `Error deregistering service ${goQuote(known)}`;
-      const response = await orFailWithHint(what, api.put(agentPath(flags.node, `service/deregister/${known}`)));
+      const response = await orFailWithNotFoundHint(what, api.put(agentPath(flags.node, `service/deregister/${known}`)));
       printLine(context, `Deregistered service: ${known}`);
-      if (flags.node !== "" && field(readBody(response), "At") === "catalog")
+      if (flags.node !== "" && fieldText(parseJsonBody(response), "At") === "catalog")
         printLine(
           context,
           "No live agent had it, so only the catalog has changed. An agent that returns with it registers it again.",
@@ -160,7 +160,7 @@ async function readServiceFiles(context: CliContext, paths: readonly string[]): 
 
 async function servicesOf(context: CliContext, file: string): Promise<readonly ServiceDefinition[]> {
   const warnings: string[] = [];
-  const services = await loadServices(file, context.host, warnings);
+  const services = await loadServicesFromFile(file, context.host, warnings);
   for (const warning of warnings) printError(context, `${file}: ${warning}`);
   return services;
 }

@@ -5,8 +5,8 @@ import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
-import { isStream } from "../output-path.ts";
-import { openArchive, checkRows, verifyArchive } from "../../../core/archive/verify.ts";
+import { isPipeOrDevice } from "../output-path.ts";
+import { openArchive, dryRunRestore, verifyArchive } from "../../../core/archive/verify.ts";
 import { switchFlag } from "../flags.ts";
 
 /** Only the owner may read the file, because it contains all data. */
@@ -38,7 +38,7 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
       "Error saving snapshot",
       api.request({ method: "GET", path: "/v1/snapshot", responseBytesMax: archiveBytesMax }),
     );
-    if (!(await isStream(host, file))) warnOfUnsupportedEntries(context, await replaceFile(context, file, body));
+    if (!(await isPipeOrDevice(host, file))) warnOfUnsupportedEntries(context, await saveVerifiedSnapshot(context, file, body));
     else {
       warnOfUnsupportedEntries(context, await orFail("Error verifying snapshot", verifySnapshot(context, body)));
       if (file === standardOutput) host.stdout(body);
@@ -55,7 +55,7 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
 const standardOutput = "/dev/stdout";
 
 /** The new file takes the name only when it is complete and verified. */
-export async function replaceFile(context: CliContext, file: string, content: Bytes): Promise<CheckedSnapshot> {
+export async function saveVerifiedSnapshot(context: CliContext, file: string, content: Bytes): Promise<CheckedSnapshot> {
   const { host, crypto } = context;
   // Nobody can foresee this name, so it meets no other file, and none can be put in its way.
   const unverified = `${file}.${toHex(crypto.randomBytes(8))}.unverified`;
@@ -155,7 +155,7 @@ export async function verifySnapshot({ crypto, compression }: CliContext, file: 
   const archive = openArchive(file, compression);
   const verified = await verifyArchive(crypto, archive);
   const isOurs = verified.meta.release !== undefined;
-  return { meta: verified.meta, unsupportedEntries: isOurs ? await checkRows(crypto, archive, verified) : [] };
+  return { meta: verified.meta, unsupportedEntries: isOurs ? await dryRunRestore(crypto, archive, verified) : [] };
 }
 
 interface CheckedSnapshot {

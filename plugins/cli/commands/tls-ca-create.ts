@@ -2,7 +2,7 @@
 import {
   authorityDays,
   certificateFlags,
-  certificatesOf,
+  requireCertificatesPort,
   createAgentAuthority,
   requireDnsNames,
   saveCredential,
@@ -32,7 +32,7 @@ needs the key: keep it in a safe place. Existing files are never replaced.`,
     const taken = await findExistingFile(context, stem);
     if (taken !== undefined) throw new CommandError(`${taken} already exists.`);
     const permittedDomains = flags["name-constraint"] ? [...additional, domain, "localhost"] : [];
-    const ports = { certificates: certificatesOf(context), crypto: context.crypto };
+    const ports = { certificates: requireCertificatesPort(context), crypto: context.crypto };
     await saveCredential(
       context,
       stem,

@@ -3,9 +3,9 @@ import { parseIp } from "../../../core/go/ip.ts";
 import { text } from "../../../core/types/bytes.ts";
 import {
   certificateFlags,
-  certificatesOf,
+  requireCertificatesPort,
   requireDnsNames,
-  issueForRole,
+  issueAgentCertificate,
   saveCredential,
   findExistingFile,
   validityOf,
@@ -74,7 +74,7 @@ own, with an ECDSA or RSA key.`,
     await saveCredential(
       context,
       stem,
-      await orFail("Error using the CA", issueForRole(certificatesOf(context), { cert, key }, fields)),
+      await orFail("Error using the CA", issueAgentCertificate(requireCertificatesPort(context), { cert, key }, fields)),
     );
     return 0;
   },

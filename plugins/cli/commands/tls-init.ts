@@ -5,12 +5,12 @@ import { uuid } from "../../../core/ports/mod.ts";
 import {
   authorityDays,
   certificateFlags,
-  certificatesOf,
+  requireCertificatesPort,
   createAgentAuthority,
   requireDnsNames,
-  issueForRole,
+  issueAgentCertificate,
   publicMode,
-  type RoleFields,
+  type AgentCertificateFields,
   save,
   saveCredential,
   secretMode,
@@ -88,7 +88,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (datacenter.includes(".")) throw new CommandError("-dc: the name of a datacenter has no dots");
   const servers = parseServers(call.args);
   const validity = validityOf(context, flags.days);
-  const certificates = certificatesOf(context);
+  const certificates = requireCertificatesPort(context);
   if ((await context.host.stat(out)) !== undefined) throw new CommandError(`${out} already exists. Name a new folder with -out.`);
 
   const authorityValidity = validityOf(context, Math.max(authorityDays, flags.days));
@@ -105,12 +105,16 @@ async function run(call: Call<typeof flags>): Promise<number> {
   };
   const management = flags["no-acl"] ? undefined : uuid(context.crypto);
   const makeFolder = (path: string) => orFail(`Error making ${path}`, context.host.makeDirectory(path));
-  const fill = async (folder: string, fields: Pick<RoleFields, "role" | "dnsNames" | "ipAddresses">, own?: Settings) => {
+  const fill = async (
+    folder: string,
+    fields: Pick<AgentCertificateFields, "role" | "dnsNames" | "ipAddresses">,
+    own?: Settings,
+  ) => {
     const { role } = fields;
     const path = `${out}/${folder}`;
     await makeFolder(path);
     await save(context, { path: `${path}/ca.pem`, content: authority.cert, mode: publicMode });
-    const issued = await issueForRole(certificates, authority, {
+    const issued = await issueAgentCertificate(certificates, authority, {
       ...fields,
       ...validity,
       datacenter,

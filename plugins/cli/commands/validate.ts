@@ -1,7 +1,7 @@
 /** `consul validate`: checks configuration files as an agent would, without starting one. */
 import { checkBootstrapEntries } from "../../../core/config/bootstrap-entries.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
-import { sectionKeys } from "../../../core/plugin/host.ts";
+import { pluginConfigKeys } from "../../../core/plugin/host.ts";
 import { CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 
@@ -29,7 +29,7 @@ Plugins and their blocks are checked only with -load-plugins, because that runs 
     // The missing quote at the end is in Consul's own message, too.
     if (!["", "hcl", "json"].includes(format)) throw new CommandError("-config-format must be either 'hcl' or 'json");
     const builtIn = (await context.builtInPlugins?.()) ?? [];
-    const sections = sectionKeys(builtIn);
+    const sections = pluginConfigKeys(builtIn);
     const { warnings, plugins } = await orFail(
       "Config validation failed",
       loadConfig({ ...emptySources, files: args, format, sections, validateOnly: true }, context.host).then((config) => {

@@ -4,7 +4,7 @@
  */
 import { consulVersion, proconsulVersion } from "../../../core/version.ts";
 import { CommandError, defineCommand, printLine } from "../command.ts";
-import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 
 export const command = defineCommand({
   usage: "consul version [options]",
@@ -32,7 +32,7 @@ release.`,
       printLine(context, "");
     } else if (format === "json") {
       const version = { Version: consulVersion, Revision: "", Prerelease: "", RPC: protocol, Proconsul: proconsulVersion };
-      printLine(context, indentJson(jsonInOrder(version), "   "));
+      printLine(context, indentJson(jsonInInsertionOrder(version), "   "));
     } else throw new CommandError(`Unknown format: ${format}`);
     return Promise.resolve(0);
   },

@@ -2,10 +2,10 @@
  * `consul watch`: follows a part of the state with blocking queries, and runs a program when it
  * changes.
  */
-import { localTime, utc } from "../../../core/types/time-zone.ts";
+import { formatLocalTimestamp, utc } from "../../../core/types/time-zone.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
 import type { ProcessResult } from "../../../core/ports/process-runner.ts";
@@ -88,7 +88,7 @@ async function run(call: WatchCall): Promise<number> {
   try {
     for await (const { index, shown } of changes(context, api, watch, call.flags.type, stop)) {
       if (argv === undefined) {
-        printLine(context, indentJson(jsonInOrder(shown)));
+        printLine(context, indentJson(jsonInInsertionOrder(shown)));
         return 0;
       }
       await runChild(context, argv, { ...childEnvironment(call), CONSUL_INDEX: String(index) }, shown, stop);
@@ -153,7 +153,7 @@ function changes(context: CliContext, api: Api, watch: WatchQuery, type: string,
     cancel,
     send: (query) => api.poll(watch.path, query, cancel),
     onFailure: (error, retry) => {
-      const at = localTime(context.clock.wall(), context.clock.zone ?? utc);
+      const at = formatLocalTimestamp(context.clock.wall(), context.clock.zone ?? utc);
       // The agent has answered before, so its address is right.
       const words = `type=${type} error="${messageOf(error).replace(noAgentAdvice, "")}" retry=${formatDuration(retry)}`;
       printError(context, `${at} [ERROR] watch.watch: Watch errored: ${words}`);
@@ -178,7 +178,7 @@ async function runChild(
   cancel: Cancel,
 ): Promise<void> {
   if (context.processes === undefined) throw new CommandError("consul watch: this runtime cannot run other programs");
-  const stdin = utf8(`${jsonInOrder(shown)}\n`);
+  const stdin = utf8(`${jsonInInsertionOrder(shown)}\n`);
   const result = await context.processes.run(
     { argv, env, timeout: childTimeout, outputBytesMax: childOutputBytesMax, stdin },
     cancel,

@@ -26,7 +26,7 @@ const lateMax: Millis = 30_000;
 /** An agent answers with one of these if it does not allow profiles. */
 const deniedStatuses: readonly unknown[] = [401, 403, 404];
 
-export interface Capture {
+export interface CaptureOptions {
   readonly context: CliContext;
   readonly api: Api;
   readonly targets: readonly string[];
@@ -64,7 +64,7 @@ function during(interval: Millis): readonly Source[] {
 }
 
 /** Ends early when cancelled. Failed requests become warnings. */
-export async function* captureDebugFiles(capture: Capture): AsyncGenerator<DebugFile> {
+export async function* captureDebugFiles(capture: CaptureOptions): AsyncGenerator<DebugFile> {
   const { context, targets, cancel } = capture;
   const wanted = (sources: readonly Source[]) => sources.filter(({ target }) => targets.includes(target));
   yield* (await Promise.all(wanted(once).map((source) => fetchFile(capture, source)))).flat();
@@ -80,7 +80,7 @@ export async function* captureDebugFiles(capture: Capture): AsyncGenerator<Debug
   }
 }
 
-async function fetchFile(capture: Capture, { target, name, jsonSuffix, ...where }: Source): Promise<DebugFile[]> {
+async function fetchFile(capture: CaptureOptions, { target, name, jsonSuffix, ...where }: Source): Promise<DebugFile[]> {
   const { context, api, interval } = capture;
   const isLog = target === "logs";
   const cancel = new CancelSource();

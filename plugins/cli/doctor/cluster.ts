@@ -5,11 +5,11 @@ import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { text } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import {
-  type Autopilot,
-  activeRootOf,
+  type AutopilotHealthResponse,
+  activeRootExpiry,
   backupState,
   type CaRoots,
-  certificatesOf,
+  certificateExpiries,
   clusterHealth,
   failedMembers,
   type Member,
@@ -17,7 +17,7 @@ import {
   memberStatus,
   memoryUse,
   type Peer,
-  releaseOf,
+  memberVersionText,
   type SnapshotSchedule,
 } from "../../ui/extension.ts";
 import { isPortOpen } from "../port-probe.ts";
@@ -65,7 +65,7 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
   const members = await readMembers(agent);
   const peers = (await agent.read<{ Servers: Peer[] | null }>("/v1/operator/raft/configuration"))?.Servers;
   const hasLeader = peers?.some(({ Leader }) => Leader);
-  const autopilot = hasLeader ? await agent.read<Autopilot>("/v1/operator/autopilot/health", {}) : undefined;
+  const autopilot = hasLeader ? await agent.read<AutopilotHealthResponse>("/v1/operator/autopilot/health", {}) : undefined;
   const health = clusterHealth({ peers: peers === null ? [] : peers, autopilot: autopilot ?? undefined, members });
   const inState = (state: string) => health.servers.filter((server) => server.state === state).map(({ Node }) => Node);
   const causes = Object.entries({ Failed: inState("failed"), Unhealthy: inState("unhealthy"), Removed: health.removed })
@@ -120,10 +120,10 @@ async function ports(agent: AgentReader, report: Report): Promise<void> {
 
 async function releases(agent: AgentReader, report: Report): Promise<void> {
   const alive = await aliveMembers(agent);
-  const all = [...new Set(alive.map(releaseOf))];
+  const all = [...new Set(alive.map(memberVersionText))];
   if (all.length < 2) return;
   const groups = all.map((release) => {
-    const names = alive.filter((member) => releaseOf(member) === release).map(({ Name }) => Name);
+    const names = alive.filter((member) => memberVersionText(member) === release).map(({ Name }) => Name);
     return `${/^\d/.test(release ?? "") ? "Consul " : ""}${sanitizeText(release ?? "an unknown one")} (${formatNames(names)})`;
   });
   report.warning("releases", `Agents run different releases: ${groups.sort().join("; ")}.`, "Finish the upgrade, servers first.");
@@ -174,14 +174,14 @@ const certificateNames = {
 async function certificates(agent: AgentReader, report: Report): Promise<void> {
   const [self, metrics] = await Promise.all([agent.self(), agent.read<Metrics>("/v1/agent/metrics")]);
   if (!self || !metrics) return;
-  const all = certificatesOf(metrics, self.DebugConfig.AutoEncryptTLS === true);
+  const all = certificateExpiries(metrics, self.DebugConfig.AutoEncryptTLS === true);
   if (all.length === 0 && (self.DebugConfig.TLS?.InternalRPC ?? self.DebugConfig).VerifyOutgoing)
     report.notes.push("The agent does not report when its certificates expire.");
   // The roots may need a leader, and the check of the quorum already tells if there is none.
   const hasLeader = (await agent.read<string>("/v1/status/leader")) !== "";
   const hasRoots = self.DebugConfig.ConnectEnabled && hasLeader;
   const roots = hasRoots ? await agent.read<CaRoots>("/v1/connect/ca/roots", { stale: "", existing: "" }) : undefined;
-  all.push(...activeRootOf(roots, agent.context.clock.wall()));
+  all.push(...activeRootExpiry(roots, agent.context.clock.wall()));
   for (const { name, left, state } of all) {
     const fix = name === "connect_ca" ? "Rotate it: consul connect ca set-config" : "Replace its files, and run consul reload.";
     if (state === "expired") report.critical("certificates", `${certificateNames[name]} expired ${durationText(left)} ago.`, fix);
@@ -233,10 +233,10 @@ async function disk(agent: AgentReader, report: Report): Promise<void> {
     ({ Leader }) => Leader,
   );
   const autopilot = hasLeader
-    ? await agent.read<Autopilot>(path, {})
+    ? await agent.read<AutopilotHealthResponse>(path, {})
     : await agent
         .send(path, {}, leaderlessTimeout)
-        .then(({ body }) => JSON.parse(text(body)) as Autopilot | null)
+        .then(({ body }) => JSON.parse(text(body)) as AutopilotHealthResponse | null)
         .catch(() => undefined); // the check of the quorum reports that there is no leader
   const failures = new Map((autopilot?.Servers ?? []).map(({ Name, WriteFailure }) => [Name, WriteFailure]));
   const self = await agent.self();

@@ -32,7 +32,7 @@ const checksComparedMax = 4;
 const syncFix =
   "Give the service a token with service:write, and its agent one with node:write. That agent's log has the error: consul monitor";
 
-export async function explainService(agent: AgentReader, report: Report, name: string): Promise<void> {
+export async function diagnoseService(agent: AgentReader, report: Report, name: string): Promise<void> {
   const path = `/v1/health/service/${name}`;
   const [self, rows, local] = await Promise.all([
     agent.self(),

@@ -5,7 +5,7 @@
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { type Clock, pause } from "../../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
-import { fencingTokenOf, retryInterval, ttlDefault } from "../../../core/time/lease.ts";
+import { fencingTokenOf, lockRetryInterval, sessionTtlDefault } from "../../../core/time/lease.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
@@ -34,7 +34,7 @@ export interface Lockable {
   cleanUp(): Promise<"removed" | "in use">;
 }
 
-export interface Contender {
+export interface AcquisitionContext {
   readonly api: Api;
   readonly session: LockSession;
   readonly predecessors: PreviousHolders;
@@ -57,14 +57,14 @@ export async function acquire(lockable: Lockable, clock: Clock, deadline: Millis
       if (error instanceof AgentError && error.code === "timeout") return undefined;
       throw error;
     });
-    const outcome = read && (await withTimeout(clock, ttlDefault, lockable.attempt(read.pairs)));
+    const outcome = read && (await withTimeout(clock, sessionTtlDefault, lockable.attempt(read.pairs)));
     if (typeof outcome === "bigint") return outcome;
     query = {};
     if (outcome === "outdated") continue;
     const left = deadline - clock.monotonic();
     if (left <= 0) break;
     if (read === undefined) continue;
-    query = { index: read.index, wait: `${Math.ceil(Math.min(left, outcome === "taken" ? readWait : retryInterval))}ms` };
+    query = { index: read.index, wait: `${Math.ceil(Math.min(left, outcome === "taken" ? readWait : lockRetryInterval))}ms` };
   }
   return undefined;
 }
@@ -94,7 +94,7 @@ export async function release(lockable: Lockable, clock: Clock, { ended }: LockS
 
 /** Acquires a key, and resolves with the fence. Undefined if it is held, or in its lock-delay. */
 export async function acquireKey(
-  { api, session }: Contender,
+  { api, session }: AcquisitionContext,
   key: string,
   { flags, value = "" }: { readonly flags: bigint; readonly value?: string },
 ): Promise<bigint | undefined> {

@@ -1,6 +1,6 @@
 /** Runs the child of `consul lock`, and ends its process group before another can hold the lock. */
 import type { Clock } from "../../../core/ports/clock.ts";
-import type { ProcessExit, GroupCommand, ProcessRunner, RunningGroup } from "../../../core/ports/process-runner.ts";
+import type { ProcessExit, ProcessGroupCommand, ProcessRunner, RunningProcessGroup } from "../../../core/ports/process-runner.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -25,7 +25,7 @@ export interface HeldLock {
 /** Resolves when the whole group has ended. `lost` says why the lock was lost, if it was. */
 export async function runWithLock(
   { clock, processes, session, lockable, monitorRetries, stop, log }: HeldLock,
-  command: Omit<GroupCommand, "grace">,
+  command: Omit<ProcessGroupCommand, "grace">,
 ): Promise<{ readonly end: ProcessExit; readonly lost: string | undefined }> {
   log("Starting handler");
   const child = startGroup(processes, { ...command, grace: killGrace });
@@ -63,7 +63,7 @@ export async function runWithLock(
 }
 
 /** Without process groups, only the child itself can be stopped, and only by this process. */
-function startGroup(processes: ProcessRunner, command: GroupCommand): RunningGroup {
+function startGroup(processes: ProcessRunner, command: ProcessGroupCommand): RunningProcessGroup {
   if (processes.startGroup !== undefined) return processes.startGroup(command);
   const child = processes.start({ ...command, output: "inherit" });
   return { ...child, allow: () => {}, hasLostWatchdog: () => false, emptied: child.ended.then(() => {}) };

@@ -3,27 +3,27 @@
  * special flags.
  */
 import type { QueryParameters } from "../../../core/go/url.ts";
-import { lockFlags } from "../../../core/time/lease.ts";
+import { lockFlagValue } from "../../../core/time/lease.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { deletePairs, type KvPair, readPairs, type WatchPairsResult, watchPairs, writePair } from "../api/kv.ts";
 import {
   type AcquireResult,
-  type Contender,
+  type AcquisitionContext,
   withErrorContext,
   type Lockable,
   type LockStatus,
   acquireKey,
 } from "./acquisition.ts";
 
-const lockFlag = BigInt(lockFlags);
+const lockFlag = BigInt(lockFlagValue);
 const conflict = "Existing key does not match lock use";
 
 export class Lock implements Lockable {
-  readonly #contender: Contender;
+  readonly #contender: AcquisitionContext;
   readonly #key: string;
 
-  constructor(contender: Contender, key: string) {
+  constructor(contender: AcquisitionContext, key: string) {
     this.#contender = contender;
     this.#key = key;
   }
@@ -50,7 +50,7 @@ export class Lock implements Lockable {
 
   async release(): Promise<void> {
     const { api, session } = this.#contender;
-    const change = { release: session.id, flags: lockFlags };
+    const change = { release: session.id, flags: lockFlagValue };
     await withErrorContext("failed to release lock", writePair(api, this.#key, utf8(""), change));
   }
 

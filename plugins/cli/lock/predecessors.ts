@@ -5,10 +5,10 @@
  */
 import type { QueryParameters } from "../../../core/go/url.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
-import { retryInterval, ttlDefault } from "../../../core/time/lease.ts";
+import { lockRetryInterval, sessionTtlDefault } from "../../../core/time/lease.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type Api, readBody } from "../api/api.ts";
-import { listOf } from "../api/fields.ts";
+import { type Api, parseJsonBody } from "../api/api.ts";
+import { recordListOf } from "../api/fields.ts";
 
 export class PreviousHolders {
   readonly #api: Api;
@@ -25,7 +25,7 @@ export class PreviousHolders {
   /** Notes the present holders, and former ones that the keys still name. */
   see(holders: readonly string[], former: readonly string[] = []): void {
     const now = this.#clock.monotonic();
-    for (const id of [...this.#holders, ...former]) if (!this.#former.has(id)) this.#former.set(id, now + ttlDefault);
+    for (const id of [...this.#holders, ...former]) if (!this.#former.has(id)) this.#former.set(id, now + sessionTtlDefault);
     for (const [id, until] of this.#former)
       if (holders.includes(id) || (until <= now && !former.includes(id))) this.#former.delete(id);
     this.#holders = holders;
@@ -43,12 +43,12 @@ export class PreviousHolders {
 
   async #isLease(id: string, blocking?: QueryParameters): Promise<boolean> {
     const response = await this.#api.request({ method: "GET", path: `/v1/session/info/${id}`, query: { ...blocking } });
-    const [session] = listOf(readBody(response));
+    const [session] = recordListOf(parseJsonBody(response));
     // Sessions of Consul's clients have a check, and often live on after an orderly release.
     const checks = session?.["NodeChecks"] ?? session?.["Checks"];
     if (!session?.["TTL"] || (Array.isArray(checks) && checks.length > 0)) return false;
     if (blocking !== undefined) return true;
     // After an orderly release, the session is about to end.
-    return this.#isLease(id, { index: response.headers["x-consul-index"] ?? "0", wait: `${retryInterval}ms` });
+    return this.#isLease(id, { index: response.headers["x-consul-index"] ?? "0", wait: `${lockRetryInterval}ms` });
   }
 }

@@ -14,7 +14,7 @@ import { messageOf } from "../../../core/types/errors.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
 import {
   type AcquireResult,
-  type Contender,
+  type AcquisitionContext,
   withErrorContext,
   type Lockable,
   type LockStatus,
@@ -39,12 +39,12 @@ interface Slots {
 }
 
 export class Semaphore implements Lockable {
-  readonly #contender: Contender;
+  readonly #contender: AcquisitionContext;
   readonly #prefix: string;
   readonly #limit: number;
   readonly #lockKey: string;
 
-  constructor(contender: Contender, prefix: string, limit: number) {
+  constructor(contender: AcquisitionContext, prefix: string, limit: number) {
     this.#contender = contender;
     this.#prefix = prefix;
     this.#limit = limit;

@@ -1,13 +1,13 @@
 /** A session that exists as long as this process: the lease of core/time/lease.ts, over `Api`. */
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { startLease, ttlDefault } from "../../../core/time/lease.ts";
+import { startLease, sessionTtlDefault } from "../../../core/time/lease.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type Api, ApiError, readBody } from "../api/api.ts";
+import { type Api, ApiError, parseJsonBody } from "../api/api.ts";
 import { fieldsOf } from "../api/fields.ts";
 
 /** The limit for removing something that would also expire by itself. */
@@ -54,10 +54,10 @@ export async function createLockSession(api: Api, clock: Clock, { name, node, be
   let destroyed: Promise<unknown> | undefined;
   const lease = await startLease({
     clock,
-    ttl: ttlDefault,
+    ttl: sessionTtlDefault,
     async create(extend, fields) {
       const body = JSON.stringify({ Name: name, Node: node, Behavior: behavior, ...fields });
-      const id = fieldsOf(readBody(await extend(() => put("create", ttlDefault, body))))["ID"];
+      const id = fieldsOf(parseJsonBody(await extend(() => put("create", sessionTtlDefault, body))))["ID"];
       if (typeof id !== "string") throw new ApiError("the response has no session ID");
       return id;
     },

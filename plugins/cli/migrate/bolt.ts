@@ -12,7 +12,7 @@
 import { type Bytes, compareBytes, equalBytes, utf8 } from "../../../core/types/bytes.ts";
 
 /** Returns fewer bytes at the end of the file. */
-export type ReadPart = (at: number, length: number) => Promise<Bytes>;
+export type ReadFileRange = (at: number, length: number) => Promise<Bytes>;
 type Pair = readonly [key: Bytes, value: Bytes];
 
 const magic = 0xed0cdaed;
@@ -27,7 +27,7 @@ const depthMax = 32;
 const pageBytesMax = 256 * 1024 * 1024;
 
 /** Yields the pairs from the key `from` on, in order. Throws if the file is corrupt. */
-export async function* readBucket(read: ReadPart, name: string, from: Bytes): AsyncGenerator<Pair> {
+export async function* readBucket(read: ReadFileRange, name: string, from: Bytes): AsyncGenerator<Pair> {
   const { pageSize, root } = await latestMeta(read);
   async function load(id: number): Promise<Bytes> {
     const first = await read(id * pageSize, pageSize);
@@ -64,7 +64,7 @@ export async function* readBucket(read: ReadPart, name: string, from: Bytes): As
   throw new Error(`the BoltDB file has no bucket "${name}"`);
 }
 
-async function latestMeta(read: ReadPart): Promise<{ readonly pageSize: number; readonly root: number }> {
+async function latestMeta(read: ReadFileRange): Promise<{ readonly pageSize: number; readonly root: number }> {
   let latest: { pageSize: number; root: number; transaction: number } | undefined;
   // The first meta page may be torn, and then does not say where the second one is.
   for (const at of [0, ...pageSizes]) {

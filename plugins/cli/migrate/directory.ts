@@ -17,10 +17,10 @@ import { CommandError, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { isPortOpen } from "../port-probe.ts";
 import { findWriteAfterSnapshot } from "./last-state.ts";
-import { consulStores, type Disk, namesIn, type Program, programOf } from "./logs.ts";
+import { consulLogStoreFiles, type Disk, listDirectory, type ConsulOrProconsul, detectLogOwner } from "./logs.ts";
 
-export interface MoveOptions {
-  readonly to: Program;
+export interface MigrationOptions {
+  readonly to: ConsulOrProconsul;
   readonly dataDir: string;
   readonly snapshot: { readonly content: Bytes; readonly meta: ArchiveMeta };
   readonly isDryRun: boolean;
@@ -31,7 +31,7 @@ export interface MoveOptions {
 
 /** Says which snapshot a folder `raft` was prepared with. */
 interface MoveRecord {
-  readonly to: Program;
+  readonly to: ConsulOrProconsul;
   readonly sha256: string;
   readonly index: number;
 }
@@ -52,7 +52,7 @@ const recordName = "migrate.json";
 const lastSeenName = "server_metadata.json";
 
 /** Returns false if the directory was prepared with this snapshot before. Throws `CommandError`. */
-export async function moveDirectory(context: CliContext, move: MoveOptions): Promise<boolean> {
+export async function migrateDataDirectory(context: CliContext, move: MigrationOptions): Promise<boolean> {
   if (context.dataFiles === undefined) throw new CommandError("This runtime has no disk.");
   const disk = { host: context.host, files: await context.dataFiles() };
   const { dataDir, to, snapshot } = move;
@@ -78,13 +78,13 @@ export async function moveDirectory(context: CliContext, move: MoveOptions): Pro
 }
 
 /** Writes a file for its owner alone, so that it is complete and durable once it has its name. */
-export async function putFile(host: Disk["host"], path: string, content: Bytes): Promise<void> {
+export async function writeFileAtomically(host: Disk["host"], path: string, content: Bytes): Promise<void> {
   await host.writeFile(`${path}.tmp`, content, 0o600);
   await host.renameFile(`${path}.tmp`, path);
 }
 
 async function requireOwnDirectory({ host, files }: Disk, dataDir: string): Promise<void> {
-  const names = await namesIn(host, dataDir);
+  const names = await listDirectory(host, dataDir);
   const own = ["node-id", "serf"].find((name) => names.includes(name));
   if (own === undefined)
     throw new CommandError(`${dataDir} is not the data directory of an agent: it has neither node-id nor serf`);
@@ -97,13 +97,13 @@ async function requireOwnDirectory({ host, files }: Disk, dataDir: string): Prom
 }
 
 /** Returns the program whose log is in the folder `raft`, if there is one. */
-async function requireStopped(disk: Disk, { dataDir, to }: MoveOptions): Promise<Program | undefined> {
-  const program = await programOf(disk, `${dataDir}/raft`);
+async function requireStopped(disk: Disk, { dataDir, to }: MigrationOptions): Promise<ConsulOrProconsul | undefined> {
+  const program = await detectLogOwner(disk, `${dataDir}/raft`);
   if (program === to)
     throw new CommandError(
       `${dataDir}/raft holds a log of ${to} already. If ${to} was started by mistake, or is to begin again, stop it, and move that folder out of the data directory`,
     );
-  for (const store of program === "Consul" ? consulStores : []) {
+  for (const store of program === "Consul" ? consulLogStoreFiles : []) {
     const pid = await disk.files.lockHolder(`${dataDir}/raft/${store}`);
     if (pid !== undefined) throw new CommandError(`The data directory is in use by process ${pid}. Stop that server first`);
   }
@@ -114,11 +114,11 @@ async function requireStopped(disk: Disk, { dataDir, to }: MoveOptions): Promise
 async function checkMove(
   context: CliContext,
   disk: Disk,
-  move: MoveOptions,
-  current: Program | undefined,
+  move: MigrationOptions,
+  current: ConsulOrProconsul | undefined,
 ): Promise<string | undefined> {
   const { dataDir, snapshot } = move;
-  const names = await namesIn(disk.host, dataDir);
+  const names = await listDirectory(disk.host, dataDir);
   // Without this file, the ID is in the server's configuration.
   const id = names.includes("node-id")
     ? text(await disk.host.readFile(`${dataDir}/node-id`))
@@ -141,7 +141,7 @@ async function checkMove(
   }
   const from = move.to === "Consul" ? "Proconsul" : "Consul";
   const folder = `${dataDir}/${current === undefined ? numbered(names, `raft.${from.toLowerCase()}`).last : "raft"}`;
-  if ((await programOf(disk, folder)) !== from)
+  if ((await detectLogOwner(disk, folder)) !== from)
     return `${dataDir} has no log of ${from}, so the snapshot cannot be compared with it. A client agent needs no preparation. For a server that has lost its log, use -force`;
   try {
     const later = await findWriteAfterSnapshot(disk, folder, from, snapshot.meta);
@@ -155,18 +155,18 @@ async function checkMove(
 
 async function plan(
   { host }: Disk,
-  move: MoveOptions,
-  current: Program | undefined,
+  move: MigrationOptions,
+  current: ConsulOrProconsul | undefined,
   record: MoveRecord,
 ): Promise<readonly Step[]> {
   const { dataDir, to } = move;
-  const names = await namesIn(host, dataDir);
+  const names = await listDirectory(host, dataDir);
   // Another snapshot gets another folder, so that the files of two runs never mix.
   const staged = `raft.new-${to.toLowerCase()}-${record.sha256.slice(0, 12)}`;
   const fill = async (): Promise<void> => {
     await host.makeDirectory(`${dataDir}/${staged}`);
     await move.fill(`${dataDir}/${staged}`);
-    await putFile(host, `${dataDir}/${staged}/${recordName}`, utf8(`${JSON.stringify(record)}\n`));
+    await writeFileAtomically(host, `${dataDir}/${staged}/${recordName}`, utf8(`${JSON.stringify(record)}\n`));
   };
   const rename = (from: string, name: string): Step => ({
     text: `rename ${from} to ${name}`,
@@ -192,7 +192,7 @@ function numbered(names: readonly string[], base: string): { readonly last: stri
 }
 
 async function readRecord({ host }: Disk, folder: string): Promise<MoveRecord | undefined> {
-  if (!(await namesIn(host, folder)).includes(recordName)) return undefined;
+  if (!(await listDirectory(host, folder)).includes(recordName)) return undefined;
   const content = text(await host.readFile(`${folder}/${recordName}`));
   try {
     return JSON.parse(content);

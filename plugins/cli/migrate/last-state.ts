@@ -6,26 +6,26 @@
  * and each counts as such, unless the snapshot has the last leader's commit index (save.ts).
  */
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
-import { type Disk, entriesOf, namesIn, type Program } from "./logs.ts";
+import { type Disk, readLogEntries, listDirectory, type ConsulOrProconsul } from "./logs.ts";
 
 /** Returns what `folder` has beyond the snapshot, as a phrase, or undefined if nothing. */
 export async function findWriteAfterSnapshot(
   disk: Disk,
   folder: string,
-  program: Program,
+  program: ConsulOrProconsul,
   meta: ArchiveMeta,
 ): Promise<string | undefined> {
   // Proconsul's log has indexes of its own. Consul's continues with those of the state.
   const after = program === "Consul" ? meta.index : (meta.logIndex ?? 0);
-  for (const name of await namesIn(disk.host, `${folder}/snapshots`)) {
+  for (const name of await listDirectory(disk.host, `${folder}/snapshots`)) {
     // Both programs name a snapshot "TERM-INDEX-TIME".
     if (Number(/^\d+-(\d+)-\d+/.exec(name)?.[1]) > after) return `a later snapshot, ${name}`;
   }
-  const savedBy: Program = meta.release === undefined ? "Consul" : "Proconsul";
+  const savedBy: ConsulOrProconsul = meta.release === undefined ? "Consul" : "Proconsul";
   const lastCommit = savedBy === program ? meta.lastCommit : undefined;
   const servers = new Set(meta.servers.map(({ id }) => id));
   let first: number | undefined;
-  for await (const { index, term, isWrite } of entriesOf(disk, program, { folder, after, servers })) {
+  for await (const { index, term, isWrite } of readLogEntries(disk, program, { folder, after, servers })) {
     if (isWrite) first ??= index;
     if (first === undefined) continue;
     // The leader of a later term commits all entries that it finds in its log.

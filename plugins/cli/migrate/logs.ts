@@ -4,14 +4,14 @@ import { Fields } from "../../../core/codec/fields.ts";
 import { decode, Malformed } from "../../../core/codec/msgpack.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import type { LogIndex, Term } from "../../../core/types/ids.ts";
-import type { CliContext, DataFiles } from "../context.ts";
+import type { CliContext, DataDirectoryAccess } from "../context.ts";
 import { readBucket, dataViewOf } from "./bolt.ts";
 
-export type Program = "Consul" | "Proconsul";
+export type ConsulOrProconsul = "Consul" | "Proconsul";
 
 export interface Disk {
   readonly host: CliContext["host"];
-  readonly files: DataFiles;
+  readonly files: DataDirectoryAccess;
 }
 
 export interface LogQuery {
@@ -35,22 +35,22 @@ export interface Entry {
 const bookkeeping: ReadonlySet<string> = new Set<Command["kind"]>(["coordinates", "tombstonesReap"]);
 
 /** Consul's two stores. It prefers the first, and locks the file while it runs. */
-export const consulStores = ["raft.db", "wal/wal-meta.db"] as const;
+export const consulLogStoreFiles = ["raft.db", "wal/wal-meta.db"] as const;
 
 /** Returns the program that has kept a log in `folder`, or undefined if none has. */
-export async function programOf({ host }: Disk, folder: string): Promise<Program | undefined> {
-  if ((await namesIn(host, `${folder}/wal`)).some((name) => /^[0-9a-f]{16}\.wal$/.test(name))) return "Proconsul";
-  for (const store of consulStores) if ((await host.stat(`${folder}/${store}`))?.kind === "file") return "Consul";
+export async function detectLogOwner({ host }: Disk, folder: string): Promise<ConsulOrProconsul | undefined> {
+  if ((await listDirectory(host, `${folder}/wal`)).some((name) => /^[0-9a-f]{16}\.wal$/.test(name))) return "Proconsul";
+  for (const store of consulLogStoreFiles) if ((await host.stat(`${folder}/${store}`))?.kind === "file") return "Consul";
   return undefined;
 }
 
 /** Empty if `folder` is missing. */
-export async function namesIn(host: Disk["host"], folder: string): Promise<readonly string[]> {
+export async function listDirectory(host: Disk["host"], folder: string): Promise<readonly string[]> {
   return (await host.stat(folder))?.kind === "directory" ? host.readDirectory(folder) : [];
 }
 
 /** Yields the entries after an index, in order. Throws if the log is corrupt. */
-export async function* entriesOf(disk: Disk, program: Program, query: LogQuery): AsyncGenerator<Entry> {
+export async function* readLogEntries(disk: Disk, program: ConsulOrProconsul, query: LogQuery): AsyncGenerator<Entry> {
   const { folder, after, servers } = query;
   if (program === "Proconsul") {
     for (const { index, term, isNoop, command } of await disk.files.readLog(`${folder}/wal`, after)) {
@@ -114,7 +114,7 @@ async function* boltEntries({ files }: Disk, { folder, after }: LogQuery): Async
  * them.
  */
 async function* walEntries({ host }: Disk, { folder, after }: LogQuery): AsyncGenerator<ConsulEntry> {
-  const segments = (await namesIn(host, `${folder}/wal`)).flatMap((name) => {
+  const segments = (await listDirectory(host, `${folder}/wal`)).flatMap((name) => {
     const [, first, id] = /^(\d{20})-([0-9a-f]{16})\.wal$/.exec(name) ?? [];
     return id === undefined ? [] : [{ name, id, first: Number(first) }];
   });

@@ -23,7 +23,7 @@ const tableNames: Readonly<Record<string, string>> = {
 const namesShownMax = 5;
 
 /** Counts the rows of a snapshot, and notes those that depend on Envoy. */
-export class Inventory {
+export class SnapshotInventory {
   readonly counts = new Map<string, number>();
   /** For each kind of proxy, the nodes on which one runs. */
   readonly proxyNodes = new Map<string, Set<string>>();
@@ -41,7 +41,7 @@ export class Inventory {
 }
 
 interface Findings {
-  readonly inventory: Inventory;
+  readonly inventory: SnapshotInventory;
   readonly dropped: ReadonlyMap<string, number>;
   readonly virtualIps: number;
   /** Why the restore fails even with -restore-partial. */

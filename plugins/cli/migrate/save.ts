@@ -9,7 +9,7 @@ import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Api } from "../api/api.ts";
-import { field, fieldsOf } from "../api/fields.ts";
+import { fieldText, fieldsOf } from "../api/fields.ts";
 import { CommandError, orFail } from "../command.ts";
 import type { CliContext } from "../context.ts";
 
@@ -52,10 +52,10 @@ export async function awaitStepDown({ clock }: CliContext, api: Api, led: Leader
 async function raftStatus(api: Api) {
   const self = fieldsOf(await orFail("Error reading the server's state", api.getJson("/v1/agent/self")));
   const stats = fieldsOf(self["Stats"]);
-  const number = (name: string): number => Number(field(stats["raft"], name));
+  const number = (name: string): number => Number(fieldText(stats["raft"], name));
   return {
-    isLeader: field(stats["raft"], "state") === "Leader",
-    leader: field(stats["consul"], "leader_addr"),
+    isLeader: fieldText(stats["raft"], "state") === "Leader",
+    leader: fieldText(stats["consul"], "leader_addr"),
     leavesOnTerminate: fieldsOf(self["DebugConfig"])["LeaveOnTerm"] === true,
     peers: number("num_peers"),
     term: number("term"),

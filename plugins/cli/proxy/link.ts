@@ -1,5 +1,5 @@
 /** The proxy's questions to its agent, over the client of the command line. */
-import type { AgentLink } from "../../../core/connect/mesh/link.ts";
+import type { AgentHttpTransport } from "../../../core/connect/mesh/link.ts";
 import type { Clock, Logger } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
@@ -7,7 +7,7 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { watchUpdates } from "../../watches/extension.ts";
-import { type Api, readBody } from "../api/api.ts";
+import { type Api, parseJsonBody } from "../api/api.ts";
 
 /** Longer than the 7 s for which an agent holds a request during an election. */
 const responseTimeout: Millis = 10_000;
@@ -17,7 +17,7 @@ const retryMax: Millis = 5_000;
 /** With an ID after it, the path of a registration. */
 export const registrationPath = "/v1/agent/service/";
 
-export function createAgentLink(api: Api, clock: Clock, logger: Logger): AgentLink {
+export function createAgentLink(api: Api, clock: Clock, logger: Logger): AgentHttpTransport {
   const report = (error: unknown): void => logger.child("watch").log("error", "Watch errored", { error: messageOf(error) });
   return {
     report,
@@ -26,7 +26,7 @@ export function createAgentLink(api: Api, clock: Clock, logger: Logger): AgentLi
       const pending = api.request({ ...agentRequest, cancel, ...(body && { body: utf8(JSON.stringify(body)) }) });
       const timeoutMessage = `the agent did not answer ${agentRequest.path} in time`;
       const response = await withTimeout(clock, responseTimeout, pending, timeoutMessage).finally(() => cancel.abort());
-      return response.body.length === 0 ? undefined : readBody(response);
+      return response.body.length === 0 ? undefined : parseJsonBody(response);
     },
     async *watch(path, cancel) {
       const states = watchUpdates({

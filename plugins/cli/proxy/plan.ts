@@ -1,6 +1,6 @@
 /** The listeners of a proxy, from its flags or its registration. Bad input is a `CommandError`. */
 import { goQuote } from "../../../core/go/text.ts";
-import { timeoutDefault } from "../../../core/connect/mesh/mesh.ts";
+import { connectTimeoutDefault } from "../../../core/connect/mesh/mesh.ts";
 import type { Destination } from "../../../core/connect/mesh/targets.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -94,13 +94,18 @@ export function planOfFlags({ service, listen, "service-addr": local, upstream: 
 }
 
 /** As in Consul's log. */
-export function nameOf({ kind, at, to }: ProxyListener): string {
+export function listenerLogName({ kind, at, to }: ProxyListener): string {
   return kind === "inbound" ? "public listener" : `${formatAddress(at)}->${to.kind}:default/${to.name}`;
 }
 
 function inbound(ends: { readonly at: Address; readonly to: Address }, config?: JsonObject): ProxyListener {
   const timeout = millisOf(config, "local_connect_timeout_ms") || localTimeoutDefault;
-  return { kind: "inbound", ...ends, timeout, handshakeTimeout: millisOf(config, "handshake_timeout_ms") || timeoutDefault };
+  return {
+    kind: "inbound",
+    ...ends,
+    timeout,
+    handshakeTimeout: millisOf(config, "handshake_timeout_ms") || connectTimeoutDefault,
+  };
 }
 
 function upstream(given: RegisteredUpstream): ProxyListener {
@@ -108,7 +113,7 @@ function upstream(given: RegisteredUpstream): ProxyListener {
     kind: "upstream",
     at: { host: given.LocalBindAddress || loopback, port: given.LocalBindPort },
     to: { kind: given.DestinationType || "service", name: given.DestinationName, datacenter: given.Datacenter ?? "" },
-    timeout: millisOf(given.Config, "connect_timeout_ms") || timeoutDefault,
+    timeout: millisOf(given.Config, "connect_timeout_ms") || connectTimeoutDefault,
   };
 }
 

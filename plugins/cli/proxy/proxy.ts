@@ -10,13 +10,13 @@
  * - The service sees neither a connection nor a byte before the caller is authorized.
  * - A new plan keeps the connections of each listener whose address stays.
  */
-import { Mesh } from "../../../core/connect/mesh/mesh.ts";
+import { ConnectService } from "../../../core/connect/mesh/mesh.ts";
 import { formatAddress, type StreamListener, type Timer } from "../../../core/ports/mod.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type ProxyListener, nameOf, type ProxyPlan } from "./plan.ts";
+import { type ProxyListener, listenerLogName, type ProxyPlan } from "./plan.ts";
 import { type ProxyOptions, relay } from "./relay.ts";
 
 const listenAgainAfter: Millis = 5_000;
@@ -33,7 +33,7 @@ export class MeshProxy {
   readonly #cancel: Cancel;
   /** By address. */
   readonly #open = new Map<string, Open>();
-  #joined: { readonly mesh: Mesh; readonly leave: () => void } | undefined;
+  #joined: { readonly mesh: ConnectService; readonly leave: () => void } | undefined;
   #changing: Promise<unknown> = Promise.resolve();
   #retry: Timer | undefined;
 
@@ -68,26 +68,29 @@ export class MeshProxy {
     for (const listener of plan.listeners) {
       await this.#listen(mesh, listener).catch((error: unknown) => {
         errors.push(messageOf(error));
-        this.#options.logger.log("error", "Cannot start listener", { listener: nameOf(listener), error: messageOf(error) });
+        this.#options.logger.log("error", "Cannot start listener", {
+          listener: listenerLogName(listener),
+          error: messageOf(error),
+        });
       });
     }
     if (errors.length > 0) this.#retry = this.#options.clock.after(listenAgainAfter, () => void this.follow(plan));
     return errors;
   }
 
-  async #joinAs(service: string): Promise<Mesh> {
+  async #joinAs(service: string): Promise<ConnectService> {
     if (this.#joined?.mesh.service === service) return this.#joined.mesh;
     this.#joined?.leave();
     await this.#keepOnly([]);
     const following = new CancelSource();
     const leave = abortWith(this.#cancel, following);
-    const mesh = await Mesh.join(this.#options, service, following);
+    const mesh = await ConnectService.join(this.#options, service, following);
     this.#joined = { mesh, leave };
     this.#options.logger.log("info", "Parsed TLS identity", { uri: mesh.uri });
     return mesh;
   }
 
-  async #listen(mesh: Mesh, proxyListener: ProxyListener): Promise<void> {
+  async #listen(mesh: ConnectService, proxyListener: ProxyListener): Promise<void> {
     const address = formatAddress(proxyListener.at);
     const open = this.#open.get(address);
     // An upstream at the public listener's address must fail to bind, and not take it over.
@@ -101,7 +104,7 @@ export class MeshProxy {
     });
     this.#open.set(address, { current, listener, closing });
     this.#options.logger.log("info", "Starting listener", {
-      listener: nameOf(proxyListener),
+      listener: listenerLogName(proxyListener),
       bind_addr: formatAddress(listener.local),
     });
   }
@@ -112,7 +115,7 @@ export class MeshProxy {
       this.#open.delete(address);
       closing.abort();
       await listener.close();
-      this.#options.logger.log("info", "Stopped listener", { listener: nameOf(current.listener) });
+      this.#options.logger.log("info", "Stopped listener", { listener: listenerLogName(current.listener) });
     }
   }
 }

@@ -1,17 +1,17 @@
 /** One connection through the proxy, from its acceptance to its end. */
-import type { Mesh, MeshOptions } from "../../../core/connect/mesh/mesh.ts";
+import type { ConnectService, ConnectServiceOptions } from "../../../core/connect/mesh/mesh.ts";
 import { type ByteStream, formatAddress, type Logger } from "../../../core/ports/mod.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { closedByUs, messageOf } from "../../../core/types/errors.ts";
+import { closedLocallyError, messageOf } from "../../../core/types/errors.ts";
 import type { ProxyListener } from "./plan.ts";
 
-export interface ProxyOptions extends MeshOptions {
+export interface ProxyOptions extends ConnectServiceOptions {
   readonly logger: Logger;
 }
 
 interface RelayOptions extends ProxyOptions {
-  readonly mesh: Mesh;
+  readonly mesh: ConnectService;
   readonly cancel: Cancel;
 }
 
@@ -54,5 +54,5 @@ async function pipe({ from, to }: { readonly from: ByteStream; readonly to: Byte
 }
 
 function close(stream: ByteStream): void {
-  stream.abort(closedByUs);
+  stream.abort(closedLocallyError);
 }

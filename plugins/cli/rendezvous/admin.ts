@@ -8,7 +8,7 @@
 import { parseRendezvousUrl } from "../../../core/config/atlas-names.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import type { HttpClient } from "../../../core/ports/http.ts";
-import { directoryInUse } from "../../../core/ports/storage.ts";
+import { directoryInUseCause } from "../../../core/ports/storage.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -18,7 +18,7 @@ import { callRendezvous, type Rendezvous, type RendezvousCall } from "../../auto
 import { CommandError } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { type FlagValues, textFlag } from "../flags.ts";
-import { adminFile, adminTokenVariable, dataDirectoryFlag, dataDirectoryOf, withRendezvous } from "./rendezvous.ts";
+import { adminFile, adminTokenVariable, dataDirectoryFlag, dataDirectoryOf, withRendezvousDirectory } from "./rendezvous.ts";
 
 export const adminFlags = {
   "data-dir": dataDirectoryFlag,
@@ -56,11 +56,11 @@ async function handleOffline(context: CliContext, directory: string, request: Ad
   }
   for (let attempt = 1; ; attempt++) {
     try {
-      return await withRendezvous(context, { directory, audit: () => {} }, (held) =>
+      return await withRendezvousDirectory(context, { directory, audit: () => {} }, (held) =>
         callRendezvous(clientOf(held), { ...request, endpoint: "http://localhost", token: held.adminToken }),
       );
     } catch (error) {
-      if (!(error instanceof AgentError) || error.cause !== directoryInUse || attempt === attemptsMax) throw error;
+      if (!(error instanceof AgentError) || error.cause !== directoryInUseCause || attempt === attemptsMax) throw error;
     }
     const host = await context.host.readFile(`${directory}/${adminFile}`).catch(() => undefined);
     try {

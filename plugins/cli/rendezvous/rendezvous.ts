@@ -38,7 +38,7 @@ interface Held extends Rendezvous {
 }
 
 /** Holds the directory while `work` runs. Rejects if it is in use or corrupt. */
-export async function withRendezvous<Result>(
+export async function withRendezvousDirectory<Result>(
   context: CliContext,
   { directory, ...options }: Omit<RendezvousOptions, "storage"> & { readonly directory: string },
   work: (held: Held) => Promise<Result>,

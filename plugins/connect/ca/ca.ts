@@ -18,25 +18,25 @@ import {
   type Caller,
   type CaRecord,
   type Certificates,
-  type Charge,
+  type TimeBudgetCharge,
   defaultCaConfiguration,
   permissionDeniedError,
   isPrimaryDatacenter,
   validityForTtl,
   type ReadOptions,
   requireWritable,
-  rootsOf,
-  settingsOf,
+  publicCaRoots,
+  parseCaSettings,
   TimeBudget,
   trustDomainFor,
-  unauthenticatedShare,
+  unauthenticatedCpuShare,
   formatColonHex,
   type WriteOptions,
 } from "../../../core/agent/internal.ts";
 import { type Cancel, deepEqual, type Millis } from "../../../core/plugin/mod.ts";
 import type { CaProvider, CaProviderOptions } from "./provider.ts";
-import { leafNames, csrError, requestedSpiffeId } from "./names.ts";
-import { leafValidity, newAuthorityNames } from "./roots.ts";
+import { leafSubjectNames, csrError, requestedSpiffeId } from "./names.ts";
+import { leafValidity, uniqueCaSubjectNames } from "./roots.ts";
 import { type CaApi, type IssuedCert, remoteCa, type ServerCaApi } from "./rpc.ts";
 import { SigningLimit } from "./signing-limit.ts";
 
@@ -50,7 +50,7 @@ interface CaOptions extends CaProviderOptions {
   readonly datacenters: { store(datacenter: string): Parameters<typeof remoteCa>[0] };
 }
 
-/** `sign` and `enrol` check the token. The callers of the other methods do that. */
+/** `sign` and `enroll` check the token. The callers of the other methods do that. */
 export class Ca implements ServerCaApi {
   readonly #options: CaOptions;
   readonly #limit: SigningLimit;
@@ -59,20 +59,26 @@ export class Ca implements ServerCaApi {
   constructor(options: CaOptions) {
     this.#options = options;
     this.#limit = new SigningLimit(options.runtime.clock);
-    this.#unauthenticatedTime = new TimeBudget(options.runtime.clock, unauthenticatedShare);
+    this.#unauthenticatedTime = new TimeBudget(options.runtime.clock, unauthenticatedCpuShare);
   }
 
   async sign(request: string, where: WriteOptions = {}): Promise<IssuedCert> {
     return this.#remote(where)?.sign(request, where) ?? (await this.#issue(request, where, "anybody")).issued;
   }
 
-  async enrol(request: string, where: WriteOptions): ReturnType<ServerCaApi["enrol"]> {
+  async enroll(request: string, where: WriteOptions): ReturnType<ServerCaApi["enroll"]> {
     const { currentConfig, tls } = this.#options;
     if (!currentConfig().autoEncrypt.allowTls)
       throw csrError("AutoEncrypt.AllowTLS must be enabled in order to use this endpoint");
     const { issued, ca } = await this.#issue(request, where, "agent");
     const { verifyServerHostname } = currentConfig().tls;
-    return { ...issued, roots: rootsOf(ca), rootsIndex: ca.modifyIndex, manualRoots: tls.authorities, verifyServerHostname };
+    return {
+      ...issued,
+      roots: publicCaRoots(ca),
+      rootsIndex: ca.modifyIndex,
+      manualRoots: tls.authorities,
+      verifyServerHostname,
+    };
   }
 
   async signIntermediate(request: string, cancel: Cancel): Promise<string> {
@@ -85,8 +91,8 @@ export class Ca implements ServerCaApi {
       const { root, key, configuration } = await provider.record();
       const own = authorityUri(trustDomainFor(root.clusterId));
       if (!deepEqual(uris, [own])) throw csrError(`incoming CSR must have the one URI ${own}, but has: ${uris.join(", ")}`);
-      const validity = validityForTtl(tools.clock.wall(), settingsOf(configuration).intermediateTtl);
-      const fields = { ...newAuthorityNames(tools, root.clusterId, "sec"), ...validity };
+      const validity = validityForTtl(tools.clock.wall(), parseCaSettings(configuration).intermediateTtl);
+      const fields = { ...uniqueCaSubjectNames(tools, root.clusterId, "sec"), ...validity };
       logger.log("info", "signing the CA certificate of a secondary datacenter", { name: fields.commonName });
       return tools.certificates.issueIntermediate({ cert: root.cert, key }, publicKey, fields);
     });
@@ -130,7 +136,7 @@ export class Ca implements ServerCaApi {
           ? ({ resource: "node", name: id.node } as const)
           : ({ resource: "service", name: id.service, isIdentity: true } as const);
       acl.demand(await acl.resolve(token, cancel), { ...subject, action: "write" });
-      // Without ACLs, a certificate of the server port is the credential, which `enrol` lacks.
+      // Without ACLs, a certificate of the server port is the credential, which `enroll` lacks.
       if (caller.accessor === "" ? holder !== "agent" : caller.accessor !== anonymousToken.accessor) charge.refund();
 
       // The clients of a secondary datacenter must get in even if the primary one signs nothing.
@@ -139,7 +145,7 @@ export class Ca implements ServerCaApi {
       const trustDomain = trustDomainFor(ca.root.clusterId);
       if (id.kind === "service" && id.trustDomain !== trustDomain)
         throw csrError(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
-      const fields = { ...leafNames({ ...id, trustDomain }, names), ...(await leafValidity(tools, ca)) };
+      const fields = { ...leafSubjectNames({ ...id, trustDomain }, names), ...(await leafValidity(tools, ca)) };
       const signer = { cert: ca.intermediate || ca.root.cert, key: ca.key };
       const leaf = await charge.measure(() =>
         certificates.issue(signer, publicKey, { ...fields, usages: ["clientAuth", "serverAuth"] }),
@@ -161,13 +167,13 @@ export class Ca implements ServerCaApi {
   #withRequest<Result>(
     request: string,
     sender: string,
-    act: (read: Awaited<ReturnType<Certificates["readRequest"]>>, charge: Charge) => Promise<Result>,
+    act: (read: Awaited<ReturnType<Certificates["readRequest"]>>, charge: TimeBudgetCharge) => Promise<Result>,
   ): Promise<Result> {
     const { provider, catalog, currentConfig } = this.#options;
     // The copy of a snapshot has the key of the real cluster.
     requireWritable(currentConfig());
     if (request.length > requestLengthMax) throw csrError(`CSR is longer than ${requestLengthMax} characters`);
-    const settings = settingsOf(catalog.ca?.configuration ?? defaultCaConfiguration);
+    const settings = parseCaSettings(catalog.ca?.configuration ?? defaultCaConfiguration);
     const read = () => provider.tools().certificates.readRequest(request);
     return this.#limit.run(sender, settings, () =>
       this.#unauthenticatedTime.spend(sender, readingTimeMax, async (charge) => act(await charge.measure(read), charge)),

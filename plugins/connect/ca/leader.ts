@@ -7,45 +7,45 @@ import {
   type CaFields,
   type CaRecord,
   type CaRoot,
-  waitForChange,
-  type Credential,
+  waitForPrimaryChange,
+  type CertificateWithKey,
   initialCaConfiguration,
   isPrimaryDatacenter,
   type LeaderRoutine,
   type LogIndex,
-  Replication,
-  type ReplicationOptions,
-  type ReplicationReadOptions,
+  SecondaryReplicator,
+  type SecondaryReplicatorOptions,
+  type PrimaryReadOptions,
   type ServerContext,
-  settingsOf,
+  parseCaSettings,
   topics,
   formatColonHex,
 } from "../../../core/agent/internal.ts";
 import { type AgentConfig, deepEqual, messageOf, type Millis, type Timer } from "../../../core/plugin/mod.ts";
 import type { CaProvider } from "./provider.ts";
-import { newCa, newAuthorityNames, pruneRoots, carryOverRoots } from "./roots.ts";
+import { newCa, uniqueCaSubjectNames, pruneRoots, carryOverRoots } from "./roots.ts";
 import { signIntermediateCall } from "./rpc.ts";
 
 const tidyInterval: Millis = 3_600_000;
 
-interface CaRoutineOptions extends ReplicationOptions, Pick<ServerContext, "catalog" | "datacenters"> {
+interface CaRoutineOptions extends SecondaryReplicatorOptions, Pick<ServerContext, "catalog" | "datacenters"> {
   readonly config: AgentConfig;
   readonly provider: CaProvider;
 }
 
 export class CaLeaderRoutine implements LeaderRoutine {
   readonly #options: CaRoutineOptions;
-  readonly #replication: Replication<"roots">;
+  readonly #replication: SecondaryReplicator<"roots">;
   #isLeading = false;
   #timer: Timer | undefined;
 
   constructor(options: CaRoutineOptions) {
     this.#options = options;
-    this.#replication = new Replication(options, "CA root", (readOptions) => ({
+    this.#replication = new SecondaryReplicator(options, "CA root", (readOptions) => ({
       tables: ["roots"],
       update: async () => ({ roots: await this.#follow(readOptions) }),
       changeOf: (_, index) =>
-        waitForChange(options.datacenters.store(readOptions.datacenter), { kind: "caRoots" }, index, readOptions),
+        waitForPrimaryChange(options.datacenters.store(readOptions.datacenter), { kind: "caRoots" }, index, readOptions),
     }));
     options.catalog.watches.watch([topics.ca], () => this.#tidyAfter(tidyInterval));
   }
@@ -96,7 +96,7 @@ export class CaLeaderRoutine implements LeaderRoutine {
     return ca.intermediate !== "" && isPrimaryDatacenter(this.#options.config);
   }
 
-  async #follow(readOptions: ReplicationReadOptions): Promise<LogIndex> {
+  async #follow(readOptions: PrimaryReadOptions): Promise<LogIndex> {
     const { provider, config, clock } = this.#options;
     const { root, index } = await this.#primaryRoot(readOptions);
     await provider.change(async (before) => {
@@ -110,7 +110,7 @@ export class CaLeaderRoutine implements LeaderRoutine {
     return index;
   }
 
-  async #primaryRoot(readOptions: ReplicationReadOptions): Promise<{ readonly root: CaRoot; readonly index: LogIndex }> {
+  async #primaryRoot(readOptions: PrimaryReadOptions): Promise<{ readonly root: CaRoot; readonly index: LogIndex }> {
     const { meta, result } = await this.#options.datacenters
       .store(readOptions.datacenter)
       .read<"caRoots">({ kind: "caRoots" }, readOptions);
@@ -124,19 +124,19 @@ export class CaLeaderRoutine implements LeaderRoutine {
    * Undefined if the intermediate is missing, of another root, past half of its lifetime, or has
    * another kind of key than the configuration names.
    */
-  async #keptUnder(root: CaRoot, ca: CaRecord | undefined): Promise<Credential | undefined> {
+  async #keptUnder(root: CaRoot, ca: CaRecord | undefined): Promise<CertificateWithKey | undefined> {
     const { certificates, clock } = this.#options.provider.tools();
     if (ca?.root.id !== root.id || ca.root.clusterId !== root.clusterId || ca.intermediate === "") return undefined;
     const { notBefore, notAfter, keyKind } = await certificates.describe(ca.intermediate);
-    if (!deepEqual(keyKind, settingsOf(ca.configuration).keyKind)) return undefined;
+    if (!deepEqual(keyKind, parseCaSettings(ca.configuration).keyKind)) return undefined;
     return clock.wall() < (notBefore + notAfter) / 2 ? { cert: ca.intermediate, key: ca.key } : undefined;
   }
 
-  async #signedUnder(root: CaRoot, configuration: CaConfiguration, readOptions: ReplicationReadOptions): Promise<Credential> {
+  async #signedUnder(root: CaRoot, configuration: CaConfiguration, readOptions: PrimaryReadOptions): Promise<CertificateWithKey> {
     const tools = this.#options.provider.tools();
     const { certificates } = tools;
-    const keys = await certificates.createKeys(settingsOf(configuration).keyKind);
-    const request = await certificates.createRequest(keys, newAuthorityNames(tools, root.clusterId, "sec"));
+    const keys = await certificates.createKeys(parseCaSettings(configuration).keyKind);
+    const request = await certificates.createRequest(keys, uniqueCaSubjectNames(tools, root.clusterId, "sec"));
     const cert = await this.#options.datacenters.store(readOptions.datacenter).call(signIntermediateCall(request), readOptions);
     const { publicKey, isAuthority } = await certificates.describe(cert);
     if (publicKey !== keys.publicKey || !isAuthority)

@@ -17,7 +17,7 @@ import {
 import { AgentError, oneLine } from "../../../core/plugin/mod.ts";
 
 /** A client does not know the cluster's trust domain yet. Consul's clients send this one, too. */
-export const unknownTrustDomain = "unknown.consul";
+export const placeholderTrustDomain = "unknown.consul";
 
 const namesMax = 64;
 /** From RFC 5280. */
@@ -32,12 +32,15 @@ interface Cluster {
 type Naming = SubjectAltNames & { readonly commonName: string };
 
 /** `label` tells the CAs of one cluster apart: "pri-" or "sec-", and eight characters. */
-export function authorityNames(trustDomain: string, label: string): Naming {
+export function caSubjectNames(trustDomain: string, label: string): Naming {
   const commonName = `${label}.consul.ca.${trustDomain.slice(0, 8)}.consul`;
   return { commonName, dnsNames: [], ipAddresses: [], uris: [authorityUri(trustDomain)] };
 }
 
-export function leafNames(id: AgentId | ServiceId, { dnsNames = [], ipAddresses = [] }: Partial<SubjectAltNames> = {}): Naming {
+export function leafSubjectNames(
+  id: AgentId | ServiceId,
+  { dnsNames = [], ipAddresses = [] }: Partial<SubjectAltNames> = {},
+): Naming {
   return { commonName: commonNameOf(id), dnsNames, ipAddresses, uris: ["node" in id ? agentUri(id) : serviceUri(id)] };
 }
 

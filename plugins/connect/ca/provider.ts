@@ -10,7 +10,7 @@ import {
   type Indexed,
   isPrimaryDatacenter,
   rejected,
-  rootsOf,
+  publicCaRoots,
   type ServerContext,
   topics,
 } from "../../../core/agent/internal.ts";
@@ -154,7 +154,7 @@ export class CaProvider {
 
   #onChange(): void {
     const { catalog, currentConfig, tls } = this.#options;
-    if (currentConfig().autoEncrypt.allowTls) tls.trustAlso(rootsOf(catalog.ca).roots.map(({ cert }) => cert));
+    if (currentConfig().autoEncrypt.allowTls) tls.trustAlso(publicCaRoots(catalog.ca).roots.map(({ cert }) => cert));
     // A restore has taken the record away, and readers of a shared answer never come by `prepare`.
     if (catalog.ca === undefined && this.#hasReaders) this.prepareSoon();
   }

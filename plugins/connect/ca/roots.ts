@@ -4,18 +4,18 @@ import {
   type CaFields,
   type CaRecord,
   type CaRoot,
-  type CaSettings,
+  type ParsedCaSettings,
   type Certificates,
-  type Credential,
+  type CertificateWithKey,
   validityForTtl,
   rootName,
-  settingsOf,
+  parseCaSettings,
   trustDomainFor,
   type Validity,
   formatColonHex,
 } from "../../../core/agent/internal.ts";
 import { type Clock, type Crypto, deepEqual, type EpochMillis, messageOf, type Millis, toHex } from "../../../core/plugin/mod.ts";
-import { authorityNames, csrError } from "./names.ts";
+import { caSubjectNames, csrError } from "./names.ts";
 
 export interface CaDependencies {
   readonly certificates: Certificates;
@@ -32,7 +32,7 @@ const retiredMax = 16;
 
 /** A CA with a root of its own, and no past. Rejects with `rejected`. */
 export async function newCa(tools: CaDependencies, clusterId: string, configuration: CaConfiguration): Promise<CaFields> {
-  const { cert, key } = await credentialFor(tools, clusterId, settingsOf(configuration)).catch((error: unknown) => {
+  const { cert, key } = await credentialFor(tools, clusterId, parseCaSettings(configuration)).catch((error: unknown) => {
     throw csrError(`error generating CA root certificate: ${messageOf(error)}`);
   });
   return { root: await rootOf(tools, { clusterId, cert }), key, intermediate: "", retired: [], configuration };
@@ -40,7 +40,7 @@ export async function newCa(tools: CaDependencies, clusterId: string, configurat
 
 /** Rotates the root if its key, certificate or kind of key changes. Rejects with `rejected`. */
 export async function reconfigureCa(tools: CaDependencies, before: CaRecord, configuration: CaConfiguration): Promise<CaFields> {
-  const [old, next] = [settingsOf(before.configuration), settingsOf(configuration)];
+  const [old, next] = [parseCaSettings(before.configuration), parseCaSettings(configuration)];
   const isSecondary = before.intermediate !== "";
   const hasSameRoot =
     old.privateKey === next.privateKey && old.rootCert === next.rootCert && deepEqual(old.keyKind, next.keyKind);
@@ -80,7 +80,7 @@ export function pruneRoots(ca: CaRecord, now: EpochMillis): CaRecord {
  */
 export async function leafValidity({ certificates, clock }: CaDependencies, ca: CaFields): Promise<Validity> {
   const now = clock.wall();
-  const { notBefore, notAfter } = validityForTtl(now, settingsOf(ca.configuration).leafTtl);
+  const { notBefore, notAfter } = validityForTtl(now, parseCaSettings(ca.configuration).leafTtl);
   // A root from a snapshot of Consul may lack the time.
   const rootEnd = ca.root.notAfter || (await certificates.describe(ca.root.cert)).notAfter;
   if (rootEnd <= now) throw csrError("The CA's root has expired. Set a new one with: consul connect ca set-config");
@@ -100,30 +100,30 @@ async function rootOf(
 }
 
 /** Each CA gets a subject of its own, because verifiers look an issuer up by it. */
-export function newAuthorityNames(
+export function uniqueCaSubjectNames(
   { crypto }: CaDependencies,
   clusterId: string,
   rank: "pri" | "sec",
-): ReturnType<typeof authorityNames> {
-  return authorityNames(trustDomainFor(clusterId), `${rank}-${toHex(crypto.randomBytes(4))}`);
+): ReturnType<typeof caSubjectNames> {
+  return caSubjectNames(trustDomainFor(clusterId), `${rank}-${toHex(crypto.randomBytes(4))}`);
 }
 
 /** How long a replaced root stays trusted. */
 function overlapOf(before: CaFields, after: CaFields): Millis {
-  return 2 * Math.max(settingsOf(before.configuration).leafTtl, settingsOf(after.configuration).leafTtl);
+  return 2 * Math.max(parseCaSettings(before.configuration).leafTtl, parseCaSettings(after.configuration).leafTtl);
 }
 
 async function credentialFor(
   tools: CaDependencies,
   clusterId: string,
-  { privateKey, rootCert, keyKind, rootTtl }: CaSettings,
-): Promise<Credential> {
+  { privateKey, rootCert, keyKind, rootTtl }: ParsedCaSettings,
+): Promise<CertificateWithKey> {
   const { certificates, crypto, clock } = tools;
   const keys = await (privateKey === "" ? certificates.createKeys(keyKind) : certificates.readKey(privateKey));
   const now = clock.wall();
   if (rootCert === "") {
     const serial = `01${toHex(crypto.randomBytes(rootSerialBytes))}`;
-    const fields = { ...newAuthorityNames(tools, clusterId, "pri"), ...validityForTtl(now, rootTtl), serial };
+    const fields = { ...uniqueCaSubjectNames(tools, clusterId, "pri"), ...validityForTtl(now, rootTtl), serial };
     return certificates.createAuthority(fields, keys);
   }
   // Anybody may read the roots, so a key in the same text would be public.

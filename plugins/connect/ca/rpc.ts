@@ -10,7 +10,7 @@ import {
   decodeCaConfiguration,
   decodeQueryOptions,
   decodeRoots,
-  encodeJsonObject,
+  jsonObjectToMsgpackMap,
   encodeMap,
   encodeTime,
   Fields,
@@ -26,7 +26,7 @@ import {
   type Validity,
   writeCall,
   type WriteOptions,
-  writeRoots,
+  caRootsToStruct,
 } from "../../../core/agent/internal.ts";
 import { type Cancel, messageOf } from "../../../core/plugin/mod.ts";
 import { signingRateLimitError } from "./signing-limit.ts";
@@ -66,7 +66,7 @@ export interface ServerCaApi extends CaApi {
   /** Signs the request of a secondary datacenter. Both texts are PEM. */
   signIntermediate(request: string, cancel: Cancel): Promise<string>;
   /** Demands node:write for the node in the request. */
-  enrol(request: string, caller: WriteOptions): Promise<AutoEncryptResponse & IssuedCert & { readonly rootsIndex: LogIndex }>;
+  enroll(request: string, caller: WriteOptions): Promise<AutoEncryptResponse & IssuedCert & { readonly rootsIndex: LogIndex }>;
 }
 
 const methods = {
@@ -74,7 +74,7 @@ const methods = {
   signIntermediate: "ConnectCA.SignIntermediate",
   get: "ConnectCA.ConfigurationGet",
   set: "ConnectCA.ConfigurationSet",
-  enrol: "AutoEncrypt.Sign",
+  enroll: "AutoEncrypt.Sign",
 };
 
 export function caMethods(ca: ServerCaApi): readonly RpcMethod[] {
@@ -104,14 +104,14 @@ export function caMethods(ca: ServerCaApi): readonly RpcMethod[] {
       handle: (args, { cancel }) => ca.configure(decodeCaConfiguration(args.fields("Config")), { cancel }).then(() => null),
     },
     {
-      name: methods.enrol,
+      name: methods.enroll,
       needs: "inside",
       allowsUnverifiedCallers: true,
       async handle(args, { cancel }) {
-        const signed = await ca.enrol(args.text("CSR"), { token: args.text("Token"), cancel });
+        const signed = await ca.enroll(args.text("CSR"), { token: args.text("Token"), cancel });
         return {
           IssuedCert: encodeIssued(signed),
-          ConnectCARoots: { ...writeRoots(signed.roots, encodeTime), Index: signed.rootsIndex },
+          ConnectCARoots: { ...caRootsToStruct(signed.roots, encodeTime), Index: signed.rootsIndex },
           ManualCARoots: signed.manualRoots,
           VerifyServerHostname: signed.verifyServerHostname,
         };
@@ -145,7 +145,7 @@ export function signIntermediateCall(request: string): Call<string> {
 }
 
 export function autoEncryptSignCall(request: string): Call<AutoEncryptResponse> {
-  return writeCall(methods.enrol, { CSR: request }, (reply) => {
+  return writeCall(methods.enroll, { CSR: request }, (reply) => {
     const fields = new Fields(reply);
     return {
       cert: fields.fields("IssuedCert").text("CertPEM"),
@@ -182,5 +182,10 @@ function decodeIssued(fields: Fields): IssuedCert {
 }
 
 function encodeConfiguration({ provider, config, state, isForced }: CaConfiguration): Struct {
-  return { Provider: provider, Config: encodeJsonObject(config), State: encodeMap(state), ForceWithoutCrossSigning: isForced };
+  return {
+    Provider: provider,
+    Config: jsonObjectToMsgpackMap(config),
+    State: encodeMap(state),
+    ForceWithoutCrossSigning: isForced,
+  };
 }

@@ -7,7 +7,7 @@ import {
   connectionAction,
   findDecidingIntention,
   defaultIntentionAction,
-  endOf,
+  createIntentionEnd,
   type Intention,
   type IntentionEnd,
   intentionText,
@@ -23,7 +23,7 @@ import {
   type HttpReply,
   type HttpRequest,
   isPretty,
-  jsonInOrder,
+  jsonInInsertionOrder,
   jsonReply,
   readBody,
   readToken,
@@ -60,7 +60,7 @@ async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<H
   const target = asString(body["Target"]);
   if (target === "") throw badRequest("Target service must be specified");
   const source = sourceOf(asString(body["ClientCertURI"]));
-  const destination = endOf(target);
+  const destination = createIntentionEnd(target);
   agent.acl.demand(await callerOf(agent, request), { resource: "service", action: "write", name: target });
   const token = readToken(request);
   const found = await agent.cache.read<"intentionMatch">(
@@ -76,14 +76,14 @@ async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<H
     Authorized: (deciding ? connectionAction(deciding) : defaultIntentionAction(acl)) === "allow",
     Reason: reasonOf(deciding, acl),
   };
-  return jsonReply(jsonInOrder(verdict), isPretty(request, agent), 200, cacheHeaders(found));
+  return jsonReply(jsonInInsertionOrder(verdict), isPretty(request, agent), 200, cacheHeaders(found));
 }
 
 function sourceOf(uri: string): IntentionEnd {
   const client = parseSpiffe(uri);
   if (client === undefined) throw badRequest("ClientCertURI not a valid Connect identifier");
   if (client.kind !== "service") throw badRequest("ClientCertURI not a valid Service identifier");
-  return endOf(client.service, client.namespace);
+  return createIntentionEnd(client.service, client.namespace);
 }
 
 function reasonOf(deciding: Intention | undefined, acl: AclConfig): string {

@@ -2,14 +2,14 @@
  * /v1/connect/ca/: the roots and the configuration of the servers' certificate authority.
  * /v1/agent/connect/ca/: the roots and the certificates of services, from the agent's memory.
  */
-import { type QueryResults, writeRoots } from "../../../core/agent/internal.ts";
+import { type QueryResults, caRootsToStruct } from "../../../core/agent/internal.ts";
 import { type JsonObject, messageOf, parseBool, utf8 } from "../../../core/plugin/mod.ts";
 import {
   any,
   type ApiContext,
   bool,
   cacheHeaders,
-  custom,
+  customUnmarshaler,
   emptyReply,
   asStruct,
   asBoolean,
@@ -18,17 +18,17 @@ import {
   type HttpRequest,
   isPretty,
   jsonBody,
-  jsonInOrder,
+  jsonInInsertionOrder,
   jsonReply,
   jsonString,
-  jsonValue,
+  jsonWithSortedKeys,
   map,
   metaHeaders,
   parseWriteOptions,
   readBody,
   readParameters,
   refuseNamespace,
-  rendered,
+  buildRenderedReply,
   type Route,
   serveShared,
   string,
@@ -74,26 +74,26 @@ function roots(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
     showConsistency: false,
     errorsCarryIndex: true,
     render(result, meta, pretty) {
-      if (!isPem) return rendered(200, jsonBody(rootsJson(result), pretty), meta, undefined);
+      if (!isPem) return buildRenderedReply(200, jsonBody(rootsJson(result), pretty), meta, undefined);
       const pem = result.roots.flatMap(({ cert, intermediates }) => [cert, ...intermediates]).join("");
-      return rendered(200, utf8(pem), meta, undefined, ["Content-Type", "application/pem-certificate-chain"]);
+      return buildRenderedReply(200, utf8(pem), meta, undefined, ["Content-Type", "application/pem-certificate-chain"]);
     },
   });
 }
 
 function rootsJson(roots: QueryResults["caRoots"]): string {
-  return jsonInOrder(writeRoots(roots, timeJson));
+  return jsonInInsertionOrder(caRootsToStruct(roots, timeJson));
 }
 
 async function configuration({ agent }: ApiContext, ca: CaApi, request: HttpRequest): Promise<HttpReply> {
   const found = await ca.configuration(readParameters(request, agent).options);
   const json =
-    `{"Provider":${jsonString(found.provider)},"Config":${jsonValue(found.config)},"State":${jsonValue(found.state ?? null)},` +
+    `{"Provider":${jsonString(found.provider)},"Config":${jsonWithSortedKeys(found.config)},"State":${jsonWithSortedKeys(found.state ?? null)},` +
     `"ForceWithoutCrossSigning":${found.isForced},"CreateIndex":${found.createIndex},"ModifyIndex":${found.modifyIndex}}`;
   return jsonReply(json, isPretty(request, agent));
 }
 
-const configurationType = custom(
+const configurationType = customUnmarshaler(
   struct("", {
     Provider: string,
     Config: map(any),
@@ -133,7 +133,7 @@ async function leaf({ agent }: ApiContext, leaves: Pick<LeafCertificates, "read"
   const { options, blocking } = readParameters(request, agent);
   const found = await leaves.read(request.rest, options, blocking);
   const { serial, cert, key, uri, notBefore, notAfter, index } = found.leaf;
-  const json = jsonInOrder({
+  const json = jsonInInsertionOrder({
     SerialNumber: serial,
     CertPEM: cert,
     PrivateKeyPEM: key,

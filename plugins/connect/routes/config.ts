@@ -2,22 +2,22 @@
 import {
   type ConfigEntryRecord,
   type ConnectCommand,
-  entryKindOf,
+  requireEntryKind,
   entryKinds,
   entryShapes,
   goQuote,
   hashOf,
   intentionsKind,
   isEntryKind,
-  jsonBodyMax,
+  jsonBodyLimits,
   type LogIndex,
   unsupportedEntryKinds,
   parseEntry,
   parseJson,
   parseUint64,
   rejected,
-  shapedJson,
-  storedName,
+  stringifyByShape,
+  canonicalEntryName,
   requireVisible,
 } from "../../../core/agent/internal.ts";
 import { AgentError, messageOf, text, utf8 } from "../../../core/plugin/mod.ts";
@@ -35,14 +35,14 @@ import {
   parseWriteOptions,
   readParameters,
   refuseNamespace,
-  rendered,
+  buildRenderedReply,
   type Route,
   serveShared,
   textHeaders,
 } from "../../http/internal.ts";
 import { isUnknownKindError, supportsIntentionEntries } from "../supported-kinds.ts";
 
-export function configRoutes(context: ApiContext): readonly Route[] {
+export function configEntryRoutes(context: ApiContext): readonly Route[] {
   return [
     { path: "/v1/config", methods: ["PUT"], needs: "store", handle: (request) => put(context, request) },
     {
@@ -57,15 +57,19 @@ export function configRoutes(context: ApiContext): readonly Route[] {
 async function put(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const body = text(await request.body(jsonBodyBytesMax));
-  const entry = decoding(() => parseEntry(parseJson(body, { extent: "first", limits: jsonBodyMax })));
+  const entry = decoding(() => parseEntry(parseJson(body, { extent: "first", limits: jsonBodyLimits })));
   return booleanReply(await write(context, request, { kind: "configEntryPut", entry }), isPretty(request, context.agent));
 }
 
 async function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { kind, name } = targetOf(request);
   if (name === undefined) throw new HttpError(404, "Must provide both a kind and name to delete");
-  const entryKind = entryKindOf(kind);
-  const isDeleted = await write(context, request, { kind: "configEntryDelete", entryKind, name: storedName(entryKind, name) });
+  const entryKind = requireEntryKind(kind);
+  const isDeleted = await write(context, request, {
+    kind: "configEntryDelete",
+    entryKind,
+    name: canonicalEntryName(entryKind, name),
+  });
   return jsonReply(casIndex(request) === undefined ? "{}" : String(isDeleted), isPretty(request, context.agent));
 }
 
@@ -125,8 +129,8 @@ async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply
       render(result, meta, pretty) {
         const found = requireVisible(result);
         // The reply for a missing entry has an index, so that a client can wait for the entry.
-        if (found === undefined) return rendered(404, utf8(notFound(entryKind, name)), meta, undefined, textHeaders);
-        return rendered(200, jsonBody(recordJson(found), pretty), meta, undefined);
+        if (found === undefined) return buildRenderedReply(404, utf8(notFound(entryKind, name)), meta, undefined, textHeaders);
+        return buildRenderedReply(200, jsonBody(recordJson(found), pretty), meta, undefined);
       },
     });
   } catch (error) {
@@ -145,7 +149,7 @@ export function sharedReadOptions({ agent }: ApiContext, request: HttpRequest) {
 }
 
 function recordJson({ entry, createIndex, modifyIndex }: ConfigEntryRecord): string {
-  return `${shapedJson(entryShapes[entry.Kind], entry).slice(0, -1)},"Hash":${hashOf(entry)},"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`;
+  return `${stringifyByShape(entryShapes[entry.Kind], entry).slice(0, -1)},"Hash":${hashOf(entry)},"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`;
 }
 
 function targetOf(request: HttpRequest): { readonly kind: string; readonly name: string | undefined } {

@@ -3,10 +3,10 @@ import {
   type ChainOverrides,
   chainShape,
   decodeStruct,
-  jsonBodyMax,
+  jsonBodyLimits,
   overridesShape,
   parseJson,
-  shapedJson,
+  stringifyByShape,
 } from "../../../core/agent/internal.ts";
 import { messageOf, text } from "../../../core/plugin/mod.ts";
 import {
@@ -17,8 +17,8 @@ import {
   jsonBody,
   readParameters,
   refuseNamespace,
-  rendered,
-  requirePathName,
+  buildRenderedReply,
+  requirePathSuffix,
   type Route,
   serveShared,
 } from "../../http/internal.ts";
@@ -35,7 +35,7 @@ export function discoveryChainRoutes(context: ApiContext): readonly Route[] {
 
 async function chain(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const parameters = readParameters(request, context.agent);
-  const service = requirePathName(request, "Bad request: Missing chain name");
+  const service = requirePathSuffix(request, "Bad request: Missing chain name");
   refuseNamespace(request);
   const overrides = request.method === "POST" ? parseOverrides(text(await request.body(overridesBytesMax))) : {};
   if (!meshGatewayModes.has(overrides.OverrideMeshGateway?.Mode))
@@ -48,13 +48,13 @@ async function chain(context: ApiContext, request: HttpRequest): Promise<HttpRep
     errorsCarryIndex: true,
     cacheable: true,
     render: (result, meta, pretty, consistency) =>
-      rendered(200, jsonBody(`{"Chain":${shapedJson(chainShape, result)}}`, pretty), meta, consistency),
+      buildRenderedReply(200, jsonBody(`{"Chain":${stringifyByShape(chainShape, result)}}`, pretty), meta, consistency),
   });
 }
 
 function parseOverrides(body: string): ChainOverrides {
   try {
-    return decodeStruct(overridesShape, parseJson(body, { extent: "first", limits: jsonBodyMax }), "agent");
+    return decodeStruct(overridesShape, parseJson(body, { extent: "first", limits: jsonBodyLimits }), "agent");
   } catch (error) {
     throw new HttpError(400, `Bad request: Request decoding failed: ${messageOf(error)}`);
   }

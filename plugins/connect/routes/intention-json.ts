@@ -1,28 +1,28 @@
 /** Intentions in the bodies of requests and replies. */
 import {
   decodeStruct,
-  endFields,
+  endsToWireFields,
   type IntentionDraft,
   type IntentionRecord,
   unsupportedIntentionFields,
   precedenceOf,
-  readEnds,
-  readJson,
+  endsFromWireFields,
+  parseLiteralJsonBody,
   type RequestPermission,
-  requestRulesShape,
-  shapedJson,
+  l7IntentionShape,
+  stringifyByShape,
   withoutEmpty,
 } from "../../../core/agent/internal.ts";
 import { AgentError, type Json } from "../../../core/plugin/mod.ts";
 import {
   any,
-  custom,
+  customUnmarshaler,
   decodeAs,
   asStruct,
   HttpError,
   type HttpRequest,
   int,
-  jsonInOrder,
+  jsonInInsertionOrder,
   jsonStringMap,
   map,
   asNumber,
@@ -38,7 +38,7 @@ import {
 /** Has room for the fullest Meta, also if it is escaped. */
 const bodyBytesMax = 256 * 1024;
 
-export const intentionBody = custom(
+export const intentionBodyGoType = customUnmarshaler(
   struct(
     "struct { Hash string; CreatedAt string; UpdatedAt string; *structs.Alias }",
     {
@@ -66,13 +66,13 @@ export const intentionBody = custom(
 );
 
 /** Rejects with {@link HttpError}. */
-export async function readDraft(request: HttpRequest): Promise<IntentionDraft> {
+export async function readIntentionBody(request: HttpRequest): Promise<IntentionDraft> {
   const bytes = await request.body(bodyBytesMax);
   try {
-    const body = asStruct(decodeAs(intentionBody, readJson(bytes), { unknownFields: "refuse" })) ?? {};
+    const body = asStruct(decodeAs(intentionBodyGoType, parseLiteralJsonBody(bytes), { unknownFields: "refuse" })) ?? {};
     return {
       id: asString(body["ID"]),
-      ...readEnds((name) => asString(body[name])),
+      ...endsFromWireFields((name) => asString(body[name])),
       sourceType: asString(body["SourceType"]),
       action: asString(body["Action"]),
       permissions: decodePermissions((body["Permissions"] ?? null) as Json),
@@ -95,7 +95,7 @@ export function intentionJson(row: IntentionRecord): string {
     UpdatedAt: row.id && timeJson(row.updated),
     ID: row.id,
     Description: row.description,
-    ...endFields(row),
+    ...endsToWireFields(row),
     Action: permissions.length > 0 ? "" : row.action,
   });
   const rules = { ...withoutEmpty({ Permissions: permissions }), ...(jwt && { JWT: jwt }) };
@@ -108,12 +108,12 @@ export function intentionJson(row: IntentionRecord): string {
     ModifyIndex: row.modifyIndex,
   });
   const meta = Object.keys(row.meta).length > 0 ? `{"Meta":${jsonStringMap(row.meta)}}` : "{}";
-  const members = [jsonInOrder(head), shapedJson(requestRulesShape, rules), meta, jsonInOrder(tail)].map((json) =>
-    json.slice(1, -1),
+  const members = [jsonInInsertionOrder(head), stringifyByShape(l7IntentionShape, rules), meta, jsonInInsertionOrder(tail)].map(
+    (json) => json.slice(1, -1),
   );
   return `{${members.filter(Boolean).join(",")}}`;
 }
 
 function decodePermissions(Permissions: Json): readonly RequestPermission[] {
-  return (decodeStruct(requestRulesShape, { Permissions }, "user")["Permissions"] ?? []) as readonly RequestPermission[];
+  return (decodeStruct(l7IntentionShape, { Permissions }, "user")["Permissions"] ?? []) as readonly RequestPermission[];
 }

@@ -1,6 +1,6 @@
 /** /v1/connect/intentions: by ID as in Consul 1.8, and by names (`exact`) as in later versions. */
 import {
-  checkMatchedNames,
+  checkMatchNameLimit,
   checkSourceType,
   collectInSteps,
   type Command,
@@ -13,7 +13,7 @@ import {
   type IntentionDraft,
   type IntentionEnd,
   validateIntentionId,
-  intentionNotFound,
+  intentionNotFoundText,
   intentionPut,
   type IntentionRecord,
   deleteNotFoundError,
@@ -30,21 +30,21 @@ import {
   type HttpReply,
   type HttpRequest,
   isPretty,
-  type JsonParts,
+  type JsonTextParts,
   jsonReply,
   jsonString,
-  listParts,
+  jsonListFieldParts,
   type Method,
   parseWriteOptions,
   readParameters,
   refuseNamespace,
   renderObjectReply,
-  renderersOf,
+  shortAndLongRenderers,
   type Route,
   serveShared,
 } from "../../http/internal.ts";
 import { serversTooOldError, sharedReadOptions } from "./config.ts";
-import { intentionBody, intentionJson, readDraft } from "./intention-json.ts";
+import { intentionBodyGoType, intentionJson, readIntentionBody } from "./intention-json.ts";
 
 type Handler = (context: ApiContext, request: HttpRequest) => Promise<HttpReply>;
 
@@ -53,7 +53,7 @@ export function intentionRoutes(context: ApiContext): readonly Route[] {
     path: `/v1/connect/intentions${suffix}`,
     methods: Object.keys(handlers) as Method[],
     needs: "store",
-    body: intentionBody,
+    body: intentionBodyGoType,
     handle(request) {
       refuseNamespace(request);
       return (handlers[request.method] as Handler)(context, request);
@@ -82,11 +82,11 @@ function match(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   if (side !== "source" && side !== "destination") throw rejected("'by' parameter must be one of 'source' or 'destination'");
   const names = [...new Set(request.query.all("name"))].sort(compareAsUtf8);
   if (names.length === 0) throw notSet("name");
-  checkMatchedNames(names.length);
-  function* parts(lists: readonly (readonly IntentionRecord[])[]): JsonParts {
+  checkMatchNameLimit(names.length);
+  function* parts(lists: readonly (readonly IntentionRecord[])[]): JsonTextParts {
     for (const [at, rows] of lists.entries()) {
       const key = `${at === 0 ? "{" : ","}${jsonString(names[at] ?? "")}:`;
-      yield rows.length === 0 ? `${key}null` : `${yield* listParts(`${key}[`, rows, intentionJson)}]`;
+      yield rows.length === 0 ? `${key}null` : `${yield* jsonListFieldParts(`${key}[`, rows, intentionJson)}]`;
     }
     yield "}";
   }
@@ -96,7 +96,7 @@ function match(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
     layout: JSON.stringify(names),
     showConsistency: true,
     cacheable: true,
-    ...renderersOf<readonly IntentionRecord[]>(function* (lists, meta, pretty, consistency) {
+    ...shortAndLongRenderers<readonly IntentionRecord[]>(function* (lists, meta, pretty, consistency) {
       return yield* renderObjectReply([yield* collectInSteps(lists)], meta, parts, { pretty, consistency });
     }),
   });
@@ -125,7 +125,7 @@ async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply
 async function find({ agent }: ApiContext, request: HttpRequest, key: { readonly id: string; readonly between?: IntentionEnds }) {
   const { options } = readParameters(request, agent);
   const found = await agent.store.read<"intention">({ kind: "intention", ...key }, options).catch((error) => {
-    if (messageOf(error).endsWith(intentionNotFound)) return undefined;
+    if (messageOf(error).endsWith(intentionNotFoundText)) return undefined;
     throw error;
   });
   return requireVisible(found?.result);
@@ -137,12 +137,12 @@ async function shown(
   found: Promise<IntentionRecord | undefined>,
 ): Promise<HttpReply> {
   const row = await found;
-  if (row === undefined) throw new HttpError(404, intentionNotFound);
+  if (row === undefined) throw new HttpError(404, intentionNotFoundText);
   return jsonReply(intentionJson(row), isPretty(request, agent));
 }
 
 async function put(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const command = putById(context, await readDraft(request), request.method === "PUT" ? request.rest : undefined);
+  const command = putById(context, await readIntentionBody(request), request.method === "PUT" ? request.rest : undefined);
   const result = await write(context, request, command);
   return jsonReply(`{"ID":${jsonString(result.kind === "stored" ? result.id : "")}}`, isPretty(request, context.agent));
 }
@@ -170,7 +170,7 @@ function getExact(context: ApiContext, request: HttpRequest): Promise<HttpReply>
 
 async function putExact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const ends = endsFrom(request);
-  const draft = { ...(await readDraft(request)), ...ends, id: "" };
+  const draft = { ...(await readIntentionBody(request)), ...ends, id: "" };
   if (!(await writeByNames(context, request, intentionPut(context, "upsert", draft)))) {
     if (draft.permissions.length > 0) throw serversTooOldError();
     await write(context, request, putById(context, draft, (await findByMatch(context, request, ends))?.id));

@@ -6,52 +6,55 @@
 import { unsupportedCheckFields, unsupportedServiceFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import {
   bool,
-  custom,
+  customUnmarshaler,
   type GoType,
-  lenient,
+  allowUnknownFields,
   pointer,
   safeInt as int,
   slice,
-  strict,
+  disallowUnknownFields,
   string,
   struct,
 } from "../../../core/go/json-decode.ts";
-import { goFields, withSnakeCaseAliases, proxyType } from "./go-types.ts";
+import { goFieldsOfShape, withSnakeCaseAliases, proxyConfigGoType } from "./go-types.ts";
 import { checkDefinitionTable, serviceDefinitionTable } from "../../../core/config/definitions/tables.ts";
-import { portTable } from "../../../core/catalog/model/record-tables.ts";
-import { variant } from "../../../core/schema/table.ts";
+import { servicePortShape } from "../../../core/catalog/model/record-tables.ts";
+import { shapeVariant } from "../../../core/schema/table.ts";
 
 /** Consul decodes into structs without a name. Its errors also list their fields. */
 const anonymous = "struct { *structs.Alias }";
 
 const onlyInCamelCase = ["AliasNode", "AliasService", "SuccessBeforePassing", "FailuresBeforeCritical", "OutputMaxSize"];
 const commonCheckFields = {
-  ...withSnakeCaseAliases(goFields(variant(checkDefinitionTable, { ID: null, Token: null }), { int }), onlyInCamelCase),
+  ...withSnakeCaseAliases(
+    goFieldsOfShape(shapeVariant(checkDefinitionTable, { ID: null, Token: null }), { int }),
+    onlyInCamelCase,
+  ),
   args: slice(string),
 };
 
 /** The body of /v1/agent/check/register. */
-export const checkDefinitionType = custom(
+export const checkDefinitionType = customUnmarshaler(
   struct(anonymous, { ID: string, Token: string, ...commonCheckFields }, unsupportedCheckFields),
 );
 
 /** A check inside a service. Its ID is called CheckID, and it has no token of its own. */
-const checkType = custom(
+const checkType = customUnmarshaler(
   struct(anonymous, { CheckID: string, ProxyHTTP: string, ProxyGRPC: string, ...commonCheckFields }, unsupportedCheckFields),
 );
 
 /** The body of /v1/agent/service/register, and also a sidecar service inside such a body. */
-export const serviceDefinitionType: GoType = strict(
+export const serviceDefinitionType: GoType = disallowUnknownFields(
   struct(
     anonymous,
     {
-      ...withSnakeCaseAliases(goFields(serviceDefinitionTable, { int })),
+      ...withSnakeCaseAliases(goFieldsOfShape(serviceDefinitionTable, { int })),
       Kind: { kind: "string", goName: "structs.ServiceKind" },
-      Ports: slice(struct("structs.ServicePort", goFields(portTable, { int })), "structs.ServicePorts"),
+      Ports: slice(struct("structs.ServicePort", goFieldsOfShape(servicePortShape, { int })), "structs.ServicePorts"),
       Check: checkType,
       Checks: slice(pointer(checkType), "structs.CheckTypes"),
-      Proxy: proxyType,
-      Connect: lenient(
+      Proxy: proxyConfigGoType,
+      Connect: allowUnknownFields(
         struct(anonymous, {
           Native: bool,
           get SidecarService() {

@@ -9,7 +9,7 @@ import { mapFields } from "../../../core/schema/table.ts";
 type Scalars = Partial<Record<Shape["kind"], go.GoType>>;
 const defaultScalars: Scalars = { string: go.string, bool: go.bool, int: go.int, uint: go.uint64 };
 
-export function goFields(struct: StructShape, scalars: Scalars = {}): go.GoFields {
+export function goFieldsOfShape(struct: StructShape, scalars: Scalars = {}): go.GoFields {
   return mapFields(struct, (shape, name) => goType(shape, name, scalars));
 }
 
@@ -25,16 +25,16 @@ function goType(shape: Shape, name: string, scalars: Scalars): go.GoType {
   if (shape.kind === "list") {
     const item = goType(shape.of, name.slice(0, -1), scalars);
     return shape.of.kind === "struct" && !shape.of.goName
-      ? go.slice(go.pointer(go.custom(item)), `structs.${name}`)
+      ? go.slice(go.pointer(go.customUnmarshaler(item)), `structs.${name}`)
       : go.slice(item);
   }
   if (shape.kind !== "struct") return scalars[shape.kind] ?? defaultScalars[shape.kind] ?? go.any;
-  if (shape.goName) return go.struct(shape.goName, goFields(shape, scalars));
+  if (shape.goName) return go.struct(shape.goName, goFieldsOfShape(shape, scalars));
   return go.struct(
     `structs.${name}`,
-    withSnakeCaseAliases(goFields(shape, scalars)),
+    withSnakeCaseAliases(goFieldsOfShape(shape, scalars)),
     name === "Upstream" ? unsupportedUpstreamFields : {},
   );
 }
 
-export const proxyType = go.custom(goType(proxyShape, "ConnectProxyConfig", { int: go.safeInt }));
+export const proxyConfigGoType = go.customUnmarshaler(goType(proxyShape, "ConnectProxyConfig", { int: go.safeInt }));

@@ -3,7 +3,7 @@
  * Keys of features that this agent does not have show what Consul shows if the feature is off.
  * Secrets are shown as "hidden".
  */
-import { withoutSecrets } from "../../../core/config/discovery-text.ts";
+import { redactAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import type { Json, JsonObject } from "../../../core/types/json.ts";
 import type { AgentConfig, ListenAddress } from "../../../core/config/config.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
@@ -96,13 +96,13 @@ function identity(agent: AgentApi): JsonObject {
     ReconnectTimeoutWAN: duration(config.reconnectTimeoutWan),
     RejoinAfterLeave: config.rejoinAfterLeave,
     RetryJoinIntervalLAN: duration(config.retryInterval),
-    RetryJoinLAN: config.retryJoin.map(withoutSecrets),
+    RetryJoinLAN: config.retryJoin.map(redactAutoJoinEntry),
     RetryJoinMaxAttemptsLAN: config.retryMax,
-    StartJoinAddrsLAN: config.startJoin.map(withoutSecrets),
+    StartJoinAddrsLAN: config.startJoin.map(redactAutoJoinEntry),
     RetryJoinIntervalWAN: duration(config.retryIntervalWan),
-    RetryJoinWAN: config.retryJoinWan.map(withoutSecrets),
+    RetryJoinWAN: config.retryJoinWan.map(redactAutoJoinEntry),
     RetryJoinMaxAttemptsWAN: config.retryMaxWan,
-    StartJoinAddrsWAN: config.startJoinWan.map(withoutSecrets),
+    StartJoinAddrsWAN: config.startJoinWan.map(redactAutoJoinEntry),
     DataDir: config.dataDir ?? "",
     Datacenter: config.datacenter,
     PrimaryDatacenter: config.acl.primaryDatacenter,

@@ -1,6 +1,6 @@
 /** /v1/agent/: the agent itself, its members, its metrics, joining, leaving and reloading. */
 import { effectiveNodeMeta } from "../../../core/config/config.ts";
-import { isDiscovery } from "../../../core/config/discovery-text.ts";
+import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -8,13 +8,13 @@ import { debugConfig } from "./agent-config.ts";
 import { agentRead, agentWrite, callerOf, aclFilteredHeaders } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { jsonArray, jsonMap, jsonString, jsonStringMap, jsonValue } from "../../../core/go/json-write.ts";
-import { isReadable, metricsJson, streamMetrics } from "./metrics.ts";
-import { prometheusText, prometheusType } from "./prometheus.ts";
+import { jsonArray, jsonMap, jsonString, jsonStringMap, jsonWithSortedKeys } from "../../../core/go/json-write.ts";
+import { isReadableMetrics, metricsJson, streamMetrics } from "./metrics.ts";
+import { prometheusText, prometheusContentType } from "./prometheus.ts";
 import { isPretty } from "../query.ts";
 import { emptyReply, HttpError, jsonReply } from "../reply.ts";
 import { coordinateJson, memberJson } from "../shapes.ts";
-import { agentEvidenceRoutes } from "./agent-evidence.ts";
+import { memberFailureEvidenceRoutes } from "./agent-evidence.ts";
 import type { AgentTokenKind } from "../../../core/config/acl.ts";
 import { string, struct } from "../../../core/go/json-decode.ts";
 import { readBody, asString } from "../bodies.ts";
@@ -27,7 +27,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
   return [
     { path: "/v1/agent/self", methods: ["GET"], needs: agentRead, handle: (request) => self(context, request) },
     { path: "/v1/agent/members", methods: ["GET"], needs: "inside", handle: (request) => members(context, request) },
-    ...agentEvidenceRoutes(context),
+    ...memberFailureEvidenceRoutes(context),
     agentTokenRoute(context),
     {
       path: "/v1/agent/host",
@@ -75,7 +75,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
       methods: ["PUT"],
       needs: agentWrite,
       async handle(request) {
-        if (isDiscovery(request.rest))
+        if (isAutoJoinEntry(request.rest))
           throw new HttpError(400, 'The API takes no providers, because they run programs and read files. Use "consul join".');
         await agent.cluster.join([request.rest], request.query.get("wan") === "" ? "lan" : "wan");
         return emptyReply();
@@ -102,7 +102,7 @@ function self(context: ApiContext, request: HttpRequest): HttpReply {
     `"Revision":"","Server":${config.server},"Version":${jsonString(agent.version)},"BuildDate":"1970-01-01T00:00:01Z"}`;
   const coordinate = config.disableCoordinates ? "null" : coordinateJson(agent.cluster.coordinate());
   const json =
-    `{"Config":${summary},"DebugConfig":${jsonValue(debugConfig(agent))},"Coord":${coordinate},"Member":${memberJson(agent.cluster.self())},` +
+    `{"Config":${summary},"DebugConfig":${jsonWithSortedKeys(debugConfig(agent))},"Coord":${coordinate},"Member":${memberJson(agent.cluster.self())},` +
     `"Stats":${jsonMap(agent.stats(), jsonStringMap)},"Meta":${jsonStringMap(effectiveNodeMeta(config))}}`;
   return jsonReply(json, isPretty(request, agent));
 }
@@ -151,10 +151,11 @@ function metrics(context: ApiContext, request: HttpRequest): HttpReply {
   const accept = request.header("accept") ?? "";
   const { metrics: readable } = context;
   const prometheus = request.query.get("format") === "prometheus" || /openmetrics|version=0\.0\.4/.test(accept);
-  const totals = prometheus && isReadable(readable) ? readable.totals() : undefined;
-  if (totals !== undefined) return { status: 200, headers: ["Content-Type", prometheusType], body: utf8(prometheusText(totals)) };
+  const totals = prometheus && isReadableMetrics(readable) ? readable.totals() : undefined;
+  if (totals !== undefined)
+    return { status: 200, headers: ["Content-Type", prometheusContentType], body: utf8(prometheusText(totals)) };
   if (prometheus) throw new HttpError(415, "Prometheus is not enabled since its retention time is not positive");
-  if (!isReadable(readable)) throw notSupported("/v1/agent/metrics on this runtime");
+  if (!isReadableMetrics(readable)) throw notSupported("/v1/agent/metrics on this runtime");
   return jsonReply(metricsJson(readable), isPretty(request, context.agent));
 }
 

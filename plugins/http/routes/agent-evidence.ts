@@ -3,8 +3,8 @@
  * cause, which members confirmed that, and the result. Consul does not have this endpoint.
  */
 import type { Authorizer } from "../../../core/acl/authorizer.ts";
-import type { SuspicionReport, SuspicionReportCause, Evidence } from "../../../core/api/cluster.ts";
-import type { DiscoveryResult } from "../../../core/api/discovery.ts";
+import type { SuspicionReport, SuspicionReportCause, FailureDetectorReport } from "../../../core/api/cluster.ts";
+import type { AutoJoinResult } from "../../../core/api/discovery.ts";
 import { agentRead, callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
@@ -12,7 +12,7 @@ import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty } from "../query.ts";
 import { jsonReply, HttpError } from "../reply.ts";
 
-export function agentEvidenceRoutes(context: ApiContext): readonly Route[] {
+export function memberFailureEvidenceRoutes(context: ApiContext): readonly Route[] {
   return [{ path: "/v1/agent/evidence", methods: ["GET"], needs: agentRead, handle: (request) => evidence(context, request) }];
 }
 
@@ -31,7 +31,7 @@ async function evidence({ agent }: ApiContext, request: HttpRequest): Promise<Ht
 /**
  * Keeps the suspicions about members that the caller may read, and hides the names of all others.
  */
-function narrowed(found: Evidence, authorizer: Authorizer): Evidence {
+function narrowed(found: FailureDetectorReport, authorizer: Authorizer): FailureDetectorReport {
   const shown = (name: string): string => (authorizer.allows("node", "read", name) ? name : "<hidden>");
   const suspicions = found.suspicions
     .filter(({ node }) => authorizer.allows("node", "read", node))
@@ -46,13 +46,14 @@ function narrowed(found: Evidence, authorizer: Authorizer): Evidence {
   return { ...found, suspicions };
 }
 
-function evidenceJson({ health, suspicions, stalls }: Evidence, discovered: readonly DiscoveryResult[]): string {
+function evidenceJson({ health, suspicions, stalls }: FailureDetectorReport, discovered: readonly AutoJoinResult[]): string {
   const sources = discovered.length === 0 ? "" : `,"Discovered":${jsonArray(discovered, discoveredJson)}`;
-  const stall = (one: Evidence["stalls"][number]): string => `{"Time":${timeJson(one.at)},"LateMillis":${whole(one.lag)}}`;
+  const stall = (one: FailureDetectorReport["stalls"][number]): string =>
+    `{"Time":${timeJson(one.at)},"LateMillis":${whole(one.lag)}}`;
   return `{"HealthScore":${health},"Accusations":${jsonArray(suspicions, suspicionJson)},"Stalls":${jsonArray(stalls, stall)}${sources}}`;
 }
 
-function discoveredJson({ provider, at, addresses, error }: DiscoveryResult): string {
+function discoveredJson({ provider, at, addresses, error }: AutoJoinResult): string {
   return `{"Provider":${jsonString(provider)},"Time":${timeJson(at)},"Addresses":${jsonArray(addresses, jsonString)},"Error":${jsonString(error)}}`;
 }
 

@@ -2,7 +2,7 @@
  * /v1/agent/health/service/: the health of a service on this agent, as a status code for load
  * balancers.
  */
-import { servicePermission } from "../../../core/api/local-access.ts";
+import { permissionForLocalService } from "../../../core/api/local-access.ts";
 import type { LocalCheck, LocalService } from "../../../core/api/local.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { callerOf } from "../access.ts";
@@ -14,7 +14,7 @@ import { jsonReply, HttpError } from "../reply.ts";
 import { agentServiceJson } from "../shapes.ts";
 import { sameName } from "../../../core/types/names.ts";
 import { jsonWriter } from "../../../core/schema/write-json.ts";
-import { clientCheck } from "../../../core/catalog/model/record-variants.ts";
+import { apiHealthCheckShape } from "../../../core/catalog/model/record-variants.ts";
 
 export function agentHealthRoutes(context: ApiContext): readonly Route[] {
   return [
@@ -39,7 +39,7 @@ async function byId(context: ApiContext, request: HttpRequest): Promise<HttpRepl
     const json = wantsText(request) ? jsonString(reason) : '{"AggregatedStatus":"critical","Service":null,"Checks":null}';
     return jsonReply(json, isPretty(request, context.agent), 404, ["X-Consul-Reason", headerText(reason)]);
   }
-  context.agent.acl.demand(caller, servicePermission(context.agent, "read", id));
+  context.agent.acl.demand(caller, permissionForLocalService(context.agent, "read", id));
   const { status, json } = health(context, entry);
   return healthReply(context, request, codes[status], status, json);
 }
@@ -108,4 +108,4 @@ function clientCheckJson({ check }: LocalCheck, node: string): string {
   return writeClientCheck({ node, createIndex: 0, modifyIndex: 0, ...check, type: "" });
 }
 
-const writeClientCheck = jsonWriter(clientCheck, "null");
+const writeClientCheck = jsonWriter(apiHealthCheckShape, "null");

@@ -4,7 +4,7 @@
 import { untilPermissionsChange } from "../../../core/api/acl.ts";
 import { effectiveWait } from "../../../core/api/store.ts";
 import type { Caller } from "../../../core/acl/acl.ts";
-import { servicePermission } from "../../../core/api/local-access.ts";
+import { permissionForLocalService } from "../../../core/api/local-access.ts";
 import type { CheckRecord } from "../../../core/catalog/model/records.ts";
 import { inTurns } from "../../../core/time/turns.ts";
 import { callerOf, aclFilteredHeaders, canReadCheck } from "../access.ts";
@@ -19,11 +19,11 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { isPretty, parseWait, refuseNamespace } from "../query.ts";
 import { HttpError, jsonHeaders, jsonReply } from "../reply.ts";
 import { agentServiceJson, checkJson } from "../shapes.ts";
-import { listBody } from "../shared.ts";
+import { encodeJsonListInSteps } from "../shared.ts";
 import { contentHash } from "./content-hash.ts";
 import { checkFilter, serviceFilter } from "./filters.ts";
 
-export function agentLocalRoutes(context: ApiContext): readonly Route[] {
+export function localServiceCheckReadRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
   const changes = new LocalChanges(agent.local, context.clock);
   return [
@@ -58,7 +58,7 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
     const version = agent.local.version;
     const entry = agent.local.services.get(id);
     if (entry === undefined) throw new HttpError(404, `unknown service ID: ${id}`);
-    agent.acl.demand(caller, servicePermission(agent, "read", id));
+    agent.acl.demand(caller, permissionForLocalService(agent, "read", id));
     const current = contentHash(entry.service);
     if (current !== hash || changes.now() >= deadline || request.cancel.aborted) {
       return jsonReply(
@@ -104,7 +104,7 @@ async function listReply<Entry>(
   const shown = (function* () {
     for (const entry of visible) yield keep(entry[1]) ? entry : undefined;
   })();
-  const steps = listBody(shown, { write, brackets: "{}" }, isPretty(request, agent));
+  const steps = encodeJsonListInSteps(shown, { write, brackets: "{}" }, isPretty(request, agent));
   return { status: 200, headers, body: await inTurns(clock, steps) };
 }
 

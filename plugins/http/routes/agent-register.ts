@@ -2,13 +2,13 @@
 import type { Permission } from "../../../core/acl/authorizer.ts";
 import type { PermissionGuard } from "../../../core/api/local.ts";
 import {
-  checkPermission,
+  permissionForLocalCheck,
   confirmDeregistration,
-  nodePermission,
+  permissionForLocalNode,
   permissionsToRegisterCheck,
   permissionsToRegisterService,
   createPermissionGuard,
-  servicePermission,
+  permissionForLocalService,
 } from "../../../core/api/local-access.ts";
 import { checkDefinitionType, serviceDefinitionType } from "../registration/go-structs.ts";
 import { parseCheckRegistration, parseServiceRegistration } from "../registration/parse.ts";
@@ -17,15 +17,15 @@ import type { ServiceDefinition } from "../../../core/config/definitions/definit
 import { validateCheckDefinition, validateServiceDefinition } from "../../../core/config/definitions/validate.ts";
 import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { type LiteralJson, readJson } from "../../../core/go/json.ts";
+import { type LiteralJson, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import { decodeOrBadRequest, jsonBodyBytesMax, readBody, asString } from "../bodies.ts";
 import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { string, struct } from "../../../core/go/json-decode.ts";
-import { readToken, refuseNamespace, readEnable } from "../query.ts";
+import { readToken, refuseNamespace, parseEnableParameter } from "../query.ts";
 import { emptyReply, HttpError } from "../reply.ts";
-import { requirePathName } from "./selection.ts";
+import { requirePathSuffix } from "./selection.ts";
 import { rejected } from "../../../core/types/errors.ts";
 
 export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
@@ -48,14 +48,14 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
       // Clients of Consul 1.8 clean up without looking. With ACLs, they get an error there, too.
       if (!agent.config.acl.isEnabled && !local.services.has(request.rest)) return local.deregisterService(request.rest);
       await confirmDeregistration(agent, { kind: "service", id: request.rest }, async () => {
-        const permit = await demand(context, request, () => [servicePermission(agent, "write", request.rest)]);
+        const permit = await demand(context, request, () => [permissionForLocalService(agent, "write", request.rest)]);
         await local.deregisterService(request.rest, permit);
       });
     }),
     put("service/maintenance/", (request) => serviceMaintenance(context, request)),
     put("maintenance", async (request) => {
-      const enable = readEnable(request);
-      await demand(context, request, () => [nodePermission(agent, "write")]);
+      const enable = parseEnableParameter(request);
+      await demand(context, request, () => [permissionForLocalNode(agent, "write")]);
       await local.setNodeMaintenance(enable, request.query.get("reason"), readToken(request));
     }),
     put("check/register", (request) => registerCheck(context, request), checkDefinitionType),
@@ -87,7 +87,7 @@ async function demand(
 }
 
 function demandCheck(context: ApiContext, request: HttpRequest): Promise<PermissionGuard> {
-  return demand(context, request, () => [checkPermission(context.agent, "write", request.rest)]);
+  return demand(context, request, () => [permissionForLocalCheck(context.agent, "write", request.rest)]);
 }
 
 /** A sidecar with a token of its own is registered with that token's permissions. */
@@ -137,18 +137,18 @@ async function registerCheck(context: ApiContext, request: HttpRequest): Promise
 
 async function readJsonBody(request: HttpRequest): Promise<LiteralJson> {
   const body = await request.body(jsonBodyBytesMax);
-  return decodeOrBadRequest(() => readJson(body));
+  return decodeOrBadRequest(() => parseLiteralJsonBody(body));
 }
 
 async function serviceMaintenance(context: ApiContext, request: HttpRequest): Promise<void> {
-  const id = requirePathName(request, "Missing service ID");
-  const enable = readEnable(request);
+  const id = requirePathSuffix(request, "Missing service ID");
+  const enable = parseEnableParameter(request);
   refuseNamespace(request);
   const { agent } = context;
   const unknown = () => new HttpError(404, `No service registered with ID ${goQuote(id)}`);
   const permit = await demand(context, request, () => {
     if (!agent.local.services.has(id)) throw unknown();
-    return [servicePermission(agent, "write", id)];
+    return [permissionForLocalService(agent, "write", id)];
   });
   if (!(await agent.local.setServiceMaintenance(id, enable, request.query.get("reason"), readToken(request), permit)))
     throw unknown();

@@ -4,7 +4,7 @@ import type { ApiContext } from "../context.ts";
 import type { Route } from "../extension.ts";
 import { agentControlRoutes } from "./agent-control.ts";
 import { agentHealthRoutes } from "./agent-health.ts";
-import { agentLocalRoutes } from "./agent-local.ts";
+import { localServiceCheckReadRoutes } from "./agent-local.ts";
 import { agentRegisterRoutes } from "./agent-register.ts";
 import { autopilotRoutes } from "./autopilot.ts";
 import { catalogRoutes } from "./catalog.ts";
@@ -18,7 +18,7 @@ import { healthRoutes } from "./health.ts";
 import { internalUiRoutes } from "./internal-ui.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
-import { unsupportedRoutes } from "./unsupported.ts";
+import { federationStateStubRoutes } from "./unsupported.ts";
 import { operatorRoutes } from "./operator.ts";
 import { sessionRoutes } from "./session.ts";
 import { checkHistoryRoutes } from "./since.ts";
@@ -32,7 +32,7 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...agentControlRoutes(context),
     ...debugRoutes(context),
     ...withDefaultPermissions("inside", agentHealthRoutes(context)),
-    ...withDefaultPermissions("inside", agentLocalRoutes(context)),
+    ...withDefaultPermissions("inside", localServiceCheckReadRoutes(context)),
     ...withDefaultPermissions("inside", agentRegisterRoutes(context)),
     ...withDefaultPermissions("inside", autopilotRoutes(context)),
     ...withDefaultPermissions("store", catalogRoutes(context)),
@@ -52,6 +52,6 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...withDefaultPermissions("store", txnRoutes(context)),
     ...withDefaultPermissions("store", usageRoutes(context)),
     ...emptyListRoutes(context),
-    ...unsupportedRoutes,
+    ...federationStateStubRoutes,
   ];
 }

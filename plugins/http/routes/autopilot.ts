@@ -10,7 +10,7 @@ import { parseUint64, strconvFailure } from "../../../core/go/numbers.ts";
 import {
   any,
   bool,
-  custom,
+  customUnmarshaler,
   type Decoded,
   type DecodedFields,
   decodeAs,
@@ -19,7 +19,7 @@ import {
   uint,
   uint64,
 } from "../../../core/go/json-decode.ts";
-import { JsonError, readJson } from "../../../core/go/json.ts";
+import { JsonError, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import { jsonArray, jsonString, jsonStringMap, jsonStrings } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { StringMap } from "../../../core/types/json.ts";
@@ -60,7 +60,7 @@ function configurationJson(record: AutopilotRecord): string {
 const durationJson = (millis: Millis): string => jsonString(formatDuration(millis));
 
 /** Accepts a duration in Go's format or a number of nanoseconds. The result is in milliseconds. */
-const duration = custom(any, (value) => {
+const duration = customUnmarshaler(any, (value) => {
   if (value === null || value === undefined) return 0;
   if (typeof value === "number") return millisOfNanoseconds(value);
   if (typeof value !== "string") {
@@ -103,7 +103,9 @@ async function configure(context: ApiContext, request: HttpRequest): Promise<Htt
 async function readBody(request: HttpRequest): Promise<DecodedFields> {
   try {
     return (
-      asStruct(decodeAs(configurationType, readJson(await request.body(jsonBodyBytesMax)), { unknownFields: "refuse" })) ?? {}
+      asStruct(
+        decodeAs(configurationType, parseLiteralJsonBody(await request.body(jsonBodyBytesMax)), { unknownFields: "refuse" }),
+      ) ?? {}
     );
   } catch (error) {
     if (error instanceof JsonError) throw new HttpError(400, `Bad request: Error parsing autopilot config: ${error.message}`);

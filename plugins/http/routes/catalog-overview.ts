@@ -1,12 +1,12 @@
 /** /v1/internal/ui/catalog-overview: how many nodes, instances and checks have each status. */
 import type { NodeInfo } from "../../../core/catalog/model/records.ts";
-import { jsonInOrder, type JsonParts, listParts } from "../../../core/go/json-write.ts";
+import { jsonInInsertionOrder, type JsonTextParts, jsonListFieldParts } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import { rowsBetweenPauses, sortInSteps, type Steps } from "../../../core/types/steps.ts";
 
 type Tally = { readonly Name: string } & Record<"Total" | "Passing" | "Warning" | "Critical", number>;
 
-export function* catalogOverview(dump: Iterable<NodeInfo | undefined>): Steps<JsonParts> {
+export function* catalogOverview(dump: Iterable<NodeInfo | undefined>): Steps<JsonTextParts> {
   return parts(yield* healthCountsOf(dump));
 }
 
@@ -50,12 +50,12 @@ class Tallies {
   }
 }
 
-function* parts(lists: Readonly<Record<string, readonly Tally[]>>): JsonParts {
-  const write = ({ Name, ...counts }: Tally): string => jsonInOrder(Name === "" ? counts : { Name, ...counts });
+function* parts(lists: Readonly<Record<string, readonly Tally[]>>): JsonTextParts {
+  const write = ({ Name, ...counts }: Tally): string => jsonInInsertionOrder(Name === "" ? counts : { Name, ...counts });
   let text = "";
   for (const [field, list] of Object.entries(lists)) {
     const head = `${text}${text === "" ? "{" : ","}"${field}":`;
-    text = list.length === 0 ? `${head}null` : `${yield* listParts(`${head}[`, list, write)}]`;
+    text = list.length === 0 ? `${head}null` : `${yield* jsonListFieldParts(`${head}[`, list, write)}]`;
   }
   yield `${text}}`;
 }

@@ -1,20 +1,20 @@
 /** /v1/catalog/: nodes and services, and registering them without an agent. */
 import { catalogCheckType } from "../../../core/config/definitions/check-kind.ts";
-import type { QueryResults, ItemOf } from "../../../core/catalog/model/queries.ts";
+import type { QueryResults, ResultItemOf } from "../../../core/catalog/model/queries.ts";
 import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
-import { shapedJson } from "../../../core/connect/entry-json.ts";
-import { linkShape } from "../../../core/connect/gateways.ts";
+import { stringifyByShape } from "../../../core/connect/entry-json.ts";
+import { gatewayServiceShape } from "../../../core/connect/gateways.ts";
 import { validateConnectNative } from "../../../core/connect/proxy-rules.ts";
 import { formatMultiError } from "../../../core/go/text.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import {
   readCheckFields,
-  deregisterRequest,
+  deregisterRequestGoType,
   asStruct,
   asBoolean,
   asStructList,
   readBody,
-  registerRequest,
+  registerRequestGoType,
   readServiceFields,
   asStringMap,
   asString,
@@ -25,39 +25,44 @@ import { type ApiContext, serveShared } from "../context.ts";
 import { cacheControlOf, cacheHeaders } from "../cache.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import type { DecodedFields } from "../../../core/go/json-decode.ts";
-import { jsonArray, type JsonParts, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
+import { jsonArray, type JsonTextParts, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
 import {
   isPretty,
   readNodeMeta,
   type ReadParameters,
   readParameters,
   readToken,
-  readWithoutNamespace,
+  readParametersRefusingNs,
   refuseNamespace,
 } from "../query.ts";
 import { booleanReply, jsonBody, jsonReply } from "../reply.ts";
-import { nodeJson, nodeListParts, nodeMapParts, serviceNodeJson } from "../shapes.ts";
-import { rendered } from "../shared.ts";
+import { nodeJson, nodeServiceListJsonParts, nodeServicesJsonParts, serviceNodeJson } from "../shapes.ts";
+import { buildRenderedReply } from "../shared.ts";
 import { addressTranslationFor } from "./translate.ts";
 import {
-  discoveryReadOptions,
+  catalogHealthServeOptions,
   readInstanceSelection,
   readMergeCentralConfig,
-  readSelection,
-  requirePathName,
+  parseFilterNearAndNodeMeta,
+  requirePathSuffix,
 } from "./selection.ts";
 import { rejected } from "../../../core/types/errors.ts";
 import { memoizeByRow } from "../../../core/catalog/model/memoize-by-row.ts";
 
 export function catalogRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
-  const discovery = (request: HttpRequest): ReadParameters => readWithoutNamespace(request, agent, "discovery");
+  const discovery = (request: HttpRequest): ReadParameters => readParametersRefusingNs(request, agent, "discovery");
   return [
-    { path: "/v1/catalog/register", methods: ["PUT"], body: registerRequest, handle: (request) => register(context, request) },
+    {
+      path: "/v1/catalog/register",
+      methods: ["PUT"],
+      body: registerRequestGoType,
+      handle: (request) => register(context, request),
+    },
     {
       path: "/v1/catalog/deregister",
       methods: ["PUT"],
-      body: deregisterRequest,
+      body: deregisterRequestGoType,
       handle: (request) => deregister(context, request),
     },
     {
@@ -101,12 +106,12 @@ export function catalogRoutes(context: ApiContext): readonly Route[] {
 }
 
 function nodes(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
-  const selection = readSelection(context, request, parameters);
+  const selection = parseFilterNearAndNodeMeta(context, request, parameters);
   const seen = addressTranslationFor(context.agent, parameters);
   return serveShared<"nodes">(context, request, {
     query: { kind: "nodes", ...selection },
     parameters,
-    ...discoveryReadOptions,
+    ...catalogHealthServeOptions,
     list: { write: (node) => nodeJson(seen.node(node)) },
   });
 }
@@ -116,14 +121,14 @@ function services(context: ApiContext, request: HttpRequest, parameters: ReadPar
   return serveShared<"services">(context, request, {
     query: { kind: "services", filter: parameters.filter, ...(nodeMeta === undefined ? {} : { nodeMeta }) },
     parameters,
-    ...discoveryReadOptions,
+    ...catalogHealthServeOptions,
     cacheable: true,
     list: { write: serviceTagsJson, brackets: "{}" },
   });
 }
 
 /** `join` makes one flat string, where a template would keep its parts alive. */
-const serviceTagsJson = memoizeByRow(({ service, tags }: ItemOf<"services">) =>
+const serviceTagsJson = memoizeByRow(({ service, tags }: ResultItemOf<"services">) =>
   [jsonString(service), jsonStrings(tags)].join(":"),
 );
 
@@ -138,7 +143,7 @@ function instances(
   return serveShared<"serviceInstances">(context, request, {
     query: { kind: "serviceInstances", ...wanted },
     parameters,
-    ...discoveryReadOptions,
+    ...catalogHealthServeOptions,
     cacheable: true,
     list: { write: (instance: ServiceInstance) => serviceNodeJson(seen.instance(instance)) },
   });
@@ -146,34 +151,34 @@ function instances(
 
 function gatewayServices(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   return serveShared<"gatewayServices">(context, request, {
-    query: { kind: "gatewayServices", gateway: requirePathName(request, "Missing gateway name") },
+    query: { kind: "gatewayServices", gateway: requirePathSuffix(request, "Missing gateway name") },
     parameters,
-    ...discoveryReadOptions,
+    ...catalogHealthServeOptions,
     render: (links, meta, pretty, consistency) =>
-      rendered(200, jsonBody(links.length === 0 ? "null" : jsonArray(links, linkJson), pretty), meta, consistency),
+      buildRenderedReply(200, jsonBody(links.length === 0 ? "null" : jsonArray(links, linkJson), pretty), meta, consistency),
     list: { write: linkJson },
   });
 }
 
-function linkJson({ link, createIndex, modifyIndex }: ItemOf<"gatewayServices">): string {
-  return `${shapedJson(linkShape, link).slice(0, -1)},"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`;
+function linkJson({ link, createIndex, modifyIndex }: ResultItemOf<"gatewayServices">): string {
+  return `${stringifyByShape(gatewayServiceShape, link).slice(0, -1)},"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`;
 }
 
 function node(context: ApiContext, request: HttpRequest, parameters: ReadParameters, layout: "map" | "list"): Promise<HttpReply> {
-  const name = requirePathName(request, "Missing node name");
+  const name = requirePathSuffix(request, "Missing node name");
   const { filter } = parameters;
   const seen = addressTranslationFor(context.agent, parameters);
-  const parts = (result: NodeServices): JsonParts => {
+  const parts = (result: NodeServices): JsonTextParts => {
     const shown = { node: seen.node(result.node), services: result.services.map(seen.service) };
     return layout === "map" ? nodeMap(shown) : nodeList(shown, filter !== "");
   };
   return serveShared<"nodeServices">(context, request, {
     query: { kind: "nodeServices", node: name, filter, ...(layout === "list" && readMergeCentralConfig(request)) },
     parameters,
-    ...discoveryReadOptions,
+    ...catalogHealthServeOptions,
     render(result, meta, pretty, consistency) {
       const json = result === undefined ? absent[layout] : [...parts(result)].join("");
-      return rendered(200, jsonBody(json, pretty), meta, consistency);
+      return buildRenderedReply(200, jsonBody(json, pretty), meta, consistency);
     },
     parts,
   });
@@ -182,21 +187,21 @@ function node(context: ApiContext, request: HttpRequest, parameters: ReadParamet
 type NodeServices = NonNullable<QueryResults["nodeServices"]>;
 const absent = { map: "null", list: '{"Node":null,"Services":null}' } as const;
 
-function nodeMap({ node, services }: NodeServices): JsonParts {
+function nodeMap({ node, services }: NodeServices): JsonTextParts {
   // Go writes the keys of a map in byte order. The services are ordered by their IDs without case.
   const sorted = [...services].sort((left, right) => compareAsUtf8(left.id, right.id));
-  return nodeMapParts(node, sorted);
+  return nodeServicesJsonParts(node, sorted);
 }
 
 /** Consul answers with null if the node has no services, and with [] if the filter matches none. */
-function nodeList({ node, services }: NodeServices, filtered: boolean): JsonParts {
+function nodeList({ node, services }: NodeServices, filtered: boolean): JsonTextParts {
   if (services.length === 0 && !filtered) return [`{"Node":${nodeJson(node)},"Services":null}`];
-  return nodeListParts(node, services);
+  return nodeServiceListJsonParts(node, services);
 }
 
 async function register(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
-  const body = await readBody(request, registerRequest, { unknownFields: "refuse" });
+  const body = await readBody(request, registerRequestGoType, { unknownFields: "refuse" });
   const { agent } = context;
   const given = asStruct(body["Service"]);
   const service = given && readServiceFields(given);
@@ -237,7 +242,7 @@ function registeredCheck(given: DecodedFields) {
 
 async function deregister(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
-  const body = await readBody(request, deregisterRequest, { unknownFields: "refuse" });
+  const body = await readBody(request, deregisterRequestGoType, { unknownFields: "refuse" });
   const { agent } = context;
   const result = await agent.store.write(
     {

@@ -1,5 +1,5 @@
 /** /v1/changes: the stream of changes, as a blocking query or as server-sent events. */
-import { type ChangeReader, nextChanges, readChanges } from "../../../core/api/changes.ts";
+import { type ChangeReadContext, nextChanges, readChanges } from "../../../core/api/changes.ts";
 import type { CachedResult } from "../../../core/api/store.ts";
 import {
   type Change,
@@ -8,9 +8,9 @@ import {
   parseChangeKinds,
   type StartPosition,
 } from "../../../core/catalog/model/changes.ts";
-import type { ItemOf } from "../../../core/catalog/model/queries.ts";
+import type { ResultItemOf } from "../../../core/catalog/model/queries.ts";
 import type { LeaderTime } from "../../../core/catalog/model/records.ts";
-import { textPieces } from "../../../core/go/json-write.ts";
+import { concatenatedItemPieces } from "../../../core/go/json-write.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
@@ -19,7 +19,7 @@ import { Turns } from "../../../core/time/turns.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
 import type { Steps } from "../../../core/types/steps.ts";
-import { localTime, utc } from "../../../core/types/time-zone.ts";
+import { formatLocalTimestamp, utc } from "../../../core/types/time-zone.ts";
 import { callerOf } from "../access.ts";
 import { changeJson } from "../change-shapes.ts";
 import type { ApiContext } from "../context.ts";
@@ -29,11 +29,11 @@ import { logError } from "../log.ts";
 import { isPretty, parseWait, readParameters, refuseNamespace } from "../query.ts";
 import { parseQueryString, type QueryValues } from "../query-string.ts";
 import { jsonHeaders, HttpError, type SharedReply } from "../reply.ts";
-import { concatInTurns, listBody, metaHeaders } from "../shared.ts";
-import { UnsentBodies, type UnsentBody } from "../unsent-bodies.ts";
+import { concatInTurns, encodeJsonListInSteps, metaHeaders } from "../shared.ts";
+import { UnsentBodyMemoryLimiter, type UnsentBodyReader } from "../unsent-bodies.ts";
 
 export function changesRoutes(context: ApiContext): readonly Route[] {
-  const unsent = new UnsentBodies(context.clock);
+  const unsent = new UnsentBodyMemoryLimiter(context.clock);
   return [
     {
       path: "/v1/changes",
@@ -90,10 +90,10 @@ interface Batch extends SharedBody {
   readonly bytes: number;
   readonly horizon: LeaderTime;
 }
-type ReaderOptions = Omit<ChangeReader<Batch>, "renderKey" | "render">;
+type ReaderOptions = Omit<ChangeReadContext<Batch>, "renderKey" | "render">;
 
 function* batchOf(
-  items: Iterable<ItemOf<"changes"> | undefined>,
+  items: Iterable<ResultItemOf<"changes"> | undefined>,
   write: (changes: Iterable<Change | undefined>) => Steps<Bytes>,
 ): Steps<Batch> {
   let horizon = 0;
@@ -108,7 +108,7 @@ function* batchOf(
 }
 
 function headersOf({ meta, rendered: { horizon } }: CachedResult<Batch>): readonly string[] {
-  const since = horizon > 0 ? ["X-Consul-Changes-Since", localTime(horizon, utc)] : [];
+  const since = horizon > 0 ? ["X-Consul-Changes-Since", formatLocalTimestamp(horizon, utc)] : [];
   return [...metaHeaders(meta), ...since, "Cache-Control", "no-store"];
 }
 
@@ -119,10 +119,10 @@ async function list(
   start: StartPosition,
 ): Promise<SharedReply> {
   const pretty = isPretty(request, agent);
-  const reader: ChangeReader<Batch> = {
+  const reader: ChangeReadContext<Batch> = {
     ...readerOptions,
     renderKey: ["http", "changes", pretty],
-    render: (items) => batchOf(items, (changes) => listBody(changes, { write: changeJson }, pretty)),
+    render: (items) => batchOf(items, (changes) => encodeJsonListInSteps(changes, { write: changeJson }, pretty)),
   };
   const blocks = request.query.has("index") || request.query.has("wait");
   // The read reports the errors of the token. Without ACLs, the digest is empty.
@@ -145,7 +145,9 @@ async function list(
 
 /** The events have no names, so that `onmessage` of an EventSource gets them all. */
 function* events(changes: Iterable<Change | undefined>): Steps<Bytes> {
-  return yield* concatInTurns(yield* textPieces(changes, (change) => `id: ${change.id}\ndata: ${changeJson(change)}\n\n`));
+  return yield* concatInTurns(
+    yield* concatenatedItemPieces(changes, (change) => `id: ${change.id}\ndata: ${changeJson(change)}\n\n`),
+  );
 }
 
 async function stream(
@@ -153,9 +155,9 @@ async function stream(
   request: HttpRequest,
   readerOptions: ReaderOptions,
   start: StartPosition,
-  unsent: UnsentBodies,
+  unsent: UnsentBodyMemoryLimiter,
 ): Promise<HttpReply> {
-  const reader: ChangeReader<Batch> = {
+  const reader: ChangeReadContext<Batch> = {
     ...readerOptions,
     renderKey: ["http", "events"],
     render: (items) => batchOf(items, events),
@@ -180,11 +182,11 @@ async function stream(
 
 /** A batch on its way to one client, and the cursor after it. */
 interface Sending {
-  readonly body: UnsentBody;
+  readonly body: UnsentBodyReader;
   readonly index: LogIndex;
 }
 
-function sendingOf(result: CachedResult<Batch> | undefined, unsent: UnsentBodies): Sending | undefined {
+function sendingOf(result: CachedResult<Batch> | undefined, unsent: UnsentBodyMemoryLimiter): Sending | undefined {
   return result && { body: unsent.add(result.rendered.body), index: result.meta.index };
 }
 
@@ -193,9 +195,9 @@ function sendingOf(result: CachedResult<Batch> | undefined, unsent: UnsentBodies
  * slow client: it falls behind, and in the end gets a reset.
  */
 async function* piecesOf(
-  reader: ChangeReader<Batch>,
+  reader: ChangeReadContext<Batch>,
   sending: Sending | undefined,
-  unsent: UnsentBodies,
+  unsent: UnsentBodyMemoryLimiter,
   clock: Clock,
 ): AsyncGenerator<Bytes> {
   while (sending !== undefined) {

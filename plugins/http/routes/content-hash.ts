@@ -4,8 +4,8 @@ import { formatHash, type Hash, hashInt, hashJson, hashList, hashMap, hashString
 import { isObject, type Json, type StringMap } from "../../../core/types/json.ts";
 import { agentServiceJson } from "../shapes.ts";
 import { anything, int, pointer, type Shape, text, zeroOf } from "../../../core/schema/schema.ts";
-import { mapFields, variant } from "../../../core/schema/table.ts";
-import { agentService } from "../../../core/catalog/model/record-variants.ts";
+import { mapFields, shapeVariant } from "../../../core/schema/table.ts";
+import { apiAgentServiceShape } from "../../../core/catalog/model/record-variants.ts";
 import { proxyShape } from "../../../core/connect/proxy-shape.ts";
 
 /** Many requests may wait for one service, and each change at the agent wakes them all. */
@@ -19,14 +19,14 @@ export function contentHash(fields: ServiceFields): string {
 }
 
 /** The fields that count even if they are empty. Others count only where they are present. */
-const hashedService = variant(agentService, {
-  ...mapFields(agentService, (shape, name) => (shape.isSentOnlyIfSet && name !== "SocketPath" ? null : shape)),
+const hashedService = shapeVariant(apiAgentServiceShape, {
+  ...mapFields(apiAgentServiceShape, (shape, name) => (shape.isSentOnlyIfSet && name !== "SocketPath" ? null : shape)),
   Datacenter: null,
   CreateIndex: int,
   ModifyIndex: int,
   PeerName: text,
   Proxy: pointer(
-    variant(proxyShape, { MutualTLSMode: null, TransparentProxy: { isOptional: true }, AccessLogs: { isOptional: true } }),
+    shapeVariant(proxyShape, { MutualTLSMode: null, TransparentProxy: { isOptional: true }, AccessLogs: { isOptional: true } }),
   ),
   Connect: { isOptional: true },
 });

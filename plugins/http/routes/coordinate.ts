@@ -2,7 +2,7 @@
 import type { CoordinateEntry } from "../../../core/catalog/model/queries.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
-import { coordinateUpdate, asStruct, asNumber, readBody, asString } from "../bodies.ts";
+import { coordinateUpdateGoType, asStruct, asNumber, readBody, asString } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../internal.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
@@ -10,7 +10,7 @@ import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
 import { emptyReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { coordinateEntryJson } from "../shapes.ts";
-import { rendered, renderListReply, withoutIndexHeaders } from "../shared.ts";
+import { buildRenderedReply, renderListReply, withoutIndexHeaders } from "../shared.ts";
 import { rejected } from "../../../core/types/errors.ts";
 
 export function coordinateRoutes(context: ApiContext): readonly Route[] {
@@ -26,7 +26,7 @@ export function coordinateRoutes(context: ApiContext): readonly Route[] {
     { ...route("GET", "/v1/coordinate/datacenters", (request) => datacenters(context, request)), needs: "open" },
     route("GET", "/v1/coordinate/nodes", (request) => entries(context, request, undefined)),
     route("GET", "/v1/coordinate/node/", (request) => entries(context, request, request.rest)),
-    { ...route("PUT", "/v1/coordinate/update", (request) => update(context, request)), body: coordinateUpdate },
+    { ...route("PUT", "/v1/coordinate/update", (request) => update(context, request)), body: coordinateUpdateGoType },
   ];
 }
 
@@ -56,7 +56,7 @@ function entries(context: ApiContext, request: HttpRequest, node: string | undef
       ...commonOptions,
       query: { kind: "coordinates" },
       render: (found, meta, pretty) =>
-        rendered(200, jsonBody(jsonArray(inSegment(found), coordinateEntryJson), pretty), meta, undefined),
+        buildRenderedReply(200, jsonBody(jsonArray(inSegment(found), coordinateEntryJson), pretty), meta, undefined),
       renderLong: (items, meta, pretty) =>
         renderListReply(shownOf(items), meta, { write: coordinateEntryJson }, { pretty, consistency: undefined }),
     });
@@ -67,8 +67,8 @@ function entries(context: ApiContext, request: HttpRequest, node: string | undef
     render(found, meta, pretty) {
       const shown = inSegment(found);
       return shown.length === 0
-        ? withoutIndexHeaders(rendered(404, emptyBytes, meta, undefined, []))
-        : rendered(200, jsonBody(jsonArray(shown, coordinateEntryJson), pretty), meta, undefined);
+        ? withoutIndexHeaders(buildRenderedReply(404, emptyBytes, meta, undefined, []))
+        : buildRenderedReply(200, jsonBody(jsonArray(shown, coordinateEntryJson), pretty), meta, undefined);
     },
   });
 }
@@ -77,7 +77,7 @@ function entries(context: ApiContext, request: HttpRequest, node: string | undef
 const dimensions = 8;
 
 async function update(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const body = await readBody(request, coordinateUpdate, { unknownFields: "refuse" });
+  const body = await readBody(request, coordinateUpdateGoType, { unknownFields: "refuse" });
   const { agent } = context;
   const coordinate = coordinateOf(body["Coord"]);
   const where = parseWriteOptions(request, agent);

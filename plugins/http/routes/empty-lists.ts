@@ -7,9 +7,9 @@
  */
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../route.ts";
-import { readWithoutNamespace } from "../query.ts";
+import { readParametersRefusingNs } from "../query.ts";
 import { jsonBody } from "../reply.ts";
-import { rendered } from "../shared.ts";
+import { buildRenderedReply } from "../shared.ts";
 
 const emptyLists = ["/v1/exported-services", "/v1/imported-services", "/v1/peerings"];
 
@@ -23,13 +23,13 @@ export function emptyListRoutes(context: ApiContext): readonly Route[] {
 }
 
 export function serveEmptyList(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const parameters = readWithoutNamespace(request, context.agent);
+  const parameters = readParametersRefusingNs(request, context.agent);
   return serveShared<"nodeSessions">(context, request, {
     // Every version of Consul answers this, and it never changes. Later ones refuse an empty name.
     query: { kind: "nodeSessions", node: "-" },
     parameters,
     showConsistency: false,
     errorsCarryIndex: true,
-    render: (_none, meta, pretty) => rendered(200, jsonBody("[]", pretty), meta, undefined),
+    render: (_none, meta, pretty) => buildRenderedReply(200, jsonBody("[]", pretty), meta, undefined),
   });
 }

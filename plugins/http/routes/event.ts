@@ -9,7 +9,7 @@ import { optionalBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
-import { jsonArray, jsonBytes, jsonString } from "../../../core/go/json-write.ts";
+import { jsonArray, jsonBase64, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, parseWait, refuseUnprintableName, parseWriteOptions } from "../query.ts";
 import { jsonReply, HttpError } from "../reply.ts";
 
@@ -108,7 +108,7 @@ function untilNews({ agent, clock }: ApiContext, cancel: Cancel, wait: Millis, i
 
 function eventJson(event: UserEvent): string {
   return (
-    `{"ID":${jsonString(event.id)},"Name":${jsonString(event.name)},"Payload":${jsonBytes(event.payload ?? emptyBytes)},` +
+    `{"ID":${jsonString(event.id)},"Name":${jsonString(event.name)},"Payload":${jsonBase64(event.payload ?? emptyBytes)},` +
     `"NodeFilter":${jsonString(event.nodeFilter)},"ServiceFilter":${jsonString(event.serviceFilter)},` +
     `"TagFilter":${jsonString(event.tagFilter)},"Version":${event.version},"LTime":${event.time}}`
   );

@@ -6,7 +6,7 @@ import { compileFilter } from "../../../core/catalog/filter/filter.ts";
 import { checkFields, serviceFields } from "../../../core/catalog/filter/filter-fields.ts";
 import type { CheckRecord, ServiceFields } from "../../../core/catalog/model/records.ts";
 import type { Member } from "../../../core/api/cluster.ts";
-import { memberStatus } from "../shapes.ts";
+import { serfMemberStatusCodes } from "../shapes.ts";
 import { filterBudget } from "../../../core/types/budget.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { RecordShape } from "../../../core/schema/table.ts";
@@ -25,7 +25,7 @@ const memberFields: RecordShape<Member> = struct({
   Addr: selector(text, (member) => member.address),
   Port: selector(int, (member) => member.port),
   Tags: selector(map(text), (member) => member.tags),
-  Status: selector(int, (member) => memberStatus[member.status]),
+  Status: selector(int, (member) => serfMemberStatusCodes[member.status]),
   ProtocolMin: selector(int, (member) => member.protocolMin),
   ProtocolMax: selector(int, (member) => member.protocolMax),
   ProtocolCur: selector(int, (member) => member.protocolCur),

@@ -1,29 +1,29 @@
 /** /v1/health/: checks, and instances of services with their checks. */
-import type { ItemOf, QueryOf } from "../../../core/catalog/model/queries.ts";
+import type { ResultItemOf, QueryOf } from "../../../core/catalog/model/queries.ts";
 import type { CheckServiceNode, CheckRecord } from "../../../core/catalog/model/records.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
-import type { JsonList } from "../../../core/go/json-write.ts";
-import { type ReadParameters, readWithoutNamespace } from "../query.ts";
+import type { JsonListEncoding } from "../../../core/go/json-write.ts";
+import { type ReadParameters, readParametersRefusingNs } from "../query.ts";
 import { HttpError } from "../reply.ts";
 import { checkServiceNodeJson, checkJson } from "../shapes.ts";
 import { addressTranslationFor } from "./translate.ts";
-import { discoveryReadOptions, readInstanceSelection, readSelection, requirePathName } from "./selection.ts";
+import { catalogHealthServeOptions, readInstanceSelection, parseFilterNearAndNodeMeta, requirePathSuffix } from "./selection.ts";
 import { memoizeByRow } from "../../../core/catalog/model/memoize-by-row.ts";
 
 type Kind = "nodeChecks" | "serviceChecks" | "checksInState";
 
 export function healthRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
-  const begin = (request: HttpRequest): ReadParameters => readWithoutNamespace(request, agent, "discovery");
+  const begin = (request: HttpRequest): ReadParameters => readParametersRefusingNs(request, agent, "discovery");
   return [
     {
       path: "/v1/health/node/",
       methods: ["GET"],
       handle(request) {
         const parameters = begin(request);
-        const node = requirePathName(request, "Missing node name");
+        const node = requirePathSuffix(request, "Missing node name");
         const { filter } = parameters;
         return checks(context, request, parameters, { kind: "nodeChecks", node, filter });
       },
@@ -33,8 +33,8 @@ export function healthRoutes(context: ApiContext): readonly Route[] {
       methods: ["GET"],
       handle(request) {
         const parameters = begin(request);
-        const selection = readSelection(context, request, parameters);
-        const service = requirePathName(request, "Missing service name");
+        const selection = parseFilterNearAndNodeMeta(context, request, parameters);
+        const service = requirePathSuffix(request, "Missing service name");
         return checks(context, request, parameters, {
           kind: "serviceChecks",
           service,
@@ -47,8 +47,8 @@ export function healthRoutes(context: ApiContext): readonly Route[] {
       methods: ["GET"],
       handle(request) {
         const parameters = begin(request);
-        const selection = readSelection(context, request, parameters);
-        const state = requirePathName(request, "Missing check state");
+        const selection = parseFilterNearAndNodeMeta(context, request, parameters);
+        const state = requirePathSuffix(request, "Missing check state");
         return checks(context, request, parameters, {
           kind: "checksInState",
           state,
@@ -72,8 +72,8 @@ function checks(context: ApiContext, request: HttpRequest, parameters: ReadParam
   return serveShared<Kind>(context, request, {
     query,
     parameters,
-    ...discoveryReadOptions,
-    list: { write: plainCheck } as JsonList<ItemOf<Kind>>,
+    ...catalogHealthServeOptions,
+    list: { write: plainCheck } as JsonListEncoding<ResultItemOf<Kind>>,
   });
 }
 
@@ -89,7 +89,7 @@ function instances(
   return serveShared<"checkedInstances">(context, request, {
     query: { kind: "checkedInstances", passingOnly, ...wanted },
     parameters,
-    ...discoveryReadOptions,
+    ...catalogHealthServeOptions,
     cacheable: true,
     list: { write: (instance) => instanceJson(seen.instance(instance)) },
   });

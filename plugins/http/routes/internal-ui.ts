@@ -1,25 +1,25 @@
 /** /v1/internal/ui/: the lists that the web UI shows. */
 import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
-import type { GatewayInstance } from "../../../core/catalog/model/connect-records.ts";
-import { jsonInOrder, type JsonParts } from "../../../core/go/json-write.ts";
+import type { InstanceBehindGateway } from "../../../core/catalog/model/connect-records.ts";
+import { jsonInInsertionOrder, type JsonTextParts } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import type { Steps } from "../../../core/types/steps.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { type ReadParameters, readWithoutNamespace } from "../query.ts";
+import { type ReadParameters, readParametersRefusingNs } from "../query.ts";
 import { HttpError, jsonBody } from "../reply.ts";
-import { nodeInfoJson, nodeInfoParts } from "../shapes.ts";
+import { nodeInfoJson, nodeInfoJsonParts } from "../shapes.ts";
 import {
-  rendered,
+  buildRenderedReply,
   renderListReply,
   renderObjectReply,
-  renderersOf,
+  shortAndLongRenderers,
   type IncrementalRenderer,
   withoutIndexHeaders,
 } from "../shared.ts";
 import { catalogOverview } from "./catalog-overview.ts";
-import { requirePathName } from "./selection.ts";
+import { requirePathSuffix } from "./selection.ts";
 import { gatewaySummaries, summarizeServices, type Summary, summaryFields } from "./service-summary.ts";
 import { readTopologyInput, serviceTopology } from "./service-topology.ts";
 
@@ -29,7 +29,7 @@ export function internalUiRoutes(context: ApiContext): readonly Route[] {
   const route = (path: string, page: Page): Route => ({
     path,
     methods: ["GET"],
-    handle: (request) => page(context, request, readWithoutNamespace(request, context.agent)),
+    handle: (request) => page(context, request, readParametersRefusingNs(request, context.agent)),
   });
   return [
     route("/v1/internal/ui/nodes", nodes),
@@ -49,21 +49,21 @@ function nodes(context: ApiContext, request: HttpRequest, parameters: ReadParame
     ...commonOptions,
     query: { kind: "nodeDump", filter },
     parameters,
-    list: { write: nodeInfoParts },
+    list: { write: nodeInfoJsonParts },
   });
 }
 
 function node(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
-  const name = requirePathName(request, "Missing node name");
+  const name = requirePathSuffix(request, "Missing node name");
   return serveShared<"nodeInfo">(context, request, {
     ...commonOptions,
     query: { kind: "nodeInfo", node: name },
     parameters,
     render: (found, meta, pretty) =>
       found === undefined
-        ? withoutIndexHeaders(rendered(404, emptyBytes, meta, undefined, []))
-        : rendered(200, jsonBody(nodeInfoJson(found), pretty), meta, undefined),
-    parts: nodeInfoParts,
+        ? withoutIndexHeaders(buildRenderedReply(404, emptyBytes, meta, undefined, []))
+        : buildRenderedReply(200, jsonBody(nodeInfoJson(found), pretty), meta, undefined),
+    parts: nodeInfoJsonParts,
   });
 }
 
@@ -73,7 +73,7 @@ function services(context: ApiContext, request: HttpRequest, parameters: ReadPar
     ...commonOptions,
     query: { kind: "serviceDump", filter },
     parameters,
-    ...renderersOf<CheckServiceNode>((found, meta, pretty) =>
+    ...shortAndLongRenderers<CheckServiceNode>((found, meta, pretty) =>
       renderListReply(summarizeServices(found), meta, serviceList, { pretty, consistency: undefined }),
     ),
   });
@@ -87,18 +87,18 @@ function gatewayServices(context: ApiContext, request: HttpRequest, parameters: 
     .map((domain) => `ingress.${datacenter}.${domain}`);
   return serveShared<"gatewayDump">(context, request, {
     ...commonOptions,
-    query: { kind: "gatewayDump", gateway: requirePathName(request, "Missing gateway name") },
+    query: { kind: "gatewayDump", gateway: requirePathSuffix(request, "Missing gateway name") },
     parameters,
-    ...renderersOf<GatewayInstance>((found, meta, pretty) =>
+    ...shortAndLongRenderers<InstanceBehindGateway>((found, meta, pretty) =>
       renderListReply(gatewaySummaries(found, zones), meta, summaryList, { pretty, consistency: undefined }),
     ),
   });
 }
 
-const summaryList = { write: (summary: Summary): string => jsonInOrder(summaryFields(summary)) };
+const summaryList = { write: (summary: Summary): string => jsonInInsertionOrder(summaryFields(summary)) };
 const serviceList = {
   write: (summary: Summary): string =>
-    jsonInOrder({ ...summaryFields(summary), ConnectedWithProxy: summary.isTransparent !== undefined }),
+    jsonInInsertionOrder({ ...summaryFields(summary), ConnectedWithProxy: summary.isTransparent !== undefined }),
 };
 
 function overview(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
@@ -106,12 +106,12 @@ function overview(context: ApiContext, request: HttpRequest, parameters: ReadPar
     ...commonOptions,
     query: { kind: "nodeDump" },
     parameters,
-    ...renderersOf(asObject(catalogOverview)),
+    ...shortAndLongRenderers(asObject(catalogOverview)),
   });
 }
 
 async function topology(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
-  const name = requirePathName(request, "Missing service name");
+  const name = requirePathSuffix(request, "Missing service name");
   if (!request.query.has("kind")) throw new HttpError(400, "Missing service kind");
   const kind = request.query.get("kind");
   if (kind !== "" && kind !== "ingress-gateway") throw new HttpError(400, `Unsupported service kind ${goQuote(kind)}`);
@@ -122,11 +122,11 @@ async function topology(context: ApiContext, request: HttpRequest, parameters: R
     query: { kind: "serviceDump" },
     layout: centre.key,
     parameters,
-    ...renderersOf(asObject<CheckServiceNode>((found) => serviceTopology(found, centre))),
+    ...shortAndLongRenderers(asObject<CheckServiceNode>((found) => serviceTopology(found, centre))),
   });
 }
 
-function asObject<Item>(sumUp: (items: Iterable<Item | undefined>) => Steps<JsonParts>): IncrementalRenderer<Item> {
+function asObject<Item>(sumUp: (items: Iterable<Item | undefined>) => Steps<JsonTextParts>): IncrementalRenderer<Item> {
   return function* (items, meta, pretty) {
     return yield* renderObjectReply([yield* sumUp(items)], meta, (parts) => parts, { pretty, consistency: undefined });
   };

@@ -1,5 +1,5 @@
 /** /v1/operator/kv-history: the prefixes for which the servers keep earlier versions of keys. */
-import type { HistoryRule } from "../../../core/catalog/model/changes.ts";
+import type { KvHistoryRule } from "../../../core/catalog/model/changes.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -7,7 +7,7 @@ import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty, readParameters, refuseNamespace, parseWriteOptions } from "../query.ts";
 import { booleanReply, jsonBody, HttpError } from "../reply.ts";
-import { rendered } from "../shared.ts";
+import { buildRenderedReply } from "../shared.ts";
 
 export function kvHistoryRoutes(context: ApiContext): readonly Route[] {
   return [
@@ -28,11 +28,11 @@ function list(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
     parameters: readParameters(request, context.agent),
     showConsistency: false,
     errorsCarryIndex: false,
-    render: (rules, meta, pretty) => rendered(200, jsonBody(jsonArray(rules, ruleJson), pretty), meta, undefined),
+    render: (rules, meta, pretty) => buildRenderedReply(200, jsonBody(jsonArray(rules, ruleJson), pretty), meta, undefined),
   });
 }
 
-function ruleJson({ prefix, isEnabled }: HistoryRule): string {
+function ruleJson({ prefix, isEnabled }: KvHistoryRule): string {
   return `{"Prefix":${jsonString(prefix)},"Enabled":${isEnabled}}`;
 }
 

@@ -10,12 +10,12 @@ import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
 import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
-import { isPretty, type ReadParameters, readWithoutNamespace, refuseUnprintableName, parseWriteOptions } from "../query.ts";
+import { isPretty, type ReadParameters, readParametersRefusingNs, refuseUnprintableName, parseWriteOptions } from "../query.ts";
 import type { QueryValues } from "../query-string.ts";
 import { booleanReply, HttpError, jsonBody } from "../reply.ts";
 import { kvJson } from "../shapes.ts";
-import { rendered } from "../shared.ts";
-import { requirePathName } from "./selection.ts";
+import { buildRenderedReply } from "../shared.ts";
+import { requirePathSuffix } from "./selection.ts";
 
 export function kvRoutes(context: ApiContext): readonly Route[] {
   return [
@@ -23,7 +23,7 @@ export function kvRoutes(context: ApiContext): readonly Route[] {
       path: "/v1/kv/",
       methods: ["GET", "PUT", "DELETE"],
       handle(request) {
-        const parameters = readWithoutNamespace(request, context.agent);
+        const parameters = readParametersRefusingNs(request, context.agent);
         if (request.method === "PUT") return put(context, request);
         if (request.method === "DELETE") return remove(context, request);
         if (request.query.has("history") || request.query.has("version")) return history(context, request, parameters);
@@ -39,7 +39,7 @@ const kvRead = { showConsistency: false, errorsCarryIndex: false, dependsOnlyOnT
 const rawHeaders = ["Content-Type", "text/plain", "X-Content-Type-Options", "nosniff", "Content-Security-Policy", "sandbox"];
 
 function get(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
-  const key = requirePathName(request, missingKey);
+  const key = requirePathSuffix(request, missingKey);
   const raw = request.query.has("raw");
   return serveShared<"kvGet">(context, request, {
     query: { kind: "kvGet", key },
@@ -47,9 +47,9 @@ function get(context: ApiContext, request: HttpRequest, parameters: ReadParamete
     parameters,
     ...kvRead,
     render(record, meta, pretty) {
-      if (record === undefined) return rendered(404, emptyBytes, meta, undefined, []);
-      if (raw) return rendered(200, record.value, meta, undefined, rawHeaders);
-      return rendered(200, jsonBody(`[${kvJson(record)}]`, pretty), meta, undefined);
+      if (record === undefined) return buildRenderedReply(404, emptyBytes, meta, undefined, []);
+      if (raw) return buildRenderedReply(200, record.value, meta, undefined, rawHeaders);
+      return buildRenderedReply(200, jsonBody(`[${kvJson(record)}]`, pretty), meta, undefined);
     },
   });
 }
@@ -62,15 +62,15 @@ function history(context: ApiContext, request: HttpRequest, parameters: ReadPara
   const raw = query.has("raw");
   if (raw && version === undefined) throw new HttpError(400, "Only one version can be raw. Name it with ?version=.");
   return serveShared<"kvHistory">(context, request, {
-    query: { kind: "kvHistory", key: requirePathName(request, missingKey), version },
+    query: { kind: "kvHistory", key: requirePathSuffix(request, missingKey), version },
     layout: raw ? "raw" : "",
     parameters,
     ...kvRead,
     render(versions, meta, pretty) {
       const [newest] = versions;
-      if (newest === undefined || (raw && isDeletion(newest))) return rendered(404, emptyBytes, meta, undefined, []);
-      if (raw) return rendered(200, newest.value, meta, undefined, rawHeaders);
-      return rendered(200, jsonBody(jsonArray(versions, kvVersionJson), pretty), meta, undefined);
+      if (newest === undefined || (raw && isDeletion(newest))) return buildRenderedReply(404, emptyBytes, meta, undefined, []);
+      if (raw) return buildRenderedReply(200, newest.value, meta, undefined, rawHeaders);
+      return buildRenderedReply(200, jsonBody(jsonArray(versions, kvVersionJson), pretty), meta, undefined);
     },
     ...(version === undefined && { list: { write: kvVersionJson } }),
   });
@@ -89,8 +89,8 @@ function list(context: ApiContext, request: HttpRequest, parameters: ReadParamet
     parameters,
     ...kvRead,
     render(records, meta, pretty) {
-      if (records.length === 0) return rendered(404, emptyBytes, meta, undefined, []);
-      return rendered(200, jsonBody(jsonArray(records, kvWithValue), pretty), meta, undefined);
+      if (records.length === 0) return buildRenderedReply(404, emptyBytes, meta, undefined, []);
+      return buildRenderedReply(200, jsonBody(jsonArray(records, kvWithValue), pretty), meta, undefined);
     },
     list: { write: kvWithValue },
   });
@@ -107,15 +107,15 @@ function keys(context: ApiContext, request: HttpRequest, parameters: ReadParamet
     ...kvRead,
     render(found, meta, pretty) {
       // The root is never answered with 404.
-      if (found.length === 0 && prefix !== "") return rendered(404, emptyBytes, meta, undefined, []);
-      return rendered(200, jsonBody(jsonStrings(found), pretty), meta, undefined);
+      if (found.length === 0 && prefix !== "") return buildRenderedReply(404, emptyBytes, meta, undefined, []);
+      return buildRenderedReply(200, jsonBody(jsonStrings(found), pretty), meta, undefined);
     },
     list: { write: jsonString },
   });
 }
 
 async function put(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const key = requirePathName(request, missingKey);
+  const key = requirePathSuffix(request, missingKey);
   refuseUnprintableName(request, context.agent.config);
   refuseConflicts(request.query, ["cas", "acquire", "release"]);
   const change = kvChange(request.query);
@@ -164,7 +164,7 @@ function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { query } = request;
   refuseConflicts(query, ["recurse", "cas"]);
   if (query.has("recurse")) return applyKv(context, request, { op: "deleteTree", prefix: request.rest });
-  const key = requirePathName(request, missingKey);
+  const key = requirePathSuffix(request, missingKey);
   if (query.has("cas")) return applyKv(context, request, { op: "deleteCas", key, index: Number(uint64(query.get("cas"))) });
   return applyKv(context, request, { op: "delete", key });
 }

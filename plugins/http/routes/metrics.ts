@@ -8,7 +8,7 @@ import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest } from "../extension.ts";
 import { notSupported } from "./unsupported.ts";
 
-export function isReadable(metrics: Metrics): metrics is ReadableMetrics {
+export function isReadableMetrics(metrics: Metrics): metrics is ReadableMetrics {
   return typeof (metrics as Partial<ReadableMetrics>).snapshot === "function";
 }
 
@@ -76,7 +76,7 @@ function timestamp(at: EpochMillis): string {
  * client that does not read misses intervals, so nothing piles up for it.
  */
 export function streamMetrics({ clock, metrics }: ApiContext, request: HttpRequest): HttpReply {
-  if (!isReadable(metrics)) throw notSupported(`${request.path} on this runtime`);
+  if (!isReadableMetrics(metrics)) throw notSupported(`${request.path} on this runtime`);
   let timer: Timer | undefined;
   let ended = request.cancel.aborted;
   let wake = (): void => {};

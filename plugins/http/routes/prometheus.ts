@@ -5,7 +5,7 @@
 import type { MetricLabels, MetricAggregate, MetricsTotals } from "../../../core/ports/telemetry.ts";
 import { sortByBytes } from "../../../core/go/json-write.ts";
 
-export const prometheusType = "text/plain; version=0.0.4; charset=utf-8";
+export const prometheusContentType = "text/plain; version=0.0.4; charset=utf-8";
 
 const quantileNames = ["0.5", "0.9", "0.99"];
 

@@ -1,16 +1,20 @@
 /**
  * The parameters that catalog and health reads have in common: `filter`, `near` and `node-meta`.
  */
-import type { MergeDefaultsOption, Selection } from "../../../core/catalog/model/queries.ts";
+import type { MergeDefaultsOption, FilterAndSortOptions } from "../../../core/catalog/model/queries.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpRequest } from "../route.ts";
 import { type ReadParameters, readNear, readNodeMeta } from "../query.ts";
 import { HttpError } from "../reply.ts";
 
 /** How all catalog and health reads are served. */
-export const discoveryReadOptions = { showConsistency: true, errorsCarryIndex: true, dependsOnlyOnTarget: true } as const;
+export const catalogHealthServeOptions = { showConsistency: true, errorsCarryIndex: true, dependsOnlyOnTarget: true } as const;
 
-export function readSelection(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Selection {
+export function parseFilterNearAndNodeMeta(
+  context: ApiContext,
+  request: HttpRequest,
+  parameters: ReadParameters,
+): FilterAndSortOptions {
   const near = readNear(request, context.agent);
   const nodeMeta = readNodeMeta(request);
   return { filter: parameters.filter, ...(near === undefined ? {} : { near }), ...(nodeMeta === undefined ? {} : { nodeMeta }) };
@@ -22,12 +26,12 @@ export function readInstanceSelection<Through extends string>(
   request: HttpRequest,
   parameters: ReadParameters,
   through: Through,
-): Selection &
+): FilterAndSortOptions &
   MergeDefaultsOption & { readonly service: string; readonly tags?: readonly string[]; readonly through?: Exclude<Through, ""> } {
-  const selection = readSelection(context, request, parameters);
+  const selection = parseFilterNearAndNodeMeta(context, request, parameters);
   const tags = request.query.all("tag");
   return {
-    service: requirePathName(request, "Missing service name"),
+    service: requirePathSuffix(request, "Missing service name"),
     ...selection,
     ...readMergeCentralConfig(request),
     ...(tags.length === 0 ? {} : { tags }),
@@ -42,7 +46,7 @@ export function readMergeCentralConfig(request: HttpRequest): MergeDefaultsOptio
 /**
  * Returns the part of the path after the route. Throws 400 with the text `message` if it is empty.
  */
-export function requirePathName(request: HttpRequest, message: string): string {
+export function requirePathSuffix(request: HttpRequest, message: string): string {
   if (request.rest === "") throw new HttpError(400, message);
   return request.rest;
 }

@@ -1,6 +1,6 @@
 /** Sums up the instances of each service, for the lists of /v1/internal/ui/. */
 import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/model/records.ts";
-import type { GatewayInstance } from "../../../core/catalog/model/connect-records.ts";
+import type { InstanceBehindGateway } from "../../../core/catalog/model/connect-records.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import { rowsBetweenPauses, sortInSteps } from "../../../core/types/steps.ts";
@@ -42,7 +42,7 @@ export function* summarizeServices(instances: Iterable<CheckServiceNode | undefi
     if (instance === undefined) continue;
     const { service } = instance;
     addTo(summaryOf(byName, service.service), instance);
-    const target = destinationOf(service);
+    const target = proxyDestinationName(service);
     if (target !== undefined)
       transparent.set(target, transparent.get(target) !== false && service.proxy?.["Mode"] === "transparent");
   }
@@ -50,7 +50,7 @@ export function* summarizeServices(instances: Iterable<CheckServiceNode | undefi
 }
 
 /** Likewise for the services behind a gateway. DNS finds an ingress gateway in each of `zones`. */
-export function* gatewaySummaries(dump: Iterable<GatewayInstance | undefined>, zones: readonly string[]): Summaries {
+export function* gatewaySummaries(dump: Iterable<InstanceBehindGateway | undefined>, zones: readonly string[]): Summaries {
   const byName = new Map<string, Summary>();
   for (const item of dump) {
     yield undefined;
@@ -93,7 +93,7 @@ function addTo(summary: Summary, { node, service, checks }: CheckServiceNode): v
   summary.isNative = service.connectNative;
   summary.nodes.push(node.node);
   for (const tag of service.tags) summary.tags.add(tag);
-  const target = destinationOf(service);
+  const target = proxyDestinationName(service);
   if (target !== undefined) summary.proxyFor.add(target);
   const source = service.meta?.["external-source"] ?? "";
   if (source !== "") summary.sources.add(source);
@@ -122,7 +122,7 @@ export function summaryFields(summary: Summary): JsonObject {
 }
 
 /** The name of the service for which an instance is a proxy. Undefined for other instances. */
-export function destinationOf({ kind, proxy }: ServiceRecord): string | undefined {
+export function proxyDestinationName({ kind, proxy }: ServiceRecord): string | undefined {
   const name = proxy?.["DestinationServiceName"];
   return kind === "connect-proxy" && typeof name === "string" ? name : undefined;
 }

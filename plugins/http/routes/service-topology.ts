@@ -11,15 +11,15 @@ import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/mode
 import {
   findDecidingIntention,
   type IntentionEnds,
-  endOf,
+  createIntentionEnd,
   type Intention,
   type Side,
   sameEnds,
 } from "../../../core/connect/intentions.ts";
-import { jsonInOrder, type JsonParts, listParts } from "../../../core/go/json-write.ts";
+import { jsonInInsertionOrder, type JsonTextParts, jsonListFieldParts } from "../../../core/go/json-write.ts";
 import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";
 import { rowsBetweenPauses, type Steps } from "../../../core/types/steps.ts";
-import { destinationOf, summarizeServices, summaryFields } from "./service-summary.ts";
+import { proxyDestinationName, summarizeServices, summaryFields } from "./service-summary.ts";
 
 interface TopologyInput {
   readonly name: string;
@@ -41,7 +41,8 @@ export async function readTopologyInput(
 ): Promise<TopologyInput> {
   // The page must also work without a leader.
   const options = { ...readOptions, consistency: "stale" } as const;
-  const match = (side: Side) => store.read<"intentionMatch">({ kind: "intentionMatch", side, ends: [endOf(name)] }, options);
+  const match = (side: Side) =>
+    store.read<"intentionMatch">({ kind: "intentionMatch", side, ends: [createIntentionEnd(name)] }, options);
   const [from, to, defaults] = await Promise.all([
     match("source"),
     match("destination"),
@@ -58,15 +59,15 @@ export async function readTopologyInput(
   };
 }
 
-export function* serviceTopology(dump: Iterable<CheckServiceNode | undefined>, input: TopologyInput): Steps<JsonParts> {
-  const { instances, up, down } = yield* neighboursOf(dump, input);
+export function* serviceTopology(dump: Iterable<CheckServiceNode | undefined>, input: TopologyInput): Steps<JsonTextParts> {
+  const { instances, up, down } = yield* findUpstreamsAndDownstreams(dump, input);
   return parts(input.protocol, {
     up: yield* entries(instances, up, input.datacenter),
     down: yield* entries(instances, down, input.datacenter),
   });
 }
 
-export interface Neighbours {
+export interface UpstreamsAndDownstreams {
   readonly names: ReadonlySet<string>;
   readonly verdictOn: (name: string) => JsonObject;
   /** Consul's name for the reason why a service is a neighbour. */
@@ -74,17 +75,21 @@ export interface Neighbours {
 }
 
 /** Returns all instances, the services that the centre calls, and those that call it. */
-export function* neighboursOf(
+export function* findUpstreamsAndDownstreams(
   dump: Iterable<CheckServiceNode | undefined>,
   { name, datacenter, matched, defaultAction }: TopologyInput,
-): Steps<{ readonly instances: readonly CheckServiceNode[]; readonly up: Neighbours; readonly down: Neighbours }> {
+): Steps<{
+  readonly instances: readonly CheckServiceNode[];
+  readonly up: UpstreamsAndDownstreams;
+  readonly down: UpstreamsAndDownstreams;
+}> {
   const instances: CheckServiceNode[] = [];
   const [upstreams, downstreams] = [new Set<string>(), new Set<string>()];
   const [native, inMesh] = [new Set<string>(), new Set<string>()];
   for (const instance of dump) {
     if (instance === undefined || instances.push(instance) % rowsBetweenPauses === 0) yield;
     if (instance?.service.connectNative) for (const names of [native, inMesh]) names.add(instance.service.service);
-    const caller = instance && destinationOf(instance.service);
+    const caller = instance && proxyDestinationName(instance.service);
     if (instance === undefined || caller === undefined) continue;
     inMesh.add(caller);
     for (const called of calledBy(instance.service, datacenter)) {
@@ -93,9 +98,15 @@ export function* neighboursOf(
     }
     yield;
   }
-  function* withInferred(declared: ReadonlySet<string>, candidates: Iterable<string>, side: Side): Steps<Neighbours> {
+  function* withInferred(
+    declared: ReadonlySet<string>,
+    candidates: Iterable<string>,
+    side: Side,
+  ): Steps<UpstreamsAndDownstreams> {
     const endsOf = (other: string): IntentionEnds =>
-      side === "source" ? { source: endOf(name), destination: endOf(other) } : { source: endOf(other), destination: endOf(name) };
+      side === "source"
+        ? { source: createIntentionEnd(name), destination: createIntentionEnd(other) }
+        : { source: createIntentionEnd(other), destination: createIntentionEnd(name) };
     const inferred = new Map<string, string>();
     for (const other of candidates) {
       yield;
@@ -144,7 +155,7 @@ function calledBy({ proxy }: ServiceRecord, datacenter: string): readonly string
 /** The JSON of each named service that has instances, sorted by name. */
 function* entries(
   all: readonly CheckServiceNode[],
-  { names, verdictOn, sourceOf }: Neighbours,
+  { names, verdictOn, sourceOf }: UpstreamsAndDownstreams,
   datacenter: string,
 ): Steps<string[]> {
   const own: CheckServiceNode[] = [];
@@ -153,7 +164,7 @@ function* entries(
   for (const [at, instance] of all.entries()) {
     if (at % rowsBetweenPauses === 0) yield;
     const { service } = instance;
-    const name = destinationOf(service) ?? service.service;
+    const name = proxyDestinationName(service) ?? service.service;
     if (!names.has(name)) continue;
     if (service.kind !== "connect-proxy") own.push(instance);
     if (service.connectNative) native.add(name);
@@ -171,7 +182,11 @@ function* entries(
       Intention: verdictOn(summary.name),
     };
     written.push(
-      jsonInOrder({ ...summaryFields({ ...summary, checks: health.of(summary.name) }), Datacenter: datacenter, ...mesh }),
+      jsonInInsertionOrder({
+        ...summaryFields({ ...summary, checks: health.of(summary.name) }),
+        Datacenter: datacenter,
+        ...mesh,
+      }),
     );
   }
   return written;
@@ -197,7 +212,11 @@ class Health {
   }
 }
 
-function* parts(protocol: Json, { up, down }: Readonly<Record<"up" | "down", readonly string[]>>): JsonParts {
-  const head = yield* listParts(`{"Protocol":${jsonInOrder(protocol)},"TransparentProxy":false,"Upstreams":[`, up, String);
-  yield `${yield* listParts(`${head}],"Downstreams":[`, down, String)}],"FilteredByACLs":false}`;
+function* parts(protocol: Json, { up, down }: Readonly<Record<"up" | "down", readonly string[]>>): JsonTextParts {
+  const head = yield* jsonListFieldParts(
+    `{"Protocol":${jsonInInsertionOrder(protocol)},"TransparentProxy":false,"Upstreams":[`,
+    up,
+    String,
+  );
+  yield `${yield* jsonListFieldParts(`${head}],"Downstreams":[`, down, String)}],"FilteredByACLs":false}`;
 }

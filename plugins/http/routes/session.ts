@@ -9,22 +9,22 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { decodeBody, asStruct, optionalBody, asString, asStrings } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { custom, type DecodedFields, struct } from "../../../core/go/json-decode.ts";
+import { customUnmarshaler, type DecodedFields, struct } from "../../../core/go/json-decode.ts";
 import { JsonError } from "../../../core/go/json.ts";
 import { jsonString } from "../../../core/go/json-write.ts";
-import { isPretty, readWithoutNamespace, refuseNamespace, parseWriteOptions } from "../query.ts";
+import { isPretty, readParametersRefusingNs, refuseNamespace, parseWriteOptions } from "../query.ts";
 import { booleanReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { sessionJson } from "../shapes.ts";
-import { rendered } from "../shared.ts";
-import { requirePathName } from "./selection.ts";
+import { buildRenderedReply } from "../shared.ts";
+import { requirePathSuffix } from "./selection.ts";
 import { rejected } from "../../../core/types/errors.ts";
-import { goFields } from "../registration/go-types.ts";
-import { sessionTable } from "../../../core/catalog/model/record-tables.ts";
+import { goFieldsOfShape } from "../registration/go-types.ts";
+import { sessionRecordShape } from "../../../core/catalog/model/record-tables.ts";
 import { jsonReader } from "../../../core/schema/read.ts";
 
 export function sessionRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
-  const begin = (request: HttpRequest) => readWithoutNamespace(request, agent);
+  const begin = (request: HttpRequest) => readParametersRefusingNs(request, agent);
   const commonOptions = { showConsistency: false, errorsCarryIndex: true } as const;
   return [
     { path: "/v1/session/create", methods: ["PUT"], body: sessionBody, handle: (request) => create(context, request) },
@@ -35,13 +35,18 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
       methods: ["GET"],
       handle(request) {
         const parameters = begin(request);
-        const id = requirePathName(request, "Missing session");
+        const id = requirePathSuffix(request, "Missing session");
         return serveShared<"session">(context, request, {
           ...commonOptions,
           parameters,
           query: { kind: "session", id },
           render: (session, meta, pretty) =>
-            rendered(200, jsonBody(session === undefined ? "[]" : `[${sessionJson(session)}]`, pretty), meta, undefined),
+            buildRenderedReply(
+              200,
+              jsonBody(session === undefined ? "[]" : `[${sessionJson(session)}]`, pretty),
+              meta,
+              undefined,
+            ),
         });
       },
     },
@@ -61,7 +66,7 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
       methods: ["GET"],
       handle(request) {
         const parameters = begin(request);
-        const node = requirePathName(request, "Missing node name");
+        const node = requirePathSuffix(request, "Missing node name");
         return serveShared<"nodeSessions">(context, request, {
           ...commonOptions,
           parameters,
@@ -75,12 +80,15 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
 
 const lockDelayDefault = 15_000;
 
-const sessionBody = custom(struct("struct { LockDelay interface {}; *structs.Alias }", goFields(sessionTable)), (value) => {
-  lockDelayOf(asStruct(value)?.["LockDelay"]);
-  return value;
-});
+const sessionBody = customUnmarshaler(
+  struct("struct { LockDelay interface {}; *structs.Alias }", goFieldsOfShape(sessionRecordShape)),
+  (value) => {
+    lockDelayOf(asStruct(value)?.["LockDelay"]);
+    return value;
+  },
+);
 
-const readSession = jsonReader(sessionTable);
+const readSession = jsonReader(sessionRecordShape);
 
 async function create(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
@@ -148,7 +156,7 @@ function lockDelayOf(given: unknown): Millis {
 async function destroy(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const { agent } = context;
-  const id = requirePathName(request, "Missing session");
+  const id = requirePathSuffix(request, "Missing session");
   const result = await agent.store.write(
     { kind: "sessionDestroy", id, now: agent.store.now() },
     parseWriteOptions(request, agent),
@@ -160,7 +168,7 @@ async function destroy(context: ApiContext, request: HttpRequest): Promise<HttpR
 async function renew(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const { agent } = context;
-  const id = requirePathName(request, "Missing session");
+  const id = requirePathSuffix(request, "Missing session");
   const options = parseWriteOptions(request, agent);
   const session = await find(context, id, options);
   // Also asked for a session that was not found: it may be hidden, and the answer a denial.

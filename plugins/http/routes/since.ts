@@ -1,18 +1,18 @@
 /** Since when checks have had their status, how their runs went, and running one now. */
 import type { Caller } from "../../../core/acl/acl.ts";
-import { checkPermission } from "../../../core/api/local-access.ts";
-import type { CheckRuns } from "../../../core/api/local.ts";
-import type { CheckSince } from "../../../core/catalog/model/records.ts";
+import { permissionForLocalCheck } from "../../../core/api/local-access.ts";
+import type { CheckRunReport } from "../../../core/api/local.ts";
+import type { CheckStatusSince } from "../../../core/catalog/model/records.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
-import { jsonInOrder, jsonString } from "../../../core/go/json-write.ts";
+import { jsonInInsertionOrder, jsonString } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { EpochMillis, Millis } from "../../../core/types/ids.ts";
 import { callerOf, canReadCheck } from "../access.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../route.ts";
-import { isPretty, readDatacenter, readWithoutNamespace, refuseNamespace } from "../query.ts";
+import { isPretty, readDatacenter, readParametersRefusingNs, refuseNamespace } from "../query.ts";
 import { HttpError, jsonReply } from "../reply.ts";
-import { requirePathName } from "./selection.ts";
+import { requirePathSuffix } from "./selection.ts";
 
 export function checkHistoryRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
@@ -31,8 +31,8 @@ export function checkHistoryRoutes(context: ApiContext): readonly Route[] {
     },
   });
   const idIn = (request: HttpRequest, caller: Caller, action: "read" | "write"): string => {
-    const id = requirePathName(request, "Missing check ID");
-    agent.acl.demand(caller, checkPermission(agent, action, id));
+    const id = requirePathSuffix(request, "Missing check ID");
+    agent.acl.demand(caller, permissionForLocalCheck(agent, action, id));
     return id;
   };
   const seenBy = (caller: Caller): string[] => [...agent.local.checks.keys()].filter((id) => canReadCheck(agent, caller, id));
@@ -46,7 +46,7 @@ export function checkHistoryRoutes(context: ApiContext): readonly Route[] {
 }
 
 function since(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const parameters = readWithoutNamespace(request, context.agent, "discovery");
+  const parameters = readParametersRefusingNs(request, context.agent, "discovery");
   return serveShared<"checksSince">(context, request, {
     query: { kind: "checksSince", node: request.query.get("node"), service: request.query.get("service") },
     parameters,
@@ -56,8 +56,8 @@ function since(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   });
 }
 
-function sinceJson({ node, checkId, serviceId, serviceName, status, since }: CheckSince): string {
-  return jsonInOrder({
+function sinceJson({ node, checkId, serviceId, serviceName, status, since }: CheckStatusSince): string {
+  return jsonInInsertionOrder({
     Node: node,
     CheckID: checkId,
     ServiceID: serviceId,
@@ -67,8 +67,8 @@ function sinceJson({ node, checkId, serviceId, serviceName, status, since }: Che
   });
 }
 
-export function checkRunsJson({ definition, ...runs }: CheckRuns): string {
-  return jsonInOrder({
+export function checkRunsJson({ definition, ...runs }: CheckRunReport): string {
+  return jsonInInsertionOrder({
     CheckID: runs.checkId,
     Status: runs.status,
     Since: time(runs.since),

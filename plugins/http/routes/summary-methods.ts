@@ -14,11 +14,11 @@ import {
   type Struct,
 } from "../../../core/agent/internal.ts";
 import type { ServerHealth } from "../../../core/api/autopilot.ts";
-import { readKey } from "../../../core/api/read-key.ts";
+import { readCacheKey } from "../../../core/api/read-key.ts";
 import type { ReadOptions } from "../../../core/api/store.ts";
 import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
 import type { Fields } from "../../../core/codec/fields.ts";
-import { type Encodable, Encoded, encodeList, encodePieces } from "../../../core/codec/msgpack.ts";
+import { type Encodable, Encoded, encodeListInSteps, encodePieces } from "../../../core/codec/msgpack.ts";
 import type { Plugin, PluginContext } from "../../../core/plugin/plugin.ts";
 import { inTurns } from "../../../core/time/turns.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
@@ -26,12 +26,12 @@ import { rejected } from "../../../core/types/errors.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { finish, type Steps, visitAll } from "../../../core/types/steps.ts";
 import { healthCountsOf } from "./catalog-overview.ts";
-import { destinationOf } from "./service-summary.ts";
-import { readTopologyInput, type Neighbours, neighboursOf } from "./service-topology.ts";
+import { proxyDestinationName } from "./service-summary.ts";
+import { readTopologyInput, type UpstreamsAndDownstreams, findUpstreamsAndDownstreams } from "./service-topology.ts";
 
 type Context = PluginContext<unknown>;
 
-export const summariesPlugin: Plugin = {
+export const summaryRpcMethodsPlugin: Plugin = {
   name: "summaries",
   setup(context) {
     const inspect = () => permissionsTo.inspect;
@@ -93,7 +93,7 @@ async function serviceTopology({ agent, rpc }: Context, args: Fields, cancel: Ca
   const options = optionsOf(args);
   const centre = await readTopologyInput(rpc.store, agent.config, name, options);
   function* renderLong(dump: Iterable<CheckServiceNode | undefined>): Steps<{ topology: Encoded; bytes: number }> {
-    const { instances, up, down } = yield* neighboursOf(dump, centre);
+    const { instances, up, down } = yield* findUpstreamsAndDownstreams(dump, centre);
     const sides = { ...(yield* side("Upstream", up, instances)), ...(yield* side("Downstream", down, instances)) };
     const pieces = encodePieces({ ...sides, MetricsProtocol: String(centre.protocol) });
     return { topology: new Encoded(pieces), bytes: pieces.reduce((sum, piece) => sum + piece.length, 0) };
@@ -101,22 +101,32 @@ async function serviceTopology({ agent, rpc }: Context, args: Fields, cancel: Ca
   const query = { kind: "serviceDump" } as const;
   const { minIndex, wait } = decodeQueryOptions(args);
   const { meta, rendered } = await rpc.store.readShared<"serviceDump", { topology: Encoded; bytes: number }>(
-    { key: readKey(query, options, ["rpc", centre.key]), query, options, render: (dump) => finish(renderLong(dump)), renderLong },
+    {
+      key: readCacheKey(query, options, ["rpc", centre.key]),
+      query,
+      options,
+      render: (dump) => finish(renderLong(dump)),
+      renderLong,
+    },
     { minIndex, wait, cancel },
   );
   return { ...encodeQueryMeta(meta), ServiceTopology: rendered.topology };
 }
 
 /** The instances of the neighbours with their proxies, and the verdict on each neighbour. */
-function* side(prefix: string, { names, verdictOn, sourceOf }: Neighbours, all: readonly CheckServiceNode[]): Steps<Struct> {
+function* side(
+  prefix: string,
+  { names, verdictOn, sourceOf }: UpstreamsAndDownstreams,
+  all: readonly CheckServiceNode[],
+): Steps<Struct> {
   const instances: CheckServiceNode[] = [];
   yield* visitAll(all, (instance) => {
-    if (names.has(destinationOf(instance.service) ?? instance.service.service)) instances.push(instance);
+    if (names.has(proxyDestinationName(instance.service) ?? instance.service.service)) instances.push(instance);
   });
   const byName = (encodeValue: (name: string) => Encodable) =>
-    encodeList(names, { isMap: true, encodeItem: (name) => [name, encodeValue(name)] });
+    encodeListInSteps(names, { isMap: true, encodeItem: (name) => [name, encodeValue(name)] });
   return {
-    [`${prefix}s`]: (yield* encodeList(instances, { encodeItem: encodeCheckServiceNode })).list,
+    [`${prefix}s`]: (yield* encodeListInSteps(instances, { encodeItem: encodeCheckServiceNode })).list,
     [`${prefix}Decisions`]: (yield* byName(verdictOn)).list,
     [`${prefix}Sources`]: (yield* byName(sourceOf)).list,
   };

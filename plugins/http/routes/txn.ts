@@ -1,7 +1,7 @@
 /** /v1/txn: several operations that succeed or fail together. */
 import type { TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../../../core/catalog/model/commands.ts";
 import { truncatedResultsMessage, isReadOnly, isTreeRead, txnOpsMax } from "../../../core/catalog/apply/txn.ts";
-import { readKey } from "../../../core/api/read-key.ts";
+import { readCacheKey } from "../../../core/api/read-key.ts";
 import type { ReadMeta } from "../../../core/api/store.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, rejected } from "../../../core/types/errors.ts";
@@ -9,12 +9,12 @@ import { tenancyFields } from "../../../core/config/definitions/unsupported-fiel
 import {
   readCheckFields,
   asStruct,
-  healthCheck,
-  nodeService,
+  healthCheckGoType,
+  nodeServiceGoType,
   asNumber,
   readServiceFields,
   asString,
-  txnNode,
+  txnNodeGoType,
 } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
@@ -28,14 +28,14 @@ import {
   struct,
   uint64,
 } from "../../../core/go/json-decode.ts";
-import { JsonError, readJson } from "../../../core/go/json.ts";
-import { indentJson, jsonArray, jsonPieces, jsonString } from "../../../core/go/json-write.ts";
+import { JsonError, parseLiteralJsonBody } from "../../../core/go/json.ts";
+import { indentJson, jsonArray, jsonArrayPieces, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
 import { jsonBody, jsonHeaders, jsonReply, HttpError } from "../reply.ts";
 import { txnResultJson } from "../shapes.ts";
 import { concatInTurns, leaderHeaders } from "../shared.ts";
 import { jsonReader } from "../../../core/schema/read.ts";
-import { nodeTable } from "../../../core/catalog/model/record-tables.ts";
+import { nodeRecordShape } from "../../../core/catalog/model/record-tables.ts";
 
 const txnOps = slice(
   struct("api.TxnOp", {
@@ -46,10 +46,10 @@ const txnOps = slice(
     ),
     Node: struct("api.NodeTxnOp", {
       Verb: string,
-      Node: txnNode,
+      Node: txnNodeGoType,
     }),
-    Service: struct("api.ServiceTxnOp", { Verb: string, Node: string, Service: nodeService }),
-    Check: struct("api.CheckTxnOp", { Verb: string, Check: healthCheck }),
+    Service: struct("api.ServiceTxnOp", { Verb: string, Node: string, Service: nodeServiceGoType }),
+    Check: struct("api.CheckTxnOp", { Verb: string, Check: healthCheckGoType }),
   }),
   "api.TxnOps",
 );
@@ -81,12 +81,12 @@ async function read({ agent }: ApiContext, request: HttpRequest, ops: readonly T
   const { cancel, ...where } = options;
   const { rendered } = await agent.store.readShared<"txnRead", RenderedOutcome>(
     {
-      key: readKey(query, where, ["http", "/v1/txn", pretty]),
+      key: readCacheKey(query, where, ["http", "/v1/txn", pretty]),
       query,
       options: where,
       render: (result, meta) => renderedOutcome(outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty))),
       *renderLong(results, meta) {
-        const pieces = yield* jsonPieces(results, { write: txnResultJson, level: 2 }, pretty);
+        const pieces = yield* jsonArrayPieces(results, { write: txnResultJson, level: 2 }, pretty);
         const whole = { results: [], errors: [] };
         const frame = outcomeJson(whole, meta());
         const [before, after] = (pretty ? `${indentJson(frame)}\n` : frame).split("[]", 2) as [string, string];
@@ -140,7 +140,7 @@ async function readOps(context: ApiContext, request: HttpRequest): Promise<reado
 
 async function decodeOps(request: HttpRequest, bytesMax: number): Promise<readonly DecodedFields[]> {
   try {
-    const decoded = decodeAs(txnOps, readJson(await request.body(bytesMax)), { unknownFields: "refuse" });
+    const decoded = decodeAs(txnOps, parseLiteralJsonBody(await request.body(bytesMax)), { unknownFields: "refuse" });
     return Array.isArray(decoded) ? (decoded as readonly Decoded[]).map((op) => asStruct(op) ?? {}) : [];
   } catch (error) {
     if (error instanceof JsonError) throw new HttpError(400, `Failed to parse body: ${error.message}`);
@@ -182,7 +182,7 @@ function kvTxnOp(given: DecodedFields, valueBytesMax: number): TxnOp {
   };
 }
 
-const readNode = jsonReader(nodeTable);
+const readNode = jsonReader(nodeRecordShape);
 
 function nodeTxnOp(given: DecodedFields, datacenter: string): TxnOp {
   const { createIndex: _create, ...node } = readNode(asStruct(given["Node"]) ?? {});

@@ -8,7 +8,7 @@ export function notSupported(what: string): AgentError {
   return new AgentError("not-supported", { message: `${what} is not supported by this agent` });
 }
 
-export const unsupportedRoutes: readonly Route[] = ["states", "states/mesh-gateways", "state/"].map((end) => ({
+export const federationStateStubRoutes: readonly Route[] = ["states", "states/mesh-gateways", "state/"].map((end) => ({
   path: `/v1/internal/federation-${end}`,
   methods: ["GET"],
   needs: "open",

@@ -1,5 +1,5 @@
 /** /v1/operator/usage: how many nodes, services and instances there are. */
-import { readKey } from "../../../core/api/read-key.ts";
+import { readCacheKey } from "../../../core/api/read-key.ts";
 import { collectUsage } from "../../../core/api/usage.ts";
 import type { QueryResults } from "../../../core/catalog/model/queries.ts";
 import { jsonMap, jsonString } from "../../../core/go/json-write.ts";
@@ -19,7 +19,7 @@ async function usage({ agent, logger }: ApiContext, request: HttpRequest): Promi
   const { cancel: _, ...where } = options;
   const query = { kind: "usage" } as const;
   const { meta, rendered } = await agent.store.readShared<"usage", QueryResults["usage"]>(
-    { key: readKey(query, where, ["http", request.path]), query, options: where, render: (result) => result },
+    { key: readCacheKey(query, where, ["http", request.path]), query, options: where, render: (result) => result },
     blocking ?? nonBlockingOptions(request),
   );
   const requestedDatacenter = options.datacenter ?? agent.config.datacenter;

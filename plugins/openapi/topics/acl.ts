@@ -2,23 +2,23 @@
 import {
   trueResponses,
   blockingQuery,
-  type DecodedBody,
+  type RequestBodySpec,
   dc,
-  decodedBody,
+  requestBodySpec,
   type OperationTrait,
   indexHeader,
   jsonResponse,
-  jsonType,
+  jsonMediaType,
   leaderHeaders,
-  noAcl,
+  noAclRequiredNote,
   type Operation,
   type Operations,
   queryParameter,
-  readTrait,
-  type Topic,
+  serverReadParameters,
+  type OperationGroup,
   textResponse,
 } from "../operation.ts";
-import { createdId } from "../records.ts";
+import { createdIdSchema } from "../records.ts";
 import {
   boolean,
   duration,
@@ -161,7 +161,7 @@ interface Collection {
   readonly many: string;
   readonly id?: string;
   readonly schema: Schema;
-  readonly body: DecodedBody;
+  readonly body: RequestBodySpec;
   readonly filters?: readonly OperationTrait[];
   readonly acl?: string;
 }
@@ -192,7 +192,7 @@ function collection({ one, many, id = "id", schema, body, filters = [], acl = to
   };
 }
 
-const tokenBody = decodedBody("TokenDefinition", {
+const tokenBody = requestBodySpec("TokenDefinition", {
   AccessorID: "A UUID. The default is a random one.",
   SecretID: "A UUID. The default is a random one.",
   Policies: "Each link needs an ID or a name.",
@@ -200,7 +200,7 @@ const tokenBody = decodedBody("TokenDefinition", {
   ExpirationTTL: "The time after which a new token expires.",
 });
 
-export const aclTopic: Topic = {
+export const aclTopic: OperationGroup = {
   name: "Access control",
   description: "A token gets its permissions from policies, roles and identities. While ACLs are off, these routes answer 401.",
   names: { id: "The ID of the record. For a token, this is its AccessorID.", name: "The name of the record or template." },
@@ -208,7 +208,10 @@ export const aclTopic: Topic = {
     "PUT /v1/acl/bootstrap": {
       summary: "Create the first management token",
       acl: "None. It succeeds only once.",
-      body: { ...decodedBody("BootstrapRequest", { BootstrapSecret: "A UUID. The default is a random one." }), isOptional: true },
+      body: {
+        ...requestBodySpec("BootstrapRequest", { BootstrapSecret: "A UUID. The default is a random one." }),
+        isOptional: true,
+      },
       responses: { 200: jsonResponse(object({ ID: [string, "The same as `SecretID`."], ...tokenFields }), "The token.") },
     },
     ...collection({
@@ -250,33 +253,33 @@ export const aclTopic: Topic = {
       one: "policy",
       many: "policies",
       schema: policy,
-      body: decodedBody("PolicyDefinition", {
+      body: requestBodySpec("PolicyDefinition", {
         Rules: "HCL or JSON.",
         Datacenters: "The policy counts only in these. The default is all.",
       }),
     }),
     "GET /v1/acl/policy/name/{name}": read("Read a policy by its name", policy),
-    ...collection({ one: "role", many: "roles", schema: role, body: decodedBody("RoleDefinition"), filters: [byPolicy] }),
+    ...collection({ one: "role", many: "roles", schema: role, body: requestBodySpec("RoleDefinition"), filters: [byPolicy] }),
     "GET /v1/acl/role/name/{name}": read("Read a role by its name", role),
     ...collection({
       one: "auth-method",
       many: "auth-methods",
       id: "name",
       schema: authMethod,
-      body: decodedBody("AuthMethodDefinition"),
+      body: requestBodySpec("AuthMethodDefinition"),
     }),
     ...collection({
       one: "binding-rule",
       many: "binding-rules",
       schema: bindingRule,
-      body: decodedBody("BindingRuleDefinition"),
+      body: requestBodySpec("BindingRuleDefinition"),
       filters: [byMethod],
     }),
     "POST /v1/acl/login": {
       summary: "Log in",
       acl: "None. The auth method verifies the credential.",
       uses: [dc],
-      body: decodedBody("LoginRequest", {
+      body: requestBodySpec("LoginRequest", {
         AuthMethod: "The name of the auth method.",
         BearerToken: "The credential, such as a JWT.",
       }),
@@ -302,7 +305,7 @@ export const aclTopic: Topic = {
     "POST /v1/acl/templated-policy/preview/{name}": {
       summary: "Preview a policy template",
       acl: toRead,
-      body: { ...decodedBody("TemplateVariables"), isOptional: true },
+      body: { ...requestBodySpec("TemplateVariables"), isOptional: true },
       responses: { 200: jsonResponse(policy, "The policy that the template gives. It is not stored.") },
     },
     "GET /v1/acl/explain": {
@@ -332,9 +335,9 @@ export const aclTopic: Topic = {
     "POST /v1/internal/acl/authorize": {
       summary: "Test permissions",
       description: "Answers up to 64 questions about the token of the request.",
-      acl: noAcl,
+      acl: noAclRequiredNote,
       uses: [dc],
-      body: decodedBody("PermissionQuestion"),
+      body: requestBodySpec("PermissionQuestion"),
       responses: {
         200: jsonResponse(
           list(object({ ...fieldsOfType("Resource Segment? Access", string), Allow: boolean })),
@@ -344,7 +347,7 @@ export const aclTopic: Topic = {
     },
     "GET /v1/acl/replication": {
       summary: "Read the state of ACL replication",
-      acl: noAcl,
+      acl: noAclRequiredNote,
       uses: [dc],
       responses: { 200: jsonResponse(replication, "The state.") },
     },
@@ -359,17 +362,19 @@ const legacyTokens = list(
   ),
 );
 const legacyBody = {
-  content: { [jsonType]: object({ ...fieldsOfType("ID? Name? Rules?", string), "Type?": stringEnum("client", "management") }) },
+  content: {
+    [jsonMediaType]: object({ ...fieldsOfType("ID? Name? Rules?", string), "Type?": stringEnum("client", "management") }),
+  },
 };
 const legacy = {
   acl: toWrite,
   uses: [dc],
-  responses: { 200: jsonResponse(createdId, "The secret of the token.") },
+  responses: { 200: jsonResponse(createdIdSchema, "The secret of the token.") },
   deprecated: true,
 } as const;
 const translated = { ...legacy, acl: toRead, responses: { 200: textResponse("The rules in the current syntax.") } };
 
-export const legacyAclTopic: Topic = {
+export const legacyAclTopic: OperationGroup = {
   name: "Legacy access control",
   description: "Clients from before Consul 1.4 use these routes.",
   names: { secret: "The secret of the token.", id: "The AccessorID of the token." },
@@ -400,7 +405,7 @@ export const legacyAclTopic: Topic = {
     "GET /v1/acl/rules/translate/{id}": {
       ...translated,
       summary: "Translate the rules of a legacy token",
-      uses: [readTrait, indexHeader, leaderHeaders],
+      uses: [serverReadParameters, indexHeader, leaderHeaders],
     },
   },
 };

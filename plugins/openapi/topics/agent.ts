@@ -1,17 +1,17 @@
 /** The agent itself: its members, its life cycle, and its diagnostics. */
 import {
-  decodedBody,
+  requestBodySpec,
   emptyOkResponses,
   filter,
   aclFilteredHeader,
-  flagSchema,
+  presenceFlagSchema,
   jsonResponse,
-  jsonType,
-  noAcl,
+  jsonMediaType,
+  noAclRequiredNote,
   type Operation,
   type Operations,
   queryParameter,
-  type Topic,
+  type OperationGroup,
   textResponse,
 } from "../operation.ts";
 import { coordinate, maybeTime } from "../records.ts";
@@ -67,7 +67,7 @@ const wan = queryParameter(
   "Selects the WAN pool. Any value but an empty one does that, even `false`.",
 );
 
-export const agentTopic: Topic = {
+export const agentTopic: OperationGroup = {
   name: "Agent",
   description: "These routes concern the agent that gets the request.",
   names: {
@@ -83,7 +83,7 @@ export const agentTopic: Topic = {
     },
     "GET /v1/agent/version": {
       summary: "Read the version",
-      acl: noAcl,
+      acl: noAclRequiredNote,
       responses: {
         200: jsonResponse(
           object(fieldsOfType("SHA BuildDate HumanVersion FIPS", string)),
@@ -103,15 +103,15 @@ export const agentTopic: Topic = {
     "PUT /v1/agent/leave": {
       summary: "Leave the cluster and stop",
       acl: toWrite,
-      uses: [queryParameter("force", flagSchema, "Leaves even if the cluster cannot continue without this server.")],
+      uses: [queryParameter("force", presenceFlagSchema, "Leaves even if the cluster cannot continue without this server.")],
       responses: emptyOkResponses,
     },
     "PUT /v1/agent/force-leave/{node}": {
       summary: "Mark a failed member as left",
       acl: "`operator:write`.",
       uses: [
-        queryParameter("prune", flagSchema, "Also removes it from the list of members."),
-        queryParameter("wan", flagSchema, "Acts only in the WAN pool."),
+        queryParameter("prune", presenceFlagSchema, "Also removes it from the list of members."),
+        queryParameter("wan", presenceFlagSchema, "Acts only in the WAN pool."),
       ],
       responses: emptyOkResponses,
     },
@@ -119,12 +119,12 @@ export const agentTopic: Topic = {
     "PUT /v1/agent/token/{kind}": {
       summary: "Set a token of the agent",
       acl: toWrite,
-      body: decodedBody("AgentToken", { Token: "The secret of the token." }),
+      body: requestBodySpec("AgentToken", { Token: "The secret of the token." }),
       responses: { ...emptyOkResponses, 404: "There is no such kind of token." },
     },
     "GET /v1/openapi.json": {
       summary: "Read the OpenAPI document",
-      acl: noAcl,
+      acl: noAclRequiredNote,
       responses: {
         200: jsonResponse(freeForm, "An OpenAPI 3.1 document of the routes that this agent has, with those of its plugins."),
       },
@@ -212,7 +212,7 @@ function profiles(prefix: `/${string}/`, where: string): Operations {
   };
 }
 
-export const diagnosticsTopic: Topic = {
+export const diagnosticsTopic: OperationGroup = {
   name: "Diagnostics",
   description: "Metrics, logs and profiles of the agent that gets the request.",
   names: { profile: "`profile` for the CPU, `heap`, `trace` or `goroutine`." },
@@ -230,7 +230,10 @@ export const diagnosticsTopic: Topic = {
       summary: "Follow metrics",
       acl: toRead,
       responses: {
-        200: { description: "An endless stream, with one line of JSON for each interval.", content: { [jsonType]: metrics } },
+        200: {
+          description: "An endless stream, with one line of JSON for each interval.",
+          content: { [jsonMediaType]: metrics },
+        },
       },
     },
     "GET /v1/agent/monitor": {
@@ -238,7 +241,7 @@ export const diagnosticsTopic: Topic = {
       acl: toRead,
       uses: [
         queryParameter("loglevel", string, "`trace`, `debug`, `info`, `warn` or `error`. The default is `info`."),
-        queryParameter("logjson", flagSchema, "Writes each line as JSON."),
+        queryParameter("logjson", presenceFlagSchema, "Writes each line as JSON."),
       ],
       responses: { 200: textResponse("An endless stream of lines. A client that reads too slowly misses some.") },
     },

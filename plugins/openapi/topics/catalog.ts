@@ -1,27 +1,37 @@
 /** Nodes and services of a datacenter, their health, and their network coordinates. */
-import { linkShape } from "../../../core/connect/gateways.ts";
+import { gatewayServiceShape } from "../../../core/connect/gateways.ts";
 import { schemaOfShape } from "../derived.ts";
 import {
   trueResponses,
   blockingQuery,
   cached,
   dc,
-  decodedBody,
-  discoveryQuery,
+  requestBodySpec,
+  catalogHealthReadTrait,
   emptyOkResponses,
   type OperationTrait,
   filter,
   jsonResponse,
   near,
-  noAcl,
+  noAclRequiredNote,
   nodeMeta,
   type Operation,
   queryParameter,
-  type Topic,
+  type OperationGroup,
 } from "../operation.ts";
-import { check, coordinate, instance, maybeTime, node, namedRecord, nodeNotes, service, checkStatus } from "../records.ts";
+import {
+  check,
+  coordinate,
+  checkServiceNodeSchema,
+  maybeTime,
+  node,
+  namedRecordSchema,
+  nodeFieldDescriptions,
+  service,
+  checkStatus,
+} from "../records.ts";
 import { boolean, fieldsOfType, raftIndexFields, list, map, namedSchema, object, orNull, string, strings } from "../schema.ts";
-import { serviceNode } from "../../../core/catalog/model/record-variants.ts";
+import { serviceNodeShape } from "../../../core/catalog/model/record-variants.ts";
 
 const names = {
   service: "The name of the service.",
@@ -34,7 +44,7 @@ export const instancesAclNote = "Shows what the token may read: `node:read` for 
 const visibleNodes = "Shows the nodes with `node:read`.";
 export const gatewayAclNote = "`service:read` for the gateway, and for each service that is shown.";
 
-const selection: readonly OperationTrait[] = [discoveryQuery, filter, near, nodeMeta];
+const selection: readonly OperationTrait[] = [catalogHealthReadTrait, filter, near, nodeMeta];
 const merging = queryParameter("merge-central-config", boolean, "Shows proxies with their central defaults. It needs no value.");
 const ofInstances = [
   queryParameter("tag", strings, "Keeps the instances that have all these tags."),
@@ -43,8 +53,8 @@ const ofInstances = [
   cached,
 ];
 
-const catalogInstance = namedRecord("CatalogInstance", "An instance and its node in one object.", serviceNode, {
-  ...nodeNotes,
+const catalogInstance = namedRecordSchema("CatalogInstance", "An instance and its node in one object.", serviceNodeShape, {
+  ...nodeFieldDescriptions,
   ServiceAddress: "If it is empty, use `Address`.",
 });
 
@@ -57,7 +67,7 @@ function catalogInstances(summary: string): Operation {
   };
 }
 
-export const catalogTopic: Topic = {
+export const catalogTopic: OperationGroup = {
   name: "Catalog",
   description:
     "The servers keep the nodes and services of their datacenter. Write here only for a node without an agent, because an agent restores its own registrations.",
@@ -66,7 +76,7 @@ export const catalogTopic: Topic = {
     "GET /v1/catalog/services": {
       summary: "List services",
       acl: "Shows the services with `service:read`.",
-      uses: [discoveryQuery, filter, nodeMeta, cached],
+      uses: [catalogHealthReadTrait, filter, nodeMeta, cached],
       responses: { 200: jsonResponse(map(strings), "The tags of each service, by its name.") },
     },
     "GET /v1/catalog/service/{service}": catalogInstances("List the instances of a service"),
@@ -80,13 +90,13 @@ export const catalogTopic: Topic = {
     "GET /v1/catalog/node/{node}": {
       summary: "Read a node with a map of its services",
       acl: instancesAclNote,
-      uses: [discoveryQuery, filter],
+      uses: [catalogHealthReadTrait, filter],
       responses: { 200: jsonResponse(orNull(object({ Node: node, Services: map(service) })), "Null if there is no such node.") },
     },
     "GET /v1/catalog/node-services/{node}": {
       summary: "Read a node with a list of its services",
       acl: instancesAclNote,
-      uses: [discoveryQuery, filter, merging],
+      uses: [catalogHealthReadTrait, filter, merging],
       responses: {
         200: jsonResponse(
           object({ Node: orNull(node), Services: orNull(list(service)) }),
@@ -97,17 +107,21 @@ export const catalogTopic: Topic = {
     "GET /v1/catalog/gateway-services/{gateway}": {
       summary: "List the services of a gateway",
       acl: gatewayAclNote,
-      uses: [discoveryQuery],
+      uses: [catalogHealthReadTrait],
       responses: {
         200: jsonResponse(
-          orNull(list(namedSchema("GatewayService", "A service behind a gateway.", schemaOfShape(linkShape, raftIndexFields)))),
+          orNull(
+            list(
+              namedSchema("GatewayService", "A service behind a gateway.", schemaOfShape(gatewayServiceShape, raftIndexFields)),
+            ),
+          ),
           "Null if there are none.",
         ),
       },
     },
     "GET /v1/catalog/datacenters": {
       summary: "List datacenters",
-      acl: noAcl,
+      acl: noAclRequiredNote,
       uses: [cached],
       responses: { 200: jsonResponse(strings, "The names of the known datacenters.") },
     },
@@ -115,7 +129,7 @@ export const catalogTopic: Topic = {
       summary: "Register in the catalog",
       description: "Adds or updates a node, and optionally one instance and some checks. No agent runs these checks.",
       acl: "`node:write` to change the node or its checks, and `service:write` for a service or its checks.",
-      body: decodedBody("Registration", {
+      body: requestBodySpec("Registration", {
         Datacenter: "The default is that of the agent. The parameter `dc` has no effect.",
         Node: "Required. The name of the node.",
         SkipNodeUpdate: "Leaves the node as it is, if it exists.",
@@ -127,7 +141,7 @@ export const catalogTopic: Topic = {
       summary: "Deregister from the catalog",
       description: "Removes an instance or a check. If the body names neither, removes the node with all that it has.",
       acl: "`node:write` for the node. For an instance or one of its checks, `service:write` is enough.",
-      body: decodedBody("Deregistration", { Node: "Required. The name of the node." }),
+      body: requestBodySpec("Deregistration", { Node: "Required. The name of the node." }),
       responses: trueResponses,
     },
   },
@@ -140,7 +154,7 @@ function checkedInstances(summary: string, acl = instancesAclNote): Operation {
     summary,
     acl,
     uses: [queryParameter("passing", boolean, "Keeps the instances whose checks all pass. It needs no value."), ...ofInstances],
-    responses: { 200: jsonResponse(list(instance), "The instances. The list is empty for an unknown service.") },
+    responses: { 200: jsonResponse(list(checkServiceNodeSchema), "The instances. The list is empty for an unknown service.") },
   };
 }
 
@@ -150,7 +164,7 @@ function checks(summary: string, uses = selection): Operation {
 
 const since = object({ ...fieldsOfType("Node CheckID ServiceID ServiceName", string), Status: checkStatus, Since: maybeTime });
 
-export const healthTopic: Topic = {
+export const healthTopic: OperationGroup = {
   name: "Health",
   description:
     "These reads join the catalog with the results of checks. To list only the healthy instances of a service, use `/v1/health/service/{service}?passing`. Without `passing`, failing instances are listed too.",
@@ -160,7 +174,7 @@ export const healthTopic: Topic = {
     "GET /v1/health/connect/{service}": checkedInstances("List mesh endpoints with their health", throughMesh),
     "GET /v1/health/ingress/{service}": checkedInstances("List the ingress gateways of a service", throughMesh),
     "GET /v1/health/checks/{service}": checks("List the checks of a service"),
-    "GET /v1/health/node/{node}": checks("List the checks of a node", [discoveryQuery, filter]),
+    "GET /v1/health/node/{node}": checks("List the checks of a node", [catalogHealthReadTrait, filter]),
     "GET /v1/health/state/{state}": checks("List the checks with a status"),
     "GET /v1/health/since": {
       summary: "List since when checks have had their status",
@@ -168,7 +182,7 @@ export const healthTopic: Topic = {
       uses: [
         queryParameter("node", string, "Selects the checks of a node."),
         queryParameter("service", string, "Selects the checks of a service."),
-        discoveryQuery,
+        catalogHealthReadTrait,
       ],
       responses: { 200: jsonResponse(list(since), "The checks. `Since` is null if the time is unknown.") },
     },
@@ -184,7 +198,7 @@ const coordinates = list(
 );
 const segment = queryParameter("segment", string, "Keeps the coordinates of this network segment.");
 
-export const coordinateTopic: Topic = {
+export const coordinateTopic: OperationGroup = {
   name: "Network coordinates",
   description:
     "The distance between two coordinates estimates the round-trip time between their nodes. With `disable_coordinates`, these routes answer 401.",
@@ -204,7 +218,7 @@ export const coordinateTopic: Topic = {
     },
     "GET /v1/coordinate/datacenters": {
       summary: "List the coordinates of WAN servers",
-      acl: noAcl,
+      acl: noAclRequiredNote,
       responses: {
         200: jsonResponse(
           list(object({ ...fieldsOfType("Datacenter AreaID", string), Coordinates: coordinates })),
@@ -216,7 +230,7 @@ export const coordinateTopic: Topic = {
       summary: "Set the coordinate of a node",
       acl: "`node:write` for the node.",
       uses: [dc],
-      body: decodedBody("CoordinateUpdate", { "Coord.Vec": "Eight numbers." }),
+      body: requestBodySpec("CoordinateUpdate", { "Coord.Vec": "Eight numbers." }),
       responses: emptyOkResponses,
     },
   },

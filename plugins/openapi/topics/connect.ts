@@ -1,6 +1,6 @@
 /** Intentions, certificates and config entries. */
 import { chainShape, overridesShape } from "../../../core/connect/discovery-chain.ts";
-import { entryShapes, requestRulesShape } from "../../../core/connect/entry-schema.ts";
+import { entryShapes, l7IntentionShape } from "../../../core/connect/entry-schema.ts";
 import type { Shape } from "../../../core/schema/schema.ts";
 import { schemaOfShape } from "../derived.ts";
 import {
@@ -10,21 +10,21 @@ import {
   cacheHeaders,
   cas,
   dc,
-  decodedBody,
+  requestBodySpec,
   emptyOkResponses,
   consistencyHeader,
   filter,
-  flagSchema,
+  presenceFlagSchema,
   jsonResponse,
-  jsonType,
-  noAcl,
+  jsonMediaType,
+  noAclRequiredNote,
   type Operation,
   queryParameter,
-  readTrait,
-  type Topic,
-  waitTrait,
+  serverReadParameters,
+  type OperationGroup,
+  indexAndWaitTrait,
 } from "../operation.ts";
-import { createdId } from "../records.ts";
+import { createdIdSchema } from "../records.ts";
 import {
   boolean,
   fieldsOfType,
@@ -49,7 +49,7 @@ import {
 const permissions = namedSchema(
   "HttpPermissions",
   "Rules for HTTP requests, instead of one action.",
-  schemaOfShape(requestRulesShape.fields["Permissions"] as Shape),
+  schemaOfShape(l7IntentionShape.fields["Permissions"] as Shape),
 );
 
 const intention = namedSchema(
@@ -61,7 +61,7 @@ const intention = namedSchema(
     ...fieldsOfType("Description? SourcePeer? Hash?", string),
     "Action?": stringEnum("allow", "deny"),
     "Permissions?": permissions,
-    "JWT?": schemaOfShape(requestRulesShape.fields["JWT"] as Shape),
+    "JWT?": schemaOfShape(l7IntentionShape.fields["JWT"] as Shape),
     "DefaultAddr?": string,
     "DefaultPort?": integer,
     "Meta?": stringMap,
@@ -71,7 +71,7 @@ const intention = namedSchema(
   }),
 );
 
-const body = decodedBody("IntentionDefinition", {
+const body = requestBodySpec("IntentionDefinition", {
   SourceName: "The name of a service, or `*`.",
   DestinationName: "The name of a service, or `*`.",
   Action: stringEnum("allow", "deny"),
@@ -85,9 +85,9 @@ const ends = [
 const toRead = "`intention:read` for the source or the destination, which `service:read` implies.";
 const toWrite = "`intention:write` for the destination.";
 const found = { 200: jsonResponse(intention, "The intention."), 404: "There is no such intention." };
-const written = { acl: toWrite, uses: [dc], body, responses: { 200: jsonResponse(createdId, "The ID of the intention.") } };
+const written = { acl: toWrite, uses: [dc], body, responses: { 200: jsonResponse(createdIdSchema, "The ID of the intention.") } };
 
-export const intentionTopic: Topic = {
+export const intentionTopic: OperationGroup = {
   name: "Intentions",
   description: "Intentions decide which services of the mesh may connect to each other.",
   names: { id: "The ID of the intention." },
@@ -107,7 +107,7 @@ export const intentionTopic: Topic = {
     "GET /v1/connect/intentions/exact": {
       summary: "Read an intention by its names",
       acl: toRead,
-      uses: [...ends, readTrait],
+      uses: [...ends, serverReadParameters],
       responses: found,
     },
     "DELETE /v1/connect/intentions/exact": {
@@ -117,7 +117,12 @@ export const intentionTopic: Topic = {
       responses: trueResponses,
     },
     "POST /v1/connect/intentions": { ...written, summary: "Create an intention" },
-    "GET /v1/connect/intentions/{id}": { summary: "Read an intention", acl: toRead, uses: [readTrait], responses: found },
+    "GET /v1/connect/intentions/{id}": {
+      summary: "Read an intention",
+      acl: toRead,
+      uses: [serverReadParameters],
+      responses: found,
+    },
     "PUT /v1/connect/intentions/{id}": { ...written, summary: "Replace an intention" },
     "DELETE /v1/connect/intentions/{id}": { summary: "Delete an intention", acl: toWrite, uses: [dc], responses: trueResponses },
     "GET /v1/connect/intentions/match": {
@@ -135,7 +140,7 @@ export const intentionTopic: Topic = {
     "GET /v1/connect/intentions/check": {
       summary: "Test whether a connection is allowed",
       acl: "`service:read` for the destination.",
-      uses: [...ends, readTrait],
+      uses: [...ends, serverReadParameters],
       responses: { 200: jsonResponse(object({ Allowed: boolean }), "The decision.") },
     },
     "POST /v1/agent/connect/authorize": {
@@ -143,7 +148,7 @@ export const intentionTopic: Topic = {
       description: "The agent decides from its cache. The caller must have verified the client's certificate.",
       acl: "`service:write` for the target.",
       uses: [cacheHeaders],
-      body: decodedBody("ConnectionQuestion", {
+      body: requestBodySpec("ConnectionQuestion", {
         Target: "The service that accepts.",
         ClientCertURI: "The SPIFFE ID in the client's certificate.",
       }),
@@ -180,24 +185,28 @@ const authority = object({
   ...raftIndexFields,
 });
 
-export const certificateTopic: Topic = {
+export const certificateTopic: OperationGroup = {
   name: "Certificates",
   description: "The servers are the certificate authority of the mesh. They need `connect.enabled`.",
   names: { service: "The name of the service." },
   operations: {
     "GET /v1/connect/ca/roots": {
       summary: "List root certificates",
-      acl: noAcl,
+      acl: noAclRequiredNote,
       uses: [
         queryParameter("pem", boolean, "Answers with the certificates in PEM."),
-        queryParameter("existing", flagSchema, "Makes no root if the cluster has none yet, and answers with an empty list."),
+        queryParameter(
+          "existing",
+          presenceFlagSchema,
+          "Makes no root if the cluster has none yet, and answers with an empty list.",
+        ),
         blockingQuery,
       ],
       responses: { 200: jsonResponse(roots, "The roots.", { "application/pem-certificate-chain": string }) },
     },
     "GET /v1/agent/connect/ca/roots": {
       summary: "List cached root certificates",
-      acl: noAcl,
+      acl: noAclRequiredNote,
       uses: [blockingQuery, cacheHeaders],
       responses: { 200: jsonResponse(roots, "The roots.") },
     },
@@ -205,13 +214,13 @@ export const certificateTopic: Topic = {
       summary: "Get a certificate for a service",
       description: "The agent keeps the certificate and renews it. A blocking query returns with the next one.",
       acl: "`service:write` for the service.",
-      uses: [waitTrait, cacheHeaders],
+      uses: [indexAndWaitTrait, cacheHeaders],
       responses: { 200: jsonResponse(leaf, "The certificate with its private key.") },
     },
     "GET /v1/connect/ca/configuration": {
       summary: "Read the configuration of the authority",
       acl: "`operator:write`, because it may hold a private key.",
-      uses: [readTrait],
+      uses: [serverReadParameters],
       responses: { 200: jsonResponse(authority, "The configuration.") },
     },
     "PUT /v1/connect/ca/configuration": {
@@ -219,7 +228,7 @@ export const certificateTopic: Topic = {
       description: "A new key or root certificate rotates the root.",
       acl: "`operator:write`.",
       uses: [dc],
-      body: decodedBody("AuthoritySettings"),
+      body: requestBodySpec("AuthoritySettings"),
       responses: emptyOkResponses,
     },
   },
@@ -270,7 +279,7 @@ const chain: Operation = {
   },
 };
 
-export const configTopic: Topic = {
+export const configEntryTopic: OperationGroup = {
   name: "Config entries",
   description: "Config entries hold the settings of the mesh for all datacenters.",
   names: {
@@ -283,7 +292,7 @@ export const configTopic: Topic = {
       summary: "Write a config entry",
       acl: `${toWriteEntry} The token must also be able to read the services to which the entry sends traffic.`,
       uses: [cas, dc],
-      body: { content: { [jsonType]: entry } },
+      body: { content: { [jsonMediaType]: entry } },
       responses: { 200: jsonResponse(boolean, "`false` if `cas` did not match.") },
     },
     "GET /v1/config/{kind}": {
@@ -310,7 +319,7 @@ export const configTopic: Topic = {
     "POST /v1/discovery-chain/{service}": {
       ...chain,
       summary: "Read a discovery chain with overrides",
-      body: { content: { [jsonType]: schemaOfShape(overridesShape) } },
+      body: { content: { [jsonMediaType]: schemaOfShape(overridesShape) } },
     },
   },
 };

@@ -1,20 +1,20 @@
 /** User events, and the stream of changes. */
 import {
-  bytes,
+  binarySchema,
   dc,
   aclFilteredHeader,
-  flagSchema,
+  presenceFlagSchema,
   responseHeader,
   indexHeader,
   jsonResponse,
   leaderHeaders,
   queryParameter,
-  readTrait,
-  type Topic,
+  serverReadParameters,
+  type OperationGroup,
   wait,
-  waitTrait,
+  indexAndWaitTrait,
 } from "../operation.ts";
-import { check, keyFields, maybeTime, node, serviceFields, session } from "../records.ts";
+import { check, kvPairFieldSchemas, maybeTime, node, serviceFields, session } from "../records.ts";
 import {
   base64,
   boolean,
@@ -52,7 +52,7 @@ const record = namedSchema(
     namedSchema("ChangedService", "An instance with the name of its node.", object({ Node: string, ...serviceFields })),
     check,
     session,
-    namedSchema("ChangedKey", "A key, whose value may be left out.", object({ ...keyFields, "ValueOmitted?": boolean })),
+    namedSchema("ChangedKey", "A key, whose value may be left out.", object({ ...kvPairFieldSchemas, "ValueOmitted?": boolean })),
     namedSchema("DeletedTree", "All keys with this prefix were deleted.", object({ Prefix: string })),
     namedSchema("NewLeader", "A server has become the leader.", object({ Node: string, Term: int64 })),
     { type: "null" },
@@ -74,7 +74,7 @@ const change = namedSchema(
   }),
 );
 
-export const eventTopic: Topic = {
+export const eventTopic: OperationGroup = {
   name: "Events and changes",
   description: "User events travel by gossip, and may be lost. Changes come from the servers, in order and without gaps.",
   names: { name: "The name of the event." },
@@ -89,14 +89,14 @@ export const eventTopic: Topic = {
         queryParameter("tag", string, "A regular expression for a tag of that service."),
         dc,
       ],
-      body: { content: { "application/octet-stream": bytes }, isOptional: true },
+      body: { content: { "application/octet-stream": binarySchema }, isOptional: true },
       responses: { 200: jsonResponse(event, "The event.") },
     },
     "GET /v1/event/list": {
       summary: "List recent events",
       description: "The index of this answer is a hash. It does not grow, so compare it only for equality.",
       acl: "Shows the events with `event:read`.",
-      uses: [queryParameter("name", string, "Keeps the events with this name."), waitTrait, aclFilteredHeader],
+      uses: [queryParameter("name", string, "Keeps the events with this name."), indexAndWaitTrait, aclFilteredHeader],
       responses: { 200: jsonResponse(list(event), "The latest events that reached this agent, oldest first.") },
     },
     "GET /v1/changes": {
@@ -109,7 +109,7 @@ export const eventTopic: Topic = {
         queryParameter("index", string, "Like `after`, but waits if there is no change yet."),
         queryParameter(
           "stream",
-          flagSchema,
+          presenceFlagSchema,
           "Answers with server-sent events, as does `Accept: text/event-stream`. `Last-Event-ID` resumes them.",
         ),
         queryParameter("kind", strings, "Selects kinds of changes, such as `key` or `check`."),
@@ -119,7 +119,7 @@ export const eventTopic: Topic = {
         queryParameter("last", integer, "Without `after`, begins with so many of the newest changes."),
         queryParameter("values", boolean, "`false` leaves out the values of keys."),
         queryParameter("state", boolean, "`false` leaves out the current records after a reset."),
-        ...[readTrait, wait, indexHeader, leaderHeaders, aclFilteredHeader],
+        ...[serverReadParameters, wait, indexHeader, leaderHeaders, aclFilteredHeader],
         responseHeader("X-Consul-Changes-Since", time, "The time back to which the server remembers changes."),
         responseHeader("X-Consul-Permissions", string, "In a blocking query: a digest of the token's rules, or `changed`."),
       ],

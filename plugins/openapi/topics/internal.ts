@@ -1,6 +1,14 @@
 /** The reads of the web UI, and routes for features that this agent does not have. */
-import { blockingQuery, filter, jsonResponse, noAcl, type Operation, queryParameter, type Topic } from "../operation.ts";
-import { check, nodeNotes, recordFields, service } from "../records.ts";
+import {
+  blockingQuery,
+  filter,
+  jsonResponse,
+  noAclRequiredNote,
+  type Operation,
+  queryParameter,
+  type OperationGroup,
+} from "../operation.ts";
+import { check, nodeFieldDescriptions, recordFields, service } from "../records.ts";
 import {
   anything,
   boolean,
@@ -16,12 +24,16 @@ import {
   strings,
 } from "../schema.ts";
 import { gatewayAclNote, instancesAclNote } from "./catalog.ts";
-import { nodeInfoHead } from "../../../core/catalog/model/record-variants.ts";
+import { nodeInfoNodeShape } from "../../../core/catalog/model/record-variants.ts";
 
 const nodeInfo = namedSchema(
   "NodeDetails",
   "A node with its services and checks.",
-  object({ ...recordFields(nodeInfoHead, nodeNotes), Services: orNull(list(service)), Checks: orNull(list(check)) }),
+  object({
+    ...recordFields(nodeInfoNodeShape, nodeFieldDescriptions),
+    Services: orNull(list(service)),
+    Checks: orNull(list(check)),
+  }),
 );
 
 const summaryFields: Fields = {
@@ -66,7 +78,7 @@ const tally = namedSchema(
 );
 const page = { acl: instancesAclNote, uses: [blockingQuery] };
 
-export const uiTopic: Topic = {
+export const uiTopic: OperationGroup = {
   name: "Summaries for the web UI",
   description:
     "These reads sum up the catalog for user interfaces. Consul calls them internal, so prefer the catalog and health routes.",
@@ -120,17 +132,21 @@ export const uiTopic: Topic = {
 function empty(summary: string): Operation {
   return {
     summary,
-    acl: noAcl,
+    acl: noAclRequiredNote,
     uses: [blockingQuery],
     responses: { 200: jsonResponse({ ...list(anything), maxItems: 0 }, "Always an empty list.") },
   };
 }
 
 function refused(summary: string): Operation {
-  return { summary, acl: noAcl, responses: { 501: "Always, because federation through mesh gateways is not supported." } };
+  return {
+    summary,
+    acl: noAclRequiredNote,
+    responses: { 501: "Always, because federation through mesh gateways is not supported." },
+  };
 }
 
-export const compatibilityTopic: Topic = {
+export const unsupportedFeaturesTopic: OperationGroup = {
   name: "Unsupported features",
   description:
     "Proconsul has neither cluster peering nor federation states. These routes exist because clients of Consul call them.",

@@ -2,20 +2,30 @@
 import {
   trueResponses,
   blockingQuery,
-  bytes,
+  binarySchema,
   cas,
   dc,
-  decodedBody,
+  requestBodySpec,
   aclFilteredHeader,
-  flagSchema,
+  presenceFlagSchema,
   jsonResponse,
   leaderHeaders,
   type Operation,
   queryParameter,
-  readTrait,
-  type Topic,
+  serverReadParameters,
+  type OperationGroup,
 } from "../operation.ts";
-import { check, createdId, kvPair, keyFields, maybeTime, node, readMeta, service, session } from "../records.ts";
+import {
+  check,
+  createdIdSchema,
+  kvPair,
+  kvPairFieldSchemas,
+  maybeTime,
+  node,
+  queryMetaFieldSchemas,
+  service,
+  session,
+} from "../records.ts";
 import {
   boolean,
   anyOf,
@@ -34,7 +44,7 @@ import {
 const version = namedSchema(
   "KeyVersion",
   "A version of a key.",
-  object({ Version: int64, Time: maybeTime, "Author?": string, Deleted: boolean, ...keyFields }),
+  object({ Version: int64, Time: maybeTime, "Author?": string, Deleted: boolean, ...kvPairFieldSchemas }),
 );
 
 const tookEffect = { 200: jsonResponse(boolean, "`false` if a condition was not met, and nothing has changed.") };
@@ -45,14 +55,14 @@ function setHistory(summary: string): Operation {
     acl: "`operator:write`, and `key:write` for all keys with the prefix.",
     uses: [
       queryParameter("prefix", string, "The prefix of the keys. Give either this or `all`."),
-      queryParameter("all", flagSchema, "Selects all keys."),
+      queryParameter("all", presenceFlagSchema, "Selects all keys."),
       dc,
     ],
     responses: trueResponses,
   };
 }
 
-export const kvTopic: Topic = {
+export const kvTopic: OperationGroup = {
   name: "Key-value store",
   description:
     "The servers of each datacenter keep keys with values of any bytes. A value has at most `kv_max_value_size` bytes, by default 512 KiB.",
@@ -62,11 +72,11 @@ export const kvTopic: Topic = {
       summary: "Read keys",
       acl: "`key:read` for the key. Lists show the keys with that permission. With `acl.enable_key_list_policy`, they also need `key:list` for the prefix.",
       uses: [
-        queryParameter("raw", flagSchema, "Answers with the value of one key, instead of JSON."),
-        queryParameter("recurse", flagSchema, "Reads all keys with the prefix."),
-        queryParameter("keys", flagSchema, "Lists only the names of the keys with the prefix."),
+        queryParameter("raw", presenceFlagSchema, "Answers with the value of one key, instead of JSON."),
+        queryParameter("recurse", presenceFlagSchema, "Reads all keys with the prefix."),
+        queryParameter("keys", presenceFlagSchema, "Lists only the names of the keys with the prefix."),
         queryParameter("separator", string, "With `keys`, cuts each name after the first separator that follows the prefix."),
-        queryParameter("history", flagSchema, "Lists the versions of the key that the servers keep, newest first."),
+        queryParameter("history", presenceFlagSchema, "Lists the versions of the key that the servers keep, newest first."),
         queryParameter("version", int64, "Reads one of these versions."),
         blockingQuery,
       ],
@@ -74,7 +84,7 @@ export const kvTopic: Topic = {
         200: jsonResponse(
           anyOf(list(kvPair), strings, list(version)),
           "A list, even for one key. It has names with `keys`, and versions with `history` or `version`.",
-          { "text/plain": bytes },
+          { "text/plain": binarySchema },
         ),
         404: "No key matches. The body is empty, and the index can be used to wait for the key.",
       },
@@ -91,13 +101,13 @@ export const kvTopic: Topic = {
         queryParameter("release", string, "Writes only if the session with this ID has the lock, and releases it."),
         dc,
       ],
-      body: { content: { "application/octet-stream": bytes }, isOptional: true },
+      body: { content: { "application/octet-stream": binarySchema }, isOptional: true },
       responses: tookEffect,
     },
     "DELETE /v1/kv/{key}": {
       summary: "Delete keys",
       acl: "`key:write` for the key, or with `recurse` for all keys with the prefix.",
-      uses: [queryParameter("recurse", flagSchema, "Deletes all keys with the prefix."), cas, dc],
+      uses: [queryParameter("recurse", presenceFlagSchema, "Deletes all keys with the prefix."), cas, dc],
       responses: tookEffect,
     },
     "GET /v1/operator/kv-history": {
@@ -118,7 +128,7 @@ function sessions(summary: string, description = "The sessions."): Operation {
   return { summary, acl, uses: [blockingQuery], responses: { 200: jsonResponse(list(session), description) } };
 }
 
-export const sessionTopic: Topic = {
+export const sessionTopic: OperationGroup = {
   name: "Sessions",
   description:
     "A session holds locks on keys. It ends when it is destroyed, when its TTL is over, or when one of its checks becomes critical.",
@@ -129,7 +139,7 @@ export const sessionTopic: Topic = {
       acl: toWriteSession,
       uses: [dc],
       body: {
-        ...decodedBody("SessionDefinition", {
+        ...requestBodySpec("SessionDefinition", {
           LockDelay: "The time for which nobody can acquire its locks after the session ends. The default is `15s`.",
           ID: "Ignored.",
           Node: "The default is the agent's node.",
@@ -143,7 +153,7 @@ export const sessionTopic: Topic = {
         }),
         isOptional: true,
       },
-      responses: { 200: jsonResponse(createdId, "The ID of the session.") },
+      responses: { 200: jsonResponse(createdIdSchema, "The ID of the session.") },
     },
     "PUT /v1/session/renew/{id}": {
       summary: "Renew a session",
@@ -167,7 +177,7 @@ const outcome = namedSchema(
   object({
     Results: orNull(list(object({ "KV?": kvPair, "Node?": node, "Service?": service, "Check?": check }))),
     Errors: orNull(list(object({ OpIndex: [integer, "The position of the operation, from 0."], What: string }))),
-    ...Object.fromEntries(Object.entries(readMeta).map(([name, schema]) => [`${name}?`, schema])),
+    ...Object.fromEntries(Object.entries(queryMetaFieldSchemas).map(([name, schema]) => [`${name}?`, schema])),
   }),
 );
 
@@ -183,7 +193,7 @@ const keyVerbs = [
   "check-not-exists",
 ];
 
-export const txnTopic: Topic = {
+export const txnTopic: OperationGroup = {
   name: "Transactions",
   description:
     "A transaction reads and changes keys, nodes, services and checks. Either all of its operations take effect, or none.",
@@ -194,8 +204,8 @@ export const txnTopic: Topic = {
       description:
         "The body has at most 128 operations, each with one of the four fields. `stale` and `consistent` apply if all of them only read.",
       acl: "Each change needs `key:write`, `node:write` or `service:write` for its record, and a denial is an error of that operation. The results show the records with `key:read`, `node:read` or `service:read`.",
-      uses: [readTrait, leaderHeaders, aclFilteredHeader],
-      body: decodedBody("TransactionOperation", {
+      uses: [serverReadParameters, leaderHeaders, aclFilteredHeader],
+      body: requestBodySpec("TransactionOperation", {
         "KV.Verb": stringEnum(...verbs, ...keyVerbs),
         "KV.Index": "The `ModifyIndex` that `cas`, `delete-cas` and `check-index` expect.",
         "Node.Verb": stringEnum(...verbs),

@@ -1,7 +1,7 @@
 /** The services and checks of one agent, and the same operations through another agent. */
 import {
   dc,
-  decodedBody,
+  requestBodySpec,
   emptyOkResponses,
   type OperationTrait,
   filter,
@@ -10,18 +10,18 @@ import {
   jsonResponse,
   type Operation,
   queryParameter,
-  type Topic,
+  type OperationGroup,
   wait,
 } from "../operation.ts";
-import { check, maybeTime, namedRecord, serviceNotes, checkStatus } from "../records.ts";
+import { check, maybeTime, namedRecordSchema, serviceFieldDescriptions, checkStatus } from "../records.ts";
 import { boolean, fieldsOfType, anyOf, integer, list, map, namedSchema, object, stringEnum, orNull, string } from "../schema.ts";
-import { agentService as agentServiceShape } from "../../../core/catalog/model/record-variants.ts";
+import { apiAgentServiceShape as agentServiceShape } from "../../../core/catalog/model/record-variants.ts";
 
-const agentService = namedRecord(
+const agentService = namedRecordSchema(
   "AgentService",
   "An instance of a service, as its own agent has it.",
   agentServiceShape,
-  serviceNotes,
+  serviceFieldDescriptions,
 );
 
 const serviceHealth = namedSchema(
@@ -99,7 +99,7 @@ function localHealth(summary: string, schema: typeof string, missing: typeof str
 
 const reason = responseHeader("X-Consul-Reason", string, "The status of the service, or the reason why it was not found.");
 
-export const serviceTopic: Topic = {
+export const serviceTopic: OperationGroup = {
   name: "Services of an agent",
   description: "An application registers with the agent on its machine. The agent keeps the catalog up to date.",
   names,
@@ -111,7 +111,7 @@ export const serviceTopic: Topic = {
       uses: [
         queryParameter("replace-existing-checks", boolean, "Removes the checks of the instance that the body does not have."),
       ],
-      body: decodedBody("ServiceDefinition", {
+      body: requestBodySpec("ServiceDefinition", {
         Kind: "Empty for an ordinary service, or `connect-proxy`, or a kind of gateway.",
         ID: "Unique at this agent. The default is the name.",
         Name: "Required. Clients find the service by this name.",
@@ -181,7 +181,7 @@ function setTtl(to: string): Operation {
   };
 }
 
-export const checkTopic: Topic = {
+export const checkTopic: OperationGroup = {
   name: "Checks of an agent",
   description: "An agent runs the health checks of its node and of its services, and reports their results.",
   names,
@@ -189,7 +189,7 @@ export const checkTopic: Topic = {
     "PUT /v1/agent/check/register": {
       summary: "Register a check",
       acl: `${forCheck("write")} The same holds for a check that it replaces.`,
-      body: decodedBody("CheckDefinition", {
+      body: requestBodySpec("CheckDefinition", {
         ...checkNotes,
         ID: "Unique at this agent. The default is the name.",
         ServiceID: "The instance to which the check belongs. Without it, the check belongs to the node.",
@@ -213,7 +213,7 @@ export const checkTopic: Topic = {
     "PUT /v1/agent/check/update/{check}": {
       summary: "Update a TTL check",
       acl: forCheck("write"),
-      body: decodedBody("CheckUpdate", { Status: stringEnum("passing", "warning", "critical") }),
+      body: requestBodySpec("CheckUpdate", { Status: stringEnum("passing", "warning", "critical") }),
       responses: { ...emptyOkResponses, ...noCheck },
     },
     "GET /v1/agent/check/runs": {
@@ -241,7 +241,7 @@ function atNode(summary: string, acl: string, response = repaired, uses: readonl
   return { summary, acl, uses: [...uses, dc], responses: { 200: response, 404: "There is no such agent, instance or check." } };
 }
 
-export const repairTopic: Topic = {
+export const repairTopic: OperationGroup = {
   name: "Requests for another agent",
   description: "Any agent passes these requests on to the agent that owns a service or a check. Consul does not have them.",
   names,

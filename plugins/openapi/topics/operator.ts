@@ -1,23 +1,23 @@
 /** Raft, autopilot, gossip keys, snapshots and join codes. */
 import {
-  bytes,
+  binarySchema,
   dc,
-  decodedBody,
+  requestBodySpec,
   emptyOkResponses,
-  flagSchema,
+  presenceFlagSchema,
   indexHeader,
   jsonResponse,
   leaderHeaders,
-  noAcl,
+  noAclRequiredNote,
   type Operation,
   queryParameter,
-  readTrait,
+  serverReadParameters,
   stale,
-  type Topic,
+  type OperationGroup,
   consistencyHeader,
-  waitTrait,
+  indexAndWaitTrait,
 } from "../operation.ts";
-import { readMeta } from "../records.ts";
+import { queryMetaFieldSchemas } from "../records.ts";
 import {
   boolean,
   duration,
@@ -116,7 +116,7 @@ const counts = object({
 });
 const usage = object({
   Usage: map(counts),
-  ...readMeta,
+  ...queryMetaFieldSchemas,
 });
 const joinCode = object({ ...fieldsOfType("ID Status", string), ...fieldsOfType("SecondsLeft Uses", integer), UsedBy: strings });
 
@@ -130,31 +130,31 @@ const relayFactor = queryParameter(
 );
 
 function changeKey(summary: string): Operation {
-  const body = decodedBody("GossipKey", { Key: "The key in Base64.", Token: "Ignored.", LocalOnly: "Ignored." });
+  const body = requestBodySpec("GossipKey", { Key: "The key in Base64.", Token: "Ignored.", LocalOnly: "Ignored." });
   return { summary, acl: "`keyring:write`.", uses: [relayFactor], body, responses: emptyOkResponses };
 }
 
-export const operatorTopic: Topic = {
+export const operatorTopic: OperationGroup = {
   name: "Cluster operations",
   description: "These routes inspect and change the servers, the gossip keys, snapshots and join codes.",
   names: { id: "The ID of the join code." },
   operations: {
     "GET /v1/status/leader": {
       summary: "Read the address of the leader",
-      acl: noAcl,
+      acl: noAclRequiredNote,
       uses: [dc],
       responses: { 200: jsonResponse(string, "Its `ip:port`, or an empty string if there is no leader.") },
     },
     "GET /v1/status/peers": {
       summary: "List the addresses of the Raft peers",
-      acl: noAcl,
+      acl: noAclRequiredNote,
       uses: [dc],
       responses: { 200: jsonResponse(strings, "Each as `ip:port`.") },
     },
     "GET /v1/operator/raft/configuration": {
       summary: "Read the Raft configuration",
       acl: toRead,
-      uses: [readTrait],
+      uses: [serverReadParameters],
       responses: { 200: jsonResponse(object({ Servers: list(raftServer), Index: int64 }), "The servers.") },
     },
     "DELETE /v1/operator/raft/peer": {
@@ -176,7 +176,7 @@ export const operatorTopic: Topic = {
     "GET /v1/operator/autopilot/configuration": {
       summary: "Read the settings of autopilot",
       acl: toRead,
-      uses: [readTrait],
+      uses: [serverReadParameters],
       responses: { 200: jsonResponse(autopilot, "The settings.") },
     },
     "PUT /v1/operator/autopilot/configuration": {
@@ -184,7 +184,7 @@ export const operatorTopic: Topic = {
       description: "A field that the body lacks gets the default of its `autopilot` key in the configuration.",
       acl: toWrite,
       uses: [queryParameter("cas", uint64, "Changes the settings only if this is their `ModifyIndex`."), dc],
-      body: decodedBody("AutopilotSettings"),
+      body: requestBodySpec("AutopilotSettings"),
       responses: { 200: jsonResponse(boolean, "`false` if `cas` did not match.") },
     },
     "GET /v1/operator/autopilot/health": {
@@ -206,9 +206,9 @@ export const operatorTopic: Topic = {
       summary: "Count nodes and services",
       acl: toRead,
       uses: [
-        queryParameter("global", flagSchema, "Counts in all datacenters that answer."),
-        readTrait,
-        waitTrait,
+        queryParameter("global", presenceFlagSchema, "Counts in all datacenters that answer."),
+        serverReadParameters,
+        indexAndWaitTrait,
         leaderHeaders,
         consistencyHeader,
       ],
@@ -230,7 +230,7 @@ export const operatorTopic: Topic = {
       responses: {
         200: {
           description: "The state of the datacenter, as a compressed tar archive.",
-          content: { "application/x-gzip": bytes },
+          content: { "application/x-gzip": binarySchema },
         },
       },
     },
@@ -238,8 +238,11 @@ export const operatorTopic: Topic = {
       summary: "Restore a snapshot",
       description: "Replaces the whole state of the datacenter.",
       acl: toArchive,
-      uses: [queryParameter("partial", flagSchema, "Skips the parts of the snapshot that Proconsul does not support."), dc],
-      body: { content: { "application/octet-stream": bytes } },
+      uses: [
+        queryParameter("partial", presenceFlagSchema, "Skips the parts of the snapshot that Proconsul does not support."),
+        dc,
+      ],
+      body: { content: { "application/octet-stream": binarySchema } },
       responses: emptyOkResponses,
     },
     "GET /v1/operator/snapshot-schedule": {

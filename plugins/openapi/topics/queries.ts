@@ -3,7 +3,7 @@ import {
   blockingQuery,
   cached,
   dc,
-  decodedBody,
+  requestBodySpec,
   emptyOkResponses,
   consistencyHeader,
   aclFilteredHeader,
@@ -12,10 +12,10 @@ import {
   leaderHeaders,
   maxStale,
   queryParameter,
-  readTrait,
-  type Topic,
+  serverReadParameters,
+  type OperationGroup,
 } from "../operation.ts";
-import { createdId, instance, readMeta } from "../records.ts";
+import { createdIdSchema, checkServiceNodeSchema, queryMetaFieldSchemas } from "../records.ts";
 import {
   boolean,
   fieldsOfType,
@@ -59,15 +59,15 @@ const prepared = namedSchema(
 
 const executed = object({
   Service: string,
-  Nodes: list(instance),
+  Nodes: list(checkServiceNodeSchema),
   DNS: dns,
   Datacenter: [string, "The datacenter of the instances."],
   Failovers: [integer, "The number of other datacenters that were asked."],
   "PeerName?": string,
-  ...readMeta,
+  ...queryMetaFieldSchemas,
 });
 
-const body = decodedBody("QueryDefinition", {
+const body = requestBodySpec("QueryDefinition", {
   Name: "Lets clients execute the query by name, and in DNS as `NAME.query.consul`.",
   Session: "The query is deleted when this session ends.",
   Token: "The query runs with this token instead of the caller's.",
@@ -81,9 +81,9 @@ const body = decodedBody("QueryDefinition", {
 const toWrite = "`query:write` for the name of the query, if it has one.";
 const toRead = "`query:read` for the name of the query, or `acl:write`.";
 const missing = { 404: "There is no such query." };
-const once = [readTrait, maxStale, indexHeader, leaderHeaders, consistencyHeader, aclFilteredHeader];
+const once = [serverReadParameters, maxStale, indexHeader, leaderHeaders, consistencyHeader, aclFilteredHeader];
 
-export const queryTopic: Topic = {
+export const preparedQueryTopic: OperationGroup = {
   name: "Prepared queries",
   description: "A prepared query is a stored lookup of healthy instances, which can fail over to other datacenters.",
   names: { query: "The ID of the query. `execute` and `explain` also take a name." },
@@ -93,7 +93,7 @@ export const queryTopic: Topic = {
       acl: toWrite,
       uses: [dc],
       body,
-      responses: { 200: jsonResponse(createdId, "The ID of the query.") },
+      responses: { 200: jsonResponse(createdIdSchema, "The ID of the query.") },
     },
     "GET /v1/query": {
       summary: "List prepared queries",
@@ -131,7 +131,7 @@ export const queryTopic: Topic = {
       uses: once,
       responses: {
         200: jsonResponse(
-          object({ Query: prepared, ...readMeta }),
+          object({ Query: prepared, ...queryMetaFieldSchemas }),
           "The query that the name finds, with its template filled in.",
         ),
         ...missing,

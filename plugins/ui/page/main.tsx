@@ -12,14 +12,14 @@
  * Text from the cluster is never markup, and no request leaves the page's origin.
  */
 import { render } from "preact";
-import { watchAgent } from "./base/agent.ts";
+import { pollAgentLiveness } from "./base/agent.ts";
 import { listenToKeys } from "./base/keyboard.ts";
 import { interceptLinks } from "./base/router.ts";
 import { Shell } from "./shell/shell.tsx";
 
 interceptLinks();
 listenToKeys();
-watchAgent();
+pollAgentLiveness();
 const container = document.getElementById("console") as HTMLElement;
 // The document brings an empty side bar, which the browser shows while the scripts load.
 container.replaceChildren();

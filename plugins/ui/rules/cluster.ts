@@ -37,12 +37,12 @@ export interface AutopilotServerHealth {
 }
 
 /** The answer of /v1/operator/autopilot/health. */
-export interface Autopilot {
+export interface AutopilotHealthResponse {
   readonly FailureTolerance: number;
   readonly Servers: readonly AutopilotServerHealth[] | null;
 }
 
-export interface Server extends Peer {
+export interface PeerWithHealth extends Peer {
   /** "unhealthy" is alive in gossip, but lags behind the leader or does not answer it. */
   readonly state: "alive" | "unhealthy" | "failed" | "unknown";
   readonly report: AutopilotServerHealth | undefined;
@@ -57,8 +57,8 @@ export interface ClusterHealth {
    * - "single": there is one server, and no sign that there should be more.
    */
   readonly state: "leaderless" | "noQuorum" | "atRisk" | "degraded" | "single" | "healthy" | "unknown";
-  readonly servers: readonly Server[];
-  readonly leader: Server | undefined;
+  readonly servers: readonly PeerWithHealth[];
+  readonly leader: PeerWithHealth | undefined;
   readonly voters: number;
   readonly votersAlive: number;
   readonly quorum: number;
@@ -71,7 +71,7 @@ export interface ClusterHealth {
 export interface ClusterHealthInput {
   /** Undefined if they are unknown, and empty before the first election. */
   readonly peers: readonly Peer[] | undefined;
-  readonly autopilot?: Autopilot | undefined;
+  readonly autopilot?: AutopilotHealthResponse | undefined;
   readonly members?: readonly Member[] | undefined;
 }
 
@@ -79,7 +79,7 @@ export function clusterHealth({ peers, autopilot, members = [] }: ClusterHealthI
   // Only a leader runs autopilot, so without one its reports are old.
   const reports = (peers?.some(({ Leader }) => Leader) && autopilot?.Servers) || [];
   const gossiping = members.filter(({ Tags }) => Tags.role === "consul");
-  const servers = (peers ?? []).map((peer): Server => {
+  const servers = (peers ?? []).map((peer): PeerWithHealth => {
     const report = reports.find(({ ID }) => ID === peer.ID);
     const member = gossiping.find(({ Name }) => Name === peer.Node);
     return { ...peer, report, state: serverState(report, member) };
@@ -108,17 +108,17 @@ export function clusterHealth({ peers, autopilot, members = [] }: ClusterHealthI
   return { state: stateOf(), servers, leader, voters: voters.length, votersAlive, quorum, tolerance, removed };
 }
 
-const isImpaired = ({ state }: Server): boolean => state === "failed" || state === "unhealthy";
+const isImpaired = ({ state }: PeerWithHealth): boolean => state === "failed" || state === "unhealthy";
 
 /** ACLs may hide a member, so one that gossip does not list is unknown, and has not failed. */
-function serverState(report: AutopilotServerHealth | undefined, member: Member | undefined): Server["state"] {
+function serverState(report: AutopilotServerHealth | undefined, member: Member | undefined): PeerWithHealth["state"] {
   if (member && member.Status !== memberStatus.alive) return "failed";
   if (report) return report.Healthy ? "alive" : report.SerfStatus === "alive" ? "unhealthy" : "failed";
   return member ? "alive" : "unknown";
 }
 
 /** The voters as /v1/status/peers and /v1/status/leader tell them, which need no permission. */
-export function peersOf(addresses: readonly string[], leader: string, members: readonly Member[] = []): Peer[] {
+export function peersFromStatus(addresses: readonly string[], leader: string, members: readonly Member[] = []): Peer[] {
   return addresses.map((Address) => {
     const member = members.find(({ Addr, Tags }) => `${Addr}:${Tags.port}` === Address.replace(/[[\]]/g, ""));
     return { ID: Address, Node: member?.Name ?? Address, Address, Leader: Address === leader, Voter: true };
@@ -132,4 +132,4 @@ export const failedMembers = (members: readonly Member[]): string[] =>
 export const versionText = (proconsul: string | undefined, consul: string | undefined) =>
   proconsul ? `Proconsul ${proconsul}` : consul;
 
-export const releaseOf = ({ Tags }: Member): string | undefined => versionText(Tags.proconsul, Tags.build?.split(":")[0]);
+export const memberVersionText = ({ Tags }: Member): string | undefined => versionText(Tags.proconsul, Tags.build?.split(":")[0]);

@@ -23,7 +23,7 @@ export interface CheckStatus {
 }
 
 /** Reads one of Go's durations. Anything else is 0. */
-export function millisOf(duration = ""): number {
+export function parseDurationMillis(duration = ""): number {
   const parsed = parseDuration(duration);
   return parsed.kind === "duration" ? parsed.millis : 0;
 }
@@ -35,7 +35,7 @@ const isMaintenance = ({ CheckID }: CheckStatus): boolean =>
  * An agent registers a check as critical and without output. A result can look the same, such as
  * that of a silent script, so the record must also be unchanged since its creation.
  */
-export function awaitsResult(check: CheckStatus): boolean {
+export function awaitsFirstResult(check: CheckStatus): boolean {
   const { Status, Output, Type, CreateIndex, ModifyIndex } = check;
   return Status === "critical" && Output === "" && Boolean(Type) && CreateIndex === ModifyIndex && !isMaintenance(check);
 }
@@ -46,14 +46,14 @@ const firstResultDelayMax = 60_000;
  * The milliseconds for which a check may be starting. A limit is needed because Consul holds back a
  * first result that is critical for minutes, and `discard_check_output` hides it for good.
  */
-export const startingTimeMax = ({ Interval }: CheckStatus): number => millisOf(Interval) + firstResultDelayMax;
+export const startingTimeMax = ({ Interval }: CheckStatus): number => parseDurationMillis(Interval) + firstResultDelayMax;
 
 /** `waited` is the time in milliseconds for which the check is known to have had no result. */
 export function checkState(check: CheckStatus, waited = 0): CheckState {
   if (isMaintenance(check)) return "maint";
   if (check.Status === "passing") return "ok";
   if (check.Status === "warning") return "warn";
-  return awaitsResult(check) && waited < startingTimeMax(check) ? "starting" : "crit";
+  return awaitsFirstResult(check) && waited < startingTimeMax(check) ? "starting" : "crit";
 }
 
 /**

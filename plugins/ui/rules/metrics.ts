@@ -1,5 +1,5 @@
 /** Reads the answer of /v1/agent/metrics, and rates the agent's memory and certificates. */
-import { autoEncryptExpiryNotice, expiryNotice, memoryShares } from "../../../core/types/thresholds.ts";
+import { autoEncryptWarningWindow, certExpiryWarningWindow, memoryUsageThresholds } from "../../../core/types/thresholds.ts";
 
 interface Aggregate {
   readonly Name: string;
@@ -20,7 +20,7 @@ export interface Metrics {
 /** The length of an interval in milliseconds, which neither Consul nor Proconsul can change. */
 export const metricsInterval = 10_000;
 
-export const startOf = ({ Timestamp }: Metrics): number => Date.parse(`${Timestamp.slice(0, 19).replace(" ", "T")}Z`);
+export const intervalStartTime = ({ Timestamp }: Metrics): number => Date.parse(`${Timestamp.slice(0, 19).replace(" ", "T")}Z`);
 
 const isNamed = (name: string) => (metric: { readonly Name: string }) => `.${metric.Name}`.endsWith(`.${name}`);
 
@@ -63,11 +63,11 @@ export function memoryUse(metrics: Metrics): MemoryUse | undefined {
   return {
     usedBytes,
     limitBytes,
-    state: share >= memoryShares.full ? "full" : share >= memoryShares.warning ? "near-limit" : "ok",
+    state: share >= memoryUsageThresholds.full ? "full" : share >= memoryUsageThresholds.warning ? "near-limit" : "ok",
   };
 }
 
-export interface Certificate {
+export interface CertificateExpiry {
   /** "connect_ca" is the active root of the service mesh. The others are the agent's own files. */
   readonly name: "cert" | "https_cert" | "ca" | "https_ca" | "connect_ca";
   /** Milliseconds until it expires. Negative if it has. */
@@ -75,13 +75,13 @@ export interface Certificate {
   readonly state: "valid" | "expiring" | "expired";
 }
 
-function rateCertificate(name: Certificate["name"], left: number, usesAutoEncrypt = false): Certificate {
-  const notice = name === "cert" && usesAutoEncrypt ? autoEncryptExpiryNotice : expiryNotice;
+function rateCertificate(name: CertificateExpiry["name"], left: number, usesAutoEncrypt = false): CertificateExpiry {
+  const notice = name === "cert" && usesAutoEncrypt ? autoEncryptWarningWindow : certExpiryWarningWindow;
   return { name, left, state: left <= 0 ? "expired" : left <= notice ? "expiring" : "valid" };
 }
 
 /** The certificates that the agent reports. Consul 1.8 reports none. */
-export function certificatesOf(metrics: Metrics, usesAutoEncrypt: boolean): Certificate[] {
+export function certificateExpiries(metrics: Metrics, usesAutoEncrypt: boolean): CertificateExpiry[] {
   return (["cert", "https_cert", "ca", "https_ca"] as const).flatMap((name) => {
     const seconds = gaugeOf(metrics, `agent.tls.${name}.expiry`);
     return seconds === undefined ? [] : [rateCertificate(name, seconds * 1000, usesAutoEncrypt)];
@@ -94,7 +94,7 @@ export interface CaRoots {
 }
 
 /** The active root of the service mesh, if there is one. `now` is in milliseconds since 1970. */
-export function activeRootOf(roots: CaRoots | null | undefined, now: number): Certificate[] {
+export function activeRootExpiry(roots: CaRoots | null | undefined, now: number): CertificateExpiry[] {
   const root = roots?.Roots?.find(({ Active }) => Active);
   return root ? [rateCertificate("connect_ca", Date.parse(root.NotAfter) - now)] : [];
 }

@@ -13,7 +13,7 @@ import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { httpPlugin } from "../../../plugins/http/plugin.ts";
-import { summariesPlugin } from "../../../plugins/http/routes/summary-methods.ts";
+import { summaryRpcMethodsPlugin } from "../../../plugins/http/routes/summary-methods.ts";
 import { type ClusterHandle, type ClusterMember, createEmbeddedCluster } from "../../../adapters/compose/cluster/cluster.ts";
 import type { Preset } from "../../../adapters/compose/embed.ts";
 import { featurePlugins } from "../../../adapters/compose/features.ts";
@@ -57,7 +57,7 @@ export async function startCluster(clock: Clock): Promise<Cluster> {
   const preset: Preset = {
     createRuntime: (logging) => ({ ...createRuntime(logging), clock }),
     network,
-    plugins: [...featurePlugins, httpPlugin, summariesPlugin, dns.plugin, observer],
+    plugins: [...featurePlugins, httpPlugin, summaryRpcMethodsPlugin, dns.plugin, observer],
   };
   return new Cluster({ handle: await createEmbeddedCluster(preset, { servers: 3, clients: 2, config }), clock, dns, hooks });
 }

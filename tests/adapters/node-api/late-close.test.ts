@@ -1,12 +1,12 @@
 import { createClock } from "../../../adapters/node-api/clock.ts";
-import { datagramsOver } from "../../../adapters/node-api/every-address.ts";
+import { createPerAddressDatagrams } from "../../../adapters/node-api/every-address.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 /** Binds to all addresses. The sockets with these numbers find the port in use; 1 is the probe. */
 function bind(refused: readonly number[]) {
   let opened = 0;
-  const datagrams = datagramsOver(createClock(), async (local) => {
+  const datagrams = createPerAddressDatagrams(createClock(), async (local) => {
     if (refused.includes(++opened)) throw new AgentError("address-in-use", { message: "address already in use" });
     return { local, send() {}, close: async () => {} };
   });

@@ -1,6 +1,6 @@
 /** Output that comes after the end of its command. The test controls the clock. */
 import { createProcesses } from "../../../adapters/node-api/processes.ts";
-import { ResourceExhaustion } from "../../../adapters/node-api/resource-exhaustion.ts";
+import { ExhaustionRetrier } from "../../../adapters/node-api/resource-exhaustion.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
@@ -33,7 +33,7 @@ describe("output after the end of a command", () => {
       began = resolve;
     });
     let bytes = 0;
-    const running = createProcesses(clock, new ResourceExhaustion(clock, silent)).start({
+    const running = createProcesses(clock, new ExhaustionRetrier(clock, silent)).start({
       argv: shell("printf first; head -c 100000 /dev/zero"),
       env: {},
       stdin: "none",
@@ -55,7 +55,7 @@ describe("output after the end of a command", () => {
   it("processes.start reports the exit although a silent orphaned child keeps the output open", async () => {
     const clock = new VirtualClock();
     let printed = "";
-    const running = createProcesses(clock, new ResourceExhaustion(clock, silent)).start({
+    const running = createProcesses(clock, new ExhaustionRetrier(clock, silent)).start({
       argv: shell("sleep 86400 & echo $!"),
       env: {},
       stdin: "none",

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { createClock } from "../../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/file-system.ts";
-import { ResourceExhaustion } from "../../../adapters/node-api/resource-exhaustion.ts";
+import { ExhaustionRetrier } from "../../../adapters/node-api/resource-exhaustion.ts";
 import { openStorage } from "../../../adapters/node-api/storage.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { collect, entry, stream } from "../../contract/storage.ts";
@@ -22,7 +22,7 @@ describe("file descriptor exhaustion", () => {
     return {
       clock,
       told,
-      resourceExhaustion: new ResourceExhaustion(clock, { log: (level, message) => void told.push(`${level} ${message}`) }),
+      resourceExhaustion: new ExhaustionRetrier(clock, { log: (level, message) => void told.push(`${level} ${message}`) }),
     };
   };
 

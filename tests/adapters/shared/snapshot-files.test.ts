@@ -1,6 +1,6 @@
 /** Which snapshot is the latest, whatever the clock said, and whatever else is in the directory. */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { FrameWriter, snapshotMagic } from "../../../adapters/shared/snapshot-file.ts";
+import { FrameHeaderEncoder, snapshotMagic } from "../../../adapters/shared/snapshot-file.ts";
 import { SnapshotFiles } from "../../../adapters/shared/snapshot-files.ts";
 import { SimDirectory } from "../../simulator/directory.ts";
 import { SimFiles } from "../../simulator/files.ts";
@@ -71,7 +71,7 @@ describe("the latest snapshot", () => {
   it("SnapshotFiles.latest fails on a newer format version instead of using an older snapshot", async () => {
     const fixture = new Fixture();
     await fixture.save(7, "seven");
-    const frames = new FrameWriter();
+    const frames = new FrameHeaderEncoder();
     const head = encode({ version: 2, somethingElse: true });
     const bytes = concat([snapshotMagic, frames.header(head), head, frames.header(emptyBytes)]);
     fixture.files.perform({ kind: "create", name: "1-8-1.snap", bytes });

@@ -3,8 +3,8 @@
  * it.
  */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { type FileStep, WalLog, type RecoveredWal } from "../../../adapters/shared/wal-log.ts";
-import { encodeMark, markName } from "../../../adapters/shared/wal-mark.ts";
+import { type WalFileOperation, WalLog, type RecoveredWal } from "../../../adapters/shared/wal-log.ts";
+import { encodeDurableMark, durableMarkFileName } from "../../../adapters/shared/wal-mark.ts";
 import { SimFiles, sectorBytes } from "../../simulator/files.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -21,7 +21,7 @@ class Disk {
     this.files = new SimFiles(createRandom(seedOf(seed)));
   }
 
-  perform(steps: readonly FileStep[]): void {
+  perform(steps: readonly WalFileOperation[]): void {
     for (const step of steps) {
       const file = step.kind === "sync" ? this.files.find(step.name) : undefined;
       if (this.syncFails && file !== undefined) {
@@ -37,7 +37,7 @@ class Disk {
     const salt = () => new Uint8Array(8).fill(7);
     const log = new WalLog({ path: "wal", salt, segmentBytes: 4096, extendBytes: 512, sectorBytes });
     const { segments } = WalLog.sort(this.files.list());
-    if (this.files.find(markName) !== undefined) log.readMark(this.files.read(markName));
+    if (this.files.find(durableMarkFileName) !== undefined) log.readMark(this.files.read(durableMarkFileName));
     for (const [at, name] of segments.entries()) log.read(name, this.files.read(name), at === segments.length - 1);
     const opened = log.open();
     this.perform(opened.steps);
@@ -73,14 +73,14 @@ describe("WAL recovery after a failed fsync", () => {
   });
 });
 
-const note = (bytes: Uint8Array) => ({ kind: "create", name: markName, bytes }) as const;
+const note = (bytes: Uint8Array) => ({ kind: "create", name: durableMarkFileName, bytes }) as const;
 
 /** A log of three records with a mark behind them. The last record fills several sectors. */
 function marked(): Disk {
   const disk = new Disk(1);
   const { log } = disk.open();
   for (const index of [1, 2, 3]) disk.perform(log.append(batch(index)));
-  disk.perform([note(encodeMark({ ...log.end, committed: 2 }))]);
+  disk.perform([note(encodeDurableMark({ ...log.end, committed: 2 }))]);
   return disk;
 }
 
@@ -99,7 +99,7 @@ describe("the WAL durability mark", () => {
         code: "wal-corrupt",
         message: /it ends before record 3, although records up to 3 were synced/,
       });
-      disk.files.remove(markName);
+      disk.files.remove(durableMarkFileName);
       assert.deepEqual(indexes(disk.open().opened), [1, 2]);
     }
   });
@@ -108,7 +108,7 @@ describe("the WAL durability mark", () => {
     const disk = marked();
     const { log } = disk.open();
     for (let index = 4; disk.files.list().length < 4; index++) disk.perform(log.append(batch(index)));
-    disk.perform([note(encodeMark({ ...log.end, committed: 2 }))]);
+    disk.perform([note(encodeDurableMark({ ...log.end, committed: 2 }))]);
     const segments = disk.files.list().filter((file) => file.endsWith(".wal"));
     for (const gone of segments.toReversed()) {
       disk.files.remove(gone);
@@ -118,7 +118,7 @@ describe("the WAL durability mark", () => {
 
   it("WAL recovery tolerates a durability mark that is corrupt, outdated or from another log", () => {
     const disk = marked();
-    const bytes = disk.files.read(markName);
+    const bytes = disk.files.read(durableMarkFileName);
     for (let at = 0; at < bytes.length; at++) {
       const damaged = bytes.slice();
       damaged[at] = (damaged[at] as number) ^ 4;
@@ -133,7 +133,7 @@ describe("the WAL durability mark", () => {
     const other = new Disk(2);
     other.perform(other.open().log.append(batch(1)));
     const salt = new Uint8Array(8).fill(1);
-    other.perform([note(encodeMark({ segment: 1, salt, nextSequence: 100, committed: 1 }))]);
+    other.perform([note(encodeDurableMark({ segment: 1, salt, nextSequence: 100, committed: 1 }))]);
     assert.deepEqual(indexes(other.open().opened), [1]);
     assert.deepEqual([disk.open().opened.committed, other.open().opened.committed], [2, 0]);
   });

@@ -3,7 +3,7 @@
  * which a write can be cut short, and every bit that can flip.
  */
 import { fc } from "../../support/property.ts";
-import { encodeRecord, encodeSegmentHeader, firstRecordAt, scanSegment } from "../../../adapters/shared/wal.ts";
+import { encodeRecord, encodeSegmentHeader, firstRecordOffset, scanSegment } from "../../../adapters/shared/wal.ts";
 import { encodeBatch } from "../../../adapters/shared/wal-batch.ts";
 import { concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -19,7 +19,7 @@ interface Written {
 
 function segmentWith(contents: readonly Uint8Array[]): Written {
   const parts = [encodeSegmentHeader(header)];
-  const offsets = [firstRecordAt(header)];
+  const offsets = [firstRecordOffset(header)];
   for (const [number, data] of contents.entries()) {
     const payload = encodeBatch({ entries: [{ index: number + 1, term: 1, type: 0, data }] });
     const at = offsets[number] as number;

@@ -4,7 +4,7 @@ import {
   decodeSegmentHeader,
   encodeRecord,
   encodeSegmentHeader,
-  firstRecordAt,
+  firstRecordOffset,
   scanSegment,
 } from "../../../adapters/shared/wal.ts";
 import { encodeBatch, type WalBatch } from "../../../adapters/shared/wal-batch.ts";
@@ -12,7 +12,7 @@ import { concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const header = { number: 3, firstSequence: 17, salt: new Uint8Array(8).fill(9), sectorBytes: 64 };
-const begin = firstRecordAt(header);
+const begin = firstRecordOffset(header);
 const whole = fc.maxSafeInteger().map(Math.abs);
 const entry = fc.record(
   { index: whole, term: whole, type: fc.nat(255), data: fc.uint8Array({ maxLength: 60 }) },

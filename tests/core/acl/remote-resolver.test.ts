@@ -1,6 +1,6 @@
 import { webCrypto } from "../../../adapters/web/crypto.ts";
 import { RemoteResolver } from "../../../core/agent/acl/remote-resolver.ts";
-import type { Grants } from "../../../core/catalog/model/acl-records.ts";
+import type { TokenWithRolesAndPolicies } from "../../../core/catalog/model/acl-records.ts";
 import type { AclConfig } from "../../../core/config/acl.ts";
 import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
 import { grantsWith } from "../../support/acl-grants.ts";
@@ -13,7 +13,7 @@ const ttl = 30_000;
 function resolving(more: Partial<AclConfig> = {}) {
   const clock = new VirtualClock();
   const servers = {
-    grants: grantsWith(['operator = "read"']) as Grants | undefined,
+    grants: grantsWith(['operator = "read"']) as TokenWithRolesAndPolicies | undefined,
     failure: undefined as ErrorCode | "silence" | undefined,
     callCount: 0,
   };

@@ -1,4 +1,4 @@
-import { readKey } from "../../../core/api/read-key.ts";
+import { readCacheKey } from "../../../core/api/read-key.ts";
 import type { Consistency, ReadOptions } from "../../../core/api/store.ts";
 import type { Query } from "../../../core/catalog/model/queries.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -47,7 +47,7 @@ describe("readKey", () => {
   it("readKey differs when the query, options or response format differ", () => {
     fc.assert(
       fc.property(pair, ([left, right]) => {
-        if (readKey(...left) === readKey(...right)) assert.deepEqual(left, right);
+        if (readCacheKey(...left) === readCacheKey(...right)) assert.deepEqual(left, right);
       }),
       { numRuns: 5000 },
     );
@@ -55,10 +55,12 @@ describe("readKey", () => {
 
   it("readKey is the same for equal reads, and for an empty or omitted datacenter and token", () => {
     fc.assert(
-      fc.property(query, options, encoding, (...read) => assert.equal(readKey(...read), readKey(...structuredClone(read)))),
+      fc.property(query, options, encoding, (...read) =>
+        assert.equal(readCacheKey(...read), readCacheKey(...structuredClone(read))),
+      ),
     );
     const nodes: Query = { kind: "nodes" };
-    const plain = readKey(nodes, { consistency: "stale" }, ["x"]);
-    assert.equal(readKey(nodes, { consistency: "stale", datacenter: "", token: "" }, ["x"]), plain);
+    const plain = readCacheKey(nodes, { consistency: "stale" }, ["x"]);
+    assert.equal(readCacheKey(nodes, { consistency: "stale", datacenter: "", token: "" }, ["x"]), plain);
   });
 });

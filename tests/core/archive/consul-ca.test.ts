@@ -1,5 +1,5 @@
 /** Odd CAs in archives. tests/interop/connect-ca.test.ts has real ones. */
-import { ConsulCa, caRecords } from "../../../core/archive/consul-ca.ts";
+import { ConsulCaReader, encodeCaRecords } from "../../../core/archive/consul-ca.ts";
 import type { CaRecord } from "../../../core/catalog/model/ca-records.ts";
 import { validateRow } from "../../../core/catalog/snapshot/rows.ts";
 import { decode, encode } from "../../../core/codec/msgpack.ts";
@@ -7,7 +7,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 
 function imported({ Provider = "consul", PrivateKeyBits = 256, RootCert = "root" } = {}) {
-  const ca = new ConsulCa();
+  const ca = new ConsulCaReader();
   ca.add(13, decode(encode({ ID: "a", Active: true, RootCert: "root", PrivateKeyBits })));
   for (const ModifyIndex of [1, 3, 2]) ca.add(14, decode(encode({ RootCert, PrivateKey: `key ${ModifyIndex}`, ModifyIndex })));
   ca.add(15, decode(encode({ Provider })));
@@ -15,7 +15,7 @@ function imported({ Provider = "consul", PrivateKeyBits = 256, RootCert = "root"
 }
 
 describe("the CA in an archive", () => {
-  it("ConsulCa imports a snapshot's CA with its newest key, and marks an unusable CA as foreign", () => {
+  it("ConsulCaReader imports a snapshot's CA with its newest key, and marks an unusable CA as foreign", () => {
     assert.equal((imported() as CaRecord).key, "key 3");
     for (const odd of [{ Provider: "vault" }, { PrivateKeyBits: 224 }, { RootCert: "other" }])
       assert.equal(imported(odd), "foreign");
@@ -24,8 +24,8 @@ describe("the CA in an archive", () => {
   it("the Connect CA round-trips through Consul's snapshot records with its retired roots", () => {
     const ca = imported() as CaRecord;
     const written = { ...ca, retired: [{ root: { ...ca.root, id: "old" }, trustedUntil: 1_800_000_000_000 }] };
-    const read = new ConsulCa();
-    for (const [type, value] of caRecords(written, createCrypto())) read.add(type, decode(encode(value)));
+    const read = new ConsulCaReader();
+    for (const [type, value] of encodeCaRecords(written, createCrypto())) read.add(type, decode(encode(value)));
     assert.deepEqual(read.record(), written);
   });
 

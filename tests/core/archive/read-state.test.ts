@@ -7,7 +7,7 @@ import { fc } from "../../support/property.ts";
 import { scanState, translateState } from "../../../core/archive/read-state.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { readArchive } from "../../../core/archive/format.ts";
-import { sourceOf } from "../../../core/codec/value-stream.ts";
+import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { packValues } from "../../../core/rpc/packed.ts";
 import { type Encodable, encode } from "../../../core/codec/msgpack.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
@@ -28,9 +28,9 @@ async function captured(): Promise<Bytes> {
 }
 
 async function translated(state: Bytes): Promise<Bytes> {
-  const summary = await scanState(sourceOf(state));
+  const summary = await scanState(sourceFromBytes(state));
   const frames: Bytes[] = [];
-  for await (const frame of translateState(sourceOf(state), summary, createCrypto())) frames.push(frame);
+  for await (const frame of translateState(sourceFromBytes(state), summary, createCrypto())) frames.push(frame);
   return concat(frames);
 }
 
@@ -38,11 +38,11 @@ describe("Consul snapshot import", () => {
   it("a snapshot's state is rejected unless it begins with Consul's header", async () => {
     const catalogSnapshot = concat([...new Catalog().snapshot("operator")]);
     for (const state of [new Uint8Array(0), encode({}), catalogSnapshot])
-      await assert.rejects(scanState(sourceOf(state)), /Cannot restore the snapshot because of its header/);
+      await assert.rejects(scanState(sourceFromBytes(state)), /Cannot restore the snapshot because of its header/);
   });
 
   it("scanState reports the indexes of a recorded Consul snapshot, with no dropped records", async () => {
-    const summary = await scanState(sourceOf(await captured()));
+    const summary = await scanState(sourceFromBytes(await captured()));
     assert.deepEqual([summary.lastIndex, summary.kvIndex], [19, 16]);
     assert.deepEqual(Object.fromEntries(summary.dropped), {});
     assert.deepEqual(Object.fromEntries(summary.indexes), {
@@ -72,7 +72,7 @@ describe("Consul snapshot import", () => {
   it("Consul snapshot import accepts an autopilot configuration newer than the snapshot's last index", async () => {
     const settings = encode({ MaxTrailingLogs: 7, CreateIndex: 4, ModifyIndex: 99 });
     const state = concat([await captured(), Uint8Array.of(9), settings]);
-    assert.equal((await scanState(sourceOf(state))).lastIndex, 99);
+    assert.equal((await scanState(sourceFromBytes(state))).lastIndex, 99);
     const catalog = new Catalog();
     const restoring = catalog.restore();
     restoring.push(await translated(state));
@@ -102,7 +102,7 @@ describe("Consul snapshot import", () => {
   ];
   for (const [name, type, value] of dropped)
     it(`scanState reports as dropped from a Consul snapshot: ${name}`, async () => {
-      const summary = await scanState(sourceOf(await extended(type, value)));
+      const summary = await scanState(sourceFromBytes(await extended(type, value)));
       assert.deepEqual([...summary.dropped], [[name, 1]]);
     });
 

@@ -1,5 +1,5 @@
 /** A caller can cancel while a server hangs that should create or restore a snapshot. */
-import { RemoteArchives } from "../../../core/archive/remote.ts";
+import { RemoteSnapshotApi } from "../../../core/archive/remote.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -27,14 +27,14 @@ function silentStream(): { readonly stream: ByteStream; readonly aborted: () => 
   return { stream, aborted: () => aborted };
 }
 
-describe("RemoteArchives cancellation", () => {
+describe("RemoteSnapshotApi cancellation", () => {
   for (const [what, act] of [
-    ["saving", (snapshots: RemoteArchives, cancel: CancelSource) => snapshots.save({ stale: false, cancel })],
-    ["restoring", (snapshots: RemoteArchives, cancel: CancelSource) => snapshots.restore(new Uint8Array(3), { cancel })],
+    ["saving", (snapshots: RemoteSnapshotApi, cancel: CancelSource) => snapshots.save({ stale: false, cancel })],
+    ["restoring", (snapshots: RemoteSnapshotApi, cancel: CancelSource) => snapshots.restore(new Uint8Array(3), { cancel })],
   ] as const)
-    it(`RemoteArchives stops ${what} a snapshot and closes the connection when the caller cancels`, async () => {
+    it(`RemoteSnapshotApi stops ${what} a snapshot and closes the connection when the caller cancels`, async () => {
       const { stream, aborted } = silentStream();
-      const snapshots = new RemoteArchives({ connect: async () => stream, datacenter: "dc1" });
+      const snapshots = new RemoteSnapshotApi({ connect: async () => stream, datacenter: "dc1" });
       const client = new CancelSource();
       const pending = act(snapshots, client);
       await new Promise((resolve) => setImmediate(resolve));

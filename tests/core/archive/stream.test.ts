@@ -4,7 +4,7 @@
  */
 import { encode } from "../../../core/codec/msgpack.ts";
 import { firstByte, readFirstByte } from "../../../core/rpc/first-byte.ts";
-import { fetchSnapshot, pushSnapshot, snapshotServer } from "../../../core/archive/stream.ts";
+import { fetchSnapshot, pushSnapshot, snapshotStreamHandler } from "../../../core/archive/stream.ts";
 import type { SnapshotApi } from "../../../core/api/archive.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { concat, text, utf8 } from "../../../core/types/bytes.ts";
@@ -35,7 +35,12 @@ async function through<Result>(snapshots: SnapshotApi, act: (stream: ByteStream)
   const world = new VirtualWorld();
   const leader = { host: "10.0.0.1", port: 8300 };
   const follower = { host: "10.0.0.2", port: 8300 };
-  const serve = snapshotServer({ admit: async () => "", clock: world.clock, snapshots: () => snapshots, fileBytesMax: 1000 });
+  const serve = snapshotStreamHandler({
+    admit: async () => "",
+    clock: world.clock,
+    snapshots: () => snapshots,
+    fileBytesMax: 1000,
+  });
   await world.streams(leader.host).listen(leader, (stream) => void serve(stream));
   await world.streams(follower.host).listen(follower, (stream) => {
     void world
@@ -84,12 +89,12 @@ describe("snapshot RPC through a forwarding follower", () => {
   });
 });
 
-describe("snapshotServer restores", () => {
+describe("snapshotStreamHandler restores", () => {
   const at = { host: "10.0.0.1", port: 8300 };
 
   async function listening(world: VirtualWorld, snapshots: () => SnapshotApi): Promise<() => Promise<ByteStream>> {
     const { clock } = world;
-    const serve = snapshotServer({ admit: async () => "", clock, snapshots, fileBytesMax: 1_000_000 });
+    const serve = snapshotStreamHandler({ admit: async () => "", clock, snapshots, fileBytesMax: 1_000_000 });
     await world.streams(at.host).listen(at, (stream) => {
       void readFirstByte(stream, { clock, timeout: 1000 })
         .then(({ rest }) => serve(rest))
@@ -107,7 +112,7 @@ describe("snapshotServer restores", () => {
     await assert.rejects(world.settle(pushed), /No path to datacenter/);
   });
 
-  it("snapshotServer accepts one restore at a time and times out a stalled upload", async () => {
+  it("snapshotStreamHandler accepts one restore at a time and times out a stalled upload", async () => {
     const world = new VirtualWorld();
     const restored: number[] = [];
     const connect = await listening(world, () => ({

@@ -24,7 +24,7 @@ import type {
   TxnOp,
   TxnResult,
 } from "../../../core/catalog/model/commands.ts";
-import type { Evaluation, Query, Selection } from "../../../core/catalog/model/queries.ts";
+import type { Evaluation, Query, FilterAndSortOptions } from "../../../core/catalog/model/queries.ts";
 import type {
   CheckRecord,
   KvRecord,
@@ -316,7 +316,7 @@ function query(kind: string, first: string, second: string, options: Options): Q
   const [filter] = options.get("filter") ?? [];
   const [near] = options.get("near") ?? [];
   const nodeMeta = pairs(options.get("meta")?.[0]);
-  const selection: Selection = {
+  const selection: FilterAndSortOptions = {
     ...(filter === undefined ? {} : { filter }),
     ...(near === undefined ? {} : { near }),
     ...(nodeMeta === undefined ? {} : { nodeMeta }),

@@ -13,7 +13,7 @@ import { anyCommand, anyKvOp, sessionIds } from "./random-commands.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { scanState, translateState } from "../../../core/archive/read-state.ts";
 import { writeState } from "../../../core/archive/write-state.ts";
-import { sourceOf } from "../../../core/codec/value-stream.ts";
+import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 
 const history = fc.array(anyCommand, { maxLength: 60 });
 
@@ -132,7 +132,8 @@ describe("the catalog after random commands", () => {
         const catalog = applied(commands);
         const state = concat([...writeState(catalog.snapshot("operator"), crypto)]);
         const frames: Bytes[] = [];
-        for await (const frame of translateState(sourceOf(state), await scanState(sourceOf(state)), crypto)) frames.push(frame);
+        for await (const frame of translateState(sourceFromBytes(state), await scanState(sourceFromBytes(state)), crypto))
+          frames.push(frame);
         const [after, before] = [rowsOf(restored(frames)), rowsOf(restored([...catalog.snapshot("operator")]))];
         assert.deepEqual(withoutUndefined(after), withoutUndefined(before));
       }),

@@ -1,13 +1,13 @@
-import { ByteBudget, MeteredSource } from "../../../core/codec/byte-budget.ts";
+import { ByteBudget, BudgetedByteSource } from "../../../core/codec/byte-budget.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const endless = { read: () => Promise.resolve(new Uint8Array(10)) };
 
 describe("ByteBudget", () => {
-  it("MeteredSource rejects a read beyond a shared ByteBudget until another source releases its bytes", async () => {
+  it("BudgetedByteSource rejects a read beyond a shared ByteBudget until another source releases its bytes", async () => {
     const budget = new ByteBudget(25);
-    const [first, second] = [new MeteredSource(endless, budget), new MeteredSource(endless, budget)];
+    const [first, second] = [new BudgetedByteSource(endless, budget), new BudgetedByteSource(endless, budget)];
     await first.read();
     await second.read();
     await assert.rejects(first.read(), Malformed);
@@ -34,8 +34,8 @@ describe("ByteBudget", () => {
     assert.equal(second.take(1), false);
   });
 
-  it("MeteredSource reads end of stream with an empty budget", async () => {
-    const source = new MeteredSource({ read: () => Promise.resolve(undefined) }, new ByteBudget(0));
+  it("BudgetedByteSource reads end of stream with an empty budget", async () => {
+    const source = new BudgetedByteSource({ read: () => Promise.resolve(undefined) }, new ByteBudget(0));
     assert.equal(await source.read(), undefined);
   });
 });

@@ -2,7 +2,7 @@
 import * as cbor from "../../../core/codec/cbor.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import * as msgpack from "../../../core/codec/msgpack.ts";
-import { exactTextField } from "../../../core/endpoints/wire/values.ts";
+import { strictUtf8Field } from "../../../core/endpoints/wire/values.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const names = [0, 1, 58, 59, 61, 62, 300, 70_000].flatMap((length) =>
@@ -18,7 +18,7 @@ describe("leading byte order marks", () => {
   it("msgpack preserves leading byte order marks in RPC string fields", () => {
     for (const Name of names) {
       const fields = new Fields(msgpack.decode(msgpack.encode({ Name })));
-      assert.deepEqual([fields.text("Name"), exactTextField(fields, "Name")], [Name, Name]);
+      assert.deepEqual([fields.text("Name"), strictUtf8Field(fields, "Name")], [Name, Name]);
     }
   });
 });

@@ -4,14 +4,14 @@ import {
   depthMax,
   type Encodable,
   encode,
-  encodeList,
+  encodeListInSteps,
   Float,
   isMap,
   Malformed,
   type Value,
 } from "../../../core/codec/msgpack.ts";
 import { Fields } from "../../../core/codec/fields.ts";
-import { sourceOf, ValueReader } from "../../../core/codec/value-stream.ts";
+import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
 import { equalBytes, text, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -142,9 +142,9 @@ describe("msgpack", () => {
     for (const E of ["x", 1, -1, 0.5, Number.NaN, true, ["x"], { F: 1 }]) assert.equal(isZero({ ...zeros, E }), false, `${E}`);
   });
 
-  it("msgpack encode overwrites neither earlier results nor an encodeList in progress", () => {
+  it("msgpack encode overwrites neither earlier results nor an encodeListInSteps in progress", () => {
     const first = encode("first");
-    const steps = encodeList(["a", undefined, "b"], { encodeItem: (item) => item });
+    const steps = encodeListInSteps(["a", undefined, "b"], { encodeItem: (item) => item });
     steps.next();
     encode("other");
     assert.deepEqual(encode(finish(steps).list), encode(["a", "b"]));
@@ -276,9 +276,10 @@ describe("msgpack", () => {
       { written: new Map(Array.from({ length }, (_, at) => [String(at), 0])), length, isMap: true },
       { written: Array.from({ length }, () => 0), length, isMap: false },
     ]);
-    for (const { written, ...head } of heads) assert.deepEqual(await new ValueReader(sourceOf(encode(written))).head(), head);
-    assert.deepEqual(await new ValueReader(sourceOf(encode(null))).head(), { length: 0, isMap: false });
-    await assert.rejects(new ValueReader(sourceOf(encode("text"))).head(), Malformed);
+    for (const { written, ...head } of heads)
+      assert.deepEqual(await new ValueReader(sourceFromBytes(encode(written))).head(), head);
+    assert.deepEqual(await new ValueReader(sourceFromBytes(encode(null))).head(), { length: 0, isMap: false });
+    await assert.rejects(new ValueReader(sourceFromBytes(encode("text"))).head(), Malformed);
   });
 
   it("msgpack decode and ValueReader throw only Malformed for random bytes", async () => {
@@ -291,7 +292,7 @@ describe("msgpack", () => {
           assert.ok(error instanceof Malformed);
         }
         try {
-          const first = await new ValueReader(sourceOf(noise)).value(1000);
+          const first = await new ValueReader(sourceFromBytes(noise)).value(1000);
           if (whole !== undefined) assert.deepEqual(plain(first), plain(whole));
         } catch (error) {
           assert.ok(error instanceof Malformed && whole === undefined);
@@ -301,9 +302,9 @@ describe("msgpack", () => {
   });
 
   it("msgpack ValueReader rejects an oversized value from its length header alone", async () => {
-    await assert.rejects(new ValueReader(sourceOf(bytesOf("da1000"))).value(4096), /larger than 4096/);
-    await assert.rejects(new ValueReader(sourceOf(bytesOf("ddffffffff"))).value(4096), /larger than 4096/);
-    await assert.rejects(new ValueReader(sourceOf(bytesOf("da1000"))).values(1, 4096), /larger than 4096/);
-    await assert.rejects(new ValueReader(sourceOf(bytesOf("a161da1000"))).entries(1, 4096), /larger than 4096/);
+    await assert.rejects(new ValueReader(sourceFromBytes(bytesOf("da1000"))).value(4096), /larger than 4096/);
+    await assert.rejects(new ValueReader(sourceFromBytes(bytesOf("ddffffffff"))).value(4096), /larger than 4096/);
+    await assert.rejects(new ValueReader(sourceFromBytes(bytesOf("da1000"))).values(1, 4096), /larger than 4096/);
+    await assert.rejects(new ValueReader(sourceFromBytes(bytesOf("a161da1000"))).entries(1, 4096), /larger than 4096/);
   });
 });

@@ -1,6 +1,6 @@
-import { parseZoneRule, readZoneFile } from "../../../core/codec/time-zone.ts";
+import { parsePosixTzRule, readZoneFile } from "../../../core/codec/time-zone.ts";
 import { calendarDate, dayNumber } from "../../../core/types/calendar.ts";
-import { localTime, type TimeZone } from "../../../core/types/time-zone.ts";
+import { formatLocalTimestamp, type TimeZone } from "../../../core/types/time-zone.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
@@ -15,7 +15,7 @@ const zoneFile = Uint8Array.from(
 function shown(zone: TimeZone | undefined, utcTime: string): string {
   assert.ok(zone !== undefined);
   const moment = Date.parse(utcTime);
-  return `${localTime(moment, zone)} ${zone.at(moment).name}`;
+  return `${formatLocalTimestamp(moment, zone)} ${zone.at(moment).name}`;
 }
 
 describe("a time zone", () => {
@@ -37,7 +37,7 @@ describe("a time zone", () => {
     assert.equal(readZoneFile(new TextEncoder().encode("UTC\n".repeat(40))), undefined);
   });
 
-  it("parseZoneRule applies POSIX TZ rules and rejects invalid ones", () => {
+  it("parsePosixTzRule applies POSIX TZ rules and rejects invalid ones", () => {
     for (const [rule, moment, expected] of [
       ["JST-9", "2026-06-01T12:00:00Z", "2026-06-01T21:00:00.000+0900 JST"],
       ["<-0330>3:30", "2026-06-01T12:00:00Z", "2026-06-01T08:30:00.000-0330 -0330"],
@@ -51,9 +51,9 @@ describe("a time zone", () => {
       ["XXX0YYY,59/0,364/0", "2028-02-29T00:00:00Z", "2028-02-29T01:00:00.000+0100 YYY"],
       ["XXX0YYY,M12.5.0/0,M1.1.0/0", "2028-12-31T00:00:00Z", "2028-12-31T01:00:00.000+0100 YYY"],
     ] as const)
-      assert.equal(shown(parseZoneRule(rule), moment), expected);
+      assert.equal(shown(parsePosixTzRule(rule), moment), expected);
     for (const wrong of ["", "Asia/Shanghai", "UTC", "X1", "CET-1CEST,M13.1.0,M10.5.0", "CET-1CEST,M3.5.0", "CET--1"])
-      assert.equal(parseZoneRule(wrong), undefined, wrong);
+      assert.equal(parsePosixTzRule(wrong), undefined, wrong);
   });
 });
 

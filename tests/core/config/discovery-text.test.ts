@@ -1,4 +1,4 @@
-import { formatDiscovery, parseDiscovery, withoutSecrets } from "../../../core/config/discovery-text.ts";
+import { formatAutoJoinEntry, parseAutoJoinEntry, redactAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
@@ -12,8 +12,8 @@ describe("cloud auto-join entries", () => {
     ["a= b=2 c=", { a: "", b: "2", c: "" }],
     ["label_selector=app=consul key=c2VjcmV0==", { label_selector: "app=consul", key: "c2VjcmV0==" }],
   ] as const)
-    it(`parseDiscovery parses the auto-join options ${text}`, () =>
-      assert.deepEqual(parseDiscovery(`provider=p ${text}`), { provider: "p", options }));
+    it(`parseAutoJoinEntry parses the auto-join options ${text}`, () =>
+      assert.deepEqual(parseAutoJoinEntry(`provider=p ${text}`), { provider: "p", options }));
 
   for (const [text, message] of [
     ["provider=p a=1 a=2", /^a: duplicate key$/],
@@ -23,19 +23,20 @@ describe("cloud auto-join entries", () => {
     ['provider=p a="\\q"', /^a: put/],
     ["region=eu", /^provider: missing/],
   ] as const)
-    it(`parseDiscovery rejects the auto-join entry ${text}`, () => assert.throws(() => parseDiscovery(text), { message }));
+    it(`parseAutoJoinEntry rejects the auto-join entry ${text}`, () =>
+      assert.throws(() => parseAutoJoinEntry(text), { message }));
 
-  it("auto-join entries with random values round-trip through formatDiscovery and parseDiscovery", () => {
+  it("auto-join entries with random values round-trip through formatAutoJoinEntry and parseAutoJoinEntry", () => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme" }), fc.string(), (a, b) => {
         const entry = { provider: "p", options: { a, b } };
-        assert.deepEqual(parseDiscovery(formatDiscovery(entry)), entry);
+        assert.deepEqual(parseAutoJoinEntry(formatAutoJoinEntry(entry)), entry);
       }),
     );
   });
 
-  it("withoutSecrets hides the option values of an auto-join entry", () => {
-    assert.deepEqual(["10.0.0.1", 'provider=exec command="x -p y"'].map(withoutSecrets), [
+  it("redactAutoJoinEntry hides the option values of an auto-join entry", () => {
+    assert.deepEqual(["10.0.0.1", 'provider=exec command="x -p y"'].map(redactAutoJoinEntry), [
       "10.0.0.1",
       "provider=exec command=hidden",
     ]);

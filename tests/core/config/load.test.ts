@@ -1,6 +1,6 @@
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { configKeys } from "../../../core/config/schema/keys.ts";
-import { type ConfigSources, emptySources, loadConfig, loadServices } from "../../../core/config/load.ts";
+import { type ConfigSources, emptySources, loadConfig, loadServicesFromFile } from "../../../core/config/load.ts";
 import { unsupportedKeyGroups } from "../../../core/config/schema/unsupported.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -453,32 +453,32 @@ describe("config values", () => {
   });
 });
 
-describe("loadServices", () => {
-  it("loadServices reads both the service and the services blocks of a file", async () => {
+describe("loadServicesFromFile", () => {
+  it("loadServicesFromFile reads both the service and the services blocks of a file", async () => {
     const host = configHost({ "s.hcl": 'service { name="a" } services { name="b" }' });
     assert.deepEqual(
-      (await loadServices("s.hcl", host)).map((service) => service.name),
+      (await loadServicesFromFile("s.hcl", host)).map((service) => service.name),
       ["b", "a"],
     );
   });
 
-  it("loadServices warns about a partition and a check outside a service", async () => {
+  it("loadServicesFromFile warns about a partition and a check outside a service", async () => {
     const host = configHost({ "s.hcl": 'service { name="a" partition="east" } check { name="c" ttl="1s" }' });
     const warnings: string[] = [];
-    await loadServices("s.hcl", host, warnings);
+    await loadServicesFromFile("s.hcl", host, warnings);
     assert.deepEqual(warnings, [
       "service.partition: has no effect in this agent",
       "a check outside of a service is not registered; move it into its service",
     ]);
   });
 
-  it("loadServices reports all errors of an invalid file, and rejects a missing file", async () => {
+  it("loadServicesFromFile reports all errors of an invalid file, and rejects a missing file", async () => {
     const host = configHost({ "s.json": '{"service":{"name":"a","weights":{"passing":0},"check":{"id":"c","ttl":"x"}}}' });
-    await assert.rejects(loadServices("s.json", host), {
+    await assert.rejects(loadServicesFromFile("s.json", host), {
       code: "config-invalid",
       message: /^2 errors occurred:\n\t\* Invalid weight definition for service a/,
     });
-    await assert.rejects(loadServices("none.json", host), { message: "open none.json: no such file or directory" });
+    await assert.rejects(loadServicesFromFile("none.json", host), { message: "open none.json: no such file or directory" });
   });
 });
 

@@ -2,11 +2,11 @@ import { fc } from "../../support/property.ts";
 import { formatDuration, parseDuration } from "../../../core/go/duration.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { type HclValue, parseHcl } from "../../../core/hcl/hcl.ts";
-import { parseJson, readJson } from "../../../core/go/json.ts";
+import { parseJson, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { jsonBodyMax } from "../../../core/types/work-limits.ts";
+import { jsonBodyLimits } from "../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "./host.ts";
 
@@ -170,16 +170,22 @@ describe("the JSON of a request", () => {
   const fields = (count: number): string => Array.from({ length: count }, (_, at) => `"${at}":0`).join(",");
 
   it("readJson limits the values and fields of a request body, unlike parseJson", () => {
-    const list = `[${"0,".repeat(jsonBodyMax.values)}0]`;
-    const object = `[{${fields(jsonBodyMax.fields)}},{"a":0}]`;
-    assert.throws(() => readJson(utf8(list)), { message: `more than ${jsonBodyMax.values} values` });
-    assert.throws(() => readJson(utf8(object)), { message: `more than ${jsonBodyMax.fields} fields` });
+    const list = `[${"0,".repeat(jsonBodyLimits.values)}0]`;
+    const object = `[{${fields(jsonBodyLimits.fields)}},{"a":0}]`;
+    assert.throws(() => parseLiteralJsonBody(utf8(list)), { message: `more than ${jsonBodyLimits.values} values` });
+    assert.throws(() => parseLiteralJsonBody(utf8(object)), { message: `more than ${jsonBodyLimits.fields} fields` });
     for (const text of [list, object]) assert.ok(Array.isArray(parseJson(text)));
   });
 
   it("readJson accepts a request body exactly at its limits", () => {
-    assert.equal((readJson(utf8(`[${"0,".repeat(jsonBodyMax.values - 2)}0]`)) as unknown[]).length, jsonBodyMax.values - 1);
-    assert.equal(Object.keys(readJson(utf8(`{${fields(jsonBodyMax.fields)}}`)) as object).length, jsonBodyMax.fields);
+    assert.equal(
+      (parseLiteralJsonBody(utf8(`[${"0,".repeat(jsonBodyLimits.values - 2)}0]`)) as unknown[]).length,
+      jsonBodyLimits.values - 1,
+    );
+    assert.equal(
+      Object.keys(parseLiteralJsonBody(utf8(`{${fields(jsonBodyLimits.fields)}}`)) as object).length,
+      jsonBodyLimits.fields,
+    );
   });
 });
 

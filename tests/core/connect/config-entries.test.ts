@@ -1,5 +1,5 @@
 import { decode, encode } from "../../../core/codec/msgpack.ts";
-import { isStoredEntry, parseEntry } from "../../../core/connect/entry-rules.ts";
+import { hasStoredEntryShape, parseEntry } from "../../../core/connect/entry-rules.ts";
 import { decodeEntryRecord, encodeEntryRecord } from "../../../core/endpoints/wire/config-entry.ts";
 import type { Json } from "../../../core/types/json.ts";
 import { sampleEntries } from "../../support/config-entries.ts";
@@ -13,14 +13,14 @@ describe("a config entry", () => {
     for (const written of [...sampleEntries, { ...web, Meta: JSON.parse('{"__proto__":"\\ud800"}') }]) {
       const record = { entry: parseEntry(written), createIndex: 1, modifyIndex: 2 };
       assert.deepEqual(decodeEntryRecord(decode(encode(encodeEntryRecord(record))), record.entry.Kind), record);
-      assert.ok(isStoredEntry(record.entry));
+      assert.ok(hasStoredEntryShape(record.entry));
     }
   });
 
   it("a service-resolver's ConnectTimeout of any size passes snapshot validation and round-trips over RPC", () => {
     for (let ConnectTimeout = 1; ConnectTimeout < 9e18; ConnectTimeout = Math.ceil(ConnectTimeout * 1.02)) {
       const record = { entry: parseEntry({ ...web, Kind: "service-resolver", ConnectTimeout }), createIndex: 1, modifyIndex: 2 };
-      assert.ok(isStoredEntry(record.entry), `${ConnectTimeout} ns`);
+      assert.ok(hasStoredEntryShape(record.entry), `${ConnectTimeout} ns`);
       assert.deepEqual(decodeEntryRecord(decode(encode(encodeEntryRecord(record))), record.entry.Kind), record);
     }
   });
@@ -52,7 +52,7 @@ describe("a config entry", () => {
     assert.throws(() => parseEntry({ ...web, Kind: "service-splitter", Splits }), /must not be negative/);
   });
 
-  it("isStoredEntry rejects a snapshot's config entry with an invalid value at any depth", () => {
+  it("hasStoredEntryShape rejects a snapshot's config entry with an invalid value at any depth", () => {
     const broken = [
       undefined,
       { ...web, Kind: "constructor" },
@@ -63,6 +63,6 @@ describe("a config entry", () => {
       { ...web, Kind: "proxy-defaults", Config: { a: 1n } },
       { ...web, Kind: "proxy-defaults", Config: { a: Uint8Array.of(1) } },
     ];
-    assert.deepEqual(broken.filter(isStoredEntry), []);
+    assert.deepEqual(broken.filter(hasStoredEntryShape), []);
   });
 });

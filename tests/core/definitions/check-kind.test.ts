@@ -1,4 +1,4 @@
-import { catalogCheckType, checkKind, checkType } from "../../../core/config/definitions/check-kind.ts";
+import { catalogCheckType, checkKind, reportedCheckType } from "../../../core/config/definitions/check-kind.ts";
 import { checkDefinition } from "../../../core/config/definitions/defaults.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -47,6 +47,6 @@ describe("the kind of a check", () => {
     }
     assert.deepEqual(types, ["grpc", "http", "ttl", "tcp", "alias", "docker", "script", ""]);
     assert.equal(catalogCheckType({ HTTP: "http://x", ScriptArgs: [] }), "");
-    assert.equal(checkType(checkDefinition({ http: "http://x", grpc: "x:2", interval: 1000 })), "grpc");
+    assert.equal(reportedCheckType(checkDefinition({ http: "http://x", grpc: "x:2", interval: 1000 })), "grpc");
   });
 });

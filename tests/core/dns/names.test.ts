@@ -1,6 +1,6 @@
 import dnsPacket from "dns-packet";
 import { readFrame, writeFrame } from "../../../core/dns/frames.ts";
-import { lookupsMax, DnsResolver } from "../../../core/dns/names.ts";
+import { concurrentLookupsMax, DnsResolver } from "../../../core/dns/names.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -136,7 +136,9 @@ describe("the host name resolver", () => {
       servers: { "9.9.9.9": (name, type) => (name !== "web.example" ? "silence" : type === "A" ? ["10.0.0.5"] : []) },
     });
     await ready;
-    const lost = Array.from({ length: 3 * lookupsMax }, (_, at) => names.resolve(`gone${at}.example`).then(String, messageOf));
+    const lost = Array.from({ length: 3 * concurrentLookupsMax }, (_, at) =>
+      names.resolve(`gone${at}.example`).then(String, messageOf),
+    );
     const [found, time] = await resolve("web.example");
     assert.deepEqual([found, time < 100], ["10.0.0.5", true]);
     assert.match((await lost[0]) ?? "", /^lookup gone0\.example: aborted, because \d+ other DNS lookups are pending$/);

@@ -8,7 +8,7 @@ import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { Query, QueryKind } from "../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, type Encodable, encode, type Encoded } from "../../../core/codec/msgpack.ts";
-import { sourceOf, ValueReader } from "../../../core/codec/value-stream.ts";
+import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
 import type { SharedRead, StoreApi } from "../../../core/api/store.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { readMethodOf } from "../../../core/endpoints/methods.ts";
@@ -202,7 +202,10 @@ describe("incremental decoding of long RPC responses", () => {
       turn();
     };
     const clock = Object.assign(new VirtualClock(), { monotonic: () => ++looks, soon });
-    const { rendered } = await new ResponseDecoder(clock).rendered(method, collecting(query))(new ValueReader(sourceOf(reply)));
+    const { rendered } = await new ResponseDecoder(clock).rendered(
+      method,
+      collecting(query),
+    )(new ValueReader(sourceFromBytes(reply)));
     assert.deepEqual([(rendered as { items: unknown[] }).items.length, (rendered as { index: number }).index], [3000, 9]);
     assert.ok(turns > 5, `${turns} turns`);
   });
@@ -218,7 +221,7 @@ describe("incremental decoding of long RPC responses", () => {
     const chunks = [Promise.resolve(reply.subarray(0, 400_000)), rest, Promise.resolve(undefined)];
     const held = slow(new ValueReader({ read: () => chunks.shift() as Promise<Bytes | undefined> }));
     await settle();
-    const other = () => decoder.rendered(method, collecting(query))(new ValueReader(sourceOf(reply)));
+    const other = () => decoder.rendered(method, collecting(query))(new ValueReader(sourceFromBytes(reply)));
     await assert.rejects(other(), { code: "rate-limited" });
     release(reply.subarray(400_000));
     await held;

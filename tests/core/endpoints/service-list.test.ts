@@ -1,11 +1,11 @@
 import { decode, type Encodable, encode, Malformed } from "../../../core/codec/msgpack.ts";
-import { decodeServiceEntries } from "../../../core/endpoints/wire/service-list.ts";
+import { decodeServiceTagsMap } from "../../../core/endpoints/wire/service-list.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-const entriesOf = (list: Encodable) => decodeServiceEntries(decode(encode(list)));
+const entriesOf = (list: Encodable) => decodeServiceTagsMap(decode(encode(list)));
 
 describe("a received list of services", () => {
-  it("decodeServiceEntries sorts tags, treats nil as empty and rejects wrong types", () => {
+  it("decodeServiceTagsMap sorts tags, treats nil as empty and rejects wrong types", () => {
     assert.deepEqual(entriesOf({ a: ["y", "x"], b: [], c: null }), [
       { service: "a", tags: ["x", "y"] },
       { service: "b", tags: [] },
@@ -15,7 +15,7 @@ describe("a received list of services", () => {
     for (const wrong of [{ a: "x" }, { a: [1] }, ["a"]]) assert.throws(() => entriesOf(wrong), Malformed);
   });
 
-  it("decodeServiceEntries reuses the objects of unchanged services and returns no stale entries", () => {
+  it("decodeServiceTagsMap reuses the objects of unchanged services and returns no stale entries", () => {
     const before = entriesOf({ db: ["v1"], gone: ["v1"], web: ["v1", "v2"] });
     for (const tags of [["v1", "v3"], ["v1"], ["v1", "v2", "v3"], []]) {
       const [db, ...others] = entriesOf({ db: ["v1"], web: tags });
@@ -24,7 +24,7 @@ describe("a received list of services", () => {
     }
   });
 
-  it("decodeServiceEntries evicts cached entries beyond its size limit", () => {
+  it("decodeServiceTagsMap evicts cached entries beyond its size limit", () => {
     const [before] = entriesOf({ db: ["v1"] });
     for (let at = 0; at < 5; at++) entriesOf({ [`large-${at}`]: ["x".repeat(1024 * 1024)] });
     assert.notEqual(entriesOf({ db: ["v1"] })[0], before);

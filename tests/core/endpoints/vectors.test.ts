@@ -5,7 +5,7 @@
 import type { QueryResults, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, type Encodable, encode, type Value, type ValueMap, isMap } from "../../../core/codec/msgpack.ts";
-import { sourceOf, ValueReader } from "../../../core/codec/value-stream.ts";
+import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
 import { readRequest, readResponse } from "../../../core/rpc/codec.ts";
 import {
   decodeQueryMeta,
@@ -16,7 +16,7 @@ import {
 import { decodeDeregister, decodeRegister, nodeServiceList } from "../../../core/endpoints/catalog.ts";
 import { decodeCoordinateUpdate } from "../../../core/endpoints/coordinate.ts";
 import { decodeKvOp, encodeKvResult } from "../../../core/endpoints/kvs.ts";
-import { callsFor, readMethods } from "../../../core/endpoints/methods.ts";
+import { rpcCallsForCommand, readMethods } from "../../../core/endpoints/methods.ts";
 import type { ReadMethod } from "../../../core/endpoints/dispatch/read-method.ts";
 import { decodeSessionOp } from "../../../core/endpoints/session.ts";
 import { decodeTxn, encodeTxnResult } from "../../../core/endpoints/txn.ts";
@@ -48,8 +48,8 @@ const same = (ours: Encodable, theirs: Value) => assert.deepEqual(comparable(asV
 async function call(file: string) {
   const [vector] = vectors(new RegExp(`-rpc-${file}\\.json$`));
   assert.ok(vector, file);
-  const request = await readRequest(new ValueReader(sourceOf(bytesOf(vector.hex))));
-  const response = await readResponse(new ValueReader(sourceOf(bytesOf(vector.response_hex as string))));
+  const request = await readRequest(new ValueReader(sourceFromBytes(bytesOf(vector.hex))));
+  const response = await readResponse(new ValueReader(sourceFromBytes(bytesOf(vector.response_hex as string))));
   assert.ok(request && response);
   return { request, response };
 }
@@ -119,7 +119,7 @@ describe("recorded writes", () => {
   for (const [file, read] of commands) {
     it(`a ${file.replace("-", ".")} request recorded from Consul round-trips through our codec`, async () => {
       const { request } = await call(file);
-      const [write, ...others] = callsFor(read(new Fields(request.args)));
+      const [write, ...others] = rpcCallsForCommand(read(new Fields(request.args)));
       assert.equal(others.length, 0);
       assert.equal(write?.method, request.method);
       same({ Datacenter: "dc1", Token: "", ...write?.args }, request.args);
@@ -131,12 +131,12 @@ describe("recorded writes", () => {
     const op = decodeKvOp(new Fields(request.args));
     assert.equal(response.body, false);
     assert.equal(encodeKvResult(op, { kind: "took", effect: true }), false);
-    assert.deepEqual(callsFor({ kind: "kv", op, now: 0 })[0]?.result(response.body), { kind: "took", effect: true });
+    assert.deepEqual(rpcCallsForCommand({ kind: "kv", op, now: 0 })[0]?.result(response.body), { kind: "took", effect: true });
   });
 
   it("a Txn.Apply response recorded from Consul round-trips through our codec", async () => {
     const { request, response } = await call("Txn-Apply");
-    const [write] = callsFor(decodeTxn(new Fields(request.args), 0));
+    const [write] = rpcCallsForCommand(decodeTxn(new Fields(request.args), 0));
     const result = write?.result(response.body);
     assert.ok(result);
     same(encodeTxnResult(result), response.body);

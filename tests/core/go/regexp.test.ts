@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fc } from "../../support/property.ts";
-import { compileGroups, compileRegex } from "../../../core/go/regexp.ts";
+import { compileGroupFinder, compileRegex } from "../../../core/go/regexp.ts";
 import { filterBudget } from "../../../core/types/budget.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -139,7 +139,7 @@ describe("linear regular expressions", () => {
 });
 
 describe("the groups of a regular expression", () => {
-  it("compileGroups captures the same greedy and lazy groups as JavaScript's RegExp", () => {
+  it("compileGroupFinder captures the same greedy and lazy groups as JavaScript's RegExp", () => {
     const repeated = fc.tuple(
       fc.constantFrom("a", "[ab]", ".", "(a|ab)", "(b)", "(?:ab)"),
       fc.constantFrom("", "*", "+?", "??", "*?", "{1,2}"),
@@ -151,7 +151,7 @@ describe("the groups of a regular expression", () => {
     const texts = fc.array(fc.constantFrom("a", "b", "-", "😀")).map((letters) => letters.join(""));
     fc.assert(
       fc.property(fc.array(group, { maxLength: 5 }), texts, (groups, text) => {
-        const find = compileGroups(groups.join(""));
+        const find = compileGroupFinder(groups.join(""));
         assert.ok(typeof find === "function");
         const expected = [...(new RegExp(groups.join(""), "u").exec(text) ?? []).entries()];
         assert.deepEqual(find(text), new Map(expected.filter(([, found]) => found !== undefined)));

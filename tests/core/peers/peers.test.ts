@@ -4,13 +4,13 @@
  */
 import { fc } from "../../support/property.ts";
 import { encodeFrame, FrameReader, frameType, Outbox } from "../../../core/peers/frames.ts";
-import { decodeFailure, encodeFailure, encodeHello, type ServerStatus } from "../../../core/peers/handshake.ts";
+import { decodeFailure, encodeFailure, encodeHello, type ServerSelfReport } from "../../../core/peers/handshake.ts";
 import { Peers } from "../../../core/peers/peers.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError, leadershipLost } from "../../../core/types/errors.ts";
+import { AgentError, leadershipLostMessage } from "../../../core/types/errors.ts";
 import { dataFormat } from "../../../core/version.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { helloOf } from "../../support/hello.ts";
@@ -172,7 +172,7 @@ async function side(
   more: {
     readonly datacenter?: string;
     readonly bootId?: string;
-    readonly report?: Partial<ServerStatus>;
+    readonly report?: Partial<ServerSelfReport>;
     readonly edition?: () => number;
     readonly log?: (message: string) => void;
     readonly respond?: (from: string, body: Bytes) => Promise<Bytes>;
@@ -417,7 +417,7 @@ describe("detection of a stopped peer server", () => {
 
 describe("another address for a voter", () => {
   /** The server a is connected to b, for which gossip then claims 10.0.0.3. */
-  async function claimed(report: Partial<ServerStatus>, others: readonly string[] = []) {
+  async function claimed(report: Partial<ServerSelfReport>, others: readonly string[] = []) {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2");
@@ -437,7 +437,7 @@ describe("another address for a voter", () => {
     assert.deepEqual([a.peers.addressOf("b"), a.resets, a.messages], [at("10.0.0.2"), ["b"], []]);
   });
 
-  const cases: readonly (readonly [string, Partial<ServerStatus>, string])[] = [
+  const cases: readonly (readonly [string, Partial<ServerSelfReport>, string])[] = [
     ["adopts its new address if the log there is complete", {}, "10.0.0.3 connected"],
     ["rejects its new address if the log there is empty", { lastIndex: 0 }, "10.0.0.2 replaced"],
     ["rejects its new address if the log there is older", { lastIndex: 8 }, "10.0.0.2 replaced"],
@@ -481,7 +481,7 @@ describe("untrusted peer connections", () => {
 
 describe("a write whose leader was lost", () => {
   it("the peer transport keeps the error code leadership-lost between servers", () => {
-    const message = `rpc error making call: ${leadershipLost}`;
+    const message = `rpc error making call: ${leadershipLostMessage}`;
     const sent = encodeFailure(new AgentError("leadership-lost", { message }));
     assert.equal(decodeFailure(sent).code, "leadership-lost");
   });

@@ -1,6 +1,6 @@
 /** A follower compares a leader's messages with the entries that it has committed. */
 import type { LogEntry } from "../../../core/ports/storage.ts";
-import { checkAppend, checkSnapshot, withChecksum } from "../../../core/raft/conflict.ts";
+import { throwOnAppendConflict, throwOnSnapshotConflict, withPreviousEntryChecksum } from "../../../core/raft/conflict.ts";
 import { RaftLog } from "../../../core/raft/log.ts";
 import { type Append, entryCommand, type SnapshotChunk } from "../../../core/raft/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../core/raft/wire.ts";
@@ -28,7 +28,7 @@ function probe(leader: RaftLog, previousIndex: number): Append {
   const entries: readonly LogEntry[] = leader.slice(previousIndex, leader.last, 100, 1000);
   const previousTerm = leader.termAt(previousIndex) ?? 0;
   const append: Append = { kind: "append", ...envelope, previousIndex, previousTerm, commit: 0, entries };
-  return decodeMessage(encodeMessage(withChecksum(leader, append))) as Append;
+  return decodeMessage(encodeMessage(withPreviousEntryChecksum(leader, append))) as Append;
 }
 
 function snapshot(index: number, term: number): SnapshotChunk {
@@ -37,35 +37,43 @@ function snapshot(index: number, term: number): SnapshotChunk {
 }
 
 describe("Raft's detection of conflicting logs", () => {
-  it("Raft checkAppend lets a leader replace entries that the follower has not committed", () => {
+  it("Raft throwOnAppendConflict lets a leader replace entries that the follower has not committed", () => {
     for (let previous = 0; previous <= 4; previous++)
-      assert.doesNotThrow(() => checkAppend(follower(logOf("1:a 2:b 2:c", 2)), probe(logOf("1:a 2:b 3:x 3:y"), previous)));
+      assert.doesNotThrow(() =>
+        throwOnAppendConflict(follower(logOf("1:a 2:b 2:c", 2)), probe(logOf("1:a 2:b 3:x 3:y"), previous)),
+      );
   });
 
-  it("Raft checkAppend throws log-conflict for another term at a committed index", () => {
+  it("Raft throwOnAppendConflict throws log-conflict for another term at a committed index", () => {
     for (let previous = 0; previous <= 3; previous++)
-      assert.throws(() => checkAppend(follower(logOf("1:a 2:b 2:c", 3)), probe(logOf("1:a 2:b 3:x"), previous)), conflict);
+      assert.throws(
+        () => throwOnAppendConflict(follower(logOf("1:a 2:b 2:c", 3)), probe(logOf("1:a 2:b 3:x"), previous)),
+        conflict,
+      );
   });
 
-  it("Raft checkAppend throws log-conflict for an entry that contradicts one committed before a restart", () => {
-    assert.throws(() => checkAppend(follower(logOf("1:a 2:b 2:c"), 3), probe(logOf("1:a 2:b 3:x"), 2)), conflict);
+  it("Raft throwOnAppendConflict throws log-conflict for an entry that contradicts one committed before a restart", () => {
+    assert.throws(() => throwOnAppendConflict(follower(logOf("1:a 2:b 2:c"), 3), probe(logOf("1:a 2:b 3:x"), 2)), conflict);
   });
 
-  it("Raft checkAppend throws log-conflict for the same index and term with other data", () => {
+  it("Raft throwOnAppendConflict throws log-conflict for the same index and term with other data", () => {
     for (let previous = 0; previous <= 3; previous++)
-      assert.throws(() => checkAppend(follower(logOf("1:a 2:b 2:c", 3)), probe(logOf("1:a 2:b 2:x 3:y"), previous)), conflict);
+      assert.throws(
+        () => throwOnAppendConflict(follower(logOf("1:a 2:b 2:c", 3)), probe(logOf("1:a 2:b 2:x 3:y"), previous)),
+        conflict,
+      );
   });
 
-  it("Raft checkAppend throws log-conflict for an entry of a later term than the snapshot that covers it", () => {
+  it("Raft throwOnAppendConflict throws log-conflict for an entry of a later term than the snapshot that covers it", () => {
     const { log } = RaftLog.restore([], { index: 10, term: 2 });
-    assert.doesNotThrow(() => checkAppend(follower(log), probe(logOf("1:a 2:b"), 1)));
-    assert.throws(() => checkAppend(follower(log), probe(logOf("1:a 3:x"), 1)), conflict);
+    assert.doesNotThrow(() => throwOnAppendConflict(follower(log), probe(logOf("1:a 2:b"), 1)));
+    assert.throws(() => throwOnAppendConflict(follower(log), probe(logOf("1:a 3:x"), 1)), conflict);
   });
 
-  it("Raft checkSnapshot throws log-conflict for a snapshot that cannot follow the committed entries", () => {
+  it("Raft throwOnSnapshotConflict throws log-conflict for a snapshot that cannot follow the committed entries", () => {
     const log = logOf("1:a 3:b", 2);
-    assert.doesNotThrow(() => checkSnapshot(follower(log), snapshot(50, 3)));
-    assert.throws(() => checkSnapshot(follower(log), snapshot(50, 2)), conflict);
-    assert.throws(() => checkSnapshot(follower(log), snapshot(2, 4)), conflict);
+    assert.doesNotThrow(() => throwOnSnapshotConflict(follower(log), snapshot(50, 3)));
+    assert.throws(() => throwOnSnapshotConflict(follower(log), snapshot(50, 2)), conflict);
+    assert.throws(() => throwOnSnapshotConflict(follower(log), snapshot(2, 4)), conflict);
   });
 });

@@ -1,6 +1,6 @@
 import { fc } from "../../support/property.ts";
 import { encode, Malformed, type Value } from "../../../core/codec/msgpack.ts";
-import { sourceOf, ValueReader } from "../../../core/codec/value-stream.ts";
+import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
 import { encodeResponse, readRequest, readResponse } from "../../../core/rpc/codec.ts";
@@ -75,7 +75,7 @@ describe("msgpack-rpc", () => {
 
   for (const vector of recorded) {
     it(`msgpack-rpc decodes ${vector.file} and re-encodes the same bytes`, async () => {
-      const reader = new ValueReader(sourceOf(bytesOf(vector.hex)));
+      const reader = new ValueReader(sourceFromBytes(bytesOf(vector.hex)));
       const request = await readRequest(reader);
       assert.equal(`-rpc-${request?.method.replace(".", "-")}.json`, vector.file.slice(3));
       assert.equal(await reader.byte(), undefined);
@@ -83,7 +83,7 @@ describe("msgpack-rpc", () => {
         toHex(encode({ Seq: request?.sequence as number, ServiceMethod: request?.method as string })),
         vector.hex.slice(0, vector.hex.length - toHex(encode(request?.args as never)).length),
       );
-      const response = await readResponse(new ValueReader(sourceOf(bytesOf(vector.response_hex as string))));
+      const response = await readResponse(new ValueReader(sourceFromBytes(bytesOf(vector.response_hex as string))));
       assert.ok(response);
       assert.equal(
         toHex(
@@ -104,7 +104,7 @@ describe("msgpack-rpc", () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 100 }), async (noise) => {
         try {
-          await readRequest(new ValueReader(sourceOf(noise)));
+          await readRequest(new ValueReader(sourceFromBytes(noise)));
         } catch (error) {
           assert.ok(error instanceof Malformed);
         }

@@ -1,15 +1,15 @@
 import { serviceFields } from "../../../core/agent/local/definition.ts";
-import { checkFile, readCheckFile, readServiceFile, serviceFile } from "../../../core/agent/local/file-formats.ts";
+import { checkFileJson, parseCheckFile, parseServiceFile, serviceFileJson } from "../../../core/agent/local/file-formats.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { sameService } from "../../../core/catalog/model/equal.ts";
 import { recordFromJson } from "../../../core/catalog/model/record-json.ts";
 import {
-  checkTable,
-  localityTable,
-  nodeTable,
-  serviceFieldsTable,
-  serviceTable,
-  sessionTable,
+  checkRecordShape,
+  localityShape,
+  nodeRecordShape,
+  serviceFieldsShape,
+  serviceRecordShape,
+  sessionRecordShape,
 } from "../../../core/catalog/model/record-tables.ts";
 import type { ServiceFields } from "../../../core/catalog/model/records.ts";
 import { Fields } from "../../../core/codec/fields.ts";
@@ -25,19 +25,19 @@ import {
   encodeSession,
 } from "../../../core/endpoints/wire/records.ts";
 import type { Struct } from "../../../core/endpoints/wire/values.ts";
-import { readJson } from "../../../core/go/json.ts";
+import { parseLiteralJsonBody } from "../../../core/go/json.ts";
 import { jsonReader } from "../../../core/schema/read.ts";
 import { type Shape, text } from "../../../core/schema/schema.ts";
-import { field, keysOf, mapFields, type RecordShape, table, variant, omit } from "../../../core/schema/table.ts";
+import { field, propertyNamesWhere, mapFields, type RecordShape, table, shapeVariant, omit } from "../../../core/schema/table.ts";
 import { invalidProperty } from "../../../core/schema/validate.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { registrationBody } from "../../../plugins/cli/service-registration.ts";
-import { serviceHealth } from "../../../plugins/grpc/messages.ts";
+import { serviceHealthDescriptor } from "../../../plugins/grpc/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../plugins/grpc/protobuf.ts";
 import { parseServiceRegistration } from "../../../plugins/http/registration/parse.ts";
 import { contentHash } from "../../../plugins/http/routes/content-hash.ts";
 import { agentServiceJson, checkServiceNodeJson } from "../../../plugins/http/shapes.ts";
-import { watchShapes } from "../../../plugins/watches/shapes.ts";
+import { watchOutputConverters } from "../../../plugins/watches/shapes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 /** JSON in which every field is set, so that a new field of a table is tested without a change. */
@@ -52,8 +52,8 @@ function filledJson(shape: Shape, name: string): unknown {
 const filled = <Row>(shape: RecordShape<Row>): Row => jsonReader(shape)(mapFields(shape, filledJson));
 const received = (struct: Struct) => new Fields(decode(encode(struct)));
 
-const [node, check, fields] = [filled(nodeTable), filled(checkTable), filled(serviceFieldsTable)];
-const service = { ...filled(serviceTable), node: node.node };
+const [node, check, fields] = [filled(nodeRecordShape), filled(checkRecordShape), filled(serviceFieldsShape)];
+const service = { ...filled(serviceRecordShape), node: node.node };
 const instance = { node, service, checks: [check] };
 const reply = JSON.parse(checkServiceNodeJson(instance));
 const definition = { ...filled(serviceDefinitionTable), checks: [], sidecar: undefined };
@@ -62,23 +62,23 @@ describe("record tables", () => {
   it("table() does not compile without a column for an optional property", () => {
     // @ts-expect-error: `zone` has no column.
     const incomplete = table<{ region: string; zone?: string }>("Locality", { region: field("Region", text) });
-    assert.deepEqual(keysOf(incomplete), ["region"]);
+    assert.deepEqual(propertyNamesWhere(incomplete), ["region"]);
   });
 
   it("variant() throws for an unknown field, and for an order without a place for new fields", () => {
-    assert.throws(() => variant(localityTable, { Zome: null }), /Zome/);
-    assert.throws(() => variant(localityTable, {}, "Zone Region"), /new fields/);
+    assert.throws(() => shapeVariant(localityShape, { Zome: null }), /Zome/);
+    assert.throws(() => shapeVariant(localityShape, {}, "Zone Region"), /new fields/);
   });
 
   it("msgpack keeps every field of a node, a service, a check and a session", () => {
     assert.deepEqual(decodeCheckServiceNode(received(encodeCheckServiceNode(instance))), instance);
     assert.deepEqual(decodeInstance(received(encodeInstance(instance))).service, service);
-    assert.deepEqual(decodeSession(received(encodeSession(filled(sessionTable)))), filled(sessionTable));
+    assert.deepEqual(decodeSession(received(encodeSession(filled(sessionRecordShape)))), filled(sessionRecordShape));
   });
 
   it("the protobuf messages have a number for every field except Proxy.MutualTLSMode", () => {
-    const bytes = encodeMessage(serviceHealth, { CheckServiceNode: encodeCheckServiceNode(instance) });
-    const decoded = decodeCheckServiceNode(decodeMessage(serviceHealth, bytes).fields("CheckServiceNode"));
+    const bytes = encodeMessage(serviceHealthDescriptor, { CheckServiceNode: encodeCheckServiceNode(instance) });
+    const decoded = decodeCheckServiceNode(decodeMessage(serviceHealthDescriptor, bytes).fields("CheckServiceNode"));
     assert.deepEqual(decoded, { ...instance, service: { ...service, proxy: omit(service.proxy ?? {}, "MutualTLSMode") } });
   });
 
@@ -130,24 +130,26 @@ describe("record tables", () => {
   it("a watch passes on SocketPath and every other field of a service and its node", () => {
     const Checks = [omit(reply.Checks[0], "Interval", "Timeout")];
     assert.equal(reply.Service.SocketPath, "SocketPath");
-    assert.deepEqual(watchShapes.instances([reply]), [{ Node: reply.Node, Service: omit(reply.Service, "PeerName"), Checks }]);
+    assert.deepEqual(watchOutputConverters.instances([reply]), [
+      { Node: reply.Node, Service: omit(reply.Service, "PeerName"), Checks },
+    ]);
     const local = JSON.parse(agentServiceJson(fields));
-    assert.deepEqual(watchShapes.service(local), local);
+    assert.deepEqual(watchOutputConverters.service(local), local);
   });
 
   it("sameService, contentHash and the snapshot check each notice every field of a service", () => {
     const empty: ServiceFields = recordFromJson.service({});
-    assert.equal(invalidProperty(serviceTable, service), undefined);
-    for (const key of keysOf(serviceFieldsTable)) {
+    assert.equal(invalidProperty(serviceRecordShape, service), undefined);
+    for (const key of propertyNamesWhere(serviceFieldsShape)) {
       assert.equal(sameService(fields, { ...fields, [key]: empty[key] }), false, key);
       assert.notEqual(contentHash({ ...fields, [key]: empty[key] }), contentHash(fields), key);
-      assert.equal(invalidProperty(serviceTable, { ...service, [key]: null }), key);
+      assert.equal(invalidProperty(serviceRecordShape, { ...service, [key]: null }), key);
     }
   });
 
   it("the CLI's registration body carries every field of a service and of its check", () => {
     const given = { ...definition, checks: [{ ...filled(checkDefinitionTable), serviceId: "", token: "" }] };
-    assert.deepEqual(parseServiceRegistration(readJson(utf8(JSON.stringify(registrationBody(given))))), given);
+    assert.deepEqual(parseServiceRegistration(parseLiteralJsonBody(utf8(JSON.stringify(registrationBody(given))))), given);
   });
 
   it("serviceFields copies every field of a definition to its record, but not the token", () => {
@@ -155,8 +157,8 @@ describe("record tables", () => {
   });
 
   it("the agent's files keep every field of a definition except a check's first status", () => {
-    assert.deepEqual(readServiceFile(serviceFile(definition)).item, definition);
+    assert.deepEqual(parseServiceFile(serviceFileJson(definition)).item, definition);
     const given = { ...filled(checkDefinitionTable), id: check.checkId };
-    assert.deepEqual(readCheckFile(checkFile(given, check)).item, { ...given, status: "" });
+    assert.deepEqual(parseCheckFile(checkFileJson(given, check)).item, { ...given, status: "" });
   });
 });

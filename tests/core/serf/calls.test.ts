@@ -1,7 +1,7 @@
 /** Calls between two members, over a network that loses, duplicates and delays their fragments. */
 import { webcrypto } from "node:crypto";
 import type { Crypto } from "../../../core/ports/mod.ts";
-import { type CallOutcome, Calls, callBytesMax } from "../../../core/serf/calls.ts";
+import { type CallOutcome, MemberCalls, callBytesMax } from "../../../core/serf/calls.ts";
 import type { CallFragment } from "../../../core/serf/inputs.ts";
 import { type Bytes, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -17,8 +17,8 @@ class Pair {
   readonly caller = this.member("caller");
   callee = this.member("callee");
 
-  member(name: string): Calls {
-    return new Calls({
+  member(name: string): MemberCalls {
+    return new MemberCalls({
       clock: this.clock,
       random: constantRandom(0.3),
       crypto: { randomBytes: (length: number) => webcrypto.getRandomValues(new Uint8Array(length)) } as unknown as Crypto,

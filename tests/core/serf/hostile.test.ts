@@ -6,7 +6,7 @@
 import { fc } from "../../support/property.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { decode, Malformed, type Value, isMap } from "../../../core/codec/msgpack.ts";
-import { sourceOf } from "../../../core/codec/value-stream.ts";
+import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { consulProtocolVersions, serfDefaults } from "../../../core/serf/config.ts";
 import { SerfMachine } from "../../../core/serf/serf.ts";
 import { decodeCoordinate, decodeSerf, decodeState, decodeTags } from "../../../core/serf/wire.ts";
@@ -95,7 +95,7 @@ function onlyMalformed<Result>(act: () => Result): Result | undefined {
 
 async function received(bytes: Bytes): Promise<StreamMessage | undefined> {
   try {
-    return await readStream(sourceOf(bytes), options);
+    return await readStream(sourceFromBytes(bytes), options);
   } catch (error) {
     assert.ok(error instanceof Malformed, String(error));
     return undefined;

@@ -6,7 +6,7 @@ import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { encode, Malformed } from "../../../core/codec/msgpack.ts";
 import type { ByteSource } from "../../../core/codec/value-stream.ts";
 import { consulProtocolVersions, serfDefaults } from "../../../core/serf/config.ts";
-import { EventRing } from "../../../core/serf/events.ts";
+import { SeenUserEvents } from "../../../core/serf/events.ts";
 import type { SerfEvent } from "../../../core/serf/inputs.ts";
 import { LamportClock, lamportMax } from "../../../core/serf/lamport.ts";
 import type { SerfMessage } from "../../../core/serf/messages.ts";
@@ -187,8 +187,8 @@ describe("forged Lamport times", () => {
 });
 
 describe("user events", () => {
-  it("Serf's EventRing rejects a user event larger than 9 KiB", () => {
-    const ring = new EventRing();
+  it("Serf's SeenUserEvents rejects a user event larger than 9 KiB", () => {
+    const ring = new SeenUserEvents();
     const event = (length: number) => ({
       kind: "userEvent" as const,
       time: 5,

@@ -1,6 +1,6 @@
 import { fc } from "../../support/property.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
-import { sourceOf } from "../../../core/codec/value-stream.ts";
+import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import {
   decodeCoordinate,
   decodeSerf,
@@ -46,7 +46,7 @@ describe("Serf's messages", () => {
 
   for (const vector of vectors(/-pp-serf-|-consul-(lan|wan|enc)-/).filter(({ transport }) => transport === "tcp")) {
     it(`the Serf push/pull state in ${vector.file} round-trips byte for byte`, async () => {
-      const message = await readStream(sourceOf(bytesOf(vector.hex)), optionsFor(vector));
+      const message = await readStream(sourceFromBytes(bytesOf(vector.hex)), optionsFor(vector));
       assert.ok(message?.kind === "pushPull");
       assert.equal(toHex(encodeState(decodeState(message.userState))), toHex(message.userState));
     });

@@ -5,10 +5,10 @@
  */
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, decodeFirst, encode, type Encodable, type Value, type ValueMap, isMap } from "../../../core/codec/msgpack.ts";
-import { sourceOf, ValueReader } from "../../../core/codec/value-stream.ts";
+import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
 import { encodeResponse, readRequest, readResponse } from "../../../core/rpc/codec.ts";
 import { decodeSerf, decodeState, decodeTags, encodeSerf, encodeState, encodeTags } from "../../../core/serf/wire.ts";
-import { open as unseal, type Sealer } from "../../../core/swim/encryption.ts";
+import { open as unseal, type EncryptionContext } from "../../../core/swim/encryption.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream } from "../../../core/swim/streams.ts";
@@ -58,7 +58,10 @@ function datagram(vector: Vector): boolean {
  * result must be the same. That does not work for members that write other forms than this program
  * does: version 0 of the encryption, or LZW as in Go before 1.17.
  */
-function whole(vector: Vector, write: (options: { sealer: Sealer; compress: boolean; checksum: boolean }) => Bytes): boolean {
+function whole(
+  vector: Vector,
+  write: (options: { sealer: EncryptionContext; compress: boolean; checksum: boolean }) => Bytes,
+): boolean {
   const recorded = bytesOf(vector.hex);
   const [key] = keysOf(vector).filter((one) => opened(vector, one) !== undefined);
   const sealed = key === undefined ? undefined : vector.transport === "udp" ? recorded : recorded.subarray(5);
@@ -108,7 +111,7 @@ function tags(meta: Bytes | undefined): void {
 /** Checks a stream between members, and Serf's state in it. */
 async function stream(vector: Vector): Promise<boolean> {
   const options = { sealer: sealerOf(vector), compress: true, verifyIncoming: true };
-  const message = await readStream(sourceOf(bytesOf(vector.hex)), options);
+  const message = await readStream(sourceFromBytes(bytesOf(vector.hex)), options);
   assert.ok(message !== undefined);
   assert.equal(toHex(finish(encodeStream(message, { sealer: plainly, compress: false }))), innermost(vector));
   if (message.kind === "pushPull") {
@@ -120,11 +123,11 @@ async function stream(vector: Vector): Promise<boolean> {
 
 /** Checks a call and its answer. Each has a header and a body. */
 async function call(vector: Vector): Promise<void> {
-  const request = await readRequest(new ValueReader(sourceOf(bytesOf(vector.hex))));
+  const request = await readRequest(new ValueReader(sourceFromBytes(bytesOf(vector.hex))));
   assert.ok(request !== undefined);
   const header = encode({ Seq: request.sequence, ServiceMethod: request.method });
   same(concat([header, encode(request.args as Encodable)]), bytesOf(vector.hex));
-  const response = await readResponse(new ValueReader(sourceOf(bytesOf(vector.response_hex as string))));
+  const response = await readResponse(new ValueReader(sourceFromBytes(bytesOf(vector.response_hex as string))));
   assert.ok(response !== undefined);
   const replyTo = { sequence: response.sequence, method: request.method };
   same(concat(encodeResponse(replyTo, response.error, response.body as Encodable)), bytesOf(vector.response_hex as string));

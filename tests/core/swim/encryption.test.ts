@@ -3,9 +3,9 @@
  * get lost.
  */
 import { fc } from "../../support/property.ts";
-import { ByteBudget, MeteredSource } from "../../../core/codec/byte-budget.ts";
+import { ByteBudget, BudgetedByteSource } from "../../../core/codec/byte-budget.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
-import { sourceOf } from "../../../core/codec/value-stream.ts";
+import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { encryptionOverhead, open, seal } from "../../../core/swim/encryption.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { compressPayload, openPacket, packPacket } from "../../../core/swim/packets.ts";
@@ -152,7 +152,7 @@ describe("encrypted gossip packets", () => {
 describe("encrypted gossip streams", () => {
   const strict = { sealer, compress: true, verifyIncoming: true };
   const rejectReason = (frame: Bytes, options: Parameters<typeof readStream>[1] = strict): Promise<string> =>
-    readStream(sourceOf(frame), options).then(() => "read", messageOf);
+    readStream(sourceFromBytes(frame), options).then(() => "read", messageOf);
   const frameOf = (inner: Bytes, length = inner.length + encryptionOverhead): Bytes => {
     const head = Uint8Array.of(10, length >>> 24, length >>> 16, length >>> 8, length);
     return concat([head, seal(sealer, key, inner, head)]);
@@ -162,7 +162,7 @@ describe("encrypted gossip streams", () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), fc.constantFrom(0, 2, 6, 8, 9, 10, 13, 200), async (noise, type) => {
         const frame = frameOf(Uint8Array.of(type, ...noise));
-        await readStream(sourceOf(frame), strict).catch((error) => assert.ok(error instanceof Malformed, String(error)));
+        await readStream(sourceFromBytes(frame), strict).catch((error) => assert.ok(error instanceof Malformed, String(error)));
       }),
     );
   });
@@ -208,13 +208,13 @@ describe("encrypted gossip streams", () => {
     const message: StreamMessage = { kind: "user", payload: new Uint8Array(400_000) };
     const frame = finish(encodeStream(message, strict));
     assert.ok(frame.length < 10_000, `${frame.length}`);
-    const sources = Array.from({ length: 3 }, () => new MeteredSource(sourceOf(frame), budget));
-    const read = (source: MeteredSource): Promise<string> =>
+    const sources = Array.from({ length: 3 }, () => new BudgetedByteSource(sourceFromBytes(frame), budget));
+    const read = (source: BudgetedByteSource): Promise<string> =>
       readStream(source, { ...strict, charge: (length) => source.charge(length) }).then(() => "read", messageOf);
-    const [first, second, third] = sources as [MeteredSource, MeteredSource, MeteredSource];
+    const [first, second, third] = sources as [BudgetedByteSource, BudgetedByteSource, BudgetedByteSource];
     assert.deepEqual([await read(first), await read(second)], ["read", "read"]);
     assert.equal(await read(third), "too many unfinished messages are held at once");
     for (const source of sources) source.settle();
-    assert.equal(await read(new MeteredSource(sourceOf(frame), budget)), "read");
+    assert.equal(await read(new BudgetedByteSource(sourceFromBytes(frame), budget)), "read");
   });
 });

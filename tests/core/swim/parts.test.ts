@@ -3,8 +3,8 @@ import { GossipQueue } from "../../../core/swim/gossip-queue.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { MemberTable } from "../../../core/swim/members.ts";
 import { pushPullInterval } from "../../../core/swim/push-pull.ts";
-import { Roster } from "../../../core/swim/roster.ts";
-import { Suspicion, suspicionMin } from "../../../core/swim/suspicion.ts";
+import { SharedMemberStates } from "../../../core/swim/roster.ts";
+import { Suspicion, suspicionTimeoutMin } from "../../../core/swim/suspicion.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
@@ -14,7 +14,7 @@ const lan = { suspicionMult: 4, suspicionMaxMult: 6, probeInterval: 1000 };
 describe("suspicion", () => {
   it("the minimum SWIM suspicion timeout grows with the logarithm of the member count", () => {
     assert.deepEqual(
-      [1, 2, 10, 11, 100, 1000, 5000].map((count) => suspicionMin(lan, count)),
+      [1, 2, 10, 11, 100, 1000, 5000].map((count) => suspicionTimeoutMin(lan, count)),
       [4000, 4000, 4000, 4164, 8000, 12000, 14792],
     );
   });
@@ -46,7 +46,7 @@ describe("the interval of push-pull", () => {
 
 describe("the table of members", () => {
   it("MemberTable drops the oldest left members when they exceed both 256 and the live count", () => {
-    const table = new MemberTable(constantRandom(0.5), 65_536, new Roster());
+    const table = new MemberTable(constantRandom(0.5), 65_536, new SharedMemberStates());
     const put = (name: string, condition: "alive" | "left", goneAt: number) =>
       table.put({
         name,

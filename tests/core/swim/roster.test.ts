@@ -7,7 +7,7 @@ import { calmLinks } from "../../simulator/gossip/network.ts";
 import { GossipWorld } from "../../simulator/gossip/world.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { MemberTable, type MemberState } from "../../../core/swim/members.ts";
-import { Roster, RosterTable } from "../../../core/swim/roster.ts";
+import { SharedMemberStates, RosterTable } from "../../../core/swim/roster.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 interface Held {
@@ -27,7 +27,7 @@ describe("a roster", () => {
     });
     fc.assert(
       fc.property(fc.array(act, { maxLength: 80 }), (acts) => {
-        const roster = new Roster<Held>();
+        const roster = new SharedMemberStates<Held>();
         const tables = [0, 1, 2].map(() => new RosterTable(roster));
         const models = tables.map(() => new Map<string, number>());
         for (const { table: at, name, value, what } of acts) {
@@ -57,7 +57,7 @@ describe("a roster", () => {
   });
 
   it("the SWIM Roster reuses the number of a deleted member name", () => {
-    const roster = new Roster<Held>();
+    const roster = new SharedMemberStates<Held>();
     const table = new RosterTable(roster);
     const given = new Set<number>();
     for (let at = 0; at < 10_000; at++) {
@@ -68,7 +68,7 @@ describe("a roster", () => {
   });
 
   it("RosterTable.share shares and freezes a member state only if several tables hold the name", () => {
-    const roster = new Roster<Held>();
+    const roster = new SharedMemberStates<Held>();
     const [one, other] = [new RosterTable(roster), new RosterTable(roster)];
     const alone = { name: "a", value: 1 };
     one.share(one.put(alone), alone);
@@ -100,7 +100,7 @@ describe("a table of members", () => {
   });
 
   it("a full MemberTable evicts the member that has been dead or left longest, and never a live one", () => {
-    const table = new MemberTable(createRandom(seedOf("table")), 3, new Roster());
+    const table = new MemberTable(createRandom(seedOf("table")), 3, new SharedMemberStates());
     for (const state of [member("here", "alive"), member("late", "dead", 20), member("early", "left", 10)])
       assert.equal(table.put(state), true);
     assert.equal(table.put(member("new", "alive")), true);
@@ -124,7 +124,7 @@ describe("a table of members", () => {
   });
 
   it("MemberTable.nextToProbe returns each member once per round and drops long-dead members", () => {
-    const table = new MemberTable(createRandom(seedOf("rounds")), 1000, new Roster());
+    const table = new MemberTable(createRandom(seedOf("rounds")), 1000, new SharedMemberStates());
     for (let at = 0; at < 50; at++) table.put(member(`n${at}`, "alive"));
     for (let round = 0; round < 5; round++) {
       const probed = Array.from({ length: 50 }, () => table.nextToProbe(0, () => true)?.name);

@@ -3,7 +3,7 @@
  * tests/cases/swim/stall*.txt.
  */
 import { EvidenceLog } from "../../../core/swim/evidence.ts";
-import { stallOf } from "../../../core/swim/stall.ts";
+import { detectStall } from "../../../core/swim/stall.ts";
 import { lanDefaults } from "../../../core/swim/config.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -11,18 +11,18 @@ const config = lanDefaults;
 
 describe("the stall detector", () => {
   it("the SWIM stall detector ignores a timer that is early, on time or slightly late", () => {
-    for (const now of [0, 1000, 1250]) assert.equal(stallOf({ dueAt: 1000, now, config }), undefined);
-    assert.equal(stallOf({ dueAt: Number.POSITIVE_INFINITY, now: 5, config }), undefined);
+    for (const now of [0, 1000, 1250]) assert.equal(detectStall({ dueAt: 1000, now, config }), undefined);
+    assert.equal(detectStall({ dueAt: Number.POSITIVE_INFINITY, now: 5, config }), undefined);
   });
 
   it("the SWIM stall detector postpones deadlines by the stall plus a grace period, and counts missed probes", () => {
-    assert.deepEqual(stallOf({ dueAt: 1000, now: 1251, config }), { lag: 251, awareness: 1, postpone: 751 });
-    assert.deepEqual(stallOf({ dueAt: 1000, now: 9000, config }), { lag: 8000, awareness: 9, postpone: 8500 });
+    assert.deepEqual(detectStall({ dueAt: 1000, now: 1251, config }), { lag: 251, awareness: 1, postpone: 751 });
+    assert.deepEqual(detectStall({ dueAt: 1000, now: 9000, config }), { lag: 8000, awareness: 9, postpone: 8500 });
   });
 
   it("the SWIM stall detector is disabled by an infinite stallTolerance", () => {
     const off = { ...config, stallTolerance: Number.POSITIVE_INFINITY };
-    assert.equal(stallOf({ dueAt: 0, now: 1e9, config: off }), undefined);
+    assert.equal(detectStall({ dueAt: 0, now: 1e9, config: off }), undefined);
   });
 });
 

@@ -1,5 +1,5 @@
 import { fc } from "../../support/property.ts";
-import { sourceOf } from "../../../core/codec/value-stream.ts";
+import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
@@ -136,12 +136,12 @@ describe("gossip streams", () => {
   for (const vector of streams) {
     it(`the gossip stream ${vector.file} decodes and re-encodes to the same message bytes`, async () => {
       const sealer = sealerOf(vector);
-      const message = await readStream(sourceOf(bytesOf(vector.hex)), { sealer, compress: true, verifyIncoming: true });
+      const message = await readStream(sourceFromBytes(bytesOf(vector.hex)), { sealer, compress: true, verifyIncoming: true });
       assert.ok(message);
       const plain = finish(encodeStream(message, { sealer: { crypto: platformCrypto, keyring: open }, compress: false }));
       assert.equal(toHex(plain), innermost(vector));
       const again = finish(encodeStream(message, { sealer, compress: true }));
-      assert.deepEqual(await readStream(sourceOf(again), { sealer, compress: true, verifyIncoming: true }), message);
+      assert.deepEqual(await readStream(sourceFromBytes(again), { sealer, compress: true, verifyIncoming: true }), message);
     });
   }
 
@@ -150,7 +150,7 @@ describe("gossip streams", () => {
       const bytes = [...bytesOf(vector.hex)];
       const trickle = { read: () => Promise.resolve(bytes.length > 0 ? Uint8Array.of(bytes.shift() as number) : undefined) };
       const options = { sealer: sealerOf(vector), compress: true, verifyIncoming: true };
-      assert.deepEqual(await readStream(trickle, options), await readStream(sourceOf(bytesOf(vector.hex)), options));
+      assert.deepEqual(await readStream(trickle, options), await readStream(sourceFromBytes(bytesOf(vector.hex)), options));
     }
   });
 
@@ -158,7 +158,7 @@ describe("gossip streams", () => {
     const keyring = new Keyring([new Uint8Array(16)]);
     const [plain, sealed] = [...vectors(/033-pp/), ...vectors(/038-pp/)] as [Vector, Vector];
     const rejectReason = (vector: Vector, ring: Keyring) =>
-      readStream(sourceOf(bytesOf(vector.hex)), {
+      readStream(sourceFromBytes(bytesOf(vector.hex)), {
         sealer: { crypto: platformCrypto, keyring: ring },
         compress: true,
         verifyIncoming: true,
@@ -175,20 +175,20 @@ describe("gossip streams", () => {
     const options = { sealer: { crypto: platformCrypto, keyring: open }, compress: true, verifyIncoming: true };
     // Push-pull with 2^32 - 1 bytes of user state.
     const userState = bytesOf("0683a44a6f696ec2a54e6f64657300ac5573657253746174654c656eceffffffff");
-    await assert.rejects(readStream(sourceOf(userState), options), /larger than limit/);
+    await assert.rejects(readStream(sourceFromBytes(userState), options), /larger than limit/);
     // A user message of the same length.
     const user = bytesOf("0881aa557365724d73674c656eceffffffff");
-    await assert.rejects(readStream(sourceOf(user), options), Malformed);
+    await assert.rejects(readStream(sourceFromBytes(user), options), Malformed);
     // Compressed content of 4 GiB.
     const buffer = bytesOf("0982a4416c676f00a3427566dbffffffff00");
-    await assert.rejects(readStream(sourceOf(buffer), options), /larger than/);
+    await assert.rejects(readStream(sourceFromBytes(buffer), options), /larger than/);
   });
 
   it("gossip readStream throws only Malformed on random bytes", async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), fc.constantFrom(0, 2, 6, 8, 9, 10, 13), async (noise, type) => {
         try {
-          await readStream(sourceOf(Uint8Array.of(type, ...noise)), {
+          await readStream(sourceFromBytes(Uint8Array.of(type, ...noise)), {
             sealer: { crypto: platformCrypto, keyring: open },
             compress: true,
             verifyIncoming: true,

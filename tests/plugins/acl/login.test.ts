@@ -1,6 +1,6 @@
 /** tests/interop/acl-login.test.ts compares claims, settings and errors with the real Consul. */
 import { SignJWT, UnsecuredJWT } from "jose";
-import type { StoredRule } from "../../../plugins/acl/login/binding.ts";
+import type { BindingRuleWithId } from "../../../plugins/acl/login/binding.ts";
 import { Authenticator } from "../../../plugins/acl/login/login.ts";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
@@ -14,7 +14,7 @@ import { VirtualClock } from "../../support/virtual-clock.ts";
 const [issuer, otherIssuer, { ca }] = await Promise.all([testIssuer(), testIssuer(), testAuthority()]);
 const now = new VirtualClock().wall() / 1000;
 const valid = { iat: now, exp: now + 3600 };
-const ruleOf = (more: Partial<StoredRule> = {}): StoredRule => ({
+const ruleOf = (more: Partial<BindingRuleWithId> = {}): BindingRuleWithId => ({
   id: "r1",
   authMethod: "m",
   selector: "",

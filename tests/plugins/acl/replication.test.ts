@@ -1,7 +1,7 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { anonymousToken } from "../../../core/acl/acl.ts";
 import { AclReplicator, type AclReplicatorOptions } from "../../../plugins/acl/leader/replication.ts";
-import { type AclCommand, type AclRecordKind, aclRecordQuery } from "../../../core/catalog/model/acl-records.ts";
+import { type AclCommand, type AclRecordQueryKind, aclRecordQuery } from "../../../core/catalog/model/acl-records.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";
 import { linksTo, putPolicy, putRole, putToken } from "../../support/acl-records.ts";
@@ -34,7 +34,7 @@ class Primary {
     const table = method.includes("Token") ? "tokens" : method.includes("Role") ? "roles" : "policies";
     const records = Object.values(args)
       .flat()
-      .map((id) => this.catalog.evaluate<AclRecordKind>(aclRecordQuery(table, id)).result);
+      .map((id) => this.catalog.evaluate<AclRecordQueryKind>(aclRecordQuery(table, id)).result);
     return records.map((record) => (table === "tokens" && this.hidesSecrets ? { ...record, secret: "<hidden>" } : record));
   }
   wake(): void {

@@ -7,7 +7,7 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { provider } from "../../../plugins/auto-join/providers/atlas.ts";
 import { createRendezvous, memoryStorage } from "../../../plugins/auto-join/rendezvous/extension.ts";
-import { openSource } from "../../../plugins/auto-join/source.ts";
+import { openJoinAddressSource } from "../../../plugins/auto-join/source.ts";
 import { createHttpClient } from "../../../adapters/shared/http-client.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { FakeHost } from "../../support/fake-host.ts";
@@ -30,7 +30,7 @@ async function serve(respond: (request: Request) => Response | Promise<Response>
 
 function find(endpoint: string, httpClient = runtime.httpClient): Promise<readonly string[]> {
   const context = { runtime: { ...runtime, httpClient }, logger: runtime.logger, pool: "lan" } as const;
-  return openSource(entryAt(endpoint), [], context).find(new CancelSource());
+  return openJoinAddressSource(entryAt(endpoint), [], context).find(new CancelSource());
 }
 
 describe("the atlas_* settings", () => {

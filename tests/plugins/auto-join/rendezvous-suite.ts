@@ -5,7 +5,7 @@ import {
   type JoinGrant,
   openResponse,
   redeemPath,
-  sealDeposit,
+  sealGrantForRendezvous,
   sealRequest,
 } from "../../../core/acl/join-code-exchange.ts";
 import type { WebCrypto } from "../../../core/ports/web-crypto.ts";
@@ -109,7 +109,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
   async "the rendezvous server redeems a join code for one token, never sent or stored in plaintext"(visitor, subject) {
     const [web, issuer] = [crypto as WebCrypto, { kind: "rendezvous", url: "https://meet" } as const];
     const { secret, keys } = await createCode(web, issuer);
-    const deposit = await sealDeposit(web, secret, { datacenter: "dc1", gossipKey: "the key" });
+    const deposit = await sealGrantForRendezvous(web, secret, { datacenter: "dc1", gossipKey: "the key" });
     const invite = { ...keys, ttl: 1000, usesMax: 1, infrastructure: "me/a", deposit };
     assert.equal((await visitor.send("POST", "/v1/admin/invites", "", invite)).status, 401);
     await visitor.send("POST", "/v1/admin/invites", suiteOptions.adminToken, invite);

@@ -3,7 +3,7 @@ import { ConfiguredJoins } from "../../../core/agent/members/retry-join.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { Logger, Runtime } from "../../../core/ports/mod.ts";
 import type { DiscoveryProvider } from "../../../core/plugin/discovery.ts";
-import { openSource } from "../../../plugins/auto-join/source.ts";
+import { openJoinAddressSource } from "../../../plugins/auto-join/source.ts";
 import { configHost } from "../../core/config/host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
@@ -31,7 +31,7 @@ async function joining(provider: Omit<DiscoveryProvider, "name">, settings: obje
     config: await loadConfig({ ...emptySources, fragments }, configHost()),
     cluster: { join, joinQuietly: join, leader: () => "", members: () => (joined.length > 0 ? [server as never] : []) },
     open: (entry, pool) =>
-      openSource(entry, [{ name: "mine", ...provider }], { runtime: { clock } as unknown as Runtime, logger, pool }),
+      openJoinAddressSource(entry, [{ name: "mine", ...provider }], { runtime: { clock } as unknown as Runtime, logger, pool }),
     onExhausted() {},
     onJoined() {},
   });

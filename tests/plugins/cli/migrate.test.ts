@@ -1,12 +1,12 @@
 /** `consul migrate in` and `back` on real directories. tests/interop uses a live Consul. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { dataFiles } from "../../../adapters/compose/data-files.ts";
+import { createDataDirInspector } from "../../../adapters/compose/data-files.ts";
 import { openStorage } from "../../../adapters/node-api/storage.ts";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { encodeCommand } from "../../../core/agent/server/raft/fsm.ts";
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
-import { withMeta } from "../../../core/archive/verify.ts";
+import { rewriteArchiveMeta } from "../../../core/archive/verify.ts";
 import { encode, type Encodable } from "../../../core/codec/msgpack.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import { runCommandLine } from "../../../plugins/cli/command-line.ts";
@@ -42,7 +42,7 @@ async function consul(argv: readonly string[], { changesMax = Number.POSITIVE_IN
   ]);
   const host = { ...runtime.host, ...Object.fromEntries(changing), stdout: print, stderr: print };
   const streams = { connect: () => Promise.reject(new Error("connection refused")) };
-  const parts = { ...runtime, argv, host, streams, dataFiles: async () => dataFiles(runtime), ...context };
+  const parts = { ...runtime, argv, host, streams, dataFiles: async () => createDataDirInspector(runtime), ...context };
   return { code: await runCommandLine(parts as unknown as CliContext), output };
 }
 
@@ -67,7 +67,7 @@ function directory(files: Readonly<Record<string, string | Bytes>>): string {
 /** The snapshot "plain" with other metadata. */
 async function snapshot(changes: Partial<ArchiveMeta>): Promise<string> {
   const path = join(folder, `${++made}.snap`);
-  writeFileSync(path, await withMeta(runtime, readFileSync(plain), changes));
+  writeFileSync(path, await rewriteArchiveMeta(runtime, readFileSync(plain), changes));
   return path;
 }
 
@@ -149,12 +149,12 @@ describe("consul migrate in", () => {
     const argv = ["migrate", "in", `-data-dir=${ofConsul()}`, plain];
     const streams = { connect: async () => ({ abort: () => {} }) };
     assert.match((await consul(argv, { context: { streams } })).output, /127\.9\.0\.1:8300 accepts connections/);
-    const foreign = async () => ({ ...dataFiles(runtime), isForeign: async () => true });
+    const foreign = async () => ({ ...createDataDirInspector(runtime), isForeign: async () => true });
     assert.match((await consul(argv, { context: { dataFiles: foreign } })).output, /belongs to another user/);
   });
 
   it("`consul migrate in -dry-run` explains what to do if the raft directory is a mount point", async () => {
-    const mounted = async () => ({ ...dataFiles(runtime), isMountPoint: async () => true });
+    const mounted = async () => ({ ...createDataDirInspector(runtime), isMountPoint: async () => true });
     const argv = ["migrate", "in", "-dry-run", `-data-dir=${ofConsul()}`, plain];
     assert.match((await consul(argv, { context: { dataFiles: mounted } })).output, /raft is a mount point.*prepare the copy/s);
   });

@@ -4,7 +4,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import { entries } from "../../../plugins/cli/command-table.ts";
 import { closestMatch, runCommandLine } from "../../../plugins/cli/command-line.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
-import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
 import { formatRecord, formatTable } from "../../../plugins/cli/table.ts";
@@ -57,7 +57,7 @@ describe("parseExactJson", () => {
     fc.assert(
       fc.property(value, (generated) => {
         const exact = normal(generated as ExactJson);
-        assert.deepEqual(parseExactJson(indentJson(jsonInOrder(exact), "\t")), exact);
+        assert.deepEqual(parseExactJson(indentJson(jsonInInsertionOrder(exact), "\t")), exact);
       }),
     );
   });

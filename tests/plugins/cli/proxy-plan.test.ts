@@ -1,5 +1,5 @@
 /** The listeners that `consul connect proxy` makes of flags and registrations. */
-import { nameOf, planOfFlags, planOfRegistration } from "../../../plugins/cli/proxy/plan.ts";
+import { listenerLogName, planOfFlags, planOfRegistration } from "../../../plugins/cli/proxy/plan.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const flags = { service: "web", listen: "", "service-addr": "", upstream: [] };
@@ -7,7 +7,7 @@ const flags = { service: "web", listen: "", "service-addr": "", upstream: [] };
 describe("the listeners of consul connect proxy", () => {
   it("`consul connect proxy -upstream` binds to loopback unless it names a host", () => {
     const { listeners } = planOfFlags({ ...flags, upstream: ["near.query:[::1]:2", "db:1"] });
-    assert.deepEqual(listeners.map(nameOf), ["127.0.0.1:1->service:default/db", "[::1]:2->prepared_query:default/near"]);
+    assert.deepEqual(listeners.map(listenerLogName), ["127.0.0.1:1->service:default/db", "[::1]:2->prepared_query:default/near"]);
   });
 
   it("`consul connect proxy` reports each missing or invalid flag", () => {

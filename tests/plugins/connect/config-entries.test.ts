@@ -1,6 +1,6 @@
 import { after, before } from "node:test";
 import type { ClusterHandle, ClusterMember } from "../../../adapters/compose/cluster/cluster.ts";
-import { configEntryRoutine } from "../../../plugins/connect/config-entries.ts";
+import { configEntryLeaderRoutine } from "../../../plugins/connect/config-entries.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";
@@ -67,7 +67,7 @@ describe("config_entries.bootstrap", () => {
     const gateway = { Kind: "terminating-gateway", Name: "out" };
     const bootstrapEntries = [{ Kind: "service-defaults", Name: "web" }, { Kind: "service-router", Name: "tcp" }, gateway];
     const logged: string[] = [];
-    await configEntryRoutine({
+    await configEntryLeaderRoutine({
       config: { datacenter: "dc1", acl: { primaryDatacenter: "dc1" } },
       currentConfig: () => ({ bootstrapEntries }),
       store: { read: async (query: QueryOf<"configEntry">) => catalog.evaluate<"configEntry">(query) },

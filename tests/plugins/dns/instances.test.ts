@@ -1,28 +1,28 @@
 import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
 import { finish } from "../../../core/types/steps.ts";
-import { buildAnswerEntries } from "../../../plugins/dns/instances.ts";
+import { buildAnswerPools } from "../../../plugins/dns/instances.ts";
 import { recordTypes } from "../../../plugins/dns/records.ts";
 import { settingsOf } from "../../../plugins/dns/settings.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { bench } from "./script.ts";
-import { markStable } from "../../../core/catalog/model/memoize-by-row.ts";
+import { markMemoizable } from "../../../core/catalog/model/memoize-by-row.ts";
 
 const { config } = bench().agent.agent;
 const view = { datacenter: "dc1", ttl: 0, settings: settingsOf(config) };
 
 function instanceAt(address: string): CheckServiceNode {
   const service = serviceRecord({ node: "a", service: "web", id: "web", address, port: 80 });
-  return markStable({ node: nodeRecord({ node: "a", address: "127.0.0.1" }), service, checks: [] });
+  return markMemoizable({ node: nodeRecord({ node: "a", address: "127.0.0.1" }), service, checks: [] });
 }
 
 describe("the DNS record cache of a service instance", () => {
   const same = instanceAt("10.0.0.1");
-  const entryOf = (type: number, more = {}) => finish(buildAnswerEntries([same], type, { ...view, ...more })).all.list[0];
+  const entryOf = (type: number, more = {}) => finish(buildAnswerPools([same], type, { ...view, ...more })).all.list[0];
 
   it("an instance's cached DNS records are reused when another instance changes", () => {
     const before = entryOf(recordTypes.SRV);
-    assert.equal(finish(buildAnswerEntries([instanceAt("10.0.0.2"), same], recordTypes.SRV, view)).all.list[1], before);
+    assert.equal(finish(buildAnswerPools([instanceAt("10.0.0.2"), same], recordTypes.SRV, view)).all.list[1], before);
   });
 
   it("an instance's cached DNS records are not reused for another type, TTL, datacenter or domain", () => {

@@ -1,5 +1,5 @@
 /** Behaviour that scripts cannot test: randomness, waiting, failures and reloads. */
-import { FetchCache } from "../../../core/agent/cache/fetched.ts";
+import { MaxAgeCache } from "../../../core/agent/cache/fetched.ts";
 import type { ExecuteRequest } from "../../../core/api/prepared-queries.ts";
 import dnsPacket from "dns-packet";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -207,7 +207,7 @@ describe("DNS prepared query lookups", () => {
     const { on, executions, orders } = executing(true);
     const { agent, configure } = on.agent;
     const clock = new VirtualClock();
-    const values = new FetchCache(clock);
+    const values = new MaxAgeCache(clock);
     Object.assign(agent, { cache: { fetch: values.fetch.bind(values, "") } });
     configure({ dns: { ...agent.config.dns, useCache: true, cacheMaxAge: 0 } });
     assert.deepEqual([(await orders()).length, executions.length], [5, 1]);
@@ -234,7 +234,7 @@ describe("DNS prepared query lookups", () => {
     const result = { service: "web", instances, isShuffled: false, dnsTtl: "", datacenter: "dc1", failovers: 0 };
     on.executor.execute = async () => ({ meta: { index: 0, knownLeader: true, lastContact: 0 }, result });
     const clock = new VirtualClock();
-    const values = new FetchCache(clock);
+    const values = new MaxAgeCache(clock);
     Object.assign(agent, {
       cache: { fetch: values.fetch.bind(values, "") },
       cluster: { members: () => [{ name: "down", status: "failed" }] },
@@ -251,7 +251,7 @@ describe("DNS prepared query lookups", () => {
     const { on } = executing(true);
     const { agent, configure } = on.agent;
     const clock = new VirtualClock();
-    const values = new FetchCache(clock);
+    const values = new MaxAgeCache(clock);
     Object.assign(agent, { cache: { fetch: values.fetch.bind(values, "") } });
     configure({ dns: { ...agent.config.dns, useCache: true, serveStaleMaxAge: 60_000 } });
     const responseAfter = async (duration: number): Promise<string> => {

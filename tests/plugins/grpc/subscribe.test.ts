@@ -9,9 +9,9 @@ import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { decodeCheckServiceNode, encodeCheckServiceNode } from "../../../core/endpoints/wire/records.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
-import { queryOf } from "../../../core/endpoints/subscribe.ts";
+import { healthQueryForSubscription } from "../../../core/endpoints/subscribe.ts";
 import { statusCodes, messagesOf } from "../../../plugins/grpc/grpc.ts";
-import { event, serviceHealth, subscribeRequest } from "../../../plugins/grpc/messages.ts";
+import { eventDescriptor, serviceHealthDescriptor, subscribeRequest } from "../../../plugins/grpc/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../plugins/grpc/protobuf.ts";
 import { subscribeMethod } from "../../../plugins/grpc/subscribe.ts";
 import { backlogBytesMax } from "../../../core/agent/server/subscriptions/subscriber.ts";
@@ -87,11 +87,11 @@ class Client {
   }
 
   #take(message: Bytes): number {
-    const fields = decodeMessage(event, message);
+    const fields = decodeMessage(eventDescriptor, message);
     for (const inner of fields.list("EventBatch")) this.#take(inner as Bytes);
     if (fields.flag("EndOfSnapshot")) this.atEndOfSnapshot = [...this.instances.keys()];
     if (fields.has("ServiceHealth")) {
-      const update = decodeMessage(serviceHealth, fields.bytes("ServiceHealth") as Bytes);
+      const update = decodeMessage(serviceHealthDescriptor, fields.bytes("ServiceHealth") as Bytes);
       const instance = decodeCheckServiceNode(update.fields("CheckServiceNode"));
       if (update.signed("Op") === 1) this.instances.delete(nameOf(instance));
       else this.instances.set(nameOf(instance), instance);
@@ -132,7 +132,9 @@ describe("gRPC Subscribe", () => {
       }
       await server.settled();
       for (const { subject, Token, client } of all) {
-        const seen = server.catalog.evaluate(queryOf(subject)).result.filter(({ node }) => Token === "" || node.node !== "n2");
+        const seen = server.catalog
+          .evaluate(healthQueryForSubscription(subject))
+          .result.filter(({ node }) => Token === "" || node.node !== "n2");
         assert.deepEqual(client.instances, new Map(seen.map((instance) => [nameOf(instance), overRpc(instance)])));
         client.cancel.abort();
         await client.status;
@@ -271,12 +273,15 @@ describe("protobuf", () => {
     const command = register("n", { kind: "connect-proxy", proxy, ports, taggedAddresses, meta: { a: "" }, tags: ["", "t"] });
     server.apply({ ...command, checks: [{ ...check, interval: "1s", timeout: "2s", exposedPort: 3 }] } as Command);
     const instance = server.catalog.instances.one("n", "web") as CheckServiceNode;
-    const bytes = encodeMessage(serviceHealth, { CheckServiceNode: encodeCheckServiceNode(instance) });
-    assert.deepEqual(decodeCheckServiceNode(decodeMessage(serviceHealth, bytes).fields("CheckServiceNode")), overRpc(instance));
+    const bytes = encodeMessage(serviceHealthDescriptor, { CheckServiceNode: encodeCheckServiceNode(instance) });
+    assert.deepEqual(
+      decodeCheckServiceNode(decodeMessage(serviceHealthDescriptor, bytes).fields("CheckServiceNode")),
+      overRpc(instance),
+    );
   });
 
   it("protobuf decodeMessage throws only Malformed for corrupt bytes and limits nesting to 32 levels", () => {
-    const valid = encodeMessage(serviceHealth, {
+    const valid = encodeMessage(serviceHealthDescriptor, {
       CheckServiceNode: { Service: { Proxy: { Config: { a: [{ b: 1.5 }, "c"] } } } },
     });
     const damaged = fc
@@ -285,7 +290,7 @@ describe("protobuf", () => {
     fc.assert(
       fc.property(fc.oneof(fc.uint8Array(), damaged), (bytes) => {
         try {
-          decodeMessage(serviceHealth, bytes);
+          decodeMessage(serviceHealthDescriptor, bytes);
         } catch (error) {
           assert.match(String(error), /^Malformed: the message is not valid protobuf/);
         }
@@ -294,7 +299,7 @@ describe("protobuf", () => {
     );
     let Config = {};
     for (let depth = 0; depth < 100; depth++) Config = { Config };
-    const deep = encodeMessage(serviceHealth, { CheckServiceNode: { Service: { Proxy: { Config } } } });
-    assert.throws(() => decodeMessage(serviceHealth, deep), /more than 32 levels/);
+    const deep = encodeMessage(serviceHealthDescriptor, { CheckServiceNode: { Service: { Proxy: { Config } } } });
+    assert.throws(() => decodeMessage(serviceHealthDescriptor, deep), /more than 32 levels/);
   });
 });

@@ -9,9 +9,9 @@ import { compression } from "../../../adapters/node-api/compression.ts";
 import { AgentCache } from "../../../core/agent/cache/cache.ts";
 import { Events } from "../../../core/agent/events/events.ts";
 import { LocalState } from "../../../core/agent/local/local.ts";
-import { Archiver, ArchiveFiles } from "../../../core/archive/archive.ts";
+import { Archiver, LocalSnapshotApi } from "../../../core/archive/archive.ts";
 import { Registrations } from "../../../core/agent/local/registrations.ts";
-import { RoutedArchives } from "../../../core/archive/remote.ts";
+import { SnapshotRouter } from "../../../core/archive/remote.ts";
 import { QueryCache } from "../../../core/agent/server/blocking-queries.ts";
 import { iterateChanges } from "../../../core/api/changes.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
@@ -111,8 +111,8 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     tokens,
     addresses: () => [],
     events,
-    snapshots: new RoutedArchives({
-      here: new ArchiveFiles(
+    snapshots: new SnapshotRouter({
+      here: new LocalSnapshotApi(
         new Archiver({
           catalog,
           store: Object.assign(store, { meta }),

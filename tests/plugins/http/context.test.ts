@@ -5,17 +5,17 @@ import { emptyBytes } from "../../../core/types/bytes.ts";
 import { type ApiContext, serveShared, type ServeSharedOptions } from "../../../plugins/http/context.ts";
 import type { DirectRequest } from "../../../core/ports/http.ts";
 import { ParsedRequest } from "../../../plugins/http/request.ts";
-import { HotReadCache } from "../../../plugins/http/hot-reads.ts";
+import { UrlToQueryCache } from "../../../plugins/http/hot-reads.ts";
 import type { ReadParameters } from "../../../plugins/http/query.ts";
 import { parseQueryString, type QueryValues } from "../../../plugins/http/query-string.ts";
-import { rendered } from "../../../plugins/http/shared.ts";
+import { buildRenderedReply } from "../../../plugins/http/shared.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const meta: ReadMeta = { index: 7, knownLeader: false, lastContact: 0 };
 const path = "/v1/nodes";
 
 function send(readShared: (read: SharedRead<"nodes", object>) => Promise<object>, options: Partial<ServeSharedOptions<"nodes">>) {
-  const hot = new HotReadCache();
+  const hot = new UrlToQueryCache();
   const context = { agent: { config: {}, store: { readShared } } } as unknown as ApiContext;
   const arrived = { method: "GET", target: `${path}?index=7` } as DirectRequest;
   const request = new ParsedRequest(
@@ -48,7 +48,7 @@ describe("serveShared and the request target cache", () => {
     const { hot, reply } = send(
       async ({ options }) => {
         if (options.consistency !== "stale") throw new AgentError("no-leader", { message: "No cluster leader" });
-        return { meta, rendered: rendered(200, emptyBytes, meta, undefined) };
+        return { meta, rendered: buildRenderedReply(200, emptyBytes, meta, undefined) };
       },
       { dependsOnlyOnTarget: true, staleWithoutLeader: true },
     );

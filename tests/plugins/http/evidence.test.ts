@@ -1,13 +1,13 @@
 /** Tests /v1/agent/evidence, which Consul does not have. */
 import { disabledAclApi } from "../../../core/api/acl.ts";
-import type { Evidence } from "../../../core/api/cluster.ts";
+import type { FailureDetectorReport } from "../../../core/api/cluster.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts";
 import { send } from "./support.ts";
 
 const at = Date.UTC(2026, 0, 2, 3, 4, 5, 678);
 
-const evidence: Evidence = {
+const evidence: FailureDetectorReport = {
   health: 2,
   suspicions: [
     {

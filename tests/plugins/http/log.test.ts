@@ -1,11 +1,11 @@
-import { logFinished, redact } from "../../../plugins/http/log.ts";
+import { logFinished, redactUrlTokens } from "../../../plugins/http/log.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("the HTTP request log", () => {
   it("the HTTP request log redacts a legacy token in the path, even with doubled slashes", () => {
     for (const path of ["/v1/acl/info/", "//v1/acl//info/", "/v1/acl/rules/translate/"])
-      assert.equal(redact(`${path}secret?pretty`), `${path}<hidden>?pretty`);
+      assert.equal(redactUrlTokens(`${path}secret?pretty`), `${path}<hidden>?pretty`);
   });
 
   it("the HTTP request log redacts secrets in every query parameter and path that can carry one", () => {
@@ -20,6 +20,6 @@ describe("the HTTP request log", () => {
       logFinished({ logger }, { method: "GET", target: `${begin}12345678-secret`, from: { host: "", port: 0 } }, 0);
       assert.match(String(urls.pop()), /<hidden>$/);
     }
-    assert.equal(redact("/v1/agent/token/agent_recovery"), "/v1/agent/token/agent_recovery");
+    assert.equal(redactUrlTokens("/v1/agent/token/agent_recovery"), "/v1/agent/token/agent_recovery");
   });
 });

@@ -1,13 +1,20 @@
 /** A list must have the same bytes if it is written piece by piece. */
 import { concat, text } from "../../../core/types/bytes.ts";
-import { indentJson, jsonArray, jsonObjectPieces, jsonPieces, jsonString, listParts } from "../../../core/go/json-write.ts";
+import {
+  indentJson,
+  jsonArray,
+  jsonObjectPieces,
+  jsonArrayPieces,
+  jsonString,
+  jsonListFieldParts,
+} from "../../../core/go/json-write.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const write = (item: string): string => `{"Name":${jsonString(item)},"Tags":["a",[]],"Meta":{}}`;
 
 function inPieces(items: readonly (string | undefined)[], pretty: boolean): { readonly whole: string; readonly turns: number } {
-  const steps = jsonPieces(items, { write }, pretty);
+  const steps = jsonArrayPieces(items, { write }, pretty);
   let turns = 0;
   for (let step = steps.next(); ; step = steps.next(), turns++) {
     if (step.done === true) return { whole: text(concat(step.value)), turns };
@@ -16,7 +23,7 @@ function inPieces(items: readonly (string | undefined)[], pretty: boolean): { re
 
 describe("chunked JSON encoding", () => {
   for (const count of [0, 1, 2, 5000]) {
-    it(`jsonPieces encodes ${count} items to the same text as jsonArray`, () => {
+    it(`jsonArrayPieces encodes ${count} items to the same text as jsonArray`, () => {
       const items = Array.from({ length: count }, (_, at) => `ü<${at}>😀`);
       const compact = jsonArray(items, write);
       assert.equal(inPieces(items, false).whole, compact);
@@ -29,19 +36,19 @@ describe("chunked JSON encoding", () => {
     it(`jsonObjectPieces encodes a node with ${count} services to the same text as unchunked encoding`, () => {
       const services = Array.from({ length: count }, (_, at) => `s${at}`);
       const parts = function* (): Generator<string> {
-        yield `${yield* listParts('{"Node":{"ID":"a"},"Services":[', services, write)}]}`;
+        yield `${yield* jsonListFieldParts('{"Node":{"ID":"a"},"Services":[', services, write)}]}`;
       };
       const compact = `{"Node":{"ID":"a"},"Services":${jsonArray(services, write)}}`;
       const whole = (steps: ReturnType<typeof jsonObjectPieces>): string => text(concat(finish(steps)));
       assert.equal(whole(jsonObjectPieces(parts(), false)), compact);
       assert.equal(whole(jsonObjectPieces(parts(), true)), `${indentJson(compact)}\n`);
       const list = { write: parts };
-      assert.equal(whole(jsonPieces([1, 2], list, false)), `[${compact},${compact}]`);
-      assert.equal(whole(jsonPieces([1, 2], list, true)), `${indentJson(`[${compact},${compact}]`)}\n`);
+      assert.equal(whole(jsonArrayPieces([1, 2], list, false)), `[${compact},${compact}]`);
+      assert.equal(whole(jsonArrayPieces([1, 2], list, true)), `${indentJson(`[${compact},${compact}]`)}\n`);
     });
   }
 
-  it("jsonPieces yields between chunks and at each skipped item", () => {
+  it("jsonArrayPieces yields between chunks and at each skipped item", () => {
     assert.ok(inPieces(Array.from({ length: 5000 }, String), false).turns > 3);
     assert.equal(inPieces([undefined, "a", undefined], false).turns, 2);
   });

@@ -1,7 +1,7 @@
 import { noMetrics, type ReadableMetrics } from "../../../core/ports/telemetry.ts";
 import { metricsJson, streamMetrics } from "../../../plugins/http/routes/metrics.ts";
 import { prometheusText } from "../../../plugins/http/routes/prometheus.ts";
-import { RouteMetrics, routeName } from "../../../plugins/http/request-metrics.ts";
+import { RouteMetrics, routeMetricName } from "../../../plugins/http/request-metrics.ts";
 import { CountedMetrics } from "../../support/counted.ts";
 import type { ApiContext } from "../../../plugins/http/context.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -100,8 +100,8 @@ consul_vm_raft_last_index 2.0248304e+07
 });
 
 describe("HTTP request metrics", () => {
-  it("routeName turns a route into a metric name, with _ for a trailing path parameter", () => {
-    assert.deepEqual(["/v1/kv/", "/v1/agent/health/service/name/", "/v1/txn"].map(routeName), [
+  it("routeMetricName turns a route into a metric name, with _ for a trailing path parameter", () => {
+    assert.deepEqual(["/v1/kv/", "/v1/agent/health/service/name/", "/v1/txn"].map(routeMetricName), [
       "v1.kv._",
       "v1.agent.health.service.name._",
       "v1.txn",

@@ -1,5 +1,5 @@
 /** The address, ports and name that a joining agent chooses, on a machine that exists only here. */
-import { chooseNodeSettings } from "../../../plugins/join-codes/placement.ts";
+import { chooseAddressPortsAndName } from "../../../plugins/join-codes/placement.ts";
 import type { EnrollRuntime } from "../../../plugins/join-codes/redeem.ts";
 import type { Issuer } from "../../../core/acl/join-code.ts";
 import type { Address } from "../../../core/ports/net.ts";
@@ -21,14 +21,14 @@ const rendezvous: Issuer = { kind: "rendezvous", url: "https://meet.example.com"
 
 describe("a joining agent", () => {
   it("an agent with a join code binds to its source address, unless public and toward a rendezvous server", async () => {
-    assert.deepEqual(await chooseNodeSettings(server, new Map(), machine("8.8.4.4")), { bind_addr: "8.8.4.4" });
-    assert.deepEqual(await chooseNodeSettings(rendezvous, new Map(), machine("10.0.0.2")), { bind_addr: "10.0.0.2" });
-    assert.deepEqual(await chooseNodeSettings(rendezvous, new Map(), machine("8.8.4.4")), {});
+    assert.deepEqual(await chooseAddressPortsAndName(server, new Map(), machine("8.8.4.4")), { bind_addr: "8.8.4.4" });
+    assert.deepEqual(await chooseAddressPortsAndName(rendezvous, new Map(), machine("10.0.0.2")), { bind_addr: "10.0.0.2" });
+    assert.deepEqual(await chooseAddressPortsAndName(rendezvous, new Map(), machine("8.8.4.4")), {});
   });
 
   it("an agent with a join code picks free ports and a unique node name on the server's own host", async () => {
     assert.deepEqual(
-      await chooseNodeSettings(
+      await chooseAddressPortsAndName(
         server,
         new Map([["ports.dns", -1]]),
         machine("10.0.0.1", (port) => port === 8311),
@@ -43,7 +43,7 @@ describe("a joining agent", () => {
       },
     );
     await assert.rejects(
-      chooseNodeSettings(
+      chooseAddressPortsAndName(
         server,
         new Map(),
         machine("10.0.0.1", () => true),

@@ -2,8 +2,8 @@
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { override, tokens } from "../../../adapters/node/embed.ts";
 import type { Plugin } from "../../../core/plugin/mod.ts";
-import { httpRoutes, type Route, routeTable } from "../../../plugins/http/internal.ts";
-import { topics } from "../../../plugins/openapi/document.ts";
+import { httpRoutes, type Route, routeTableExtensionPoint } from "../../../plugins/http/internal.ts";
+import { operationGroups } from "../../../plugins/openapi/document.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { Contract, type Document, servedDocument } from "../../support/openapi.ts";
 import { readRows } from "../../support/permission-table.ts";
@@ -13,13 +13,13 @@ const observer: Plugin = {
   name: "observer",
   setup: ({ extensions }) => ({
     async start() {
-      routes = extensions(routeTable).flatMap((list) => list());
+      routes = extensions(routeTableExtensionPoint).flatMap((list) => list());
     },
   }),
 };
 const document = await servedDocument({ plugins: [observer] });
 const contract = new Contract(document);
-const described = topics.flatMap(({ operations }) => Object.entries(operations));
+const described = operationGroups.flatMap(({ operations }) => Object.entries(operations));
 const permissionsIn = (text: string): readonly string[] => text.match(/(?<=`)\w+:(?:read|write|list)(?=`)/g) ?? [];
 
 async function assertValid(checked: Document): Promise<void> {

@@ -1,14 +1,14 @@
 /** The calls that a prepared query makes to other datacenters. */
 import { ServerExecutor, type ServerExecutorOptions } from "../../../plugins/prepared-queries/executor.ts";
 import type { ReadOptions } from "../../../core/api/store.ts";
-import { queryFrom } from "../../../core/catalog/model/prepared-query-fields.ts";
+import { preparedQueryFromJson } from "../../../core/catalog/model/prepared-query-fields.ts";
 import { noMetrics } from "../../../core/ports/telemetry.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
 
 /** Only "full" has an instance, and "down" fails. Records each call's datacenter and token. */
 async function failOver(Failover: object, { captured = "", token = "" } = {}) {
-  const query = queryFrom({ Token: captured, Service: { Service: "web", Failover } });
+  const query = preparedQueryFromJson({ Token: captured, Service: { Service: "web", Failover } });
   const calls: string[] = [];
   async function callForList(call: object, { datacenter, token }: ReadOptions) {
     calls.push(`${datacenter} ${token}`.trim());

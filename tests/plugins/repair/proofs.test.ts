@@ -1,5 +1,5 @@
 /** The proof that a server gives to the owner of a service in place of the caller's token. */
-import { type AuthorizationProof, Proofs } from "../../../plugins/repair/proofs.ts";
+import { type AuthorizationProof, AuthorizationProofIssuer } from "../../../plugins/repair/proofs.ts";
 import { disabledAclApi } from "../../../core/api/acl.ts";
 import type { Repair } from "../../../core/api/repair.ts";
 import { realPorts } from "../../interop/ports.ts";
@@ -7,7 +7,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 
 const { crypto } = realPorts("proofs");
 const repair: Repair = { kind: "service/maintenance", node: "shop-1", id: "web", enable: true, reason: "disk" };
-const proofs = new Proofs({ nodeId: "server", crypto, acl: disabledAclApi });
+const proofs = new AuthorizationProofIssuer({ nodeId: "server", crypto, acl: disabledAclApi });
 const redeem = (proof: AuthorizationProof, change: Partial<Repair> = {}) =>
   proofs.redeem({ proof, repair: { ...repair, ...change }, service: "web" });
 

@@ -4,7 +4,7 @@ import { parseList } from "../../../plugins/ui/page/base/json-list.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { buildCatalog, type Check, type NodeRecord } from "../../../plugins/ui/page/catalog/model.ts";
 import { matcher, closestMatch } from "../../../plugins/ui/page/catalog/search.ts";
-import { type Change, mergeTimeRanges, spansOf } from "../../../plugins/ui/page/catalog/spans.ts";
+import { type Change, mergeTimeRanges, failureSpansOf } from "../../../plugins/ui/page/catalog/spans.ts";
 import { problemsOf } from "../../../plugins/ui/page/overview/problems.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -94,7 +94,7 @@ describe("the web UI's catalog", () => {
     );
   });
 
-  it("the web UI's spansOf dates failures by status changes, and older ones from the start of the history", () => {
+  it("the web UI's failureSpansOf dates failures by status changes, and older ones from the start of the history", () => {
     const change = (time: number, before: string, after?: string): Change => ({
       ID: "",
       Index: time,
@@ -110,7 +110,7 @@ describe("the web UI's catalog", () => {
       change(40, "passing", "critical"),
       change(50, "critical"),
     ];
-    const spans = spansOf(changes, [check("b", "warning"), check("c", "passing")], 10);
+    const spans = failureSpansOf(changes, [check("b", "warning"), check("c", "passing")], 10);
     assert.equal(
       spans.map(({ health, from, to }) => `${health} ${from}-${to}`).join(),
       "warn 10-20,crit 20-30,crit 40-50,warn 10-Infinity",

@@ -4,7 +4,7 @@ import {
   conditionsOf,
   effectOf,
   type Intention,
-  readSlug,
+  parseConsulUiSlug,
   fallbackIntentionsOf,
 } from "../../../plugins/ui/page/intentions/model.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -48,10 +48,10 @@ describe("the web UI's intentions", () => {
     assert.deepEqual(conditionsOf({ Action: "deny", HTTP }), ["GET", "PathRegex /v[12]", "Header x-team Exact a Invert"]);
   });
 
-  it("the web UI's readSlug parses the intention URLs of Consul's UI", () => {
+  it("the web UI's parseConsulUiSlug parses the intention URLs of Consul's UI", () => {
     const slugs = ["default:web:default:db", "default:default:web:default:default:db", "peer:eu:default:web:default:default:db"];
     assert.deepEqual(
-      slugs.map(readSlug),
+      slugs.map(parseConsulUiSlug),
       ["", "", "eu"].map((peer) => ({ SourceName: "web", DestinationName: "db", peer })),
     );
   });

@@ -1,33 +1,33 @@
-import { readExport, writeExport } from "../../../plugins/ui/page/kv/store/export-file.ts";
-import { batchesOf, writesFor, casOperation } from "../../../plugins/ui/page/kv/store/operations.ts";
-import { addressablePart, encodeText, foldersOf, textOf } from "../../../plugins/ui/page/kv/store/pairs.ts";
+import { parseExportJson, formatExportJson } from "../../../plugins/ui/page/kv/store/export-file.ts";
+import { batchesOf, neededWrites, casOperation } from "../../../plugins/ui/page/kv/store/operations.ts";
+import { urlSafePrefix, textToBase64, ancestorFolders, textOf } from "../../../plugins/ui/page/kv/store/pairs.ts";
 import { searchRows, treeRows } from "../../../plugins/ui/page/kv/worker/rows.ts";
 import { parseValues } from "../../../plugins/ui/page/kv/worker/values.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
-const pair = (Key: string, text = "", Flags = "0") => ({ Key, Flags, Value: encodeText(text) });
+const pair = (Key: string, text = "", Flags = "0") => ({ Key, Flags, Value: textToBase64(text) });
 
 describe("an export file", () => {
   it("the web UI's KV export round-trips 64-bit flags and a key that looks like a flags field", () => {
     const pairs = [pair('a,"flags":1', "值", "18446744073709551615")];
-    assert.match(writeExport(pairs), /"flags": 18446744073709551615,/);
-    assert.deepEqual(readExport(writeExport(pairs)), { kind: "pairs", pairs });
+    assert.match(formatExportJson(pairs), /"flags": 18446744073709551615,/);
+    assert.deepEqual(parseExportJson(formatExportJson(pairs)), { kind: "pairs", pairs });
   });
 
   it("the web UI's KV import reports the invalid item and field", () => {
-    for (const json of ["{", "{}"]) assert.deepEqual(readExport(json), { kind: "no-list" });
+    for (const json of ["{", "{}"]) assert.deepEqual(parseExportJson(json), { kind: "no-list" });
     const items = { key: "null", flags: '{"key":"b","flags":18446744073709551616}', value: '{"key":"b","value":"?"}' };
     for (const [field, item] of Object.entries(items))
-      assert.deepEqual(readExport(`[{"key":"a"},${item}]`), { kind: "bad-item", item: 2, field });
+      assert.deepEqual(parseExportJson(`[{"key":"a"},${item}]`), { kind: "bad-item", item: 2, field });
   });
 });
 
 describe("writes", () => {
   it("the web UI's KV writes use CAS on the index that was read and skip unchanged pairs", () => {
     const present = ["same", "value", "flags"].map((key, at) => ({ ...pair(key), Value: null, ModifyIndex: at + 1 }));
-    const writes = writesFor([pair("same"), pair("value", "x"), pair("flags", "", "1"), pair("new")], present);
+    const writes = neededWrites([pair("same"), pair("value", "x"), pair("flags", "", "1"), pair("new")], present);
     assert.deepEqual(
       writes.map(casOperation).map(({ Key, Index }) => `${Key} ${Index}`),
       ["value 2", "flags 3", "new 0"],
@@ -45,12 +45,12 @@ describe("writes", () => {
 describe("KV pairs", () => {
   it("the web UI treats a KV value as text only if editing would preserve its bytes", () =>
     assert.deepEqual(
-      [encodeText("\uFEFFa"), "/w==", "AA==", null].map((Value) => textOf({ Value })),
+      [textToBase64("\uFEFFa"), "/w==", "AA==", null].map((Value) => textOf({ Value })),
       ["\uFEFFa", undefined, undefined, ""],
     ));
 
-  it("the web UI's addressablePart cuts a key before any part that is unsafe in a URL path", () =>
-    assert.deepEqual(["a/../b", "a//b", "/a", "a/.", "a/.b/", "a../b", "a b\u200Bc"].map(addressablePart), [
+  it("the web UI's urlSafePrefix cuts a key before any part that is unsafe in a URL path", () =>
+    assert.deepEqual(["a/../b", "a//b", "/a", "a/.", "a/.b/", "a../b", "a b\u200Bc"].map(urlSafePrefix), [
       "a/",
       "a/",
       "",
@@ -73,7 +73,7 @@ describe("rows of the KV tree and search", () => {
   it("the web UI's fully expanded KV tree lists each key and folder exactly once", () =>
     fc.assert(
       fc.property(fc.uniqueArray(fc.stringMatching(/^[a./0]{1,6}$/)), (keys) => {
-        const folders = new Set(keys.flatMap(foldersOf));
+        const folders = new Set(keys.flatMap(ancestorFolders));
         assert.deepEqual(
           treeRows(keys.sort(), "", folders)
             .map(({ path }) => path)

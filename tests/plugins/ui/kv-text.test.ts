@@ -1,7 +1,7 @@
 import { marksOf } from "../../../plugins/ui/page/kv/text/diff.ts";
 import { merge, mergedText, sides } from "../../../plugins/ui/page/kv/text/merge.ts";
 import { firstSyntaxIssue } from "../../../plugins/ui/page/kv/text/mistakes.ts";
-import { summarize } from "../../../plugins/ui/page/kv/text/summary.ts";
+import { summarizeDiff } from "../../../plugins/ui/page/kv/text/summary.ts";
 import { highlightLine, type Format, formatOf } from "../../../plugins/ui/page/kv/text/text.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
@@ -74,7 +74,7 @@ describe("the KV editor's diff", () => {
 
   it("the KV editor summarizes a diff as a changed setting, a reformatting or line counts", () => {
     const before = '{\n "a": "x y",\n "card": {\n  "b": 1,\n  "daily": 5\n }\n}';
-    const told = (after: string) => Object.values(summarize({ before, after })).join(" ");
+    const told = (after: string) => Object.values(summarizeDiff({ before, after })).join(" ");
     assert.equal(told(before.replace("5", "8")), "setting card.daily 5 8");
     assert.equal(told(before.replace("x y", "xy")), 'setting a "x y" "xy"');
     assert.equal(told(JSON.stringify(JSON.parse(before))), "formatted");

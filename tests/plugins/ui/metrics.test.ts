@@ -1,5 +1,12 @@
 /** The rules by which the web UI reads an agent's metrics. */
-import { certificatesOf, commitTime, type Metrics, memoryUse, requestRates, startOf } from "../../../plugins/ui/rules/metrics.ts";
+import {
+  certificateExpiries,
+  commitTime,
+  type Metrics,
+  memoryUse,
+  requestRates,
+  intervalStartTime,
+} from "../../../plugins/ui/rules/metrics.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const empty: Metrics = { Timestamp: "2026-12-27 04:50:10 +0000 UTC", Gauges: [], Counters: [], Samples: [] };
@@ -14,7 +21,7 @@ const samples = (counts: Record<string, number>): Metrics => ({
 
 describe("metrics", () => {
   it("the web UI parses the Timestamp of a metrics interval", () =>
-    assert.equal(startOf(empty), Date.UTC(2026, 11, 27, 4, 50, 10)));
+    assert.equal(intervalStartTime(empty), Date.UTC(2026, 11, 27, 4, 50, 10)));
 
   for (const [what, counts, http] of [
     ["Consul 1.8", { "consul.http.GET.v1.kv._": 20, "consul.http.PUT.v1.kv._": 10 }, 3],
@@ -57,7 +64,7 @@ describe("a certificate", () => {
     ["ca", 24, true, "expiring"],
   ] as const)
     it(`the web UI rates a TLS ${name} with ${hours}h left as ${state}${usesAutoEncrypt ? " under auto_encrypt" : ""}`, () =>
-      assert.deepEqual(certificatesOf(gauges({ [`consul.agent.tls.${name}.expiry`]: hours * 3600 }), usesAutoEncrypt), [
+      assert.deepEqual(certificateExpiries(gauges({ [`consul.agent.tls.${name}.expiry`]: hours * 3600 }), usesAutoEncrypt), [
         { name, left: hours * 3_600_000, state },
       ]));
 });

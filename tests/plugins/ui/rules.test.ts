@@ -4,7 +4,7 @@ import {
   failedMembers,
   type Member,
   type Peer,
-  peersOf,
+  peersFromStatus,
   type AutopilotServerHealth,
 } from "../../../plugins/ui/rules/cluster.ts";
 import { type CheckState, checkState, type CheckStatus, instanceState, serviceState } from "../../../plugins/ui/rules/health.ts";
@@ -132,8 +132,8 @@ describe("the health of the cluster", () => {
     assert.deepEqual(failedMembers([member("a", 1), member("b", 4), member("c", 3)]), ["b"]);
   });
 
-  it("peersOf derives the Raft voters from peer addresses and members, without operator:read", () => {
-    const peers = peersOf(["[::1]:1", "[::1]:2"], "[::1]:2", [member("1", 1)]);
+  it("peersFromStatus derives the Raft voters from peer addresses and members, without operator:read", () => {
+    const peers = peersFromStatus(["[::1]:1", "[::1]:2"], "[::1]:2", [member("1", 1)]);
     assert.deepEqual(
       peers.map(({ Node, Leader }) => `${Node} ${Leader}`),
       ["1 false", "[::1]:2 true"],

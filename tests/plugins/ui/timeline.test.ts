@@ -1,8 +1,8 @@
 /** The web UI's reading of the change history, as tables. */
 import type { Check } from "../../../plugins/ui/page/catalog/model.ts";
-import { type Change, periodsOf, registrationsOf, spansOf } from "../../../plugins/ui/page/catalog/spans.ts";
+import { type Change, healthPeriodsOf, registrationSpansOf, failureSpansOf } from "../../../plugins/ui/page/catalog/spans.ts";
 import { eventGroupsOf } from "../../../plugins/ui/page/events/event-groups.ts";
-import { fittingRange, type Lane, outcomeOf } from "../../../plugins/ui/page/overview/timeline.ts";
+import { fittingTimeWindow, type Lane, outcomeOf } from "../../../plugins/ui/page/overview/timeline.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 /**
@@ -46,21 +46,21 @@ describe("the timeline of a service", () => {
   for (const [script, expected] of Object.entries(table))
     it(`the web UI's timeline shows "${script}" as ${expected}`, () => {
       const changes = play(script);
-      const spans = spansOf(changes, [], 0);
-      const registrations = registrationsOf(changes).map((one) => ({
+      const spans = failureSpansOf(changes, [], 0);
+      const registrations = registrationSpansOf(changes).map((one) => ({
         ...one,
         spans: spans.filter(({ check }) => check.ServiceID === one.id),
       }));
-      const periods = periodsOf(registrations);
+      const periods = healthPeriodsOf(registrations);
       const { kind, from, to } = outcomeOf(periods, spans)!;
       assert.equal(`${periods.map(({ health }) => health).join(" ")}: ${kind} ${from / 1000}-${to / 1000}`, expected);
     });
 
   it("the web UI's timeline fits its axis to the oldest failure, up to one day", () => {
     const minutes = (age: number) =>
-      fittingRange([{ spans: [{ from: -age * 60_000 }] } as unknown as Lane], -Infinity, 0) / 60_000;
+      fittingTimeWindow([{ spans: [{ from: -age * 60_000 }] } as unknown as Lane], -Infinity, 0) / 60_000;
     assert.deepEqual([0.2, 10, 100, 5000].map(minutes), [0.5, 12, 120, 1440]);
-    assert.equal(fittingRange([], -100_000, 0), 104_000);
+    assert.equal(fittingTimeWindow([], -100_000, 0), 104_000);
   });
 });
 

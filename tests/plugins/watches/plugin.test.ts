@@ -7,8 +7,8 @@ import type { HttpClientRequest, Logger, Runtime } from "../../../core/ports/mod
 import type { ProcessCommand, ProcessResult } from "../../../core/ports/process-runner.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { innerApi } from "../../../plugins/http/internal.ts";
-import { programTimeout } from "../../../plugins/watches/handlers.ts";
+import { inProcessHttpApiPoint } from "../../../plugins/http/internal.ts";
+import { scriptHandlerTimeout } from "../../../plugins/watches/handlers.ts";
 import { watchesPlugin } from "../../../plugins/watches/plugin.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
@@ -36,7 +36,7 @@ class Scene {
     this.hooks = createHooks((hook, error) => this.log.push(`${hook}: ${error}`));
     const api: AnyPlugin = {
       name: "http",
-      setup: (context) => context.extend(innerApi, { send: (request) => this.#respond(request) }),
+      setup: (context) => context.extend(inProcessHttpApiPoint, { send: (request) => this.#respond(request) }),
     };
     this.host = new PluginHost({
       rpc: {} as never,
@@ -135,7 +135,7 @@ describe("configured watches", () => {
       [1, 2].map((index) => ({
         argv: ["./go", "now"],
         env: { CONSUL_INDEX: String(index) },
-        timeout: programTimeout,
+        timeout: scriptHandlerTimeout,
         outputBytesMax: 4096,
         stdin: pair(index),
       })),

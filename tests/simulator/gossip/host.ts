@@ -1,6 +1,6 @@
 import type { Random } from "../../../core/ports/random.ts";
 import { consulProtocolVersions, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";
-import { SerfMachine, type SerfRosters } from "../../../core/serf/serf.ts";
+import { SerfMachine, type SharedMemberRosters } from "../../../core/serf/serf.ts";
 import type { SerfInput } from "../../../core/serf/inputs.ts";
 import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { SwimDelegate } from "../../../core/swim/delegate.ts";
@@ -181,7 +181,7 @@ export interface Build {
   readonly serf: Partial<SerfConfig>;
   readonly known: readonly PushNodeState[] | undefined;
   /** All members of a pool share this object, so that equal data is held only once. */
-  readonly rosters: SerfRosters;
+  readonly rosters: SharedMemberRosters;
 }
 
 const tags = { role: "node" };

@@ -3,8 +3,8 @@
  * tests/sim/gossip-mutants.ts plants an error that the rule must find.
  */
 import type { SerfInput } from "../../../core/serf/inputs.ts";
-import { suspicionMin } from "../../../core/swim/suspicion.ts";
-import { isGone, isSameMeta } from "../../../core/swim/members.ts";
+import { suspicionTimeoutMin } from "../../../core/swim/suspicion.ts";
+import { isDeadOrLeft, isSameMeta } from "../../../core/swim/members.ts";
 import { openPacket } from "../../../core/swim/packets.ts";
 import type { SwimConfig } from "../../../core/swim/config.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
@@ -55,7 +55,7 @@ export class Invariants implements GossipChecks {
 
   /** The time that a suspect has to refute if only one member suspects it. */
   get #suspicionMax(): Millis {
-    return this.#config.suspicionMaxMult * suspicionMin(this.#config, this.#world.hosts.length);
+    return this.#config.suspicionMaxMult * suspicionTimeoutMin(this.#config, this.#world.hosts.length);
   }
 
   before(host: GossipHost): void {
@@ -145,7 +145,7 @@ export class Invariants implements GossipChecks {
       }
       for (const gone of notRunning) {
         const member = observer.swim.member(gone.name);
-        if (member !== undefined && !isGone(member)) return `${observer.name} holds ${gone.name} for ${member.condition}`;
+        if (member !== undefined && !isDeadOrLeft(member)) return `${observer.name} holds ${gone.name} for ${member.condition}`;
         const status = observer.serf?.members.get(gone.name)?.status;
         if (status === "alive" || status === "leaving") return `${observer.name} calls ${gone.name} ${status}`;
         if (status === "failed" && gone.leftAt <= this.#world.now)
@@ -246,7 +246,7 @@ export class Invariants implements GossipChecks {
     // If the observer stalls, the accused has more time.
     if (observer.deafUntil >= suspicion.at) return;
     const confirmedAt = suspicion.confirmations.at(-1)?.at ?? suspicion.at;
-    const due = Math.max(confirmedAt, suspicion.at + suspicionMin(this.#config, hosts.length));
+    const due = Math.max(confirmedAt, suspicion.at + suspicionTimeoutMin(this.#config, hosts.length));
     check(
       now <= due,
       "a confirmed suspicion ends soon",

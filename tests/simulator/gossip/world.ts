@@ -14,13 +14,13 @@ import type { Random } from "../../../core/ports/random.ts";
 import { consulProtocolVersions, type SerfConfig } from "../../../core/serf/config.ts";
 import type { SerfInput } from "../../../core/serf/inputs.ts";
 import type { SwimConfig } from "../../../core/swim/config.ts";
-import type { Sealer } from "../../../core/swim/encryption.ts";
+import type { EncryptionContext } from "../../../core/swim/encryption.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import type { PushNodeState } from "../../../core/swim/messages.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
-import type { StreamOutcome } from "../../../core/swim/probe.ts";
-import type { SerfRosters } from "../../../core/serf/serf.ts";
-import { Roster } from "../../../core/swim/roster.ts";
+import type { StreamPingOutcome } from "../../../core/swim/probe.ts";
+import type { SharedMemberRosters } from "../../../core/serf/serf.ts";
+import { SharedMemberStates } from "../../../core/swim/roster.ts";
 import type { StreamRequest } from "../../../core/swim/swim.ts";
 import { encodeTags } from "../../../core/serf/wire.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
@@ -62,12 +62,12 @@ const leaveIntentTime: Millis = 2500;
 const leaveTime: Millis = 8000;
 
 /** The simulated pools use no encryption. */
-const noCrypto: Sealer["crypto"] = {
+const noCrypto: EncryptionContext["crypto"] = {
   randomBytes: () => emptyBytes,
   seal: (_key, _nonce, plain) => plain,
   open: () => undefined,
 };
-export const noSealer: Sealer = { crypto: noCrypto, keyring: new Keyring() };
+export const noSealer: EncryptionContext = { crypto: noCrypto, keyring: new Keyring() };
 
 export class GossipWorld {
   readonly hosts: GossipHost[] = [];
@@ -331,7 +331,8 @@ export class GossipWorld {
       return;
     }
     const { ping, timeout } = request;
-    const respond = (outcome: StreamOutcome): void => this.feed(host, { kind: "streamProbe", sequence: ping.sequence, outcome });
+    const respond = (outcome: StreamPingOutcome): void =>
+      this.feed(host, { kind: "streamProbe", sequence: ping.sequence, outcome });
     this.#converse<boolean>(
       host,
       request.to.host,
@@ -413,6 +414,6 @@ export class GossipWorld {
   }
 }
 
-function newRosters(): SerfRosters {
-  return { swim: new Roster(), serf: new Roster() };
+function newRosters(): SharedMemberRosters {
+  return { swim: new SharedMemberStates(), serf: new SharedMemberStates() };
 }

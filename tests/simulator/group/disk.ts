@@ -9,7 +9,7 @@ import type { HardState, LogEntry, RaftStore, SnapshotStore } from "../../../cor
 import { AgentError, unreachable } from "../../../core/types/errors.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
 import { saltBytes } from "../../../adapters/shared/wal.ts";
-import { WalContents } from "../../../adapters/shared/wal-batch.ts";
+import { ReplayedWalState } from "../../../adapters/shared/wal-batch.ts";
 import { WalLog } from "../../../adapters/shared/wal-log.ts";
 import { SimDisk } from "../disk.ts";
 import { sectorBytes } from "../files.ts";
@@ -25,7 +25,7 @@ export interface OpenDisk {
 
 export class GroupDisk {
   readonly #disk: SimDisk;
-  #durable = new WalContents();
+  #durable = new ReplayedWalState();
   /** The index of the newest snapshot. */
   #newest: LogIndex = 0;
 
@@ -73,7 +73,7 @@ export class GroupDisk {
       raft: {
         load: async () => {
           const loaded = await raft.load();
-          this.#durable = new WalContents();
+          this.#durable = new ReplayedWalState();
           this.#durable.hardState = loaded.hardState;
           this.#durable.compacted = loaded.compacted ?? 0;
           this.#durable.entries = loaded.entries.slice();

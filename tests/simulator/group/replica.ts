@@ -10,7 +10,7 @@
  * index. core/agent/server/store.ts does the same, and also forwards requests to the leader.
  */
 import { Leader } from "../../../core/agent/leader/leader.ts";
-import { Sessions } from "../../../core/agent/leader/sessions.ts";
+import { SessionExpiry } from "../../../core/agent/leader/sessions.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { defaultRetention } from "../../../core/catalog/model/changes.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
@@ -24,7 +24,7 @@ import { type Logger, noMetrics } from "../../../core/ports/telemetry.ts";
 import { type LeaderEvent, loadRaft, RaftDriver } from "../../../core/raft/driver.ts";
 import { type Configuration, entryCommand, type RaftMessage } from "../../../core/raft/messages.ts";
 import type { RaftMachine } from "../../../core/raft/raft.ts";
-import type { SnapshotContent } from "../../../core/raft/snapshot-transfer.ts";
+import type { SnapshottableFsm } from "../../../core/raft/snapshot-transfer.ts";
 import type { AppliedProposal } from "../../../core/raft/waiters.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -111,7 +111,7 @@ export class Replica {
   readonly driver: RaftDriver;
   readonly #options: ReplicaOptions;
   readonly #stores: OpenDisk;
-  readonly #sessions: Sessions;
+  readonly #sessions: SessionExpiry;
   readonly #leaderRoutines: Leader;
   readonly #random: Random;
   /** When the disk was given a write, or last finished a part of it, by the own clock. */
@@ -175,7 +175,7 @@ export class Replica {
         },
       },
     };
-    this.#sessions = new Sessions(given);
+    this.#sessions = new SessionExpiry(given);
     this.#leaderRoutines = new Leader({
       routines: () => [],
       initialRestore: { mayBeNeeded: false, run: async () => {}, awaitsMembers: false },
@@ -341,7 +341,7 @@ export class Replica {
   }
 
   /** The catalog as the driver saves and replaces it. */
-  #content(): SnapshotContent {
+  #content(): SnapshottableFsm {
     return {
       capture: () => {
         const index = this.machine.appliedIndex;

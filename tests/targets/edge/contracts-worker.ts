@@ -1,5 +1,5 @@
 /** Runs the contracts inside a Durable Object, and answers with their outcomes. */
-import type { ObjectState } from "../../../adapters/edge/platform.ts";
+import type { DurableObjectContext } from "../../../adapters/edge/platform.ts";
 import { SqlAlarms } from "../../../adapters/edge/sql-alarms.ts";
 import { createSqlStore } from "../../../adapters/edge/sql-store.ts";
 import { alarmsContract } from "../../contract/alarms.ts";
@@ -7,9 +7,9 @@ import { assert, it } from "../../support/harness.ts";
 import { runWebContracts } from "../web/contracts.ts";
 
 export class Contracts {
-  readonly #state: ObjectState;
+  readonly #state: DurableObjectContext;
 
-  constructor(state: ObjectState) {
+  constructor(state: DurableObjectContext) {
     this.#state = state;
   }
 

@@ -1,6 +1,6 @@
 /** The contracts of the web runtime. bundle.ts makes them fit for a browser and for workerd. */
 import { openKeyValueStorage } from "../../../adapters/web/key-value-storage.ts";
-import { type OpenKeyValueStore, removalOf } from "../../../adapters/web/key-value-store.ts";
+import { type OpenKeyValueStore, deletionsForKeys } from "../../../adapters/web/key-value-store.ts";
 import { createRuntime } from "../../../adapters/web/runtime.ts";
 import type { Capability } from "../../../core/ports/mod.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
@@ -45,7 +45,7 @@ function keyValueStoreContract(name: string, openStore: () => ReturnType<OpenKey
   const open = async () => openKeyValueStorage(await openStore(), name);
   const remove = async (prefix: string): Promise<void> => {
     const store = await openStore();
-    await store.change(removalOf(await store.names(prefix)));
+    await store.change(deletionsForKeys(await store.names(prefix)));
     await store.close();
   };
   storageContract(name, async () => ({ open, survives: true, dispose: () => remove("") }));

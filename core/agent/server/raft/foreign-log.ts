@@ -2,7 +2,7 @@
  * Protects a data directory that moves between Consul and Proconsul (docs/guides/moving.md). Each
  * program would take the other's folder `raft` for an empty one, and begin an empty cluster.
  */
-import { consulPeersInfo, proconsulMarker } from "../../../config/migration.ts";
+import { consulPeersInfoPhrase, consulStartBlockerFile } from "../../../config/migration.ts";
 import type { FileStore } from "../../../ports/mod.ts";
 import { text, utf8 } from "../../../types/bytes.ts";
 import { AgentError } from "../../../types/errors.ts";
@@ -18,7 +18,7 @@ const movedLog = /^raft\.(?:pro)?consul[^/]*(?=\/)/;
 export async function isFirstStart(files: Pick<FileStore, "get" | "list">, isRestoring: boolean): Promise<boolean> {
   // Both programs write this file at their first start, whichever store Consul has for its log.
   const info = await files.get(peersInfoFileName);
-  if (info !== undefined && !text(info).includes(consulPeersInfo)) return false;
+  if (info !== undefined && !text(info).includes(consulPeersInfoPhrase)) return false;
   if (info !== undefined || (await files.list(consulLog)).includes(consulLog))
     throw dataDirError("holds a log of Consul in its folder raft, which cannot be read here. Prepare it with consul migrate in");
   const [moved] = isRestoring ? [] : (await files.list("raft.")).flatMap((name) => movedLog.exec(name) ?? []);
@@ -31,7 +31,7 @@ export async function isFirstStart(files: Pick<FileStore, "get" | "list">, isRes
 
 /** Makes Consul refuse this directory until `consul migrate back` has prepared it. */
 export function markAsProconsul(files: Pick<FileStore, "put">): Promise<void> {
-  return files.put(proconsulMarker.name, utf8(proconsulMarker.text));
+  return files.put(consulStartBlockerFile.name, utf8(consulStartBlockerFile.text));
 }
 
 function dataDirError(reason: string): AgentError {

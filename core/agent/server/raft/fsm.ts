@@ -16,12 +16,12 @@ import { type Clock, runSoon } from "../../../ports/clock.ts";
 import type { LogEntry } from "../../../ports/storage.ts";
 import { entryCommand } from "../../../raft/messages.ts";
 import { Assembler } from "../../../raft/pieces.ts";
-import type { SnapshotContent } from "../../../raft/snapshot-transfer.ts";
+import type { SnapshottableFsm } from "../../../raft/snapshot-transfer.ts";
 import { Turns } from "../../../time/turns.ts";
 import type { Bytes } from "../../../types/bytes.ts";
 import { badRequest } from "../../../types/errors.ts";
 import { isUint64, type LogIndex } from "../../../types/ids.ts";
-import type { StoreMetrics } from "./store-metrics.ts";
+import type { RequestAndApplyMetrics } from "./store-metrics.ts";
 
 /** How much of a snapshot is written or read in one turn. It takes some milliseconds. */
 const bytesBetween = 256 * 1024;
@@ -50,15 +50,15 @@ export function decodeCommand(bytes: Bytes): Command {
 export interface StateMachineOptions {
   readonly catalog: Catalog;
   readonly clock: Clock;
-  readonly metrics: Pick<StoreMetrics, "onApplied">;
+  readonly metrics: Pick<RequestAndApplyMetrics, "onApplied">;
 }
 
 export type AppliedListener = (command: Command, result: CommandResult) => void;
 
-export class StateMachine implements SnapshotContent {
+export class StateMachine implements SnapshottableFsm {
   readonly catalog: Catalog;
   readonly #clock: Clock;
-  readonly #metrics: Pick<StoreMetrics, "onApplied">;
+  readonly #metrics: Pick<RequestAndApplyMetrics, "onApplied">;
   readonly #assembler = new Assembler();
   readonly #listeners: AppliedListener[] = [];
   #sweeping = false;

@@ -10,7 +10,7 @@
  * accepted if the last configuration knows servers with these addresses, because their IDs are then
  * known.
  */
-import { JsonError, readJson } from "../../../go/json.ts";
+import { JsonError, parseLiteralJsonBody } from "../../../go/json.ts";
 import { bool, type DecodedFields, decodeAs, slice, struct } from "../../../go/json-decode.ts";
 import type { Configuration, RaftServer } from "../../../raft/messages.ts";
 import { validateRaftConfiguration } from "../../../raft/recovery.ts";
@@ -40,7 +40,7 @@ export function parsePeers(file: Bytes, known: Configuration): Configuration {
 
 function readServers(file: Bytes, known: Configuration): readonly RaftServer[] {
   try {
-    const content = readJson(file);
+    const content = parseLiteralJsonBody(file);
     if (Array.isArray(content) && content.length > 0 && content.every((item) => typeof item === "string"))
       return content.map((address) => serverAt(address, known));
     return ((decodeAs(configEntries, content, { unknownFields: "ignore" }) ?? []) as readonly DecodedFields[]).map(serverOf);

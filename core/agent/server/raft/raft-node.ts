@@ -27,7 +27,7 @@ import {
   raftTiming,
 } from "../../../raft/messages.ts";
 import { commandBytesMax, splitIntoPieces, unsplitBytesMax } from "../../../raft/pieces.ts";
-import { hasMoved } from "../../../raft/quorum.ts";
+import { hasUnconfirmedAddress } from "../../../raft/quorum.ts";
 import type { RaftMachine } from "../../../raft/raft.ts";
 import type { StoredState } from "../../../raft/recovery.ts";
 import type { RaftStatus } from "../../../raft/status.ts";
@@ -38,7 +38,7 @@ import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
 import type { NodeIdentityGuard } from "../../leader/identities.ts";
 import { versionRejectReason } from "./version-check.ts";
-import { recordConflict, recover } from "./recovery.ts";
+import { persistLogConflict, recoverRaftConfiguration } from "./recovery.ts";
 import { ElectionLog } from "./election-log.ts";
 import { encodeCommand, type StateMachine } from "./fsm.ts";
 
@@ -131,7 +131,7 @@ export class RaftNode {
       writeFailure,
       onWriteFailure: events.onWriteFailure,
       onFatal: (error) =>
-        void recordConflict({ files: storage.files, logger: this.#logger }, error).then(() => events.onFatal(error)),
+        void persistLogConflict({ files: storage.files, logger: this.#logger }, error).then(() => events.onFatal(error)),
     });
     log.onStart();
     this.#driver.start();
@@ -180,7 +180,7 @@ export class RaftNode {
     // A voter that has lost entries could help to elect a leader without them.
     if (peers.lacksEntries(from)) return false;
     const voters = this.servers().filter(({ voter }) => voter);
-    const hasSenderMoved = voters.some((server) => server.id === from && hasMoved(server, address));
+    const hasSenderMoved = voters.some((server) => server.id === from && hasUnconfirmedAddress(server, address));
     // If the originals still run, they may have a majority, and all voters here are not enough.
     const timedOut = voters.filter(({ id }) => peers.hasTimedOut(id)).length;
     if (hasSenderMoved && timedOut > 1 && 2 * timedOut >= voters.length) {
@@ -188,7 +188,7 @@ export class RaftNode {
       return false;
     }
     if (hasSenderMoved) this.#warnOnce(needsAllVoters, { id: from, address: address ?? "" });
-    else if (voters.some((server) => server.id === nodeId && hasMoved(server, this.#address)))
+    else if (voters.some((server) => server.id === nodeId && hasUnconfirmedAddress(server, this.#address)))
       this.#warnOnce(needsAllVoters, { id: nodeId, address: this.#address });
     return true;
   }
@@ -452,7 +452,9 @@ export class RaftNode {
       limits: limitsOf(config, this.#options.logBytesMax),
       ...(isAlone ? { bootstrap: { servers: [{ id: nodeId, address, voter: true }] } } : {}),
       now: runtime.clock.monotonic(),
-      ...(config.dataDir !== undefined && { recover: (held: StoredState) => recover({ files: storage.files, logger }, held) }),
+      ...(config.dataDir !== undefined && {
+        recover: (held: StoredState) => recoverRaftConfiguration({ files: storage.files, logger }, held),
+      }),
     }).catch(startFailed);
     if (snapshot !== undefined) {
       await state.restore(storage.snapshots.read(snapshot));

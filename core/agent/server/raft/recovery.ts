@@ -14,7 +14,7 @@ import {
   decodeRecoveryRecord,
   encodeRecoveryRecord,
   type StoredState,
-  isOutdated,
+  isRecoverySuperseded,
   isEmptyState,
   lastConfiguration,
   type RecoveryRecord,
@@ -70,9 +70,9 @@ export interface RecoveryOptions {
 /**
  * Returns the configuration that an operator has decided on, now or at an earlier start. Returns
  * undefined if there is none. Rejects with `config-invalid` if the file cannot be followed, and
- * with `log-conflict` after {@link recordConflict}.
+ * with `log-conflict` after {@link persistLogConflict}.
  */
-export async function recover(options: RecoveryOptions, held: StoredState): Promise<RecoveryRecord | undefined> {
+export async function recoverRaftConfiguration(options: RecoveryOptions, held: StoredState): Promise<RecoveryRecord | undefined> {
   const { files, logger } = options;
   const conflict = await files.get(conflictName);
   if (conflict !== undefined)
@@ -107,7 +107,7 @@ export async function recover(options: RecoveryOptions, held: StoredState): Prom
  * Keeps the server from starting again if `error` is a `log-conflict`. A supervisor would restart
  * it, and it would serve its history again, or accept a snapshot of the other one. Never rejects.
  */
-export async function recordConflict({ files, logger }: RecoveryOptions, error: unknown): Promise<void> {
+export async function persistLogConflict({ files, logger }: RecoveryOptions, error: unknown): Promise<void> {
   if (!hasErrorCode(error, "log-conflict")) return;
   await files.put(conflictName, utf8(`${messageOf(error)}\n`)).catch((cause: unknown) => {
     logger.log("error", "failed to record the Raft log conflict; copy the data directory before this server restarts", {
@@ -125,7 +125,7 @@ async function keptRecovery(files: FileStore, held: StoredState): Promise<Recove
       message: `Cannot resume: the file ${recoveredFileName} in the data directory holds the Raft configuration, but cannot be read. Remove it, and write a new peers.json`,
     });
   }
-  if (!isOutdated(recovered, held)) return recovered;
+  if (!isRecoverySuperseded(recovered, held)) return recovered;
   await files.delete(recoveredFileName).catch(() => undefined); // the next start tries again
   return undefined;
 }

@@ -6,7 +6,7 @@ import type { Command, KvOp } from "../../../catalog/model/commands.ts";
 import type { QueryKind, QueryOf } from "../../../catalog/model/queries.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Counter, Metrics, Sample } from "../../../ports/telemetry.ts";
-import { BoundedSeries } from "../../../structures/bounded-series.ts";
+import { BoundedSeriesByName } from "../../../structures/bounded-series.ts";
 import type { Millis } from "../../../types/ids.ts";
 
 /** How many services, with their tags, have their own counters. */
@@ -19,10 +19,10 @@ type CommandKind = Command["kind"];
 interface ServiceCounters {
   readonly query: Counter;
   readonly notFound: Counter;
-  readonly tags: BoundedSeries<Counter>;
+  readonly tags: BoundedSeriesByName<Counter>;
 }
 
-export class StoreMetrics {
+export class RequestAndApplyMetrics {
   readonly consistentRead: Sample;
   readonly renew: Sample;
   readonly #query: Counter;
@@ -30,16 +30,18 @@ export class StoreMetrics {
   readonly #requests: Partial<Record<CommandKind, Sample>>;
   readonly #applied: Partial<Record<CommandKind, Sample>>;
   readonly #kv: Readonly<Record<KvOp["op"], Sample>>;
-  readonly #services: Readonly<Record<"catalog" | "catalogConnect" | "health" | "healthConnect", BoundedSeries<ServiceCounters>>>;
+  readonly #services: Readonly<
+    Record<"catalog" | "catalogConnect" | "health" | "healthConnect", BoundedSeriesByName<ServiceCounters>>
+  >;
 
   constructor(metrics: Metrics) {
     const sample = (name: string): Sample => metrics.sample(name);
     const fsm = (name: string, op: string): Sample => metrics.sample(`fsm.${name}`, { op });
-    const services = (raft: string): BoundedSeries<ServiceCounters> =>
-      new BoundedSeries(servicesMax, (service) => ({
+    const services = (raft: string): BoundedSeriesByName<ServiceCounters> =>
+      new BoundedSeriesByName(servicesMax, (service) => ({
         query: metrics.counter(`${raft}.query`, { service }),
         notFound: metrics.counter(`${raft}.not-found`, { service }),
-        tags: new BoundedSeries(servicesMax, (tag) => metrics.counter(`${raft}.query-tags`, { service, tag })),
+        tags: new BoundedSeriesByName(servicesMax, (tag) => metrics.counter(`${raft}.query-tags`, { service, tag })),
       }));
     this.consistentRead = sample("rpc.consistentRead");
     this.renew = sample("session.renew");

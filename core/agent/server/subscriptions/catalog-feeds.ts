@@ -8,13 +8,13 @@ import type { Catalog } from "../../../catalog/catalog.ts";
 import type { RecordChange } from "../../../catalog/model/changes.ts";
 import type { ServiceRecord } from "../../../catalog/model/records.ts";
 import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
-import { connectName } from "../../../catalog/tables/tables.ts";
+import { connectDestinationName } from "../../../catalog/tables/tables.ts";
 import type { Subscription, Unwatch } from "../../../catalog/tables/watch.ts";
-import { queryOf, type SubscriptionKey } from "../../../endpoints/subscribe.ts";
+import { healthQueryForSubscription, type SubscriptionKey } from "../../../endpoints/subscribe.ts";
 import type { SharedTurns } from "../../../time/turns.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { deepEqual } from "../../../types/same.ts";
-import { type Feed, keyOf, stateReplacedReason } from "./feed.ts";
+import { type ServiceHealthFeed, serviceInstanceKey, stateReplacedReason } from "./feed.ts";
 
 /** Names of an instance, and the index of the command that has touched it, if one has. */
 type InstanceRef = Pick<ServiceRecord, "node" | "id"> & { readonly touchedAt?: LogIndex };
@@ -31,7 +31,7 @@ export class CatalogFeeds {
   }
 
   /** Keeps `feed` current until it ends. */
-  fill(feed: Feed, subject: SubscriptionKey): void {
+  fill(feed: ServiceHealthFeed, subject: SubscriptionKey): void {
     const source = new Source(feed, this.#catalog, this.#turns);
     let unwatch: Unwatch | undefined;
     // Watchers are told of a restore, or of other gateways, only some turns later.
@@ -100,7 +100,7 @@ class Source {
   routes: readonly string[] = [];
   /** Resolves when the feed is no longer behind. */
   reading: Promise<void> | undefined;
-  readonly #feed: Feed;
+  readonly #feed: ServiceHealthFeed;
   readonly #catalog: Catalog;
   readonly #turns: SharedTurns;
   /** Only a restore touches this topic. */
@@ -110,7 +110,7 @@ class Source {
   #listed: InstanceRef[] = [];
   #index: LogIndex = 0;
 
-  constructor(feed: Feed, catalog: Catalog, turns: SharedTurns) {
+  constructor(feed: ServiceHealthFeed, catalog: Catalog, turns: SharedTurns) {
     this.#feed = feed;
     this.#catalog = catalog;
     this.#turns = turns;
@@ -120,13 +120,13 @@ class Source {
 
   touch({ node, id }: InstanceRef): void {
     const ref = { node, id, touchedAt: this.#catalog.lastIndex };
-    this.#touched.set(keyOf(ref), ref);
+    this.#touched.set(serviceInstanceKey(ref), ref);
     this.#readSoon(ref.touchedAt);
   }
 
   /** Called at the start, and when the gateways of the service are others. */
   readAll(subject: SubscriptionKey): void {
-    const { rows, index } = this.#catalog.instances.of(queryOf(subject));
+    const { rows, index } = this.#catalog.instances.of(healthQueryForSubscription(subject));
     this.#listed = [...this.#feed.known(), ...rows];
     this.#readSoon(this.#index === 0 ? index : this.#catalog.lastIndex);
   }
@@ -146,7 +146,7 @@ class Source {
     const touched = this.#touched.values();
     while (!feed.ended.aborted && this.#listed.length + this.#touched.size > 0) {
       const ref = this.#listed.pop() ?? (touched.next().value as InstanceRef);
-      const key = keyOf(ref);
+      const key = serviceInstanceKey(ref);
       this.#touched.delete(key);
       const instance = this.#catalog.instances.one(ref.node, ref.id);
       const belongs = instance !== undefined && routesOf(instance.service).some((route) => this.routes.includes(route));
@@ -166,6 +166,6 @@ function routeOf(kind: "name" | "mesh", name: string): string {
 }
 
 function routesOf(service: ServiceRecord): readonly string[] {
-  const [own, inMesh] = [routeOf("name", service.service), connectName(service)];
+  const [own, inMesh] = [routeOf("name", service.service), connectDestinationName(service)];
   return inMesh === undefined ? [own] : [own, routeOf("mesh", inMesh)];
 }

@@ -7,7 +7,7 @@
  */
 import type { CheckServiceNode } from "../../../catalog/model/records.ts";
 import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
-import type { CloseReason, InstanceName } from "../../../endpoints/subscribe.ts";
+import type { CloseReason, ServiceInstanceIdentity } from "../../../endpoints/subscribe.ts";
 import { CancelSource } from "../../../time/cancel-source.ts";
 import { type Bytes, equalBytes } from "../../../types/bytes.ts";
 import type { LogIndex } from "../../../types/ids.ts";
@@ -18,11 +18,11 @@ export const stateReplacedReason: CloseReason = "replaced";
 /** Encodes changes for one protocol. */
 export interface ChangeEncoding {
   registration(instance: CheckServiceNode): Bytes;
-  removal(name: InstanceName): Bytes;
+  removal(name: ServiceInstanceIdentity): Bytes;
 }
 
 /** The registration or the removal of an instance. */
-export interface Change extends InstanceName {
+export interface InstanceChange extends ServiceInstanceIdentity {
   readonly payload: Bytes;
   /** The index at which the instance changed, or a later one. 0 if the source does not know it. */
   readonly index: LogIndex;
@@ -30,15 +30,15 @@ export interface Change extends InstanceName {
 
 export interface Update {
   readonly index: LogIndex;
-  readonly changes: readonly Change[];
+  readonly changes: readonly InstanceChange[];
   /** The bytes of all updates of the feed up to this one, and including it. */
   readonly offset: number;
   next?: Update;
 }
 
-export class Feed {
-  /** By {@link keyOf}. */
-  readonly instances: Map<string, Change> = new Map();
+export class ServiceHealthFeed {
+  /** By {@link serviceInstanceKey}. */
+  readonly instances: Map<string, InstanceChange> = new Map();
   /** Each is called after each update, and when the feed ends. */
   readonly subscribers: Set<() => void> = new Set();
   /**
@@ -55,7 +55,10 @@ export class Feed {
    * resolves with false if it is not sure.
    */
   catchUp: (() => Promise<boolean>) | undefined;
-  readonly #staged = new Map<string, { readonly fresh: Change | undefined; readonly removal: Change | undefined }>();
+  readonly #staged = new Map<
+    string,
+    { readonly fresh: InstanceChange | undefined; readonly removal: InstanceChange | undefined }
+  >();
   readonly #encoding: ChangeEncoding;
 
   constructor(encoding: ChangeEncoding) {
@@ -76,7 +79,7 @@ export class Feed {
   }
 
   /** The instances that the feed has, or is about to have. */
-  known(): Change[] {
+  known(): InstanceChange[] {
     return [...this.instances.values(), ...[...this.#staged.values()].flatMap(({ fresh }) => fresh ?? [])];
   }
 
@@ -84,7 +87,7 @@ export class Feed {
   publish(index: LogIndex): void {
     const isFirst = this.latest.index === 0;
     if (this.#staged.size === 0 && !isFirst) return;
-    const changes: Change[] = [];
+    const changes: InstanceChange[] = [];
     for (const [key, { fresh, removal }] of this.#staged) {
       if (fresh === undefined) this.instances.delete(key);
       else this.instances.set(key, fresh);
@@ -98,7 +101,7 @@ export class Feed {
     this.#notify();
   }
 
-  #registration(instance: CheckServiceNode, index: LogIndex): Change {
+  #registration(instance: CheckServiceNode, index: LogIndex): InstanceChange {
     const { node, service } = instance;
     return { node: node.node, id: service.id, service: service.service, index, payload: this.#encoding.registration(instance) };
   }
@@ -108,16 +111,16 @@ export class Feed {
   }
 }
 
-export function keyOf({ node, id }: { readonly node: string; readonly id: string }): string {
+export function serviceInstanceKey({ node, id }: { readonly node: string; readonly id: string }): string {
   return caseInsensitiveKey(node, id);
 }
 
 /** The highest index of some changes, but at least `min`. */
-export function highestIndexOf(changes: readonly Change[], min: LogIndex = 0): LogIndex {
+export function highestIndexOf(changes: readonly InstanceChange[], min: LogIndex = 0): LogIndex {
   return changes.reduce((latest, { index }) => Math.max(latest, index), min);
 }
 
 /** To Consul's agents, a name in another case is another instance. */
-function hasSameNames(old: Change, fresh: Change | undefined): boolean {
+function hasSameNames(old: InstanceChange, fresh: InstanceChange | undefined): boolean {
   return fresh?.node === old.node && fresh.id === old.id && fresh.service === old.service;
 }

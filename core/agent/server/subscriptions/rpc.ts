@@ -1,6 +1,6 @@
 /** The handlers of Health.Subscribe and Health.ServiceIndex (core/endpoints/subscribe.ts). */
 import { anonymousToken, type Caller } from "../../../acl/acl.ts";
-import { readKey } from "../../../api/read-key.ts";
+import { readCacheKey } from "../../../api/read-key.ts";
 import { type Consistency, withFilteredFlag, type ReadMeta, type ReadOptions, type StoreApi } from "../../../api/store.ts";
 import type { Fields } from "../../../codec/fields.ts";
 import type { Encodable } from "../../../codec/msgpack.ts";
@@ -13,7 +13,7 @@ import {
   encodeRegistration,
   encodeRemoval,
   encodeServiceIndex,
-  queryOf,
+  healthQueryForSubscription,
   readAllPermissionsKey,
   type SubscriptionKey,
   serviceIndexMethod,
@@ -28,8 +28,8 @@ import { FairSemaphore } from "../../../types/fair-semaphore.ts";
 import type { LogIndex, Millis } from "../../../types/ids.ts";
 import { type Steps, visitAll } from "../../../types/steps.ts";
 import { requiredPermissions, mayReadAllRows } from "../../acl/queries.ts";
-import { type Change, highestIndexOf } from "./feed.ts";
-import { batchesOf, type Progress } from "./subscriber.ts";
+import { type InstanceChange, highestIndexOf } from "./feed.ts";
+import { batchesOf, type ProgressSinceSnapshot } from "./subscriber.ts";
 import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
 
 export interface SubscribeOptions extends Omit<SubscriptionsOptions, "encoding"> {
@@ -124,10 +124,10 @@ class SubscribeHandlers {
     const permissions = permissionsOf(caller, subject);
     let hasEnded = false;
     /** Undefined until the snapshot is complete. */
-    let progress: Progress | undefined;
+    let progress: ProgressSinceSnapshot | undefined;
     let sent = { index: 0, isFiltered: false, permissions };
     const isFiltered = (): boolean => caller.accessor !== anonymousToken.accessor && progress?.isFiltered() === true;
-    const send = (changes: readonly Change[], index: LogIndex): Promise<void> => {
+    const send = (changes: readonly InstanceChange[], index: LogIndex): Promise<void> => {
       sent = { index: progress === undefined ? 0 : index, isFiltered: isFiltered(), permissions };
       return push(encodeEvents(changes, sent));
     };
@@ -179,10 +179,10 @@ class SubscribeHandlers {
     { token, cancel }: { readonly token: string; readonly cancel: Cancel },
   ): Promise<ReadMeta> {
     const { store, catalog, aclStore } = this.#options;
-    const query = queryOf(subject);
+    const query = healthQueryForSubscription(subject);
     if (permissions === readAllPermissionsKey) return store.meta(catalog.instances.indexOf(query));
     const options: ReadOptions = { consistency: "stale", token };
-    const request = { key: readKey(query, options, ["index"]), query, options, render: () => ({}), renderLong: skipAll };
+    const request = { key: readCacheKey(query, options, ["index"]), query, options, render: () => ({}), renderLong: skipAll };
     return (await aclStore.readShared(request, { minIndex: 0, wait: 0, cancel })).meta;
   }
 
@@ -204,7 +204,9 @@ class SubscribeHandlers {
 }
 
 function permissionsOf({ authorizer }: Caller, subject: SubscriptionKey): string {
-  return mayReadAllRows(authorizer, requiredPermissions(queryOf(subject), false)) ? readAllPermissionsKey : authorizer.id;
+  return mayReadAllRows(authorizer, requiredPermissions(healthQueryForSubscription(subject), false))
+    ? readAllPermissionsKey
+    : authorizer.id;
 }
 
 function keyOf(subject: SubscriptionKey, caller: Caller, permissions: string): string {

@@ -4,7 +4,7 @@ import { CancelSource } from "../../../time/cancel-source.ts";
 import type { SharedTurns } from "../../../time/turns.ts";
 import { type Cancel, unlessCancelled } from "../../../types/cancel.ts";
 import type { LogIndex } from "../../../types/ids.ts";
-import { type Change, type Feed, keyOf, highestIndexOf, type Update } from "./feed.ts";
+import { type InstanceChange, type ServiceHealthFeed, serviceInstanceKey, highestIndexOf, type Update } from "./feed.ts";
 
 /** A client may be behind by so many bytes, besides the next update. All subscribers share them. */
 export const backlogBytesMax: number = 8 * 1024 * 1024;
@@ -16,18 +16,21 @@ export interface EventWriter {
   /** Aborted when the client has gone. */
   readonly cancel: Cancel;
   /** Writes a part of the snapshot. */
-  instances(instances: readonly Change[], index: LogIndex): Promise<void>;
+  instances(instances: readonly InstanceChange[], index: LogIndex): Promise<void>;
   /** Writes the last part of the snapshot, which may be empty, and its end. */
-  endOfSnapshot(instances: readonly Change[], index: LogIndex, progress: Progress): Promise<void>;
+  endOfSnapshot(instances: readonly InstanceChange[], index: LogIndex, progress: ProgressSinceSnapshot): Promise<void>;
   /**
    * Yields after it has begun each write. `changes` is the same array for all subscribers who see
    * the whole update. `before` is the index of the update before.
    */
-  update(changes: readonly Change[], at: { readonly before: LogIndex; readonly index: LogIndex }): Iterable<Promise<void>>;
+  update(
+    changes: readonly InstanceChange[],
+    at: { readonly before: LogIndex; readonly index: LogIndex },
+  ): Iterable<Promise<void>>;
 }
 
 /** How far the source of a feed has moved since a snapshot. */
-export interface Progress {
+export interface ProgressSinceSnapshot {
   /** Whether the source still has the instances of the snapshot. */
   isCurrent(): boolean;
   /**
@@ -41,20 +44,23 @@ export interface Progress {
 
 interface SubscriberOptions {
   readonly turns: SharedTurns;
-  readonly sees: (change: Change) => boolean;
+  readonly sees: (change: InstanceChange) => boolean;
 }
 
 /** Splits changes into batches. Each but the last has at least `bytesMin` bytes. */
-export function* batchesOf(changes: readonly Change[], bytesMin: number): Generator<{ batch: Change[]; isLast: boolean }> {
+export function* batchesOf(
+  changes: readonly InstanceChange[],
+  bytesMin: number,
+): Generator<{ batch: InstanceChange[]; isLast: boolean }> {
   for (let from = 0, to = 0; from < changes.length; from = to) {
-    for (let bytes = 0; to < changes.length && bytes < bytesMin; ) bytes += (changes[to++] as Change).payload.length;
+    for (let bytes = 0; to < changes.length && bytes < bytesMin; ) bytes += (changes[to++] as InstanceChange).payload.length;
     yield { batch: changes.slice(from, to), isLast: to === changes.length };
   }
 }
 
 export class Subscriber {
   readonly #writer: EventWriter;
-  readonly #feed: Feed;
+  readonly #feed: ServiceHealthFeed;
   readonly #options: SubscriberOptions;
   /** Aborted with an `CloseReason`, or with an error. */
   readonly #ended = new CancelSource();
@@ -63,10 +69,10 @@ export class Subscriber {
   /** The index of the last change after the snapshot that the client has, or is being sent. */
   #lastSent: LogIndex = 0;
   /** The last change that was withheld. Undefined while the feed has no hidden instance. */
-  #hidden: Change | undefined;
+  #hidden: InstanceChange | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(writer: EventWriter, feed: Feed, options: SubscriberOptions) {
+  constructor(writer: EventWriter, feed: ServiceHealthFeed, options: SubscriberOptions) {
     this.#writer = writer;
     this.#feed = feed;
     this.#options = options;
@@ -117,7 +123,7 @@ export class Subscriber {
     const { turns } = this.#options;
     const writer = this.#writer;
     const { index } = this.#position;
-    let [part, bytes]: [Change[], number] = [[], 0];
+    let [part, bytes]: [InstanceChange[], number] = [[], 0];
     for (const instance of this.#feed.instances.values()) {
       if (this.#sees(instance)) {
         part.push(instance);
@@ -134,7 +140,7 @@ export class Subscriber {
     await this.#sent(writer.endOfSnapshot(part, latest.index, this.#progress()));
   }
 
-  #progress(): Progress {
+  #progress(): ProgressSinceSnapshot {
     const feed = this.#feed;
     // The update itself would keep all later ones in memory.
     const { offset } = this.#position;
@@ -152,7 +158,7 @@ export class Subscriber {
     };
   }
 
-  readonly #sees = (change: Change): boolean => {
+  readonly #sees = (change: InstanceChange): boolean => {
     const isVisible = this.#options.sees(change);
     if (!isVisible) this.#hidden = change;
     return isVisible;
@@ -161,7 +167,7 @@ export class Subscriber {
   /** Searches the feed in turns for another hidden instance, if the known one has left it. */
   async #findHidden(): Promise<void> {
     const [last, { instances }, { turns }] = [this.#hidden, this.#feed, this.#options];
-    const known = last && instances.get(keyOf(last));
+    const known = last && instances.get(serviceInstanceKey(last));
     if (last === undefined || (known !== undefined && !this.#sees(known))) return;
     for (const instance of instances.values()) {
       if (!this.#sees(instance)) return;

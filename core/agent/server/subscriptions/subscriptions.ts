@@ -14,7 +14,7 @@ import type { CloseReason, SubscriptionKey } from "../../../endpoints/subscribe.
 import type { Clock } from "../../../ports/clock.ts";
 import { SharedTurns } from "../../../time/turns.ts";
 import { CatalogFeeds } from "./catalog-feeds.ts";
-import { type Change, type ChangeEncoding, Feed } from "./feed.ts";
+import { type InstanceChange, type ChangeEncoding, ServiceHealthFeed } from "./feed.ts";
 import { type EventWriter, Subscriber } from "./subscriber.ts";
 
 export interface SubscriptionsOptions {
@@ -29,7 +29,7 @@ export class Subscriptions {
   readonly #options: SubscriptionsOptions;
   readonly #turns: SharedTurns;
   readonly #catalogFeeds: CatalogFeeds;
-  readonly #feeds = new Map<string, Feed>();
+  readonly #feeds = new Map<string, ServiceHealthFeed>();
 
   constructor(options: SubscriptionsOptions) {
     this.#options = options;
@@ -44,7 +44,7 @@ export class Subscriptions {
     const feed = authorizer.allows("service", "read", subject.service)
       ? this.#feed(subject, [], (fresh) => this.#catalogFeeds.fill(fresh, subject))
       : this.#feed(subject, ["hidden"], (empty) => empty.publish(1));
-    const sees = ({ node, service }: Change): boolean =>
+    const sees = ({ node, service }: InstanceChange): boolean =>
       authorizer.allows("node", "read", node) && authorizer.allows("service", "read", service);
     const subscriber = new Subscriber(writer, feed, { turns: this.#turns, sees });
     const unwatch = this.#options.acl.watch(caller, () => subscriber.end("permissions-changed"));
@@ -57,7 +57,10 @@ export class Subscriptions {
    */
   serveFrom(
     subject: SubscriptionKey,
-    { origin, fill }: { readonly origin: readonly string[]; readonly fill: (feed: Feed, turns: SharedTurns) => Promise<void> },
+    {
+      origin,
+      fill,
+    }: { readonly origin: readonly string[]; readonly fill: (feed: ServiceHealthFeed, turns: SharedTurns) => Promise<void> },
     writer: EventWriter,
   ): Promise<CloseReason> {
     const turns = this.#turns;
@@ -71,11 +74,15 @@ export class Subscriptions {
   }
 
   /** Finds a feed, or starts one. It ends with its last subscriber. */
-  #feed({ service, isMesh }: SubscriptionKey, origin: readonly string[], fill: (feed: Feed) => void): Feed {
+  #feed(
+    { service, isMesh }: SubscriptionKey,
+    origin: readonly string[],
+    fill: (feed: ServiceHealthFeed) => void,
+  ): ServiceHealthFeed {
     const key = JSON.stringify([caseInsensitiveKey(service), isMesh, ...origin]);
     const known = this.#feeds.get(key);
     if (known !== undefined) return known;
-    const feed = new Feed(this.#options.encoding);
+    const feed = new ServiceHealthFeed(this.#options.encoding);
     this.#feeds.set(key, feed);
     feed.ended.addEventListener("abort", () => this.#feeds.delete(key));
     fill(feed);

@@ -13,7 +13,7 @@ import { cacheScope } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { href, route } from "../base/router.ts";
 import { minute } from "../base/time.ts";
-import { Copy, Empty, Tabs } from "../parts/parts.ts";
+import { CopyableLine, Empty, Tabs } from "../parts/parts.ts";
 import { Editor } from "./editor.tsx";
 import { List } from "./list.tsx";
 import { RecordProperties, RecordDetails } from "./record.tsx";
@@ -54,8 +54,8 @@ export function Page() {
       {own.error?.status === 401 ? (
         <Empty icon="access" title={t.off}>
           <p class="dim">{t.switchOn}</p>
-          <Copy long text='acl { enabled = true, default_policy = "deny" }' />
-          <Copy text="consul acl bootstrap" />
+          <CopyableLine long text='acl { enabled = true, default_policy = "deny" }' />
+          <CopyableLine text="consul acl bootstrap" />
         </Empty>
       ) : (
         <>

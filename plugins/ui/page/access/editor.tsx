@@ -5,7 +5,7 @@ import { settings } from "../base/settings.ts";
 import { Button, notify } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { Card, Field, Select } from "./fields.tsx";
-import { type AclRecord, isBuiltIn, type Kind, keyOf, pageOf, pathOf, titleOf } from "./records.ts";
+import { type AclRecord, isBuiltIn, type Kind, keyOf, recordHref, recordApiPath, titleOf } from "./records.ts";
 import { type RecordEditorProps, GrantsEditor } from "./sources.tsx";
 import { t } from "./messages.ts";
 
@@ -18,16 +18,16 @@ export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; s
   const change = (more: AclRecord) => setDraft({ base: draft?.base ?? saved, changes: { ...draft?.changes, ...more } });
   const save = async () => {
     // The API replaces a whole record, so an old copy would give revoked permissions back.
-    const current = id ? await requestJson<AclRecord>("GET", pathOf(kind, id)) : {};
+    const current = id ? await requestJson<AclRecord>("GET", recordApiPath(kind, id)) : {};
     const fields = Object.keys(draft?.changes ?? {}) as (keyof AclRecord)[];
     if (fields.some((field) => JSON.stringify(current[field]) !== JSON.stringify(draft?.base[field])))
       throw new Error(t.overtaken);
     const body = { ...current, ...draft?.changes };
-    const stored = await requestJson<AclRecord>("PUT", pathOf(kind, id), {
+    const stored = await requestJson<AclRecord>("PUT", recordApiPath(kind, id), {
       body: { ...body, Datacenters: body.Datacenters?.filter(Boolean) },
     });
     setDraft(undefined);
-    navigate(pageOf(kind, stored), { replace: true });
+    navigate(recordHref(kind, stored), { replace: true });
     notify({ text: t.saved(titleOf(stored)) });
   };
   return (

@@ -2,8 +2,8 @@ import { useMemo } from "preact/hooks";
 import { useLive } from "../base/live.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
-import { Button, Copy, Empty, Icon, Pending, SearchField, Table, Time } from "../parts/parts.ts";
-import { type AclRecord, type Kind, keyOf, pageOf, aclReadRule, grantsOf, titleOf } from "./records.ts";
+import { Button, CopyableLine, Empty, Icon, LoadingOrError, SearchField, Table, Time } from "../parts/parts.ts";
+import { type AclRecord, type Kind, keyOf, recordHref, aclReadRule, grantsOf, titleOf } from "./records.ts";
 import { t } from "./messages.ts";
 
 function rowOf(record: AclRecord) {
@@ -15,7 +15,7 @@ function rowOf(record: AclRecord) {
 export function List({ kind, ownId }: { kind: Kind; ownId: string | undefined }) {
   const live = useLive<AclRecord[]>(`acl/${kind}`, { query: { builtin: "true" } });
   const all = useMemo(() => live.data?.map(rowOf).sort((a, b) => (a.text < b.text ? -1 : 1)), [live.data]);
-  if (all === undefined) return <Pending live={live} things={t.tabs[kind].toLowerCase()} rule={aclReadRule} />;
+  if (all === undefined) return <LoadingOrError live={live} things={t.tabs[kind].toLowerCase()} rule={aclReadRule} />;
   const search = route.value.query.get("q") ?? "";
   const wanted = search.toLowerCase().split(" ");
   const rows = all.filter(({ text }) => wanted.every((word) => text.includes(word)));
@@ -34,7 +34,9 @@ export function List({ kind, ownId }: { kind: Kind; ownId: string | undefined })
       </div>
       {rows.length === 0 ? (
         <Empty icon="access" title={all.length > 0 ? t.noMatch : t.none}>
-          {kind === "auth-methods" && <Copy long text="consul acl auth-method create -name=ci -type=jwt -config=@ci.json" />}
+          {kind === "auth-methods" && (
+            <CopyableLine long text="consul acl auth-method create -name=ci -type=jwt -config=@ci.json" />
+          )}
         </Empty>
       ) : (
         <section class="card">
@@ -65,7 +67,7 @@ function Cells({ kind, record, title, summary, isOwn }: ReturnType<typeof rowOf>
       <td class="max">
         <span class="name">
           <Icon name="access" />
-          <a class="cut" href={pageOf(kind, record)}>
+          <a class="cut" href={recordHref(kind, record)}>
             {title}
           </a>
           {isOwn && <span class="token">{t.tabs.mine}</span>}

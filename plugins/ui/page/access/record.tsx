@@ -3,24 +3,34 @@ import { useLive } from "../base/live.ts";
 import { href, navigate } from "../base/router.ts";
 import { minute, timeText } from "../base/time.ts";
 import { displayName } from "../base/messages.ts";
-import { Button, Copy, confirm, copyText, Empty, notify, Pending } from "../parts/parts.ts";
+import { Button, CopyableLine, confirm, copyText, Empty, notify, LoadingOrError } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { Editor } from "./editor.tsx";
 import { Card } from "./fields.tsx";
-import { type AclRecord, isBuiltIn, type Kind, keyOf, pageOf, pathOf, aclReadRule, grantsOf, titleOf } from "./records.ts";
+import {
+  type AclRecord,
+  isBuiltIn,
+  type Kind,
+  keyOf,
+  recordHref,
+  recordApiPath,
+  aclReadRule,
+  grantsOf,
+  titleOf,
+} from "./records.ts";
 import { AccessExplainer } from "./why.tsx";
 import { t } from "./messages.ts";
 
 export function RecordDetails({ kind, id, isOwn }: { kind: Kind; id: string; isOwn: boolean }) {
-  const live = useLive<AclRecord>(pathOf(kind, id));
+  const live = useLive<AclRecord>(recordApiPath(kind, id));
   const mayWrite = useDenied("acl", "write") === false;
   const record = live.data;
   // A missing token is a 403, and so is any missing record at Consul before 1.15.
   if (record === null || live.error?.message.endsWith("ACL not found")) return <Empty icon="access" title={t.gone} />;
-  if (record === undefined) return <Pending live={live} things={t.tabs[kind].toLowerCase()} rule={aclReadRule} />;
+  if (record === undefined) return <LoadingOrError live={live} things={t.tabs[kind].toLowerCase()} rule={aclReadRule} />;
   const clone = async () => {
     const body = { Description: t.copyOf(titleOf(record)) };
-    navigate(pageOf(kind, await requestJson("PUT", `${pathOf(kind, id)}/clone`, { body })));
+    navigate(recordHref(kind, await requestJson("PUT", `${recordApiPath(kind, id)}/clone`, { body })));
   };
   return (
     <div class="cols two">
@@ -50,7 +60,7 @@ export function RecordDetails({ kind, id, isOwn }: { kind: Kind; id: string; isO
 
 function confirmDeletion(kind: Kind, record: AclRecord): void {
   const run = async () => {
-    await requestJson("DELETE", pathOf(kind, keyOf(record)));
+    await requestJson("DELETE", recordApiPath(kind, keyOf(record)));
     navigate(href(["access", kind]), { replace: true });
     notify({ text: t.deleted(titleOf(record)) });
   };
@@ -77,7 +87,7 @@ export function RecordProperties({ record }: { record: AclRecord }) {
   ];
   return (
     <Card title={AccessorID ? t.accessor : "ID"}>
-      <Copy long text={keyOf(record)} />
+      <CopyableLine long text={keyOf(record)} />
       <dl class="kv">
         {facts.map(([name, value]) => (value ? [<dt key={name}>{name}</dt>, <dd key={value}>{displayName(value)}</dd>] : null))}
       </dl>
@@ -102,7 +112,7 @@ function Users({ kind, id }: { kind: keyof typeof parameters; id: string }) {
   return (
     <Card title={t.usedBy(tokens.length, roles?.length)}>
       {[...(roles ?? []), ...tokens].slice(0, usersMax).map((user) => (
-        <a key={keyOf(user)} class="link cut" href={pageOf(user.AccessorID ? "tokens" : "roles", user)}>
+        <a key={keyOf(user)} class="link cut" href={recordHref(user.AccessorID ? "tokens" : "roles", user)}>
           {titleOf(user)}
         </a>
       ))}

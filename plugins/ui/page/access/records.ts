@@ -36,10 +36,10 @@ export const aclReadRule = 'acl = "read"';
 export const keyOf = (record: AclRecord): string => record.AccessorID ?? record.ID ?? record.Name ?? "";
 export const titleOf = (record: AclRecord): string => displayName(record.Name || record.Description || keyOf(record).slice(0, 8));
 export const isBuiltIn = (record: AclRecord): boolean => keyOf(record).startsWith("00000000-0000-0000-0000-0000000000");
-export const pageOf = (kind: Kind, record: AclRecord): string => href(["access", kind, keyOf(record)]);
+export const recordHref = (kind: Kind, record: AclRecord): string => href(["access", kind, keyOf(record)]);
 
 /** The API's path of a record. With the key "", a PUT there creates one. */
-export const pathOf = (kind: Kind, key: string): string => `acl/${singulars[kind]}${key && `/${encodeURIComponent(key)}`}`;
+export const recordApiPath = (kind: Kind, key: string): string => `acl/${singulars[kind]}${key && `/${encodeURIComponent(key)}`}`;
 
 export type GrantField = "Roles" | "Policies" | "ServiceIdentities" | "NodeIdentities" | "TemplatedPolicies";
 
@@ -48,7 +48,7 @@ export function grantsOf(record: AclRecord): readonly { list: GrantField; at: nu
   const within = (name: string, datacenters?: readonly string[]) => ({
     name: datacenters?.length ? `${name} (${datacenters})` : name,
   });
-  const link = (kind: Kind) => (target: AclRecord) => ({ name: titleOf(target), page: pageOf(kind, target) });
+  const link = (kind: Kind) => (target: AclRecord) => ({ name: titleOf(target), page: recordHref(kind, target) });
   return Object.entries({
     Roles: record.Roles?.map(link("roles")),
     Policies: record.Policies?.map(link("policies")),

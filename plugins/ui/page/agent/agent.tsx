@@ -4,7 +4,7 @@
  *   charts.tsx    its metrics since the page was opened; chart.tsx draws one
  *   log.tsx       its log; log-stream.ts follows it
  */
-import { ownVersion, self } from "../base/agent.ts";
+import { agentVersionText, self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { localDatacenter, href } from "../base/router.ts";
 import { durationText, minute, now, timeText } from "../base/time.ts";
@@ -12,9 +12,9 @@ import { displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
 import { useMembers } from "../catalog/members.ts";
 import { compareNames, groupBy } from "../catalog/model.ts";
-import { HealthIcon, Pending, Time } from "../parts/parts.ts";
-import { memberStatus, releaseOf } from "../../rules/cluster.ts";
-import { activeRootOf, type CaRoots, certificatesOf, type Metrics } from "../../rules/metrics.ts";
+import { HealthIcon, LoadingOrError, Time } from "../parts/parts.ts";
+import { memberStatus, memberVersionText } from "../../rules/cluster.ts";
+import { activeRootExpiry, type CaRoots, certificateExpiries, type Metrics } from "../../rules/metrics.ts";
 import { Charts } from "./charts.tsx";
 import { Log } from "./log.tsx";
 import { t } from "./messages.ts";
@@ -31,7 +31,9 @@ export function Page() {
     <div class="agent">
       <div class="head">
         <h1>{config ? t.titleOf(displayName(config.NodeName)) : t.title}</h1>
-        {config && <span class="dim">{t.about(config.Server, displayName(config.Datacenter), displayName(ownVersion()))}</span>}
+        {config && (
+          <span class="dim">{t.about(config.Server, displayName(config.Datacenter), displayName(agentVersionText()))}</span>
+        )}
       </div>
       {metrics.data ? (
         <div class="stack">
@@ -43,7 +45,7 @@ export function Page() {
           <Log />
         </div>
       ) : (
-        <Pending live={metrics} things={t.things} rule='agent_prefix "" { policy = "read" }' />
+        <LoadingOrError live={metrics} things={t.things} rule='agent_prefix "" { policy = "read" }' />
       )}
     </div>
   );
@@ -57,9 +59,9 @@ function Certificates({ metrics }: { metrics: Metrics }) {
     every: minute,
     query: { dc: undefined, existing: "true" },
   });
-  const own = certificatesOf(metrics, debug?.AutoEncryptTLS === true);
+  const own = certificateExpiries(metrics, debug?.AutoEncryptTLS === true);
   const time = now.value;
-  const all = [...own, ...activeRootOf(roots.data, time)];
+  const all = [...own, ...activeRootExpiry(roots.data, time)];
   return (
     <Card title={t.certificates}>
       <ul class="rows">
@@ -83,7 +85,9 @@ function Certificates({ metrics }: { metrics: Metrics }) {
 
 function Releases() {
   const members = useMembers()?.filter(({ Status }) => Status !== memberStatus.left);
-  const byRelease = [...groupBy(members ?? [], (member) => releaseOf(member) ?? "")].sort(([a], [b]) => compareNames(b, a));
+  const byRelease = [...groupBy(members ?? [], (member) => memberVersionText(member) ?? "")].sort(([a], [b]) =>
+    compareNames(b, a),
+  );
   const all = (
     <a class="link small" href={href(["nodes"], {}, localDatacenter.value)}>
       {t.allNodes}

@@ -1,6 +1,6 @@
 /** An agent keeps only its last interval, so the page collects the history itself. */
-import { memoryShares } from "../../../../core/types/thresholds.ts";
-import { commitTime, gaugeOf, memoryUse, type Metrics, requestRates, startOf } from "../../rules/metrics.ts";
+import { memoryUsageThresholds } from "../../../../core/types/thresholds.ts";
+import { commitTime, gaugeOf, memoryUse, type Metrics, requestRates, intervalStartTime } from "../../rules/metrics.ts";
 import { self } from "../base/agent.ts";
 import { hour } from "../base/time.ts";
 import { formatCount } from "../base/messages.ts";
@@ -12,7 +12,7 @@ const historyMax = hour;
 const mebibyte = 1024 * 1024;
 
 const sampleOf = (metrics: Metrics) => ({
-  time: startOf(metrics),
+  time: intervalStartTime(metrics),
   rates: requestRates(metrics),
   commit: commitTime(metrics),
   memory: memoryUse(metrics),
@@ -82,7 +82,9 @@ export function Charts({ metrics }: { metrics: Metrics }) {
           ...(memory ? [{ ...inMebibytes(t.limit, ({ memory }) => memory?.limitBytes), isLimit: true }] : []),
         ]}
         format={(size) => `${rounded(size)} MiB`}
-        note={memory ? t.share(Math.round((100 * memory.usedBytes) / memory.limitBytes), 100 * memoryShares.full) : t.noLimit}
+        note={
+          memory ? t.share(Math.round((100 * memory.usedBytes) / memory.limitBytes), 100 * memoryUsageThresholds.full) : t.noLimit
+        }
       />
     </div>
   );

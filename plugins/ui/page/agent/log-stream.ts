@@ -3,7 +3,7 @@ import { type ReadonlySignal, useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { retryDelay } from "../base/agent.ts";
 import { request } from "../base/api.ts";
-import { tabInFront, takeConnection } from "../base/connections.ts";
+import { tabInFront, tryReserveConnection } from "../base/connections.ts";
 import { pause } from "../base/time.ts";
 
 export const linesMax = 1000;
@@ -40,7 +40,7 @@ export function useLog(level: string, isPaused: boolean): ReadonlySignal<Followe
     };
     void (async () => {
       for (let failures = 0; !stop.signal.aborted; await pause(retryDelay(failures++), stop.signal)) {
-        const giveBack = takeConnection();
+        const giveBack = tryReserveConnection();
         if (giveBack === undefined) continue;
         try {
           const response = await request("GET", "agent/monitor", {

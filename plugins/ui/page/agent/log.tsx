@@ -5,7 +5,7 @@ import { route, setQuery } from "../base/router.ts";
 import { markInvisible } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
 import { explainError } from "../parts/notices.tsx";
-import { Button, Choice, copyText, SearchField } from "../parts/parts.ts";
+import { Button, SegmentedControl, copyText, SearchField } from "../parts/parts.ts";
 import { linesMax, useLog } from "./log-stream.ts";
 import { t } from "./messages.ts";
 
@@ -38,7 +38,7 @@ export function Log() {
       <div class="pad stack">
         <div class="row wrap">
           <SearchField label={t.searchLog} value={search} onInput={(q) => setQuery({ q })} />
-          <Choice<string>
+          <SegmentedControl<string>
             label={t.level}
             value={level}
             options={levels.map((one) => [one, t.levels[one]])}

@@ -35,13 +35,15 @@ const product = "Proconsul ";
 /** The versions of two products have no order. */
 export const isSameProduct = (one: string, other: string): boolean => one.startsWith(product) === other.startsWith(product);
 
-export const ownVersion = (): string => versionText(self.value?.Stats?.build?.proconsul, self.value?.Config.Version) ?? "";
+export const agentVersionText = (): string => versionText(self.value?.Stats?.build?.proconsul, self.value?.Config.Version) ?? "";
 
 /** /v1/agent/self. Undefined until it has answered, and if the token may not read it. */
 export const self = signal<Self | undefined>(undefined);
 
 /** The additions to Consul's API. Each is undefined until the agent has been asked. */
-export const features = signal<{ readonly changes?: boolean; readonly since?: boolean; readonly repair?: boolean }>({});
+export const apiExtensionSupport = signal<{ readonly changes?: boolean; readonly since?: boolean; readonly repair?: boolean }>(
+  {},
+);
 
 /** True if the agent has refused the token, or the lack of one. */
 export const isTokenRejected = signal(false);
@@ -76,7 +78,7 @@ export function reconnectNow(): void {
 }
 
 /** A blocking query cannot tell a quiet cluster from a frozen agent, so a small read repeats. */
-export function watchAgent(): void {
+export function pollAgentLiveness(): void {
   effect(() => {
     void [cacheScope.value, attempts.value];
     const stop = new AbortController();
@@ -140,7 +142,7 @@ async function getAcquainted(stop: AbortSignal): Promise<boolean> {
       // This question is about the agent itself, which refuses it for another datacenter.
       has("agent/check/runs", { dc: undefined }),
     ]);
-    features.value = { changes, since, repair };
+    apiExtensionSupport.value = { changes, since, repair };
     return true;
   } catch {
     return false;

@@ -32,7 +32,7 @@ addEventListener("focus", claim);
 claim();
 
 /** Returns the function that gives the connection back, or undefined if the caller has to poll. */
-export function takeConnection(): (() => void) | undefined {
+export function tryReserveConnection(): (() => void) | undefined {
   if (!tabInFront.peek() || blocking === blockingMax) return undefined;
   blocking++;
   return () => blocking--;

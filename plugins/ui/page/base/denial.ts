@@ -4,7 +4,7 @@ const denial = /(?:AccessorID '([\w-]+)'|anonymous token) lacks permission '(\w+
  * Finds in an agent's error the token (undefined for the anonymous one) and the rule that it lacks.
  * Consul names them since 1.12.
  */
-export function readDenial(message: string): { accessor: string | undefined; rule: string } | undefined {
+export function parsePermissionDenied(message: string): { accessor: string | undefined; rule: string } | undefined {
   const [, accessor, resource, level, name, isTree] = denial.exec(message) ?? [];
   if (resource === undefined) return undefined;
   if (/^(acl|keyring|mesh|operator|peering)$/.test(resource)) return { accessor, rule: `${resource} = "${level}"` };

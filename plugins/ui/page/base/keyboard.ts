@@ -3,13 +3,13 @@ import { type MountRegistry, useMountRegistry } from "./mount-registry.ts";
 import { settings } from "./settings.ts";
 
 /** A handler that returns false passes the key on. */
-export type Keys = Readonly<Record<string, (() => unknown) | undefined>>;
+export type KeyBindings = Readonly<Record<string, (() => unknown) | undefined>>;
 
-const offers: MountRegistry<Keys> = [];
+const offers: MountRegistry<KeyBindings> = [];
 const sequenceTimeMax = 2000;
 
 /** Binds keys while the component is mounted. Text fields let only "Mod+" and Escape through. */
-export const useKeys = (keys: Keys): void => useMountRegistry(offers, keys);
+export const useKeys = (keys: KeyBindings): void => useMountRegistry(offers, keys);
 
 export function listenToKeys(): void {
   let sequenceEnd = 0;

@@ -6,7 +6,7 @@ import { effect, type Signal, signal, untracked } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 import { agentLost, retryDelay, cacheScope } from "./agent.ts";
 import { type ApiError, request, statusOf } from "./api.ts";
-import { tabInFront, tabVisible, takeConnection } from "./connections.ts";
+import { tabInFront, tabVisible, tryReserveConnection } from "./connections.ts";
 import { optionsKey } from "./options-key.ts";
 import { type Query, queryText } from "./router.ts";
 import { settings } from "./settings.ts";
@@ -52,7 +52,7 @@ const liveQueries = new Map<string, unknown>();
 const refreshes = signal(0);
 
 /** Asks every question again now. A write calls it, since polled and paused answers would lag. */
-export function refresh(): void {
+export function refreshLiveQueries(): void {
   refreshes.value++;
 }
 
@@ -60,7 +60,7 @@ export function refresh(): void {
 export function reread(path: string): void {
   for (const liveQuery of liveQueries.values() as Iterable<LiveQuery<unknown>>)
     if (liveQuery.path === path) liveQuery.index = undefined;
-  refresh();
+  refreshLiveQueries();
 }
 
 /** Asks nothing while `path` is undefined. */
@@ -103,7 +103,7 @@ async function follow<Data>(liveQuery: LiveQuery<Data>, stop: AbortSignal): Prom
       const readingTime = await fetchQuery(liveQuery, giveBack !== undefined, stop);
       failures = 0;
       if (!settings.live.value) break;
-      if (liveQuery.index !== undefined) giveBack ??= takeConnection();
+      if (liveQuery.index !== undefined) giveBack ??= tryReserveConnection();
       const interval = giveBack && liveQuery.index ? gatherTime : (liveQuery.every ?? pollInterval);
       const rest = (result.value.data && liveQuery.restAfter?.(result.value.data)) || 0;
       await pause(Math.max(interval - readingTime, rest, readingTime * restFactor), stop);

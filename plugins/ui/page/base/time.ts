@@ -46,7 +46,7 @@ export function durationText(span: number): string {
 }
 
 /** "72 h", "71 h 47 min". */
-export function hoursText(span: number): string {
+export function hoursAndMinutesText(span: number): string {
   if (span < hour) return durationText(span);
   return `${Math.floor(span / hour)} ${units.hour}${span % hour < minute ? "" : ` ${durationText(span % hour)}`}`;
 }

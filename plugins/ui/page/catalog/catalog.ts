@@ -11,7 +11,7 @@
  *   detail.tsx                  the frame of one service or node
  *   health.tsx  instances.tsx   marks, pulses, and a table of instances
  */
-import { awaitsResult, startingTimeMax } from "../../rules/health.ts";
+import { awaitsFirstResult, startingTimeMax } from "../../rules/health.ts";
 import { parseList } from "../base/json-list.ts";
 import { type LiveResult, reread, useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
@@ -31,7 +31,7 @@ function timeStartingChecks(records: readonly NodeRecord[]): void {
   let soonest = Infinity;
   firstSeen = new Map();
   for (const { Checks } of records)
-    for (const check of Checks?.filter(awaitsResult) ?? []) {
+    for (const check of Checks?.filter(awaitsFirstResult) ?? []) {
       const key = nodeScopedKey(check.Node, `${check.CreateIndex} ${check.CheckID}`);
       firstSeen.set(key, known.get(key) ?? time);
       check.waited = time - firstSeen.get(key)!;

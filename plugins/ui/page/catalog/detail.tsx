@@ -5,7 +5,7 @@ import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { href, navigate } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
-import { CommandButton, Empty, Icon, HealthIcon, Menu, NoPermission, Pending, UndoNotices } from "../parts/parts.ts";
+import { CommandButton, Empty, Icon, HealthIcon, Menu, NoPermission, LoadingOrError, UndoNotices } from "../parts/parts.ts";
 import { hrefOf, useCatalog } from "./catalog.ts";
 import type { Catalog, Meta, Node, Service } from "./model.ts";
 import { commandsOf, maintenanceCommand } from "./repairs.tsx";
@@ -27,7 +27,7 @@ export function WithCatalog({ children }: { children: (catalog: Catalog) => Comp
   return (
     <>
       <h1 class="sr">{t.things}</h1>
-      {hidden ? <CatalogForbidden /> : <Pending live={live} things={t.things} rule={rule} />}
+      {hidden ? <CatalogForbidden /> : <LoadingOrError live={live} things={t.things} rule={rule} />}
     </>
   );
 }
@@ -74,7 +74,7 @@ export function DetailHead(props: {
   );
 }
 
-export function Suggestion({ typed, among }: { typed: string; among: readonly Listed[] }) {
+export function DidYouMean({ typed, among }: { typed: string; among: readonly Listed[] }) {
   const name = closestMatch(
     typed,
     among.map(({ name }) => name),
@@ -100,7 +100,7 @@ export function NotInCatalog({ kind, name, among }: { kind: Listed["kind"]; name
       <UndoNotices />
       <Empty icon="search" title={t.absent(kind, displayName(name))}>
         <p class="dim">{t.appears}</p>
-        <Suggestion typed={name} among={among} />
+        <DidYouMean typed={name} among={among} />
       </Empty>
     </>
   );

@@ -33,7 +33,7 @@ export const Since = ({ at }: { at: number | undefined }) =>
   at === undefined ? null : <Time at={at}>{t.since(timeText(at))}</Time>;
 
 /** "Critical since 02:14". */
-export function State({ subject }: { subject: CatalogItem }) {
+export function HealthWithSince({ subject }: { subject: CatalogItem }) {
   const since = useStateSince()(subject);
   const lost = subject.kind === "node" && subject.agent === "lost";
   return (
@@ -50,7 +50,7 @@ export function StateCell({ subject }: { subject: CatalogItem }) {
   if (subject.health === "ok") return <td class="fit no-phone faint">{healthLabels.ok}</td>;
   return (
     <td class="fit under">
-      <State subject={subject} />
+      <HealthWithSince subject={subject} />
     </td>
   );
 }

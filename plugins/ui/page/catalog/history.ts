@@ -1,18 +1,18 @@
 /** The change history. A real Consul has none, and every hook here then returns undefined. */
 import { computed } from "@preact/signals";
 import { useMemo } from "preact/hooks";
-import { features } from "../base/agent.ts";
+import { apiExtensionSupport } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { day, minute, now } from "../base/time.ts";
 import { type Catalog, type Check, decidingChecksOf, groupBy, isUnhealthy, nodeScopedKey, type CatalogItem } from "./model.ts";
 import {
   type Change,
   type HealthPeriod,
-  periodsOf,
+  healthPeriodsOf,
   type RegistrationSpan,
-  registrationsOf,
+  registrationSpansOf,
   type FailureSpan,
-  spansOf,
+  failureSpansOf,
 } from "./spans.ts";
 
 export const changesMax = 10_000;
@@ -38,7 +38,7 @@ async function readChanges(response: Response, before: Memory | undefined): Prom
 /** `kind` is a list with commas. */
 export function useChanges(kind: string): Memory | undefined {
   const query = { kind, values: "false", state: "false" };
-  return useLive(features.value.changes ? "changes" : undefined, { query, read: readChanges }).data ?? undefined;
+  return useLive(apiExtensionSupport.value.changes ? "changes" : undefined, { query, read: readChanges }).data ?? undefined;
 }
 
 async function readSince(response: Response) {
@@ -48,7 +48,7 @@ async function readSince(response: Response) {
 
 /** Returns a function that tells when a subject took its state, or the first of some checks did. */
 export function useStateSince(): (of: CatalogItem | readonly Check[]) => number | undefined {
-  const { data } = useLive(features.value.since ? "health/since" : undefined, { read: readSince });
+  const { data } = useLive(apiExtensionSupport.value.since ? "health/since" : undefined, { read: readSince });
   const first = (checks: readonly Check[]) =>
     checks.reduce((least, { Node, CheckID, Status }) => {
       const row = data?.get(nodeScopedKey(Node, CheckID));
@@ -82,7 +82,7 @@ export function useRecentHistory(catalog: Catalog): RecentHistory | undefined {
   // Checks change far more often than registrations, which are therefore not read again each time.
   const registered = useMemo(() => memory?.changes.filter(({ Kind }) => Kind === "node" || Kind === "service") ?? [], [memory]);
   const byService = useMemo(
-    () => groupBy(registrationsOf(registered), ({ service }) => service),
+    () => groupBy(registrationSpansOf(registered), ({ service }) => service),
     [registered[0], registered.length],
   );
   return useMemo(() => memory && pastOf(memory, byService, catalog, start), [memory, catalog, start]);
@@ -98,7 +98,7 @@ function pastOf(
   const served = new Map<string, Pick<Check, "ServiceID" | "ServiceName">>();
   for (const { name, record, sidecars } of catalog.instances)
     for (const { key } of sidecars) served.set(key, { ServiceID: record.ID, ServiceName: name });
-  const spans = spansOf(memory.changes, present, memory.knownFrom)
+  const spans = failureSpansOf(memory.changes, present, memory.knownFrom)
     .filter(({ to }) => to > start)
     .map((span) => {
       const instance = served.get(nodeScopedKey(span.check.Node, span.check.ServiceID));
@@ -124,7 +124,7 @@ function pastOf(
       to,
       spans: [...new Set([id, ""])].flatMap((id) => spansOn.get(nodeScopedKey(node, id)) ?? []),
     }));
-    return periodsOf(lifetimes, subject.kind !== "service").filter(({ to }) => to > start);
+    return healthPeriodsOf(lifetimes, subject.kind !== "service").filter(({ to }) => to > start);
   };
   return { ...memory, start, spans, of };
 }

@@ -1,7 +1,7 @@
 import { displayName } from "../base/messages.ts";
 import { CommandButton, HealthIcon, Table } from "../parts/parts.ts";
 import { NameCell, HealthTimeline, StateCell, Tags } from "./health.tsx";
-import { endpointOf, type Instance } from "./model.ts";
+import { hostPortOf, type Instance } from "./model.ts";
 import type { RecentHistory } from "./history.ts";
 import { commandsOf, maintenanceCommand, removeCommand } from "./repairs.tsx";
 import { t } from "./messages.ts";
@@ -48,7 +48,7 @@ export function InstanceTable({
       <NameCell subject={instance} text={by === "node" ? instance.node.name : instance.name} />
       <td class="fit mono faint">
         <div class="cut brief">
-          {by === "node" ? displayName(endpointOf(instance)) : instance.record.Port ? `:${instance.record.Port}` : ""}
+          {by === "node" ? displayName(hostPortOf(instance)) : instance.record.Port ? `:${instance.record.Port}` : ""}
         </div>
       </td>
       <td class="fit roomy">

@@ -9,7 +9,7 @@ import { route, setQuery } from "../base/router.ts";
 import { formatCount, displayName } from "../base/messages.ts";
 import {
   Button,
-  Choice,
+  SegmentedControl,
   type Column,
   CommandButton,
   Empty,
@@ -19,10 +19,10 @@ import {
   Table,
   UndoNotices,
 } from "../parts/parts.ts";
-import { CatalogForbidden, lastListRows, Suggestion } from "./detail.tsx";
-import { compareNames, countOf, type Node, type Service, severity } from "./model.ts";
-import { commandsOf, maintenanceCommand, namesOf, removeCommand } from "./repairs.tsx";
-import { isExpression, leadingTokens, matcher, stateNames, statesOf } from "./search.ts";
+import { CatalogForbidden, lastListRows, DidYouMean } from "./detail.tsx";
+import { compareNames, countWithHealth, type Node, type Service, severity } from "./model.ts";
+import { commandsOf, maintenanceCommand, shortNameList, removeCommand } from "./repairs.tsx";
+import { isFilterExpression, leadingFiltersPattern, matcher, stateNames, searchableStateNames } from "./search.ts";
 import { t } from "./messages.ts";
 
 type Listed = Node | Service;
@@ -58,21 +58,24 @@ async function readNames(response: Response): Promise<Set<unknown>> {
 export function Listing<Row extends Listed>({ kind, all, search, columns, cells, children }: ListingProps<Row>) {
   const [text = "", state = "", sort = ""] = ["q", "state", "sort"].map((name) => route.value.query.get(name) ?? "");
   const selection = useSignal<ReadonlySet<string>>(new Set(history.state?.selected));
-  const usesFilter = isExpression(text);
+  const usesFilter = isFilterExpression(text);
   const filter = useLive(usesFilter ? `internal/ui/${kind}s` : undefined, { query: { filter: text }, read: readNames });
   const found = useMemo(
     () => (text === "" ? all : all.filter(usesFilter ? ({ name }) => filter.data?.has(name) : matcher(text))),
     [all, text, filter.data],
   );
   const rows = useMemo(() => {
-    const kept = state === "" ? [...found] : found.filter((row) => statesOf(row).includes(state));
+    const kept = state === "" ? [...found] : found.filter((row) => searchableStateNames(row).includes(state));
     const order = orders.get(sort.replace(/^-/, ""));
     return order ? kept.sort(sort.startsWith("-") ? (a, b) => order(b, a) : order) : kept;
   }, [found, state, sort]);
   lastListRows[kind] = rows;
   const states = filters[kind].map(
     (health) =>
-      [stateNames[health], [<HealthIcon key={health} health={health} spoken />, formatCount(countOf(found, health))]] as const,
+      [
+        stateNames[health],
+        [<HealthIcon key={health} health={health} spoken />, formatCount(countWithHealth(found, health))],
+      ] as const,
   );
   const nothing = () => {
     if (all.length === 0) return <CatalogForbidden />;
@@ -92,8 +95,8 @@ export function Listing<Row extends Listed>({ kind, all, search, columns, cells,
         {children}
       </div>
       <div class="row wrap filters">
-        <SearchField {...search} value={text} tokens={leadingTokens} onInput={(q) => setQuery({ q })} />
-        <Choice
+        <SearchField {...search} value={text} tokens={leadingFiltersPattern} onInput={(q) => setQuery({ q })} />
+        <SegmentedControl
           label={t.health}
           value={state}
           options={[["", `${t.all} ${formatCount(found.length)}`], ...states]}
@@ -139,7 +142,7 @@ function Hints() {
 function NoMatch({ kind, all, text }: { kind: string; all: readonly Listed[]; text: string }) {
   return (
     <Empty icon="search" title={t.noMatch(kind, displayName(text))}>
-      <Suggestion typed={text} among={all} />
+      <DidYouMean typed={text} among={all} />
       <p>
         <Button class="tiny" onClick={() => setQuery({ q: "", state: "" })}>
           {t.clear}
@@ -188,7 +191,7 @@ function Selected({
   return (
     <div class="card pad row wrap selected">
       <b role="status">{t.selected(t.count[kind](chosen.length))}</b>
-      <span class="dim cut grow">{namesOf(chosen)}</span>
+      <span class="dim cut grow">{shortNameList(chosen)}</span>
       {chosen.length < rows.length && (
         <Button class="bare" onClick={select(rows)}>
           {t.selectAll(rows.length)}

@@ -2,21 +2,21 @@
 import { useMemo } from "preact/hooks";
 import { distance } from "../../../../core/catalog/apply/coordinates.ts";
 import {
-  type Autopilot,
+  type AutopilotHealthResponse,
   type ClusterHealth,
   clusterHealth,
   failedMembers,
   type Member,
   type Peer,
-  peersOf,
-  releaseOf,
+  peersFromStatus,
+  memberVersionText,
 } from "../../rules/cluster.ts";
-import { millisOf } from "../../rules/health.ts";
+import { parseDurationMillis } from "../../rules/health.ts";
 import { connectionState, self } from "../base/agent.ts";
 import { type LiveResult, useLive } from "../base/live.ts";
 import { isLocalDatacenter } from "../base/router.ts";
 import { hour } from "../base/time.ts";
-import { type Catalog, endpointOf, type Node } from "./model.ts";
+import { type Catalog, hostPortOf, type Node } from "./model.ts";
 
 const membersInterval = 4000;
 const coordinatesInterval = 10_000;
@@ -26,7 +26,7 @@ const serversOf = (catalog: Catalog) => catalog.services.find(({ name }) => name
 
 export function useLeader(catalog: Catalog): Node | undefined {
   const address = useLive<string>("status/leader").data;
-  return serversOf(catalog).find((server) => endpointOf(server) === address)?.node;
+  return serversOf(catalog).find((server) => hostPortOf(server) === address)?.node;
 }
 
 export function roleOf(node: Node, leader?: Node): "leader" | "server" | "client" | "external" {
@@ -48,17 +48,17 @@ export function useMembers(pool: "lan" | "wan" = "lan"): readonly Member[] | und
 /** Returns a function that gives the version of a node's agent, if gossip knows it. */
 export function useMemberVersions(): (name: string) => string | undefined {
   const members = useMembers();
-  const versions = useMemo(() => new Map(members?.map((member) => [member.Name, releaseOf(member)])), [members]);
+  const versions = useMemo(() => new Map(members?.map((member) => [member.Name, memberVersionText(member)])), [members]);
   return (name) => versions.get(name);
 }
 
-export function useVersions(): (node: Node | undefined) => string | undefined {
+export function useNodeVersions(): (node: Node | undefined) => string | undefined {
   const versionOf = useMemberVersions();
   return (node) => node && (versionOf(node.name) ?? node.record.Meta?.["consul-version"]);
 }
 
 /** The milliseconds after which gossip forgets a lost member. */
-export const reapTime = (): number => millisOf(self.value?.DebugConfig?.ReconnectTimeoutLAN) || 72 * hour;
+export const reconnectTimeout = (): number => parseDurationMillis(self.value?.DebugConfig?.ReconnectTimeoutLAN) || 72 * hour;
 
 export interface CoordinateRow {
   readonly Node: string;
@@ -93,13 +93,13 @@ export const logScalePosition = (millis: number): number => Math.min(1, Math.max
 const unhealthy = 429;
 
 /** `raft` tells why the servers' details are missing, if they are. */
-export function useCluster(): ClusterHealth & { readonly raft: LiveResult<unknown> } {
+export function useClusterHealth(): ClusterHealth & { readonly raft: LiveResult<unknown> } {
   const { kind } = connectionState.value;
   const raft = useLive<{ Servers: Peer[] | null }>("operator/raft/configuration");
   const isDenied = raft.error?.status === 403;
   const addresses = useLive<string[]>(isDenied ? "status/peers" : undefined).data;
   const leader = useLive<string>(isDenied ? "status/leader" : undefined).data;
-  const autopilot = useLive<Autopilot>(kind === "live" && !isDenied ? "operator/autopilot/health" : undefined, {
+  const autopilot = useLive<AutopilotHealthResponse>(kind === "live" && !isDenied ? "operator/autopilot/health" : undefined, {
     accept: [unhealthy],
     query: { stale: false },
   });
@@ -107,7 +107,7 @@ export function useCluster(): ClusterHealth & { readonly raft: LiveResult<unknow
   let peers = raft.data
     ? (raft.data.Servers ?? [])
     : addresses && typeof leader === "string"
-      ? peersOf(addresses, leader, members)
+      ? peersFromStatus(addresses, leader, members)
       : undefined;
   if (kind === "leaderless") peers = peers?.map((peer) => ({ ...peer, Leader: false })) ?? [];
   // An answer stays after a failed read, and an old "healthy" may be false.
@@ -117,7 +117,7 @@ export function useCluster(): ClusterHealth & { readonly raft: LiveResult<unknow
 }
 
 /** The catalog cannot change without a leader, so the failed nodes are then taken from gossip. */
-export function useNodes(catalog: Catalog | null | undefined): readonly Node[] {
+export function useNodesWithGossipFallback(catalog: Catalog | null | undefined): readonly Node[] {
   const members = useMembers();
   const gossip = connectionState.value.kind === "leaderless" && members;
   return useMemo(() => {

@@ -93,7 +93,7 @@ export interface Catalog {
   readonly instances: readonly Instance[];
 }
 
-export const gossipCheck = "serfHealth";
+export const serfCheckId = "serfHealth";
 export const severity: Readonly<Record<Health, number>> = {
   down: 7,
   crit: 6,
@@ -115,7 +115,7 @@ export const isInDns = ({ ownHealth }: Instance): boolean => ownHealth === "ok" 
 const tallies = new WeakMap<readonly Rated[], Record<Health, number>>();
 
 /** Goes through a list only once, however many parts of the page ask. The list must not change. */
-export function countOf(all: readonly Rated[], health: Health): number {
+export function countWithHealth(all: readonly Rated[], health: Health): number {
   let tally = tallies.get(all);
   if (tally === undefined) {
     tally = { down: 0, crit: 0, degraded: 0, warn: 0, lost: 0, starting: 0, maint: 0, ok: 0 };
@@ -125,7 +125,8 @@ export function countOf(all: readonly Rated[], health: Health): number {
   return tally[health];
 }
 
-export const healthyCountOf = ({ instances }: Service): number => countOf(instances, "ok") + countOf(instances, "warn");
+export const healthyCountOf = ({ instances }: Service): number =>
+  countWithHealth(instances, "ok") + countWithHealth(instances, "warn");
 
 /** The state of the checks and instances that give a subject this health. */
 export const underlyingStateOf = (health: Health): Health => (health === "down" || health === "degraded" ? "crit" : health);
@@ -135,7 +136,7 @@ export const decidingChecksOf = ({ checks, health }: Rated): Check[] =>
   checks.filter((check) => healthOf(check) === underlyingStateOf(health));
 export const nodeScopedKey = (node: string, id: string): string => `${node}\0${id}`;
 
-export function endpointOf({ address, record: { Port } }: Pick<Instance, "address" | "record">): string {
+export function hostPortOf({ address, record: { Port } }: Pick<Instance, "address" | "record">): string {
   return Port ? `${address.includes(":") ? `[${address}]` : address}:${Port}` : address;
 }
 
@@ -221,7 +222,7 @@ function buildNode(record: NodeRecord, order: Order): Node {
   const checks = record.Checks ?? [];
   const byService = groupBy(checks, (check) => check.ServiceID);
   const machineChecks = byService.get("") ?? [];
-  const gossip = machineChecks.find((check) => check.CheckID === gossipCheck);
+  const gossip = machineChecks.find((check) => check.CheckID === serfCheckId);
   const instances: Instance[] = [];
   const node: Node = {
     kind: "node",

@@ -2,57 +2,58 @@
  * Requests that repair. They go to the agent that owns a node, since it would undo a change of the
  * catalog. A node without an agent is changed in the catalog.
  */
-import { connectionState, features, self } from "../base/agent.ts";
+import { connectionState, apiExtensionSupport, self } from "../base/agent.ts";
 import { requestJson, isUnsafePath, request } from "../base/api.ts";
 import { isLocalDatacenter, datacenter } from "../base/router.ts";
 import type { Check, Instance, Node } from "./model.ts";
 
-export type Target = Instance | Node;
+export type InstanceOrNode = Instance | Node;
 
 const encode = encodeURIComponent;
-const nodeOf = (target: Target): Node => (target.kind === "node" ? target : target.node);
+const nodeOf = (target: InstanceOrNode): Node => (target.kind === "node" ? target : target.node);
 
 /** The path of the node's agent. Undefined if it is out of reach: Consul passes nothing on. */
 function ownerPath({ name, agent }: Node): string | undefined {
   // The name has to stay one segment of the path, or the request would reach another agent.
   if (agent !== "alive" || /^\.\.?$|\//.test(name)) return undefined;
-  if (features.value.repair) return `agent/on/${encode(name)}`;
+  if (apiExtensionSupport.value.repair) return `agent/on/${encode(name)}`;
   return isLocalDatacenter.value && name === self.value?.Config.NodeName ? "agent" : undefined;
 }
 
 /** The leader keeps the service "consul", and no agent owns it. */
-const isOwned = (target: Target): boolean => target.kind === "node" || target.record.ID !== "consul";
+const isOwned = (target: InstanceOrNode): boolean => target.kind === "node" || target.record.ID !== "consul";
 
-export function canMaintain(target: Target): boolean {
+export function canSetMaintenance(target: InstanceOrNode): boolean {
   return isOwned(target) && (nodeOf(target).agent === "none" || ownerPath(nodeOf(target)) !== undefined);
 }
 
 /** A live agent registers its node again, and only its own datacenter can forget a lost one. */
-export function canRemove(target: Target): boolean {
+export function canRemove(target: InstanceOrNode): boolean {
   // Without a leader, gossip would forget a server that the quorum still needs.
   if (target.kind === "node" && connectionState.value.kind === "leaderless") return false;
   if (target.kind === "node") return target.agent === "none" || (target.agent === "lost" && isLocalDatacenter.value);
-  return canMaintain(target) || (isOwned(target) && target.node.agent === "lost");
+  return canSetMaintenance(target) || (isOwned(target) && target.node.agent === "lost");
 }
 
 /** Undefined if no agent can be asked about the check. */
-export function checkPath(verb: "run" | "runs", node: Node, { Type, CheckID }: Check): string | undefined {
+export function checkRunApiPath(verb: "run" | "runs", node: Node, { Type, CheckID }: Check): string | undefined {
   const idle = verb === "run" ? ["maintenance", "alias", "ttl"] : ["maintenance", "alias"];
-  const owner = features.value.repair && Type && !idle.includes(Type) ? ownerPath(node) : undefined;
+  const owner = apiExtensionSupport.value.repair && Type && !idle.includes(Type) ? ownerPath(node) : undefined;
   return owner && `${owner}/check/${verb}/${encode(CheckID)}`;
 }
 
-const maintenanceId = (target: Target) =>
+const maintenanceId = (target: InstanceOrNode) =>
   target.kind === "node" ? "_node_maintenance" : `_service_maintenance:${target.record.ID}`;
 
-export const inMaintenance = (target: Target): boolean => target.checks.some(({ CheckID }) => CheckID === maintenanceId(target));
+export const inMaintenance = (target: InstanceOrNode): boolean =>
+  target.checks.some(({ CheckID }) => CheckID === maintenanceId(target));
 
 const register = ({ record: { Node, Address } }: Node, fields: object, dc = datacenter.value) =>
   requestJson("PUT", "catalog/register", { query: { dc }, body: { Node, Address, SkipNodeUpdate: true, ...fields } });
 const deregister = (node: Node, fields = {}, dc = datacenter.value) =>
   requestJson("PUT", "catalog/deregister", { query: { dc }, body: { Node: node.name, ...fields } });
 
-export function setMaintenance(target: Target, enable: boolean, reason = ""): Promise<unknown> {
+export function setMaintenance(target: InstanceOrNode, enable: boolean, reason = ""): Promise<unknown> {
   const node = nodeOf(target);
   const ServiceID = target.kind === "node" ? "" : target.record.ID;
   if (node.agent !== "none") {
@@ -64,7 +65,7 @@ export function setMaintenance(target: Target, enable: boolean, reason = ""): Pr
   return register(node, { Check: { CheckID, ServiceID, Name: "Maintenance Mode", Status: "critical", Notes: reason } });
 }
 
-export async function remove(target: Target): Promise<unknown> {
+export async function removeFromCatalog(target: InstanceOrNode): Promise<unknown> {
   if (target.kind === "node") {
     const dc = datacenter.value;
     const forceLeave = `agent/force-leave/${encode(target.name)}`;
@@ -78,9 +79,9 @@ export async function remove(target: Target): Promise<unknown> {
 }
 
 /** An agent holds definitions that the catalog lacks, so its entries cannot be brought back. */
-export const canRestore = (target: Target): boolean => nodeOf(target).agent === "none";
+export const canRestore = (target: InstanceOrNode): boolean => nodeOf(target).agent === "none";
 
-export const ownChecks = (target: Target) =>
+export const ownChecks = (target: InstanceOrNode) =>
   target.checks.filter((check) => target.kind === "node" || check.ServiceID === target.record.ID);
 
 /** Asks the leader with the operation "get" of a transaction, which can carry any name. */
@@ -108,16 +109,17 @@ async function missing(checks: readonly Check[], dc: string): Promise<Check[]> {
  * that somebody has registered since, which stay as they are. It reads before it writes, because a
  * check-and-set would lose a service's kind, proxy and tagged addresses.
  */
-export async function restore(target: Target, dc = datacenter.value): Promise<Target[]> {
+export async function registerAgain(target: InstanceOrNode, dc = datacenter.value): Promise<InstanceOrNode[]> {
   if (target.kind === "instance") {
     if (await exists("Service", { Node: target.node.name, Service: { ID: target.record.ID } }, dc)) return [target];
     await register(target.node, { Service: target.record, Checks: await missing(ownChecks(target), dc) }, dc);
     return [];
   }
-  const newer: Target[] = [];
+  const newer: InstanceOrNode[] = [];
   const { Services: _, Meta, ...fields } = target.record;
   if (await exists("Node", { Node: { Node: target.name } }, dc)) newer.push(target);
   else await register(target, { ...fields, NodeMeta: Meta, Checks: target.machineChecks }, dc);
-  for (const instance of target.instances.flatMap((one) => [one, ...one.sidecars])) newer.push(...(await restore(instance, dc)));
+  for (const instance of target.instances.flatMap((one) => [one, ...one.sidecars]))
+    newer.push(...(await registerAgain(instance, dc)));
   return newer;
 }

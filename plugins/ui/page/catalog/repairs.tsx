@@ -23,7 +23,7 @@ function titleOfAll(subjects: readonly CatalogItem[]): string {
 }
 
 const targetsOf = (subjects: readonly CatalogItem[]) =>
-  subjects.flatMap<owner.Target>((one) => (one.kind === "service" ? one.instances : one));
+  subjects.flatMap<owner.InstanceOrNode>((one) => (one.kind === "service" ? one.instances : one));
 
 export function dnsName({ kind, name }: Pick<CatalogItem, "kind" | "name">): string {
   const domain = self.value?.DebugConfig?.DNSDomain?.replace(/\.$/, "") ?? "consul";
@@ -38,7 +38,10 @@ export function commandsOf(subject: CatalogItem): Command[] {
 }
 
 /** Works on one target after the other. Stops at the first failure, and says how far it got. */
-async function inTurn(targets: readonly owner.Target[], action: (target: owner.Target) => Promise<unknown>): Promise<void> {
+async function inTurn(
+  targets: readonly owner.InstanceOrNode[],
+  action: (target: owner.InstanceOrNode) => Promise<unknown>,
+): Promise<void> {
   const begunIn = cacheScope.value;
   for (const [done, target] of targets.entries()) {
     const progress = t.stoppedAt(titleOf(target), done, targets.length);
@@ -62,7 +65,7 @@ export function rerunCheckCommand(subject: CatalogItem): Command | undefined {
 }
 
 export function runCheckCommand(node: Node, check: Check): Command | undefined {
-  const path = owner.checkPath("run", node, check);
+  const path = owner.checkRunApiPath("run", node, check);
   if (path === undefined) return undefined;
   const run = async () => {
     const result = await requestJson<Check>("PUT", path);
@@ -75,7 +78,7 @@ export function runCheckCommand(node: Node, check: Check): Command | undefined {
 /** Ends the maintenance if any of the subjects is in it, and begins it otherwise. */
 export function maintenanceCommand(subjects: readonly CatalogItem[]): (Command & { readonly short: string }) | undefined {
   const all = targetsOf(subjects);
-  const targets = all.filter(owner.canMaintain);
+  const targets = all.filter(owner.canSetMaintenance);
   if (targets.length === 0) return undefined;
   const title = titleOfAll(subjects);
   const resting = targets.filter(owner.inMaintenance);
@@ -87,15 +90,23 @@ export function maintenanceCommand(subjects: readonly CatalogItem[]): (Command &
   const label = t.resume(title);
   const end = () => inTurn(resting, (target) => owner.setMaintenance(target, false));
   const openConfirmation = () =>
-    confirm({ title: label, icon: "play", body: namesOf(resting), action: t.endMaintenance, run: end });
+    confirm({ title: label, icon: "play", body: shortNameList(resting), action: t.endMaintenance, run: end });
   return { ...common, label, short: t.endMaintenance, icon: "play", run: resting.length === 1 ? end : openConfirmation };
 }
 
 const namedMax = 3;
-export const namesOf = (all: readonly CatalogItem[]): string =>
+export const shortNameList = (all: readonly CatalogItem[]): string =>
   t.list(all.slice(0, namedMax).map(titleOf), all.length - namedMax);
 
-function MaintenanceDialog({ title, targets, beyond }: { title: string; targets: readonly owner.Target[]; beyond: number }) {
+function MaintenanceDialog({
+  title,
+  targets,
+  beyond,
+}: {
+  title: string;
+  targets: readonly owner.InstanceOrNode[];
+  beyond: number;
+}) {
   const reason = useRef<HTMLInputElement>(null);
   const instances = targets.flatMap((target) => (target.kind === "node" ? target.instances : target));
   const begin = () => {
@@ -123,11 +134,11 @@ function MaintenanceDialog({ title, targets, beyond }: { title: string; targets:
   );
 }
 
-async function bringBack(targets: readonly owner.Target[]): Promise<void> {
+async function bringBack(targets: readonly owner.InstanceOrNode[]): Promise<void> {
   const within = datacenter.value;
-  const newer: owner.Target[] = [];
-  await inTurn(targets, async (target) => newer.push(...(await owner.restore(target))));
-  if (newer.length > 0) notify({ health: "warn", text: t.keptNewer(namesOf(newer)) }, within);
+  const newer: owner.InstanceOrNode[] = [];
+  await inTurn(targets, async (target) => newer.push(...(await owner.registerAgain(target))));
+  if (newer.length > 0) notify({ health: "warn", text: t.keptNewer(shortNameList(newer)) }, within);
 }
 
 export function removeCommand(subjects: readonly CatalogItem[]): Command | undefined {
@@ -138,7 +149,7 @@ export function removeCommand(subjects: readonly CatalogItem[]): Command | undef
   const title = titleOfAll(beyond > 0 ? targets : subjects);
   const run = async () => {
     const within = datacenter.value;
-    await inTurn(targets, owner.remove);
+    await inTurn(targets, owner.removeFromCatalog);
     notify({ text: t.removed(title), undo: targets.every(owner.canRestore) ? () => bringBack(targets) : undefined }, within);
   };
   const openConfirmation = () => {

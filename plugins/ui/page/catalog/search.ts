@@ -13,14 +13,17 @@ export const stateNames = {
   ok: "passing",
 };
 /** "critical" also finds the services that are down or degraded. */
-export const statesOf = ({ health }: { health: Health }): string[] => [stateNames[health], stateNames[underlyingStateOf(health)]];
-export const leadingTokens = /^(?:(?:state|tag|node|service):\S+ )+/;
-export const isExpression = (text: string): boolean => /[=!]=|\s(?:in|contains|matches|is)\s/.test(text);
+export const searchableStateNames = ({ health }: { health: Health }): string[] => [
+  stateNames[health],
+  stateNames[underlyingStateOf(health)],
+];
+export const leadingFiltersPattern = /^(?:(?:state|tag|node|service):\S+ )+/;
+export const isFilterExpression = (text: string): boolean => /[=!]=|\s(?:in|contains|matches|is)\s/.test(text);
 
 const instancesOf = (subject: CatalogItem): readonly Instance[] => (subject.kind === "instance" ? [subject] : subject.instances);
 
 const fields = new Map<string, (subject: CatalogItem) => readonly string[]>([
-  ["state", statesOf],
+  ["state", searchableStateNames],
   ["tag", (subject) => instancesOf(subject).flatMap(({ record }) => record.Tags ?? [])],
   ["node", (subject) => (subject.kind === "node" ? [subject.name] : instancesOf(subject).map(({ node }) => node.name))],
   ["service", (subject) => instancesOf(subject).map(({ name }) => name)],

@@ -1,8 +1,8 @@
 /** The words for the health of the servers, which the overview, Cluster and the banner share. */
-import type { ClusterHealth, Server } from "../../rules/cluster.ts";
+import type { ClusterHealth, PeerWithHealth } from "../../rules/cluster.ts";
 import { displayName, defineMessages } from "../base/messages.ts";
 import type { Health } from "../parts/parts.ts";
-import { gossipCheck } from "./model.ts";
+import { serfCheckId } from "./model.ts";
 import type { Change } from "./spans.ts";
 import { t as common, spellNumber } from "./messages.ts";
 
@@ -50,7 +50,7 @@ const t = defineMessages(
   },
 );
 
-export const clusterMarks = {
+export const healthByClusterState = {
   leaderless: "down",
   noQuorum: "down",
   atRisk: "degraded",
@@ -63,16 +63,16 @@ export const clusterMarks = {
 export const clusterHeadline = ({ state, tolerance }: ClusterHealth): string => t[state](tolerance);
 
 /** The sentences that explain the headline. `changes` tell which removed servers had failed. */
-export function clusterDetails(cluster: ClusterHealth, changes: readonly Change[] = []): string {
+export function clusterHealthExplanation(cluster: ClusterHealth, changes: readonly Change[] = []): string {
   const { state, removed, voters, votersAlive, quorum } = cluster;
   if (state === "single") return t.alone;
   if (state === "healthy" || state === "unknown") return "";
   const hadFailed = (name: string) =>
     changes.findLast(
       (change): change is Change & { Kind: "check" } =>
-        change.Kind === "check" && change.Before?.Node === name && change.Before.CheckID === gossipCheck,
+        change.Kind === "check" && change.Before?.Node === name && change.Before.CheckID === serfCheckId,
     )?.Before?.Status === "critical";
-  const named = (state: Server["state"]) =>
+  const named = (state: PeerWithHealth["state"]) =>
     cluster.servers
       .filter((one) => one.state === state)
       .map(({ Node }) => Node)

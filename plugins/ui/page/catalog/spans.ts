@@ -1,5 +1,12 @@
 /** Turns changes into the health that checks, instances, nodes and services had over time. */
-import { awaitsResult, type CheckState, checkState, instanceState, serviceState, startingTimeMax } from "../../rules/health.ts";
+import {
+  awaitsFirstResult,
+  type CheckState,
+  checkState,
+  instanceState,
+  serviceState,
+  startingTimeMax,
+} from "../../rules/health.ts";
 import type { Health } from "../parts/parts.ts";
 import { type Check, healthOf, nodeScopedKey, type ServiceRecord } from "./model.ts";
 
@@ -45,7 +52,7 @@ export function stateBefore(Before: Check, After: Check | null, lasted: number, 
 }
 
 /** `present` are today's checks. A state that no change has begun is dated `knownFrom`. */
-export function spansOf(changes: readonly Change[], present: readonly Check[], knownFrom: number): FailureSpan[] {
+export function failureSpansOf(changes: readonly Change[], present: readonly Check[], knownFrom: number): FailureSpan[] {
   const spans: FailureSpan[] = [];
   const begun = new Map<string, { from: number; check: Check | null }>();
   const add = (check: Check, health: CheckState, from: number, to = Infinity, isRemoved = false) => {
@@ -57,7 +64,7 @@ export function spansOf(changes: readonly Change[], present: readonly Check[], k
     const key = nodeScopedKey(Node, CheckID);
     const to = Date.parse(Time);
     const { from = knownFrom, check } = begun.get(key) ?? {};
-    if (Before) add(Before, stateBefore(Before, After, to - from, Boolean(check && awaitsResult(check))), from, to, !After);
+    if (Before) add(Before, stateBefore(Before, After, to - from, Boolean(check && awaitsFirstResult(check))), from, to, !After);
     begun.set(key, { from: to, check: After });
   }
   // A first result that is critical changes only the output, so only the catalog has it.
@@ -80,7 +87,7 @@ export interface RegistrationSpan extends TimeRange {
 }
 
 /** The registrations that began or ended in these changes. */
-export function registrationsOf(changes: readonly Change[]): RegistrationSpan[] {
+export function registrationSpansOf(changes: readonly Change[]): RegistrationSpan[] {
   const all: RegistrationSpan[] = [];
   const open = new Map<string, { to: number }>();
   for (const { Kind, Before, After, Time } of changes) {
@@ -99,7 +106,7 @@ export function registrationsOf(changes: readonly Change[]): RegistrationSpan[] 
 }
 
 /** A registration, with the spans of all checks that bear on it. */
-export interface Lifetime extends TimeRange {
+export interface RegistrationWithFailures extends TimeRange {
   readonly spans: readonly FailureSpan[];
 }
 
@@ -107,15 +114,15 @@ export interface Lifetime extends TimeRange {
  * The health of a service over time, from its instances. With `isSingle`, that of one instance or
  * node. The result is oldest first, and has gaps where nothing was registered.
  */
-export function periodsOf(lifetimes: readonly Lifetime[], isSingle = false): HealthPeriod[] {
-  const steps: { time: number; lifetime: Lifetime; state: CheckState; begins: boolean }[] = [];
+export function healthPeriodsOf(lifetimes: readonly RegistrationWithFailures[], isSingle = false): HealthPeriod[] {
+  const steps: { time: number; lifetime: RegistrationWithFailures; state: CheckState; begins: boolean }[] = [];
   for (const lifetime of lifetimes)
     for (const { from, to, health: state } of [{ ...lifetime, health: "ok" as const }, ...lifetime.spans]) {
       const [start, end] = [Math.max(from, lifetime.from), Math.min(to, lifetime.to)];
       if (start < end) steps.push({ time: start, lifetime, state, begins: true }, { time: end, lifetime, state, begins: false });
     }
   steps.sort((a, b) => (a.time < b.time ? -1 : Number(a.time > b.time)));
-  const active = new Map<Lifetime, CheckState[]>();
+  const active = new Map<RegistrationWithFailures, CheckState[]>();
   const counts = { crit: 0, warn: 0, starting: 0, maint: 0, ok: 0 };
   const periods: { from: number; to: number; health: Health }[] = [];
   for (const [at, { time, lifetime, state, begins }] of steps.entries()) {

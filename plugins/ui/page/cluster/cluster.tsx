@@ -13,23 +13,23 @@ import { isLocalDatacenter, datacenter } from "../base/router.ts";
 import { durationText, hour, now } from "../base/time.ts";
 import { displayName } from "../base/messages.ts";
 import { useCatalog } from "../catalog/catalog.ts";
-import { useCluster, useNodes } from "../catalog/members.ts";
+import { useClusterHealth, useNodesWithGossipFallback } from "../catalog/members.ts";
 import type { Node } from "../catalog/model.ts";
 import { useChanges } from "../catalog/history.ts";
-import { namesOf } from "../catalog/repairs.tsx";
-import { clusterDetails, clusterHeadline, clusterMarks } from "../catalog/servers.ts";
-import { CommandButton, HealthIcon, Pending } from "../parts/parts.ts";
-import { Datacenters, GossipKey, Members } from "./gossip.tsx";
-import { MapCard } from "./map.tsx";
-import { Recovery, Servers } from "./servers.tsx";
+import { shortNameList } from "../catalog/repairs.tsx";
+import { clusterHealthExplanation, clusterHeadline, healthByClusterState } from "../catalog/servers.ts";
+import { CommandButton, HealthIcon, LoadingOrError } from "../parts/parts.ts";
+import { Datacenters, GossipKey, MemberCountsCard } from "./gossip.tsx";
+import { LatencyMapCard } from "./map.tsx";
+import { QuorumRecoveryGuide, Servers } from "./servers.tsx";
 import { t } from "./messages.ts";
 
 const snapshotTimeMax = hour;
 
 export function Page() {
-  const cluster = useCluster();
+  const cluster = useClusterHealth();
   const catalog = useCatalog().data;
-  const nodes = useNodes(catalog);
+  const nodes = useNodesWithGossipFallback(catalog);
   const lost = nodes.filter(({ agent }) => agent === "lost");
   return (
     <>
@@ -44,13 +44,13 @@ export function Page() {
         {cluster.raft.data ? (
           <Servers cluster={cluster} />
         ) : (
-          <Pending live={cluster.raft} things={t.things} rule={'operator = "read"'} />
+          <LoadingOrError live={cluster.raft} things={t.things} rule={'operator = "read"'} />
         )}
-        {cluster.raft.data && cluster.state === "leaderless" && <Recovery cluster={cluster} />}
+        {cluster.raft.data && cluster.state === "leaderless" && <QuorumRecoveryGuide cluster={cluster} />}
         <div class="cols two">
-          <div>{catalog && <MapCard nodes={nodes} leader={cluster.leader?.Node} />}</div>
+          <div>{catalog && <LatencyMapCard nodes={nodes} leader={cluster.leader?.Node} />}</div>
           <div class="stack">
-            {isLocalDatacenter.value && <Members lost={lost} />}
+            {isLocalDatacenter.value && <MemberCountsCard lost={lost} />}
             <Datacenters />
             {isLocalDatacenter.value && <GossipKey />}
           </div>
@@ -71,12 +71,13 @@ function Summary({ cluster, lost }: { cluster: ClusterHealth; lost: readonly Nod
   useCommands([snapshot]);
   return (
     <div class="page-summary verdict">
-      <HealthIcon health={clusterMarks[cluster.state]} />
+      <HealthIcon health={healthByClusterState[cluster.state]} />
       <div class="grow">
         <h1>{clusterHeadline(cluster)}</h1>
         <p>
-          {clusterDetails(cluster, changes)} {leader && t.leads(displayName(leader), termDuration.replace(" ", "\u00a0"))}
-          {clients.length > 0 && t.areLost(clients.length, namesOf(clients))}
+          {clusterHealthExplanation(cluster, changes)}{" "}
+          {leader && t.leads(displayName(leader), termDuration.replace(" ", "\u00a0"))}
+          {clients.length > 0 && t.areLost(clients.length, shortNameList(clients))}
         </p>
       </div>
       <CommandButton class="no-phone" command={snapshot} busy={t.saving}>

@@ -5,19 +5,19 @@ import { memberStatus } from "../../rules/cluster.ts";
 import { connectionState, self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { datacenter, href } from "../base/router.ts";
-import { hoursText, minute, now, timeText } from "../base/time.ts";
+import { hoursAndMinutesText, minute, now, timeText } from "../base/time.ts";
 import { formatCount, displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
-import { type CoordinateRow, coordinateOf, reapTime, useMembers } from "../catalog/members.ts";
-import { gossipCheck, type Node } from "../catalog/model.ts";
+import { type CoordinateRow, coordinateOf, reconnectTimeout, useMembers } from "../catalog/members.ts";
+import { serfCheckId, type Node } from "../catalog/model.ts";
 import { useStateSince } from "../catalog/history.ts";
 import { removeCommand } from "../catalog/repairs.tsx";
-import { CommandButton, Copy, type Health, HealthIcon, Button } from "../parts/parts.ts";
+import { CommandButton, CopyableLine, type Health, HealthIcon, Button } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 
 const lostShownMax = 5;
 
-export function Members({ lost }: { lost: readonly Node[] }) {
+export function MemberCountsCard({ lost }: { lost: readonly Node[] }) {
   const members = useMembers();
   if (!members) return null;
   const count = (status: number) => members.filter(({ Status }) => Status === status).length;
@@ -45,7 +45,7 @@ export function Members({ lost }: { lost: readonly Node[] }) {
 }
 
 function LostMember({ node }: { node: Node }) {
-  const since = useStateSince()(node.machineChecks.filter(({ CheckID }) => CheckID === gossipCheck));
+  const since = useStateSince()(node.machineChecks.filter(({ CheckID }) => CheckID === serfCheckId));
   return (
     <div class="pad absent">
       <div class="row">
@@ -59,8 +59,8 @@ function LostMember({ node }: { node: Node }) {
       </div>
       <p class="small dim">
         {since === undefined
-          ? t.reapedWithin(hoursText(reapTime()))
-          : t.lostSince(timeText(since)) + t.reapedIn(hoursText(since + reapTime() - now.value))}
+          ? t.reapedWithin(hoursAndMinutesText(reconnectTimeout()))
+          : t.lostSince(timeText(since)) + t.reapedIn(hoursAndMinutesText(since + reconnectTimeout() - now.value))}
       </p>
     </div>
   );
@@ -118,7 +118,7 @@ export function GossipKey() {
         ) : (
           <>
             <p>{t.plain}</p>
-            <Copy text="consul keygen" />
+            <CopyableLine text="consul keygen" />
           </>
         )}
       </div>
@@ -150,7 +150,7 @@ function Keyring() {
           {t.compareKeys}
         </Button>
       </p>
-      <Copy text="consul keyring -list" />
+      <CopyableLine text="consul keyring -list" />
     </>
   );
 }

@@ -8,7 +8,7 @@ export interface Point {
   readonly y: number;
 }
 
-export interface NodePosition {
+export interface RelativeCoordinate {
   /** From the node in the middle, in milliseconds. */
   readonly roundTrip: number;
   /** The node's coordinates, less those of the node in the middle. */
@@ -17,16 +17,16 @@ export interface NodePosition {
   readonly standsOut: boolean;
 }
 
-export const halfSize = { width: 378, height: 248 };
+export const mapHalfSize = { width: 378, height: 248 };
 export const ringAspectRatio = 0.6923;
 /** Milliseconds and radius. The scale is logarithmic between rings, and widest for LANs. */
-export const rings = [
+export const roundTripRings = [
   [0.5, 124.8],
   [2, 223.6],
   [10, 270.4],
   [200, 327.6],
 ] as const;
-const scale = [[0.25, 58], ...rings, [1000, 344]] as const;
+const scale = [[0.25, 58], ...roundTripRings, [1000, 344]] as const;
 
 const dotGap = 20;
 const nameGap = 44;
@@ -41,7 +41,7 @@ function radiusOf(roundTrip: number): number {
 }
 
 /** A dot that would cover an earlier one moves along its ring, so that its distance stays true. */
-export function arrange<Item extends NodePosition>(positions: readonly Item[]): (Item & Point)[] {
+export function placeNodeDots<Item extends RelativeCoordinate>(positions: readonly Item[]): (Item & Point)[] {
   const directions = positions.map(({ offset }) => unit(offset));
   const across = mainAxis(directions);
   const down = mainAxis(directions.map((direction) => plus(direction, across, -dot(direction, across))));
@@ -88,7 +88,7 @@ const dotWidth = 12;
 export type LabelPosition = Point & { readonly anchor: "start" | "middle" | "end" };
 
 /** Finds room for texts. Earlier ones take precedence. */
-export class Labels {
+export class LabelPlacer {
   readonly #taken: (Point & { readonly width: number })[];
 
   constructor(dots: readonly Point[]) {
@@ -111,7 +111,7 @@ export class Labels {
     ];
     for (const spot of spots) {
       const middle = spot.x + { start: width / 2, middle: 0, end: -width / 2 }[spot.anchor];
-      if (Math.abs(middle) + width / 2 > halfSize.width || Math.abs(spot.y) + lineHeight / 2 > halfSize.height) continue;
+      if (Math.abs(middle) + width / 2 > mapHalfSize.width || Math.abs(spot.y) + lineHeight / 2 > mapHalfSize.height) continue;
       if (
         this.#taken.some((box) => Math.abs(box.x - middle) < (box.width + width) / 2 + 4 && Math.abs(box.y - spot.y) < lineHeight)
       )

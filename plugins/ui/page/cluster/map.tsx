@@ -7,12 +7,20 @@ import { Card } from "../catalog/detail.tsx";
 import { roleOf, useCoordinates } from "../catalog/members.ts";
 import { compareNames, groupBy, type Node } from "../catalog/model.ts";
 import { Icon } from "../parts/parts.ts";
-import { arrange, ringAspectRatio, halfSize, Labels, type NodePosition, type Point, rings } from "./layout.ts";
+import {
+  placeNodeDots,
+  ringAspectRatio,
+  mapHalfSize,
+  LabelPlacer,
+  type RelativeCoordinate,
+  type Point,
+  roundTripRings,
+} from "./layout.ts";
 import { t } from "./messages.ts";
 
 /** In the order in which they get a place and a label. */
 const shapes = ["server", "lost", "client"] as const;
-type Dot = NodePosition & Point & { readonly node: Node };
+type Dot = RelativeCoordinate & Point & { readonly node: Node };
 
 const dotsMax = 300;
 const namesMax = 13;
@@ -29,7 +37,7 @@ function short(name: string): string {
   return letters.length > lettersMax ? `${letters.slice(0, lettersMax - 5).join("")}…` : letters.join("");
 }
 
-export function MapCard({ nodes, leader }: { nodes: readonly Node[]; leader: string | undefined }) {
+export function LatencyMapCard({ nodes, leader }: { nodes: readonly Node[]; leader: string | undefined }) {
   const coordinates = useCoordinates();
   const known = nodes.filter(({ name }) => coordinates?.has(name));
   const origin =
@@ -46,7 +54,7 @@ export function MapCard({ nodes, leader }: { nodes: readonly Node[]; leader: str
         offset: to.vec.map((part, at) => part - (from?.vec[at] ?? 0)),
       };
     });
-    return arrange(positions.filter(({ roundTrip }) => Number.isFinite(roundTrip)));
+    return placeNodeDots(positions.filter(({ roundTrip }) => Number.isFinite(roundTrip)));
   }, [nodes, coordinates, origin]);
   if (!coordinates) return null;
   if (origin === undefined)
@@ -93,7 +101,7 @@ function Origin({ origin, others }: { origin: string; others: readonly string[] 
 }
 
 function Drawing({ origin, dots, leader }: { origin: string; dots: readonly Dot[]; leader: string | undefined }) {
-  const labels = new Labels([{ x: 0, y: 0 }, ...dots]);
+  const labels = new LabelPlacer([{ x: 0, y: 0 }, ...dots]);
   const fixed = (text: string, y: number, look: string) => {
     labels.reserve(text, { x: 0, y });
     return (
@@ -121,15 +129,15 @@ function Drawing({ origin, dots, leader }: { origin: string; dots: readonly Dot[
   return (
     <svg
       class="map"
-      viewBox={`${-halfSize.width} ${-halfSize.height} 760 496`}
+      viewBox={`${-mapHalfSize.width} ${-mapHalfSize.height} 760 496`}
       width="100%"
       role="img"
       aria-label={t.mapOf(displayName(origin))}
     >
-      {rings.toReversed().map(([time, radius]) => (
+      {roundTripRings.toReversed().map(([time, radius]) => (
         <ellipse key={time} rx={radius} ry={radius * ringAspectRatio} />
       ))}
-      {rings.map(([time, radius]) => fixed(`${time} ms`, radius * ringAspectRatio, "ring"))}
+      {roundTripRings.map(([time, radius]) => fixed(`${time} ms`, radius * ringAspectRatio, "ring"))}
       {dots.toReversed().map((dot) => (
         <Shape key={dot.node.name} {...dot} leads={dot.node.name === leader} />
       ))}

@@ -1,5 +1,5 @@
-import type { ClusterHealth, Server } from "../../rules/cluster.ts";
-import { millisOf } from "../../rules/health.ts";
+import type { ClusterHealth, PeerWithHealth } from "../../rules/cluster.ts";
+import { parseDurationMillis } from "../../rules/health.ts";
 import { request } from "../base/api.ts";
 import { type Command, useCommands } from "../base/commands.ts";
 import { href } from "../base/router.ts";
@@ -7,7 +7,7 @@ import { formatCount, displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
 import { useMemberVersions } from "../catalog/members.ts";
 import { compareNames } from "../catalog/model.ts";
-import { CommandButton, Copy, copyText, Icon, HealthIcon, Menu, notify, Table, Time } from "../parts/parts.ts";
+import { CommandButton, CopyableLine, copyText, Icon, HealthIcon, Menu, notify, Table, Time } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 
 const marks = { alive: "ok", unhealthy: "warn", failed: "crit", unknown: "lost" } as const;
@@ -18,7 +18,7 @@ export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHeal
   const toAny = heirs.length > 0 ? handOver() : undefined;
   useCommands(toAny ? [toAny] : []);
   const versionOf = useMemberVersions();
-  const commands = (server: Server): Command[] => [
+  const commands = (server: PeerWithHealth): Command[] => [
     ...(heirs.includes(server) ? [handOver(server)] : []),
     { label: t.copyAddress, icon: "copy", key: "c", run: () => copyText(server.Address) },
   ];
@@ -28,7 +28,7 @@ export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHeal
     ...[t.stable, t.version].map((label) => ({ label })),
     { label: t.actions, unseen: true },
   ];
-  const cells = (server: Server) => (
+  const cells = (server: PeerWithHealth) => (
     <>
       <td class="max">
         <a class="name" href={href(["nodes", server.Node])} title={server.Address}>
@@ -67,7 +67,7 @@ export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHeal
   );
 }
 
-function Progress({ server: { report, Leader }, leaderIndex }: { server: Server; leaderIndex: number }) {
+function Progress({ server: { report, Leader }, leaderIndex }: { server: PeerWithHealth; leaderIndex: number }) {
   // Autopilot reports zeros for a server that it has not reached.
   if (!report?.LastIndex)
     return (
@@ -81,7 +81,7 @@ function Progress({ server: { report, Leader }, leaderIndex }: { server: Server;
       </>
     );
   const behind = leaderIndex - report.LastIndex;
-  const silence = millisOf(report.LastContact);
+  const silence = parseDurationMillis(report.LastContact);
   const stableSince = Date.parse(report.StableSince);
   return (
     <>
@@ -97,7 +97,7 @@ function Progress({ server: { report, Leader }, leaderIndex }: { server: Server;
 }
 
 /** Without an heir, Raft chooses one. */
-function handOver(heir?: Server): Command {
+function handOver(heir?: PeerWithHealth): Command {
   const run = async () => {
     const { ok } = await request("POST", "operator/raft/transfer-leader", { query: { id: heir?.ID }, accept: [404, 501] });
     notify(ok ? { text: t.handedOver } : { health: "warn", text: t.cannotHandOver });
@@ -106,7 +106,7 @@ function handOver(heir?: Server): Command {
 }
 
 /** Appears when a majority is lost, and not during an ordinary election. */
-export function Recovery({ cluster: { servers, quorum } }: { cluster: ClusterHealth }) {
+export function QuorumRecoveryGuide({ cluster: { servers, quorum } }: { cluster: ClusterHealth }) {
   const alive = servers.filter(({ Voter, state }) => Voter && state === "alive");
   if (alive.length === 0 || alive.length >= quorum) return null;
   return (
@@ -114,7 +114,7 @@ export function Recovery({ cluster: { servers, quorum } }: { cluster: ClusterHea
       <div class="pad advice">
         <p>{t.restart}</p>
         <p class="dim">{t.rebuild}</p>
-        <Copy long text={JSON.stringify(alive.map(({ ID, Address }) => ({ id: ID, address: Address })))} />
+        <CopyableLine long text={JSON.stringify(alive.map(({ ID, Address }) => ({ id: ID, address: Address })))} />
       </div>
     </Card>
   );

@@ -26,7 +26,7 @@ export const nameOf = ({ Kind, Name }: Entry): string => Name || Kind;
 /** The agent keeps these fields itself, except `Token`, which is a secret. */
 const unshown = ["ID", "Token", "Hash", "CreateIndex", "ModifyIndex"];
 
-export function textOf(record: Fields): string {
+export function editableJsonOf(record: Fields): string {
   return JSON.stringify(Object.fromEntries(Object.entries(record).filter(([name]) => !unshown.includes(name))), null, 2);
 }
 
@@ -45,7 +45,7 @@ export const fieldOf = (fields: Fields, name: string): unknown =>
  * The body that replaces a prepared query. The API replaces the token too, so the stored one is
  * sent back unless the user has typed one. Undefined if it is hidden, and would be lost.
  */
-export function withToken(typed: Fields, { Token }: PreparedQuery): Fields | undefined {
+export function withStoredToken(typed: Fields, { Token }: PreparedQuery): Fields | undefined {
   if (typeof fieldOf(typed, "Token") === "string") return typed;
   return Token === hiddenToken ? undefined : { ...typed, Token };
 }

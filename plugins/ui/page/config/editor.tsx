@@ -8,10 +8,10 @@ import { useKeys } from "../base/keyboard.ts";
 import { datacenter } from "../base/router.ts";
 import { onSignOut, settings } from "../base/settings.ts";
 import { displayName } from "../base/messages.ts";
-import { Comparison, CodeBlock, CodeEditor } from "../kv/source.tsx";
+import { SideBySideDiff, CodeBlock, CodeEditor } from "../kv/source.tsx";
 import { useSyntaxIssue, Validity } from "../kv/value/validity.tsx";
-import { Details, explainError } from "../parts/notices.tsx";
-import { runAction, Button, CommandButton, confirm, copyText, HealthIcon } from "../parts/parts.ts";
+import { NoticeErrorDetails, explainError } from "../parts/notices.tsx";
+import { runAndNotifyOnError, Button, CommandButton, confirm, copyText, HealthIcon } from "../parts/parts.ts";
 import { type Fields, inexactIntegers } from "./documents.ts";
 import { t } from "./messages.ts";
 
@@ -113,7 +113,7 @@ function Editor({ draftKey, draft, cancel, save }: DocumentProps & { draftKey: s
       setSaveError(error);
     }
   };
-  useKeys({ "Mod+s": () => runAction({ writes: true, run: submit }), Escape: close });
+  useKeys({ "Mod+s": () => runAndNotifyOnError({ writes: true, run: submit }), Escape: close });
   return (
     <section class="card edit document">
       <div class="bar">
@@ -150,7 +150,7 @@ function SaveError({ error }: { error: unknown }) {
       <HealthIcon health="crit" />
       <div class="grow">
         {isVerdict ? t.refused : explained.text}
-        {isVerdict ? <pre>{explained.details}</pre> : <Details {...explained} />}
+        {isVerdict ? <pre>{explained.details}</pre> : <NoticeErrorDetails {...explained} />}
       </div>
     </div>
   );
@@ -166,7 +166,7 @@ function Conflict({ theirs, mine, overwrite }: { theirs: string; mine: string; o
           {t.overwrite}
         </Button>
       </div>
-      <Comparison path=".json" texts={{ before: theirs, after: mine }} labels={{ before: t.theirs, after: t.mine }} />
+      <SideBySideDiff path=".json" texts={{ before: theirs, after: mine }} labels={{ before: t.theirs, after: t.mine }} />
     </>
   );
 }

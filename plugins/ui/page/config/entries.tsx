@@ -6,9 +6,9 @@ import { href, navigate, route, setQuery } from "../base/router.ts";
 import { shellQuote, displayName } from "../base/messages.ts";
 import { Card, PropertyList } from "../catalog/detail.tsx";
 import { compareNames } from "../catalog/model.ts";
-import { Copy, Empty, Failure, Loading, NoPermission, notify, Pending } from "../parts/parts.ts";
+import { CopyableLine, Empty, Failure, Loading, NoPermission, notify, LoadingOrError } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
-import { type Entry, examples, type Fields, fieldOf, kinds, nameOf, textOf } from "./documents.ts";
+import { type Entry, examples, type Fields, fieldOf, kinds, nameOf, editableJsonOf } from "./documents.ts";
 import { DocumentEditor } from "./editor.tsx";
 import { entryPath, primaryDatacenterQuery, isUnknownKind } from "./entry-api.ts";
 import { DocumentHead, List, ListHead } from "./frame.tsx";
@@ -33,7 +33,7 @@ function useKinds(): ReadonlyMap<string, LiveResult<Entry[]>> {
 }
 
 function summaryOf(entry: Entry): string {
-  const { Kind: _kind, Name: _name, ...fields } = JSON.parse(textOf(entry));
+  const { Kind: _kind, Name: _name, ...fields } = JSON.parse(editableJsonOf(entry));
   return Object.entries(fields)
     .filter(([, value]) => value && JSON.stringify(value) !== "{}")
     .map(([name, value]) => {
@@ -112,7 +112,7 @@ function NewEntry({ known }: { known: readonly string[] }) {
           <Select label={t.kind} value={Kind} options={options} onInput={(kind) => setQuery({ new: "entry", kind })} />
           <DocumentEditor
             id={`new ${Kind}`}
-            text={textOf({ Kind, ...examples[Kind] })}
+            text={editableJsonOf({ Kind, ...examples[Kind] })}
             save={save}
             cancel={() => navigate(href(["config"]))}
           />
@@ -134,12 +134,12 @@ async function readCurrent(path: string): Promise<Entry> {
 export function EntryPage({ kind, name }: { kind: string; name: string }) {
   const path = entryPath(kind, name);
   const live = useLive<Entry>(path);
-  const text = live.data ? textOf(live.data) : undefined;
+  const text = live.data ? editableJsonOf(live.data) : undefined;
   const save = async (fields: Fields, base: string) => {
     const [current, typed] = [await readCurrent(path), identityOf(fields)];
     if (typed.kind !== current.Kind || typed.name !== nameOf(current)) throw new Error(t.fixedIdentity);
-    if (textOf(current) !== base) return textOf(current);
-    if (!(await put(fields, current.ModifyIndex))) return textOf(await readCurrent(path));
+    if (editableJsonOf(current) !== base) return editableJsonOf(current);
+    if (!(await put(fields, current.ModifyIndex))) return editableJsonOf(await readCurrent(path));
     notify({ text: t.saved(displayName(name)) });
     return undefined;
   };
@@ -148,7 +148,7 @@ export function EntryPage({ kind, name }: { kind: string; name: string }) {
     const current = await readCurrent(path);
     const remove = (cas?: number) => requestJson("DELETE", path, { query: { ...primaryDatacenterQuery(), cas } });
     const done =
-      textOf(current) === text &&
+      editableJsonOf(current) === text &&
       (await remove(current.ModifyIndex).catch((error) => (error.status === 501 ? remove() : Promise.reject(error))));
     if (done === false) throw new Error(t.changedMeanwhile);
   };
@@ -163,7 +163,7 @@ export function EntryPage({ kind, name }: { kind: string; name: string }) {
           {live.data === null ? (
             <Empty icon="search" title={t.gone.entries} />
           ) : (
-            <Pending live={live} things={t.things.entries} rule={readRule} />
+            <LoadingOrError live={live} things={t.things.entries} rule={readRule} />
           )}
         </DocumentEditor>
         {live.data && <About entry={live.data} />}
@@ -184,7 +184,7 @@ function About({ entry }: { entry: Entry }) {
       <div class="pad stack">
         {t.kinds[entry.Kind] && <p class="dim">{t.kinds[entry.Kind]}</p>}
         {JSON.stringify(entry).includes('"LegacyID"') && <p>{t.hasIds}</p>}
-        <Copy long text={`consul config read -kind ${shellQuote(entry.Kind)} -name ${shellQuote(name)}`} />
+        <CopyableLine long text={`consul config read -kind ${shellQuote(entry.Kind)} -name ${shellQuote(name)}`} />
       </div>
       <PropertyList
         facts={[

@@ -6,10 +6,10 @@ import { useLive } from "../base/live.ts";
 import { isLocalDatacenter, datacenter, href, navigate, route } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
 import { Card, type Property, PropertyList } from "../catalog/detail.tsx";
-import { type Check, compareNames, endpointOf, aggregateHealth, type ServiceRecord } from "../catalog/model.ts";
-import { Button, Empty, HealthIcon, NoPermission, notify, Pending } from "../parts/parts.ts";
+import { type Check, compareNames, hostPortOf, aggregateHealth, type ServiceRecord } from "../catalog/model.ts";
+import { Button, Empty, HealthIcon, NoPermission, notify, LoadingOrError } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
-import { exampleQuery, type Fields, hiddenToken, type PreparedQuery, textOf, withToken } from "./documents.ts";
+import { exampleQuery, type Fields, hiddenToken, type PreparedQuery, editableJsonOf, withStoredToken } from "./documents.ts";
 import { DocumentEditor } from "./editor.tsx";
 import { DocumentHead, List, ListHead } from "./frame.tsx";
 import { t } from "./messages.ts";
@@ -26,7 +26,7 @@ export function Queries() {
   if (route.value.query.has("new")) return <NewQuery />;
   const content = () => {
     if (live.data === null || live.error?.status === 501) return <Empty icon="config" title={t.unavailable.queries} />;
-    if (live.data === undefined) return <Pending live={live} things={t.things.queries} rule={readRule} />;
+    if (live.data === undefined) return <LoadingOrError live={live} things={t.things.queries} rule={readRule} />;
     const rows = live.data.map((query) => {
       const notes = [isTemplate(query) && t.template, query.Session && t.withSession, query.Token && t.withToken];
       return {
@@ -64,7 +64,7 @@ function NewQuery() {
       <div class="cols two config">
         <DocumentEditor
           id="new query"
-          text={textOf(exampleQuery)}
+          text={editableJsonOf(exampleQuery)}
           save={save}
           cancel={() => navigate(href(["config", "queries"]))}
         />
@@ -86,21 +86,21 @@ async function readCurrent(id: string): Promise<PreparedQuery> {
 export function QueryPage({ id }: { id: string }) {
   const live = useLive<PreparedQuery[]>(pathOf(id));
   const query = live.data?.[0];
-  const text = query && textOf(query);
+  const text = query && editableJsonOf(query);
   const title = displayName(query ? titleOf(query) : id);
   const save = async (fields: Fields, base: string) => {
     // The user may choose another datacenter while the read is under way.
     const dc = datacenter.value;
     const current = await readCurrent(id);
-    if (textOf(current) !== base) return textOf(current);
-    const body = withToken(fields, current);
+    if (editableJsonOf(current) !== base) return editableJsonOf(current);
+    const body = withStoredToken(fields, current);
     if (body === undefined) throw new Error(t.tokenHidden);
     await requestJson("PUT", pathOf(id), { query: { dc }, body: { ...body, ID: id } });
     notify({ text: t.saved(title) });
     return undefined;
   };
   const run = async () => {
-    if (textOf(await readCurrent(id)) !== text) throw new Error(t.changedMeanwhile);
+    if (editableJsonOf(await readCurrent(id)) !== text) throw new Error(t.changedMeanwhile);
     await requestJson("DELETE", pathOf(id));
   };
   return (
@@ -111,7 +111,7 @@ export function QueryPage({ id }: { id: string }) {
           {live.data === null ? (
             <Empty icon="search" title={t.gone.queries} />
           ) : (
-            <Pending live={live} things={t.things.queries} rule={readRule} />
+            <LoadingOrError live={live} things={t.things.queries} rule={readRule} />
           )}
         </DocumentEditor>
         {query && (
@@ -194,7 +194,7 @@ function Execution({ query }: { query: PreparedQuery }) {
             <a class="link cut grow" href={href(["services", Service.Service, Node.Node, Service.ID], {}, result?.Datacenter)}>
               {displayName(Node.Node)}
             </a>
-            <code class="cut dim">{displayName(endpointOf({ address: Service.Address || Node.Address, record: Service }))}</code>
+            <code class="cut dim">{displayName(hostPortOf({ address: Service.Address || Node.Address, record: Service }))}</code>
           </div>
         ))}
       </div>

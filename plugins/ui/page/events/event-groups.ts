@@ -3,8 +3,8 @@
  * its services, a failed check ends a session and frees its locks. Such changes become the
  * consequences of their cause, or a silent part of it.
  */
-import { awaitsResult, checkState } from "../../rules/health.ts";
-import { type Check, gossipCheck, groupBy, nodeScopedKey } from "../catalog/model.ts";
+import { awaitsFirstResult, checkState } from "../../rules/health.ts";
+import { type Check, serfCheckId, groupBy, nodeScopedKey } from "../catalog/model.ts";
 import { type Change, stateBefore } from "../catalog/spans.ts";
 import type { Health } from "../parts/parts.ts";
 
@@ -110,7 +110,7 @@ function linksOf({ Kind, Before, After }: Change): { needs?: string[]; gives?: s
     }
     case "check": {
       const { Node, ServiceID } = (After ?? Before)!;
-      const isNews = After !== null && After.Status !== (Before?.Status ?? "passing") && !awaitsResult(After);
+      const isNews = After !== null && After.Status !== (Before?.Status ?? "passing") && !awaitsFirstResult(After);
       const endsSessions = After === null || After.Status === "critical";
       return {
         needs: isNews ? [] : [`${fate} ${nodeScopedKey(Node, ServiceID)}`],
@@ -180,7 +180,7 @@ function tellCheck(
   if (to === null && from === "crit") return { ...about, verb: "checkRemoved", turn: [from, "lost"], detail: Name };
   if (to === null || (from === null && to === "ok")) return { ...about, verb: to ? "checkAdded" : "checkRemoved", detail: Name };
   const turn = [from ?? "lost", to] as const;
-  if (CheckID === gossipCheck)
+  if (CheckID === serfCheckId)
     return { ...about, topic: "members", turn, ...(to === "ok" ? { verb: "back", lasted } : { verb: "silent" }) };
   if (to === "ok") return { ...about, verb: "recovered", turn, lasted, detail: `(${Name})` };
   return { ...about, verb: to === "warn" ? "warn" : "crit", turn, detail: gistOf(Output) || Name };

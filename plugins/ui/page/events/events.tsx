@@ -4,7 +4,7 @@
  *   /v1/changes, or useObserved ──► event-groups.ts ──► bars.tsx, feed.tsx ──► line.tsx
  */
 import { useMemo, useRef, useState } from "preact/hooks";
-import { features } from "../base/agent.ts";
+import { apiExtensionSupport } from "../base/agent.ts";
 import { useCommands } from "../base/commands.ts";
 import { download } from "../base/download.ts";
 import { datacenter, route, setQuery } from "../base/router.ts";
@@ -12,7 +12,7 @@ import { displayName } from "../base/messages.ts";
 import { WithCatalog } from "../catalog/detail.tsx";
 import { type Catalog, nodeScopedKey } from "../catalog/model.ts";
 import { changesMax, useChanges } from "../catalog/history.ts";
-import { Button, Choice, CommandButton, Loading, SearchField } from "../parts/parts.ts";
+import { Button, SegmentedControl, CommandButton, Loading, SearchField } from "../parts/parts.ts";
 import { EventHistogram, type Period, periodText } from "./bars.tsx";
 import { Feed } from "./feed.tsx";
 import type { Change } from "../catalog/spans.ts";
@@ -22,7 +22,7 @@ import { t } from "./messages.ts";
 export const Page = () => <WithCatalog>{(catalog) => <Events catalog={catalog} />}</WithCatalog>;
 
 function Events({ catalog }: { catalog: Catalog }) {
-  const observes = features.value.changes === false;
+  const observes = apiExtensionSupport.value.changes === false;
   const observed = useObserved(observes ? catalog : undefined);
   const latest = useChanges("node,service,check,session,key,leader")?.changes ?? observed;
   const [paused, setPaused] = useState<typeof latest>();
@@ -61,7 +61,7 @@ function Events({ catalog }: { catalog: Catalog }) {
             {periodText(period)}
           </Button>
         )}
-        <Choice
+        <SegmentedControl
           label={t.kind}
           value={topic}
           options={[["", t.all], ...offered.map((name) => [name, t.topics[name]] as const)]}

@@ -8,7 +8,7 @@ import { timeText } from "../base/time.ts";
 import type { Catalog } from "../catalog/model.ts";
 import { Button } from "../parts/parts.ts";
 import { isHoveredOrFocused } from "../parts/steady.ts";
-import { Line } from "./line.tsx";
+import { EventGroupRow } from "./line.tsx";
 import type { EventGroup } from "./event-groups.ts";
 import { t } from "./messages.ts";
 
@@ -58,7 +58,7 @@ export function Feed({ groups, all, catalog }: { groups: readonly EventGroup[]; 
         {rows.map((group, at) => (
           <Fragment key={group.id}>
             {dayOf(group.at) !== dayOf(rows[at - 1]?.at ?? Date.now()) && <li class="day">{dayOf(group.at)}</li>}
-            <Line group={group} isNew={first === 0 && group.at > newestAtFirst} loss={stillLost(group)} />
+            <EventGroupRow group={group} isNew={first === 0 && group.at > newestAtFirst} loss={stillLost(group)} />
           </Fragment>
         ))}
       </ul>

@@ -1,8 +1,8 @@
 /** One event group as a row: time, before and after, the sentence, and its consequences. */
 import { href } from "../base/router.ts";
-import { durationText, hoursText, timeText } from "../base/time.ts";
+import { durationText, hoursAndMinutesText, timeText } from "../base/time.ts";
 import { displayName } from "../base/messages.ts";
-import { reapTime } from "../catalog/members.ts";
+import { reconnectTimeout } from "../catalog/members.ts";
 import { type Catalog, healthyCountOf, type Node } from "../catalog/model.ts";
 import { removeCommand } from "../catalog/repairs.tsx";
 import { keyHref } from "../kv/address.ts";
@@ -22,7 +22,7 @@ interface LineProps {
   readonly loss?: { readonly node: Node; readonly catalog: Catalog } | undefined;
 }
 
-export function Line({ group, isNew, end, loss }: LineProps) {
+export function EventGroupRow({ group, isNew, end, loss }: LineProps) {
   const { at, turn, topic, subject, node, term } = group;
   const detail = term === undefined ? group.detail : t.term(term);
   return (
@@ -109,7 +109,7 @@ function Consequences({ group, loss }: LineProps) {
         </p>
       ))}
       {untold > 0 && <p>{t.more(untold)}</p>}
-      {loss && <p>{t.reaped(hoursText(reapTime()))}</p>}
+      {loss && <p>{t.reaped(hoursAndMinutesText(reconnectTimeout()))}</p>}
     </div>
   );
 }

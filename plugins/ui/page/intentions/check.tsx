@@ -4,9 +4,9 @@ import { Card, Field } from "../access/fields.tsx";
 import { route, setQuery } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
 import { Button, Failure } from "../parts/parts.ts";
-import { EffectMark, IntentionLink, Permissions, serviceDatalistId } from "./marks.tsx";
-import { applicableIntentions, effectOf, isSamePair, type Pair } from "./model.ts";
-import { isQueryableName, pageOf, useCheck, useMatch } from "./store.ts";
+import { IntentionActionBadge, IntentionLink, Permissions, serviceDatalistId } from "./marks.tsx";
+import { applicableIntentions, effectOf, isSamePair, type SourceAndDestination } from "./model.ts";
+import { isQueryableName, intentionHref, useCheck, useMatch } from "./store.ts";
 import { t } from "./messages.ts";
 
 export function Check() {
@@ -48,7 +48,7 @@ function validateNames(names: readonly string[]): string | undefined {
   return names.every(isQueryableName) ? undefined : t.hasSlash;
 }
 
-function CheckResult({ pair }: { pair: Pair }) {
+function CheckResult({ pair }: { pair: SourceAndDestination }) {
   const matched = useMatch("destination", pair.DestinationName);
   const [deciding, ...overruled] = applicableIntentions(pair, matched.data ?? [], "destination");
   const checked = useCheck(deciding === undefined && (matched.data || matched.error) ? pair : undefined);
@@ -57,7 +57,7 @@ function CheckResult({ pair }: { pair: Pair }) {
   return (
     <>
       <p>
-        <EffectMark
+        <IntentionActionBadge
           effect={effect}
           text={t.checkResults[effect](displayName(pair.SourceName), displayName(pair.DestinationName))}
         />
@@ -77,7 +77,7 @@ function CheckResult({ pair }: { pair: Pair }) {
         <ul class="small dim overruled">
           <li>{t.overruled}</li>
           {overruled.map((one) => (
-            <li key={pageOf(one)}>
+            <li key={intentionHref(one)}>
               <IntentionLink intention={one} /> · {t.actions[effectOf(one)]} · {t.precedence} {one.Precedence}
             </li>
           ))}
@@ -85,7 +85,7 @@ function CheckResult({ pair }: { pair: Pair }) {
       )}
       {matched.data && !(deciding && isSamePair(deciding, pair)) && (
         <p>
-          <a class="link" href={pageOf(pair)}>
+          <a class="link" href={intentionHref(pair)}>
             {t.createFor}
           </a>
         </p>

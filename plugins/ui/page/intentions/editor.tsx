@@ -5,23 +5,31 @@ import { href, navigate, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { displayName } from "../base/messages.ts";
 import { type Property, PropertyList, metaProperties } from "../catalog/detail.tsx";
-import { Button, Choice, CommandButton, confirm, Empty, Icon, notify, Pending } from "../parts/parts.ts";
-import { EffectMark, Permissions, ServiceDatalist, serviceDatalistId, titleOf } from "./marks.tsx";
+import { Button, SegmentedControl, CommandButton, confirm, Empty, Icon, notify, LoadingOrError } from "../parts/parts.ts";
+import { IntentionActionBadge, Permissions, ServiceDatalist, serviceDatalistId, titleOf } from "./marks.tsx";
 import {
   type Action,
   effectOf,
   wildcardPair,
   type Intention,
   isSamePair,
-  type Pair,
+  type SourceAndDestination,
   peerOf,
   fallbackIntentionsOf,
 } from "./model.ts";
-import { type Changes, updateOrDelete, contentOf, create, intentionReadRule, useCheck, useMatch } from "./store.ts";
+import {
+  type EditableIntentionFields,
+  updateOrDelete,
+  intentionFingerprint,
+  create,
+  intentionReadAclRule,
+  useCheck,
+  useMatch,
+} from "./store.ts";
 import { t } from "./messages.ts";
 
 /** `named` is undefined if the user is to type the names. */
-export function Editor({ named, peer }: { named: Pair | undefined; peer: string }) {
+export function Editor({ named, peer }: { named: SourceAndDestination | undefined; peer: string }) {
   const live = useMatch("destination", named?.DestinationName);
   const saved = named && live.data?.find((one) => isSamePair(one, named) && peerOf(one) === peer);
   const title = named ? titleOf(named, peer) : t.create;
@@ -29,7 +37,8 @@ export function Editor({ named, peer }: { named: Pair | undefined; peer: string 
   useCommands(remove ? [remove] : []);
   const content = () => {
     if (live.data === null) return <Empty icon="intentions" title={t.unavailable} />;
-    if (named && !live.data) return <Pending live={live} things={t.things} rule={intentionReadRule(named.DestinationName)} />;
+    if (named && !live.data)
+      return <LoadingOrError live={live} things={t.things} rule={intentionReadAclRule(named.DestinationName)} />;
     if (peer && !saved) return <Empty icon="search" title={t.gone} />;
     return (
       <div class="cols two intentions">
@@ -57,9 +66,9 @@ export function Editor({ named, peer }: { named: Pair | undefined; peer: string 
 }
 
 /** Holds only the user's changes, with the version that they began from. */
-function Form({ named, saved }: { named: Pair | undefined; saved: Intention | undefined }) {
+function Form({ named, saved }: { named: SourceAndDestination | undefined; saved: Intention | undefined }) {
   const [typed, setTyped] = useState({ SourceName: "", DestinationName: "" });
-  const [draft, setDraft] = useState<{ base: Intention | undefined; changes: Changes }>();
+  const [draft, setDraft] = useState<{ base: Intention | undefined; changes: EditableIntentionFields }>();
   const base = draft ? draft.base : saved;
   // Only typed names are trimmed: a link about the service "web " must not open anything for "web".
   const { SourceName, DestinationName } = named ?? {
@@ -68,8 +77,8 @@ function Form({ named, saved }: { named: Pair | undefined; saved: Intention | un
   };
   const pair = { SourceName, DestinationName };
   const shown = { ...base, ...draft?.changes };
-  const edit = (more: Changes) => setDraft({ base, changes: { ...draft?.changes, ...more } });
-  const isOvertaken = (base && contentOf(base)) !== (saved && contentOf(saved));
+  const edit = (more: EditableIntentionFields) => setDraft({ base, changes: { ...draft?.changes, ...more } });
+  const isOvertaken = (base && intentionFingerprint(base)) !== (saved && intentionFingerprint(saved));
   const validate = () => {
     if (!pair.SourceName || !pair.DestinationName) return t.needsNames;
     return base ? (draft ? undefined : t.unchanged) : shown.Action ? undefined : t.needsAction;
@@ -79,7 +88,7 @@ function Form({ named, saved }: { named: Pair | undefined; saved: Intention | un
     notify({ text: t.saved(titleOf(pair)) });
     leave();
   };
-  const end = (field: keyof Pair, label: string) => (
+  const end = (field: keyof SourceAndDestination, label: string) => (
     <Field
       label={label}
       list={serviceDatalistId}
@@ -130,11 +139,13 @@ function leave(): void {
 }
 
 function ActionChoice({ value, onChange }: { value: Intention["Action"]; onChange: (action: Action) => void }) {
-  const options = (["allow", "deny"] as const).map((action) => [action, <EffectMark key={action} effect={action} />] as const);
+  const options = (["allow", "deny"] as const).map(
+    (action) => [action, <IntentionActionBadge key={action} effect={action} />] as const,
+  );
   return (
     <div>
       <p class="small dim">{t.action}</p>
-      <Choice label={t.action} value={value as Action} options={options} onChange={onChange} />
+      <SegmentedControl label={t.action} value={value as Action} options={options} onChange={onChange} />
     </div>
   );
 }

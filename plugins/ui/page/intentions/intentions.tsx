@@ -12,13 +12,13 @@ import { useCommands } from "../base/commands.ts";
 import { type LiveResult, useLive } from "../base/live.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
 import { formatCount, displayName } from "../base/messages.ts";
-import { CommandButton, Empty, Icon, NoMatch, NoPermission, Pending, SearchField, Table } from "../parts/parts.ts";
+import { CommandButton, Empty, Icon, NoMatch, NoPermission, LoadingOrError, SearchField, Table } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { Check } from "./check.tsx";
 import { deleteCommand, Editor } from "./editor.tsx";
-import { EffectMark, intentionEndText, ServiceDatalist } from "./marks.tsx";
-import { effectOf, wildcardPair, type Intention, isSamePair, peerOf, readSlug } from "./model.ts";
-import { pageOf, intentionReadRule, useCheck } from "./store.ts";
+import { IntentionActionBadge, intentionEndText, ServiceDatalist } from "./marks.tsx";
+import { effectOf, wildcardPair, type Intention, isSamePair, peerOf, parseConsulUiSlug } from "./model.ts";
+import { intentionHref, intentionReadAclRule, useCheck } from "./store.ts";
 import { t } from "./messages.ts";
 
 export function Page() {
@@ -29,7 +29,7 @@ export function Page() {
     // An agent without the plugin answers 404 or 501, and Consul without Connect 500.
     if (all === null || live.error?.status === 501 || /Connect must be enabled/.test(live.error?.message ?? ""))
       return <Empty icon="intentions" title={t.unavailable} />;
-    if (all === undefined) return <Pending live={live} things={t.things} rule={intentionReadRule()} />;
+    if (all === undefined) return <LoadingOrError live={live} things={t.things} rule={intentionReadAclRule()} />;
     return first ? <Empty icon="search" title={t.gone} /> : <Overview all={all} live={live} />;
   };
   if (first === "create" && !second) return <Editor key="" named={undefined} peer="" />;
@@ -38,8 +38,8 @@ export function Page() {
     ? { SourceName: first as string, DestinationName: second, peer: route.value.query.get("peer") ?? "" }
     : byId
       ? { ...byId, peer: peerOf(byId) }
-      : readSlug(first ?? "");
-  if (named) return <Editor key={pageOf(named, named.peer)} named={named} peer={named.peer} />;
+      : parseConsulUiSlug(first ?? "");
+  if (named) return <Editor key={intentionHref(named, named.peer)} named={named} peer={named.peer} />;
   return (
     <>
       <Head count={all?.length} />
@@ -66,7 +66,7 @@ function Overview({ all, live }: { all: readonly Intention[]; live: LiveResult<u
   const catchAll = all.find((one) => isSamePair(one, wildcardPair) && peerOf(one) === "");
   const fallback = useCheck(wildcardPair).data;
   const empty = partial ? (
-    <NoPermission things={t.things} rule={intentionReadRule()} />
+    <NoPermission things={t.things} rule={intentionReadAclRule()} />
   ) : (
     <Empty icon="intentions" title={t.none}>
       <p class="dim">{t.purpose}</p>
@@ -118,7 +118,7 @@ function List({ all }: { all: readonly Intention[] }) {
             label={t.title}
             columns={columns}
             rows={rows}
-            keyOf={(one) => one.ID || pageOf(one, peerOf(one))}
+            keyOf={(one) => one.ID || intentionHref(one, peerOf(one))}
             cells={cells}
             commands={(one) => [deleteCommand(one)]}
           />
@@ -132,7 +132,7 @@ function cells(one: Intention) {
   return (
     <>
       <td class="max">
-        <a class="name" href={pageOf(one, peerOf(one))}>
+        <a class="name" href={intentionHref(one, peerOf(one))}>
           <span class="cut">{intentionEndText(one.SourceName, peerOf(one))}</span>
         </a>
       </td>
@@ -143,7 +143,7 @@ function cells(one: Intention) {
         </span>
       </td>
       <td class="fit">
-        <EffectMark effect={effectOf(one)} />
+        <IntentionActionBadge effect={effectOf(one)} />
       </td>
       <td class="max dim roomy described">
         <div class="cut">{displayName(one.Description ?? "")}</div>

@@ -2,14 +2,14 @@
 import { displayName } from "../base/messages.ts";
 import { useCatalog } from "../catalog/catalog.ts";
 import { Icon } from "../parts/parts.ts";
-import { conditionsOf, type Effect, type Intention, type Pair, peerOf } from "./model.ts";
-import { pageOf } from "./store.ts";
+import { conditionsOf, type ActionOrL7, type Intention, type SourceAndDestination, peerOf } from "./model.ts";
+import { intentionHref } from "./store.ts";
 import { t } from "./messages.ts";
 
 const icons = { allow: "check", deny: "x", l7: "settings" };
 
 /** `text` replaces the name of the action. */
-export function EffectMark({ effect, text = t.actions[effect] }: { effect: Effect; text?: string }) {
+export function IntentionActionBadge({ effect, text = t.actions[effect] }: { effect: ActionOrL7; text?: string }) {
   return (
     <span class={`state effect ${effect}`}>
       <Icon name={icons[effect]} />
@@ -21,12 +21,12 @@ export function EffectMark({ effect, text = t.actions[effect] }: { effect: Effec
 export const intentionEndText = (name: string, peer = ""): string =>
   (name === "*" ? t.allServices : displayName(name)) + (peer && t.ofPeer(displayName(peer)));
 
-export const titleOf = ({ SourceName, DestinationName }: Pair, peer = ""): string =>
+export const titleOf = ({ SourceName, DestinationName }: SourceAndDestination, peer = ""): string =>
   `${displayName(SourceName)}${peer && t.ofPeer(displayName(peer))} → ${displayName(DestinationName)}`;
 
 export function IntentionLink({ intention }: { intention: Intention }) {
   return (
-    <a class="link" href={pageOf(intention, peerOf(intention))}>
+    <a class="link" href={intentionHref(intention, peerOf(intention))}>
       {titleOf(intention, peerOf(intention))}
     </a>
   );
@@ -43,7 +43,7 @@ export function Permissions({ intention: { Permissions: all = [], JWT } }: { int
           <ol class="permissions">
             {all.map((permission, at) => (
               <li key={at}>
-                <EffectMark effect={permission.Action} />
+                <IntentionActionBadge effect={permission.Action} />
                 <code>{conditionsOf(permission).map(displayName).join(", ")}</code>
               </li>
             ))}

@@ -18,15 +18,15 @@ export interface Permission {
 type Jwt = { readonly Providers?: readonly { readonly Name: string }[] };
 
 /** The source and the destination of a connection, or of an intention, where each may be "*". */
-export interface Pair {
+export interface SourceAndDestination {
   readonly SourceName: string;
   readonly DestinationName: string;
 }
 
-export const wildcardPair: Pair = { SourceName: "*", DestinationName: "*" };
+export const wildcardPair: SourceAndDestination = { SourceName: "*", DestinationName: "*" };
 
 /** An intention keeps further fields when it is saved. */
-export interface Intention extends Pair {
+export interface Intention extends SourceAndDestination {
   /** Only an intention that was created through the API of Consul 1.8 has one. */
   readonly ID?: string;
   readonly SourcePeer?: string;
@@ -41,9 +41,9 @@ export interface Intention extends Pair {
 }
 
 /** "l7" means that the proxy decides each HTTP request. */
-export type Effect = Action | "l7";
+export type ActionOrL7 = Action | "l7";
 
-export function effectOf({ Action, Permissions, JWT }: Intention): Effect {
+export function effectOf({ Action, Permissions, JWT }: Intention): ActionOrL7 {
   if (Permissions?.length) return "l7";
   return Action !== "allow" ? "deny" : JWT?.Providers?.length ? "l7" : "allow";
 }
@@ -51,14 +51,18 @@ export function effectOf({ Action, Permissions, JWT }: Intention): Effect {
 /** The peer or sameness group of a source in another cluster, or "". */
 export const peerOf = ({ SourcePeer, SourceSamenessGroup }: Intention): string => SourcePeer || SourceSamenessGroup || "";
 
-export const isSamePair = (one: Pair, other: Pair): boolean =>
+export const isSamePair = (one: SourceAndDestination, other: SourceAndDestination): boolean =>
   one.SourceName === other.SourceName && sameName(one.DestinationName, other.DestinationName);
 
 /**
  * The intentions that apply to a connection, the deciding one first. `matched` is the agent's match
  * for the end `by`, which the agent has compared. Case matters only for a source.
  */
-export function applicableIntentions(pair: Pair, matched: readonly Intention[], by: "source" | "destination"): Intention[] {
+export function applicableIntentions(
+  pair: SourceAndDestination,
+  matched: readonly Intention[],
+  by: "source" | "destination",
+): Intention[] {
   const covers = (one: Intention) =>
     by === "destination"
       ? one.SourceName === "*" || one.SourceName === pair.SourceName
@@ -92,7 +96,7 @@ export function conditionsOf({ HTTP: { Methods = [], Header = [], ...paths } = {
 }
 
 /** Reads the address of an intention in Consul's UI: `[PARTITION:]NAMESPACE:NAME` for each end. */
-export function readSlug(slug: string): (Pair & { readonly peer: string }) | undefined {
+export function parseConsulUiSlug(slug: string): (SourceAndDestination & { readonly peer: string }) | undefined {
   const parts = slug.split(":");
   const peer = parts[0] === "peer" && parts.length === 7 ? parts[1]! : "";
   if (parts.length !== 4 && parts.length !== 6 && peer === "") return undefined;
@@ -100,7 +104,7 @@ export function readSlug(slug: string): (Pair & { readonly peer: string }) | und
 }
 
 /** A service that another one calls or is called by. */
-export interface Neighbour {
+export interface UpstreamOrDownstream {
   readonly name: string;
   /** Set if the upstream is no service of this datacenter. Its health is then unknown. */
   readonly elsewhere?: { readonly kind: "query" | "datacenter" | "peer"; readonly name: string };
@@ -108,7 +112,10 @@ export interface Neighbour {
   readonly inferred?: boolean;
 }
 
-function neighbourOf({ DestinationName: name, DestinationType, DestinationPeer, Datacenter }: Upstream, here: string): Neighbour {
+function neighbourOf(
+  { DestinationName: name, DestinationType, DestinationPeer, Datacenter }: Upstream,
+  here: string,
+): UpstreamOrDownstream {
   if (DestinationType === "prepared_query") return { name, elsewhere: { kind: "query", name } };
   if (DestinationPeer) return { name, elsewhere: { kind: "peer", name: DestinationPeer } };
   return Datacenter && Datacenter !== here ? { name, elsewhere: { kind: "datacenter", name: Datacenter } } : { name };
@@ -116,7 +123,7 @@ function neighbourOf({ DestinationName: name, DestinationType, DestinationPeer, 
 
 /** The calls from and to `name` that the registrations of proxies declare. */
 export function declaredNeighbours(name: string, services: readonly Service[], datacenter: string) {
-  const [upstreams, downstreams] = [new Map<string, Neighbour>(), new Map<string, Neighbour>()];
+  const [upstreams, downstreams] = [new Map<string, UpstreamOrDownstream>(), new Map<string, UpstreamOrDownstream>()];
   const proxies = services.flatMap(({ instances }) => instances.flatMap((instance) => [instance, ...instance.sidecars]));
   for (const { record } of proxies) {
     const caller = record.Proxy?.DestinationServiceName;

@@ -6,13 +6,13 @@ import { apiError, requestJson, request } from "../base/api.ts";
 import { type LiveResult, useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
 import { entryPath, primaryDatacenterQuery, isUnknownKind } from "../config/entry-api.ts";
-import { type Action, type Intention, type Pair, peerOf } from "./model.ts";
+import { type Action, type Intention, type SourceAndDestination, peerOf } from "./model.ts";
 import { t } from "./messages.ts";
 
-export const pageOf = ({ SourceName, DestinationName }: Pair, peer = ""): string =>
+export const intentionHref = ({ SourceName, DestinationName }: SourceAndDestination, peer = ""): string =>
   href(["intentions", SourceName, DestinationName], { peer: peer || undefined });
 
-export const intentionReadRule = (name?: string): string =>
+export const intentionReadAclRule = (name?: string): string =>
   `${name === undefined ? 'service_prefix ""' : `service ${JSON.stringify(name)}`} { policy = "read" intentions = "read" }`;
 
 async function readMatch(response: Response): Promise<Intention[]> {
@@ -31,7 +31,7 @@ export function useMatch(by: "source" | "destination", name: string | undefined)
 }
 
 /** The agent's own answer. For a pair to which no intention applies, it is the default policy. */
-export function useCheck(pair: Pair | undefined): LiveResult<Action> {
+export function useCheck(pair: SourceAndDestination | undefined): LiveResult<Action> {
   const query = { source: pair?.SourceName, destination: pair?.DestinationName };
   const canQuery = Object.values(query).every(isQueryableName);
   const live = useLive(pair && canQuery ? "connect/intentions/check" : undefined, {
@@ -60,7 +60,7 @@ interface Entry {
 }
 
 /** The fields that the form edits. `Action` is absent for an intention with permissions. */
-export type Changes = Pick<Intention, "Action" | "Description">;
+export type EditableIntentionFields = Pick<Intention, "Action" | "Description">;
 
 const kind = "service-intentions";
 
@@ -82,7 +82,7 @@ async function writeSources(name: string, entry: Entry, Sources: readonly Source
 const indexIn = ({ Sources }: Entry, name: string, peer = ""): number =>
   Sources.findIndex(({ Name, Peer, SamenessGroup }) => Name === name && (Peer || SamenessGroup || "") === peer);
 
-export async function create(pair: Pair, changes: Changes): Promise<void> {
+export async function create(pair: SourceAndDestination, changes: EditableIntentionFields): Promise<void> {
   const entry = await readEntry(pair.DestinationName).catch((error) =>
     isUnknownKind(error) ? undefined : Promise.reject(error),
   );
@@ -92,24 +92,29 @@ export async function create(pair: Pair, changes: Changes): Promise<void> {
   else await writeSources(pair.DestinationName, entry, [...entry.Sources, { Name: pair.SourceName, ...changes }]);
 }
 
-export const contentOf = ({ Action, Permissions, Description }: Omit<Source, "Name">): string =>
+export const intentionFingerprint = ({ Action, Permissions, Description }: Omit<Source, "Name">): string =>
   JSON.stringify([Action || "", Permissions ?? [], Description ?? ""]);
 
 /** Deletes the intention if there are no `changes`. Rejects if it is no longer as in `seen`. */
-export async function updateOrDelete(seen: Intention, changes: Changes | undefined): Promise<void> {
+export async function updateOrDelete(seen: Intention, changes: EditableIntentionFields | undefined): Promise<void> {
   if (seen.ID) {
     // These requests have no check-and-set, so the page compares just before it writes.
     const path = `connect/intentions/${encodeURIComponent(seen.ID)}`;
     const response = await request("GET", path, { query: primaryDatacenterQuery(), accept: [404] });
     const current: Intention | undefined = response.ok ? await response.json() : undefined;
-    if (!current || pageOf(current) !== pageOf(seen) || contentOf(current) !== contentOf(seen)) throw new Error(t.overtaken);
+    if (
+      !current ||
+      intentionHref(current) !== intentionHref(seen) ||
+      intentionFingerprint(current) !== intentionFingerprint(seen)
+    )
+      throw new Error(t.overtaken);
     await requestJson(changes ? "PUT" : "DELETE", path, changes && { body: { ...current, ...changes } });
     return;
   }
   const entry = await readEntry(seen.DestinationName);
   const at = indexIn(entry, seen.SourceName, peerOf(seen));
   const current = entry.Sources[at];
-  if (!current || contentOf(current) !== contentOf(seen)) throw new Error(t.overtaken);
+  if (!current || intentionFingerprint(current) !== intentionFingerprint(seen)) throw new Error(t.overtaken);
   const Sources = changes ? entry.Sources.with(at, { ...current, ...changes }) : entry.Sources.toSpliced(at, 1);
   await writeSources(seen.DestinationName, entry, Sources);
 }

@@ -10,7 +10,7 @@ import { Card } from "../catalog/detail.tsx";
 import { type Catalog, compareNames, healthyCountOf, type Service } from "../catalog/model.ts";
 import { Icon, HealthIcon } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
-import { EffectMark, IntentionLink } from "./marks.tsx";
+import { IntentionActionBadge, IntentionLink } from "./marks.tsx";
 import {
   type Action,
   applicableIntentions,
@@ -18,10 +18,10 @@ import {
   effectOf,
   type Intention,
   isSamePair,
-  type Neighbour,
-  type Pair,
+  type UpstreamOrDownstream,
+  type SourceAndDestination,
 } from "./model.ts";
-import { isQueryableName, pageOf, useCheck, useMatch } from "./store.ts";
+import { isQueryableName, intentionHref, useCheck, useMatch } from "./store.ts";
 import { t } from "./messages.ts";
 
 type Summary = { readonly Name: string; readonly Datacenter?: string; readonly PeerName?: string };
@@ -64,7 +64,10 @@ export function Topology({ service, catalog }: { service: Service; catalog: Cata
   );
 }
 
-function joined(declared: readonly Neighbour[], summaries: readonly Summary[] | null | undefined): Neighbour[] {
+function joined(
+  declared: readonly UpstreamOrDownstream[],
+  summaries: readonly Summary[] | null | undefined,
+): UpstreamOrDownstream[] {
   const known = new Set(declared.filter(({ elsewhere }) => !elsewhere).map(({ name }) => name));
   const further = (summaries ?? [])
     .filter(
@@ -80,7 +83,7 @@ interface SideProps {
   readonly isPartial: boolean;
   /** The end of the calls at which the centre is. */
   readonly by: "source" | "destination";
-  readonly neighbours: readonly Neighbour[];
+  readonly neighbours: readonly UpstreamOrDownstream[];
   readonly services: ReadonlyMap<string, Service>;
 }
 
@@ -120,7 +123,7 @@ function Side({ centre, isPartial, by, neighbours, services }: SideProps) {
   );
 }
 
-function Local({ neighbour: { name, inferred }, service }: { neighbour: Neighbour; service: Service | undefined }) {
+function Local({ neighbour: { name, inferred }, service }: { neighbour: UpstreamOrDownstream; service: Service | undefined }) {
   return (
     <div class="row wrap">
       <HealthIcon health={service?.health ?? "lost"} spoken />
@@ -133,7 +136,7 @@ function Local({ neighbour: { name, inferred }, service }: { neighbour: Neighbou
   );
 }
 
-function Elsewhere({ name, remote }: { name: string; remote: NonNullable<Neighbour["elsewhere"]> }) {
+function Elsewhere({ name, remote }: { name: string; remote: NonNullable<UpstreamOrDownstream["elsewhere"]> }) {
   const address = {
     query: href(["config", "queries"], { q: name }),
     datacenter: href(["services", name, "topology"], {}, remote.name),
@@ -157,7 +160,7 @@ function Elsewhere({ name, remote }: { name: string; remote: NonNullable<Neighbo
 }
 
 interface VerdictProps {
-  readonly pair: Pair;
+  readonly pair: SourceAndDestination;
   readonly deciding: Intention | undefined;
   readonly matched: LiveResult<unknown>;
   readonly fallback: Action | null | undefined;
@@ -171,10 +174,10 @@ function Verdict({ pair, deciding, matched, fallback }: VerdictProps) {
   const effect = deciding ? effectOf(deciding) : fallback;
   return (
     <p class="row wrap small dim">
-      {effect && <EffectMark effect={effect} text={t.verdicts[effect]} />}
+      {effect && <IntentionActionBadge effect={effect} text={t.verdicts[effect]} />}
       <span>{deciding ? [t.byIntention, <IntentionLink key="link" intention={deciding} />] : t.byDefaultPolicy}</span>
       {!(deciding && isSamePair(deciding, pair)) && (
-        <a class="link end" href={pageOf(pair)}>
+        <a class="link end" href={intentionHref(pair)}>
           {t.createShort}
         </a>
       )}

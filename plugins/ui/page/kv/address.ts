@@ -1,9 +1,9 @@
 import { href, type Query, route } from "../base/router.ts";
-import { isAddressable } from "./store/pairs.ts";
+import { isUrlSafePath } from "./store/pairs.ts";
 
 /** The address of a key or folder. A path that does not fit a URL travels as a parameter. */
 export function keyHref(path: string, query: Query = {}): string {
-  return isAddressable(path) ? href(["kv", ...path.split("/")], query) : href(["kv", ""], { path, ...query });
+  return isUrlSafePath(path) ? href(["kv", ...path.split("/")], query) : href(["kv", ""], { path, ...query });
 }
 
 export const currentPath = (): string => route.value.query.get("path") ?? route.value.rest.join("/");

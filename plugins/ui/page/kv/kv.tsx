@@ -12,7 +12,7 @@ import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { navigate, route } from "../base/router.ts";
 import { formatCount } from "../base/messages.ts";
-import { CommandButton, Copy, Empty, Menu, NoPermission, Pending, UndoNotices } from "../parts/parts.ts";
+import { CommandButton, CopyableLine, Empty, Menu, NoPermission, LoadingOrError, UndoNotices } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { pageCommands, pathCommands } from "./actions/actions.ts";
 import { currentPath, keyHref } from "./address.ts";
@@ -24,13 +24,13 @@ import { t } from "./messages.ts";
 import { RowList } from "./tree/row-list.tsx";
 import { Tree } from "./tree/tree.tsx";
 import { Value } from "./value/value.tsx";
-import { useNames } from "./worker/names.ts";
+import { useSyncKeyNames } from "./worker/names.ts";
 
 const rule = 'key_prefix "" { policy = "read" }';
 
 export function Page() {
   const path = currentPath();
-  const names = useNames();
+  const names = useSyncKeyNames();
   const { importing, exporting, creating } = pageCommands(isFolder(path) ? path : parentOf(path));
   useCommands([creating, importing, exporting]);
   useKeys({ Escape: () => path !== "" && !draftOf(path) && !route.value.query.has("q") && navigate(keyHref(parentOf(path))) });
@@ -56,7 +56,7 @@ export function Page() {
           {isFolder(path) ? <Folder key={path} path={path} names={names.data} /> : <Value key={path} path={path} />}
         </section>
       ) : names.data === undefined ? (
-        <Pending live={names} things={t.keys} rule={rule} />
+        <LoadingOrError live={names} things={t.keys} rule={rule} />
       ) : (
         <>
           <UndoNotices />
@@ -74,7 +74,7 @@ function NoKeys() {
   return (
     <Empty icon="kv" title={t.noKeys}>
       <p class="dim">{t.purpose}</p>
-      <Copy text="consul kv put hello world" />
+      <CopyableLine text="consul kv put hello world" />
     </Empty>
   );
 }

@@ -2,7 +2,7 @@ import type { ComponentChildren } from "preact";
 import { displayName } from "../base/messages.ts";
 import { Icon } from "../parts/parts.ts";
 import { keyHref } from "./address.ts";
-import { foldersOf, nameOf, parentOf } from "./store/pairs.ts";
+import { ancestorFolders, nameOf, parentOf } from "./store/pairs.ts";
 import { t } from "./messages.ts";
 
 const foldersMax = 8;
@@ -22,7 +22,7 @@ export function PathBar({ path, children }: { path: string; children?: Component
       )}
       <div class="path grow mono">
         <span class="cut faint no-phone">
-          {foldersOf(parentOf(path))
+          {ancestorFolders(parentOf(path))
             .slice(-foldersMax)
             .map((folder) => (
               <a key={folder} href={keyHref(folder)}>{`${displayName(nameOf(folder))} / `}</a>

@@ -2,14 +2,14 @@
 /** A value as numbered, coloured lines: to read, to edit, and to compare. */
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { type Marks, marksOf, type Versions } from "./text/diff.ts";
-import { highlightLine, type Format, formatOf, lineEnds, withLineEnds } from "./text/text.ts";
+import { type ChangedLineMarks, marksOf, type BeforeAndAfter } from "./text/diff.ts";
+import { highlightLine, type Format, formatOf, lineEnds, restoreLineEndings } from "./text/text.ts";
 
 interface SourceProps {
   readonly label: string;
   readonly text: string;
   readonly format: Format | undefined;
-  readonly marks?: Marks | undefined;
+  readonly marks?: ChangedLineMarks | undefined;
 }
 
 /** As in the style sheet. */
@@ -84,7 +84,7 @@ export function CodeEditor({ label, text, onInput, ...look }: SourceProps & { on
         spellcheck={false}
         autocapitalize="off"
         value={lines.join("\n")}
-        onInput={({ currentTarget }) => onInput(withLineEnds({ before: text, typed: currentTarget.value }, usualEnd))}
+        onInput={({ currentTarget }) => onInput(restoreLineEndings({ before: text, typed: currentTarget.value }, usualEnd))}
         onScroll={({ currentTarget }) => setScroll({ left: currentTarget.scrollLeft, top: currentTarget.scrollTop })}
       />
     </div>
@@ -112,16 +112,16 @@ export function DiffPane({ label, text, children, ...look }: SourceProps & { chi
   );
 }
 
-export function Comparison({
+export function SideBySideDiff({
   path,
   texts,
   labels,
   notes,
 }: {
   path: string;
-  texts: Versions;
-  labels: Versions;
-  notes?: Versions;
+  texts: BeforeAndAfter;
+  labels: BeforeAndAfter;
+  notes?: BeforeAndAfter;
 }) {
   const marks = useMemo(() => marksOf(texts), [texts.before, texts.after]);
   return (

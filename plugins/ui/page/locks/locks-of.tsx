@@ -7,7 +7,7 @@ import { t } from "./messages.ts";
 const rowsMax = 20;
 
 /** The card "Locks held" of a node, or nothing if it holds none. */
-export function LocksOf({ node }: { node: string }) {
+export function NodeLocksCard({ node }: { node: string }) {
   const { claims = [], since } = useClaims(node);
   const held = claims.filter(({ kind }) => kind === "lock" || kind === "slot");
   if (held.length === 0) return null;

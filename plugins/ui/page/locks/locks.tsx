@@ -8,7 +8,17 @@
  */
 import { href, route, setQuery } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
-import { CommandButton, Copy, Empty, Failure, NoMatch, NoPermission, Pending, SearchField, Table } from "../parts/parts.ts";
+import {
+  CommandButton,
+  CopyableLine,
+  Empty,
+  Failure,
+  NoMatch,
+  NoPermission,
+  LoadingOrError,
+  SearchField,
+  Table,
+} from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { KeyCell, ReleaseButton, TimeCells } from "./cells.tsx";
 import type { Claim } from "./claims.ts";
@@ -32,7 +42,7 @@ export function Page() {
       <div class="stack">
         {keysError && <Failure error={keysError} />}
         {claims === undefined ? (
-          <Pending live={sessions} things={t.sessions} rule={rule} />
+          <LoadingOrError live={sessions} things={t.sessions} rule={rule} />
         ) : claims.length === 0 ? (
           <NoSessions />
         ) : (
@@ -101,7 +111,7 @@ function NoSessions() {
   return (
     <Empty icon="locks" title={t.none}>
       <p class="dim">{t.purpose}</p>
-      <Copy text="consul lock jobs/nightly sleep 60" />
+      <CopyableLine text="consul lock jobs/nightly sleep 60" />
     </Empty>
   );
 }

@@ -1,5 +1,5 @@
 import { useMemo } from "preact/hooks";
-import { features } from "../base/agent.ts";
+import { apiExtensionSupport } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { readBounded } from "../kv/store/bounded.ts";
 import type { Entry } from "../kv/store/pairs.ts";
@@ -27,7 +27,7 @@ export function useClaims(node?: string) {
   const sessions = useLive<readonly Session[]>(node === undefined ? "session/list" : `session/node/${encodeURIComponent(node)}`);
   const any = Boolean(sessions.data?.length);
   const keys = useLive(any ? "kv/" : undefined, { query: { recurse: true }, read, restAfter: ({ rest }) => rest });
-  const changes = useLive<readonly KeyChange[]>(any && features.value.changes ? "changes" : undefined, {
+  const changes = useLive<readonly KeyChange[]>(any && apiExtensionSupport.value.changes ? "changes" : undefined, {
     query: changesQuery,
     every: changesInterval,
   });

@@ -9,7 +9,7 @@ import { datacenter } from "../base/router.ts";
 import { durationText, hour, minute } from "../base/time.ts";
 import { plural, shellQuote, displayName, defineMessages } from "../base/messages.ts";
 import { explainError } from "../parts/notices.tsx";
-import { Button, Choice, closeDialog, Copy, Dialog, HealthIcon } from "../parts/parts.ts";
+import { Button, SegmentedControl, closeDialog, CopyableLine, Dialog, HealthIcon } from "../parts/parts.ts";
 
 const t = defineMessages(
   {
@@ -97,11 +97,11 @@ function JoinCodeForm({ onCreated }: { onCreated: (created: Created) => void }) 
       <p class="dim">{t.intro}</p>
       <div class="row wrap">
         <span class="grow">{t.uses}</span>
-        <Choice label={t.uses} value={uses} options={[1, 5, 20].map((count) => [count, count])} onChange={setUses} />
+        <SegmentedControl label={t.uses} value={uses} options={[1, 5, 20].map((count) => [count, count])} onChange={setUses} />
       </div>
       <div class="row wrap">
         <span class="grow">{t.ttl}</span>
-        <Choice label={t.ttl} value={ttl} options={spans} onChange={setTtl} />
+        <SegmentedControl label={t.ttl} value={ttl} options={spans} onChange={setTtl} />
       </div>
       <Button class="main" writes onClick={create}>
         {t.create}
@@ -118,7 +118,7 @@ function NewCode({ created, codes }: { created: Created; codes: readonly ListedJ
   return (
     <>
       <p>{t.run}</p>
-      <Copy long text={`consul agent -join-code=${shellQuote(created.Code)}`} />
+      <CopyableLine long text={`consul agent -join-code=${shellQuote(created.Code)}`} />
       <p class="small dim">{t.secret}</p>
       {isOnLoopback(issuer) && <Warning text={t.loopback(describeIssuer(issuer))} />}
       {!created.Encrypted && <Warning text={t.unencrypted} />}
@@ -155,7 +155,10 @@ function ByAddress() {
   return (
     <>
       <p class="dim">{t.without}</p>
-      <Copy long text={`consul agent -data-dir=consul-data -datacenter=${shellQuote(datacenter.value)} -retry-join=${join}`} />
+      <CopyableLine
+        long
+        text={`consul agent -data-dir=consul-data -datacenter=${shellQuote(datacenter.value)} -retry-join=${join}`}
+      />
     </>
   );
 }

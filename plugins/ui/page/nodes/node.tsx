@@ -2,12 +2,12 @@ import { formatCount, displayName } from "../base/messages.ts";
 import { Card, DetailHead, type Property, PropertyList, metaProperties } from "../catalog/detail.tsx";
 import { Since } from "../catalog/health.tsx";
 import { InstanceTable } from "../catalog/instances.tsx";
-import { roleOf, useLeader, useVersions } from "../catalog/members.ts";
-import { type Catalog, type Check, gossipCheck, healthOf, type Node, aggregateHealth } from "../catalog/model.ts";
+import { roleOf, useLeader, useNodeVersions } from "../catalog/members.ts";
+import { type Catalog, type Check, serfCheckId, healthOf, type Node, aggregateHealth } from "../catalog/model.ts";
 import { useRecentHistory, useStateSince } from "../catalog/history.ts";
 import { dnsName, removeCommand, runCheckCommand } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/messages.ts";
-import { LocksOf } from "../locks/locks-of.tsx";
+import { NodeLocksCard } from "../locks/locks-of.tsx";
 import { CommandButton, HealthIcon, UndoNotices } from "../parts/parts.ts";
 import { RoundTrips } from "./round-trips.tsx";
 import { t } from "./messages.ts";
@@ -19,7 +19,7 @@ export function NodePage({ node, catalog }: { node: Node; catalog: Catalog }) {
   const past = useRecentHistory(catalog);
   const about: Property[] = [
     [t.role, t.roles[roleOf(node, useLeader(catalog))]],
-    [t.version, useVersions()(node)],
+    [t.version, useNodeVersions()(node)],
     ...metaProperties(record.Meta),
     ["DNS", <code key="dns">{displayName(dnsName(node))}</code>],
     ["ID", record.ID && <code key="id">{record.ID}</code>],
@@ -46,7 +46,7 @@ export function NodePage({ node, catalog }: { node: Node; catalog: Catalog }) {
             )}
           </Card>
           <RoundTrips node={node} catalog={catalog} />
-          <LocksOf node={node.name} />
+          <NodeLocksCard node={node.name} />
         </div>
         <div class="stack">
           {machineChecks.length > 0 && (
@@ -122,7 +122,7 @@ function MachineCheck({ node, check }: { node: Node; check: Check }) {
       <div class="row">
         <span class={`state grow ${health}`}>
           <HealthIcon health={health} spoken />
-          <span class="cut">{check.CheckID === gossipCheck ? t.gossip : displayName(check.Name)}</span>
+          <span class="cut">{check.CheckID === serfCheckId ? t.gossip : displayName(check.Name)}</span>
         </span>
         {health !== "ok" && <CommandButton class="tiny icon" command={runCheckCommand(node, check)} />}
       </div>

@@ -6,11 +6,18 @@ import { formatCount, displayName } from "../base/messages.ts";
 import { NotInCatalog, WithCatalog } from "../catalog/detail.tsx";
 import { NameCell, StateCell } from "../catalog/health.tsx";
 import { Listing } from "../catalog/listing.tsx";
-import { logScalePosition, roleOf, useLeader, useNodes, useRoundTrips, useVersions } from "../catalog/members.ts";
+import {
+  logScalePosition,
+  roleOf,
+  useLeader,
+  useNodesWithGossipFallback,
+  useRoundTrips,
+  useNodeVersions,
+} from "../catalog/members.ts";
 import { type Catalog, compareNames, type Node } from "../catalog/model.ts";
 import { commandsOf, removeCommand } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/messages.ts";
-import { Choice, CommandButton, Icon, Menu, openDialog } from "../parts/parts.ts";
+import { SegmentedControl, CommandButton, Icon, Menu, openDialog } from "../parts/parts.ts";
 import { NodePage } from "./node.tsx";
 import { t } from "./messages.ts";
 
@@ -42,9 +49,9 @@ const columns = () => [
 
 function Nodes({ catalog }: { catalog: Catalog }) {
   const here = isLocalDatacenter.value ? self.value?.Config.NodeName : undefined;
-  const nodes = useNodes(catalog);
+  const nodes = useNodesWithGossipFallback(catalog);
   const leader = useLeader(catalog);
-  const versionOf = useVersions();
+  const versionOf = useNodeVersions();
   const roundTrip = useRoundTrips(here);
   const cells = (node: Node) => {
     const passing = node.checks.filter(({ Status }) => Status === "passing").length;
@@ -92,7 +99,7 @@ function Nodes({ catalog }: { catalog: Catalog }) {
   return (
     <Listing kind="node" all={nodes} search={t.search} columns={columns()} cells={cells}>
       <div class="no-phone">
-        <Choice<string> label={t.view} value="nodes" options={views} onChange={(page) => navigate(href([page]))} />
+        <SegmentedControl<string> label={t.view} value="nodes" options={views} onChange={(page) => navigate(href([page]))} />
       </div>
       <CommandButton class="slim" command={add}>
         {t.add}

@@ -5,10 +5,10 @@ import { isLocalDatacenter, href } from "../base/router.ts";
 import { durationText, now } from "../base/time.ts";
 import { formatCount, displayName } from "../base/messages.ts";
 import { Card, PropertyList } from "../catalog/detail.tsx";
-import { useNodes } from "../catalog/members.ts";
-import { type Catalog, countOf } from "../catalog/model.ts";
+import { useNodesWithGossipFallback } from "../catalog/members.ts";
+import { type Catalog, countWithHealth } from "../catalog/model.ts";
 import type { RecentHistory } from "../catalog/history.ts";
-import { clusterMarks } from "../catalog/servers.ts";
+import { healthByClusterState } from "../catalog/servers.ts";
 import { t as common } from "../catalog/messages.ts";
 import { HealthIcon } from "../parts/parts.ts";
 import { t } from "./messages.ts";
@@ -47,7 +47,7 @@ export function ClusterCard({
 }) {
   const { instances } = catalog;
   const { state, leader, servers, tolerance } = cluster;
-  const nodes = useNodes(catalog);
+  const nodes = useNodesWithGossipFallback(catalog);
   const keys = useKeyCount();
   const lastSnapshot = useLastSnapshot();
   const election = past?.changes.findLast((change) => change.Kind === "leader");
@@ -56,8 +56,8 @@ export function ClusterCard({
   const verdict = (
     <>
       <span class="grow" />
-      <a class={`state ${clusterMarks[state]}`} href={href(["cluster"])}>
-        <HealthIcon health={clusterMarks[state]} />
+      <a class={`state ${healthByClusterState[state]}`} href={href(["cluster"])}>
+        <HealthIcon health={healthByClusterState[state]} />
         {t.states[state]}
       </a>
     </>
@@ -95,7 +95,10 @@ export function ClusterCard({
               nodes.map(({ agent }) => (agent === "lost" ? "failed" : agent)),
             ),
           ],
-          [common.instances, clusterMarks[state] !== "down" && t.instancesPassing(instances.length, countOf(instances, "ok"))],
+          [
+            common.instances,
+            healthByClusterState[state] !== "down" && t.instancesPassing(instances.length, countWithHealth(instances, "ok")),
+          ],
           [t.keys, keys && formatCount(keys)],
           [t.lastSnapshot, lastSnapshot],
         ]}

@@ -6,7 +6,7 @@ import { hrefOf } from "../catalog/catalog.ts";
 import { useLeader } from "../catalog/members.ts";
 import type { Catalog, Service } from "../catalog/model.ts";
 import { dnsName } from "../catalog/repairs.tsx";
-import { Button, Copy } from "../parts/parts.ts";
+import { Button, CopyableLine } from "../parts/parts.ts";
 import { guideMessages as t } from "./messages.ts";
 
 const exampleKey = "redis/config/minconns";
@@ -32,7 +32,7 @@ export function FirstRun({ catalog, service, onDone }: { catalog: Catalog; servi
           </li>
           <li class={service ? "done" : ""}>
             <h2>{t.register}</h2>
-            <Copy text="consul services register -name=web -port=80" />
+            <CopyableLine text="consul services register -name=web -port=80" />
             <p class="small faint row" role="status">
               {service ? (
                 <a class="link" href={hrefOf(service)}>
@@ -49,12 +49,12 @@ export function FirstRun({ catalog, service, onDone }: { catalog: Catalog; servi
           {port > 0 && (
             <li>
               <h2>{t.lookUp}</h2>
-              <Copy text={`dig @127.0.0.1 -p ${port} ${shellQuote(name)}`} />
+              <CopyableLine text={`dig @127.0.0.1 -p ${port} ${shellQuote(name)}`} />
             </li>
           )}
           <li class={stored ? "done" : ""}>
             <h2>{t.store}</h2>
-            <Copy text={`consul kv put ${exampleKey} 1`} />
+            <CopyableLine text={`consul kv put ${exampleKey} 1`} />
           </li>
         </ol>
         {service && (

@@ -2,15 +2,15 @@
 import { useMemo } from "preact/hooks";
 import { connectionState } from "../base/agent.ts";
 import { href, route, setQuery } from "../base/router.ts";
-import { day, durationText, hoursText, minute, now, timeText } from "../base/time.ts";
+import { day, durationText, hoursAndMinutesText, minute, now, timeText } from "../base/time.ts";
 import { displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
-import { type Catalog, gossipCheck } from "../catalog/model.ts";
+import { type Catalog, serfCheckId } from "../catalog/model.ts";
 import type { RecentHistory } from "../catalog/history.ts";
 import type { TimeRange } from "../catalog/spans.ts";
 import { t as common } from "../catalog/messages.ts";
-import { Choice, healthLabels, Icon, HealthIcon } from "../parts/parts.ts";
-import { fittingRange, type Lane, lanesOf, outcomeOf } from "./timeline.ts";
+import { SegmentedControl, healthLabels, Icon, HealthIcon } from "../parts/parts.ts";
+import { fittingTimeWindow, type Lane, lanesOf, outcomeOf } from "./timeline.ts";
 import { t } from "./messages.ts";
 
 const lanesMax = 8;
@@ -22,20 +22,20 @@ const ranges = [15, 60, 360, 1440];
 const percentOf = (time: number, { from, to }: TimeRange): number =>
   Math.min(100, Math.max(0, (100 * (time - from)) / (to - from)));
 
-export function Lanes({ catalog, past }: { catalog: Catalog; past: RecentHistory }) {
+export function ProblemTimeline({ catalog, past }: { catalog: Catalog; past: RecentHistory }) {
   const chosen = ranges.find((range) => String(range) === route.value.query.get("range"));
   const start = chosen ? past.start + day - (chosen + 1) * minute : past.start;
   const all = useMemo(() => lanesOf(catalog, past.spans, start), [catalog, past, start]);
   const lanes = all.slice(0, lanesMax);
-  const range = chosen ? chosen * minute : fittingRange(lanes, past.knownFrom, now.value);
+  const range = chosen ? chosen * minute : fittingTimeWindow(lanes, past.knownFrom, now.value);
   const axis = { from: now.value - range, to: now.value };
   const beside = (
     <>
       <span class="grow small faint cut">{past.knownFrom > past.start && t.remembered(timeText(past.knownFrom))}</span>
-      <Choice
+      <SegmentedControl
         label={t.range}
         value={chosen ?? 0}
-        options={[[0, t.auto], ...ranges.map((range) => [range, hoursText(range * minute)] as const)]}
+        options={[[0, t.auto], ...ranges.map((range) => [range, hoursAndMinutesText(range * minute)] as const)]}
         onChange={(range) => setQuery({ range: range ? String(range) : "" })}
       />
       <a class="small faint no-phone roomy" href={href(["events"])}>
@@ -74,7 +74,7 @@ function Row({ lane, past, axis }: { lane: Lane; past: RecentHistory; axis: Time
   const hasFailed =
     kind === "node" &&
     outcome?.health === "crit" &&
-    spans.some(({ check, to }) => check.CheckID === gossipCheck && to >= outcome.to);
+    spans.some(({ check, to }) => check.CheckID === serfCheckId && to >= outcome.to);
   // A service that is still there has lost an instance, and was not removed itself.
   const outcomeKind = outcome?.kind === "removed" && subject?.kind === "service" ? "shrunk" : outcome?.kind;
   const told = outcome && t.outcomes[outcomeKind!](lasted!, hasFailed ? common.lost : healthLabels[outcome.health]);

@@ -16,15 +16,15 @@ import { useCommands } from "../base/commands.ts";
 import { hrefOf, useCatalog } from "../catalog/catalog.ts";
 import { Card, CatalogForbidden, WithCatalog } from "../catalog/detail.tsx";
 import { InstanceDots } from "../catalog/health.tsx";
-import { type Catalog, countOf, healthyCountOf, isUnhealthy, type Service } from "../catalog/model.ts";
+import { type Catalog, countWithHealth, healthyCountOf, isUnhealthy, type Service } from "../catalog/model.ts";
 import { type RecentHistory, useRecentHistory, useStateSince } from "../catalog/history.ts";
 import { CommandButton, copyText, type Health, healthLabels, Icon, HealthIcon } from "../parts/parts.ts";
 import { isHoveredOrFocused, useStableOrder } from "../parts/steady.ts";
-import { useCluster } from "../catalog/members.ts";
-import { clusterDetails, clusterHeadline, clusterMarks } from "../catalog/servers.ts";
+import { useClusterHealth } from "../catalog/members.ts";
+import { clusterHealthExplanation, clusterHeadline, healthByClusterState } from "../catalog/servers.ts";
 import { ClusterCard } from "./cluster-card.tsx";
 import { FirstRun } from "./first-run.tsx";
-import { Lanes } from "./lanes.tsx";
+import { ProblemTimeline } from "./lanes.tsx";
 import { startTimeSourceOf, summaryLine, ProblemList } from "./todo.tsx";
 import { type Problem, problemsOf } from "./problems.ts";
 import { t } from "./messages.ts";
@@ -33,7 +33,7 @@ const tilesMax = 200;
 const sentencesMax = 3;
 
 export function Page() {
-  const cluster = useCluster();
+  const cluster = useClusterHealth();
   const isEmpty = !useCatalog().data?.services.length;
   // A cluster that never had a leader has no catalog.
   if (isEmpty && cluster.state === "leaderless")
@@ -42,19 +42,19 @@ export function Page() {
         <HealthIcon health="down" />
         <div>
           <h1>{clusterHeadline(cluster)}</h1>
-          <p>{clusterDetails(cluster)}</p>
+          <p>{clusterHealthExplanation(cluster)}</p>
         </div>
       </div>
     );
   return <WithCatalog>{(catalog) => <Overview catalog={catalog} cluster={cluster} />}</WithCatalog>;
 }
 
-const needsAttention = ({ state }: ClusterHealth): boolean => isUnhealthy({ health: clusterMarks[state] });
+const needsAttention = ({ state }: ClusterHealth): boolean => isUnhealthy({ health: healthByClusterState[state] });
 
 function Overview({ catalog, cluster }: { catalog: Catalog; cluster: ClusterHealth }) {
   const past = useRecentHistory(catalog);
   const problems = problemsOf(catalog);
-  const servers = needsAttention(cluster) ? { cluster, details: clusterDetails(cluster, past?.changes) } : undefined;
+  const servers = needsAttention(cluster) ? { cluster, details: clusterHealthExplanation(cluster, past?.changes) } : undefined;
   const isCalm = problems.length === 0 && servers === undefined;
   const own = catalog.services.filter(({ name }) => name !== "consul");
   // The guide stays for its later steps when the first service has come.
@@ -69,7 +69,7 @@ function Overview({ catalog, cluster }: { catalog: Catalog; cluster: ClusterHeal
       <div class="stack overview" data-contact={cluster.state === "noQuorum" ? "unreachable" : connectionState.value.kind}>
         {!isCalm && <ProblemList problems={problems} servers={servers} />}
         <div class={past ? "cols two level" : ""}>
-          {past && <Lanes catalog={catalog} past={past} />}
+          {past && <ProblemTimeline catalog={catalog} past={past} />}
           <ClusterCard catalog={catalog} cluster={cluster} past={past} />
         </div>
         <Tiles services={catalog.services} />
@@ -90,7 +90,7 @@ const isOutOfContact = (): boolean => ["lost", "unreachable"].includes(connectio
 /** Names the worst thing that is true. */
 function headlineOf({ catalog: { services }, cluster, problems }: SummaryProps): [Health, string] {
   const ofServices = (health: "down" | "degraded" | "warn" | "starting"): [Health, string] | undefined => {
-    const count = countOf(services, health);
+    const count = countWithHealth(services, health);
     const name = displayName(services.find((one) => one.health === health)?.name ?? "");
     return count > 0 ? [health, t.services(count, name, health)] : undefined;
   };
@@ -99,13 +99,15 @@ function headlineOf({ catalog: { services }, cluster, problems }: SummaryProps):
     return count > 0 ? [health, t.nodes(count, health)] : undefined;
   };
   const ofCluster: [Health, string] | undefined = needsAttention(cluster)
-    ? [clusterMarks[cluster.state], clusterHeadline(cluster)]
+    ? [healthByClusterState[cluster.state], clusterHeadline(cluster)]
     : undefined;
   if (isOutOfContact()) return ["lost", t.unknown];
   if (ofCluster?.[0] === "down") return ofCluster;
   const worst =
     ofServices("down") ?? ofCluster ?? ofServices("degraded") ?? ofNodes("crit") ?? ofServices("warn") ?? ofNodes("warn");
-  return worst ?? ofServices("starting") ?? ["ok", t.passing(countOf(services, "ok"), countOf(services, "maint"))];
+  return (
+    worst ?? ofServices("starting") ?? ["ok", t.passing(countWithHealth(services, "ok"), countWithHealth(services, "maint"))]
+  );
 }
 
 /** The sentences under the headline: the services without a healthy instance, then the others. */
@@ -139,7 +141,7 @@ function Summary(props: SummaryProps) {
   const summary = () => [
     `${datacenter.value}, ${timeText(Date.now(), "exact")}: ${headline}`,
     sentences,
-    needsAttention(cluster) && `- ${clusterDetails(cluster, past?.changes)}`,
+    needsAttention(cluster) && `- ${clusterHealthExplanation(cluster, past?.changes)}`,
     ...problems.map((problem) => summaryLine(problem, since(startTimeSourceOf(problem)))),
     location.href,
   ];

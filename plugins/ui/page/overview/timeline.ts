@@ -57,7 +57,7 @@ const rangeMin = 10_000;
 const fittingMinutes = [0.5, 1, 2, 3, 4, 8, 12, 16, 24, 40, 60, 120, 180, 240, 360, 480, 720, 1080, 1440];
 
 /** The shortest range, in milliseconds, that holds the lanes' spans, or else all that is known. */
-export function fittingRange(lanes: readonly Lane[], knownFrom: number, now: number): number {
+export function fittingTimeWindow(lanes: readonly Lane[], knownFrom: number, now: number): number {
   const oldest = Math.min(...lanes.map(({ spans }) => spans.at(-1)?.from ?? Infinity));
   const age = now - (oldest < Infinity ? oldest : knownFrom);
   const round = 60_000 * (fittingMinutes.find((minutes) => minutes * 60_000 > age) ?? fittingMinutes.at(-1)!);
@@ -65,7 +65,7 @@ export function fittingRange(lanes: readonly Lane[], knownFrom: number, now: num
   return Math.min(round, Math.max(rangeMin, 1.04 * (now - knownFrom)));
 }
 
-export interface Outcome extends HealthPeriod {
+export interface ProblemOutcome extends HealthPeriod {
   /** "recovered" needs a check that passes again. The removal of a failing one is no recovery. */
   readonly kind: "lasts" | "recovered" | "removed" | "started" | "ended";
   /** The number of separate times that it had a problem. */
@@ -73,7 +73,7 @@ export interface Outcome extends HealthPeriod {
 }
 
 /** Tells the present state if it does not pass, or else the end of the latest problem. */
-export function outcomeOf(periods: readonly HealthPeriod[], spans: readonly FailureSpan[]): Outcome | undefined {
+export function outcomeOf(periods: readonly HealthPeriod[], spans: readonly FailureSpan[]): ProblemOutcome | undefined {
   const last = periods.at(-1);
   if (last === undefined) return undefined;
   const troubled = periods.filter(isUnhealthy);

@@ -1,6 +1,6 @@
 import { useRef, useState } from "preact/hooks";
 import type { ClusterHealth } from "../../rules/cluster.ts";
-import { features } from "../base/agent.ts";
+import { apiExtensionSupport } from "../base/agent.ts";
 import { useRowCommands } from "../base/commands.ts";
 import { href } from "../base/router.ts";
 import { durationText, now, timeText } from "../base/time.ts";
@@ -10,7 +10,7 @@ import { Since } from "../catalog/health.tsx";
 import { healthyCountOf } from "../catalog/model.ts";
 import { useStateSince } from "../catalog/history.ts";
 import { commandsOf, maintenanceCommand, removeCommand, rerunCheckCommand } from "../catalog/repairs.tsx";
-import { clusterMarks } from "../catalog/servers.ts";
+import { healthByClusterState } from "../catalog/servers.ts";
 import { t as common } from "../catalog/messages.ts";
 import { CommandButton, healthLabels, HealthIcon, Menu } from "../parts/parts.ts";
 import { isHoveredOrFocused, useStableOrder, useRowNavigation } from "../parts/steady.ts";
@@ -55,10 +55,14 @@ export function ProblemList({ problems, servers }: TodoProps) {
 
 function ServersItem({ cluster, details }: NonNullable<TodoProps["servers"]>) {
   const isQuorumLost = cluster.state === "leaderless" && cluster.votersAlive < cluster.quorum;
-  const advice = isQuorumLost ? t.restoreQuorum : clusterMarks[cluster.state] === "down" ? t.checkServers : t.restoreServer;
+  const advice = isQuorumLost
+    ? t.restoreQuorum
+    : healthByClusterState[cluster.state] === "down"
+      ? t.checkServers
+      : t.restoreServer;
   return (
     <li>
-      <HealthIcon health={clusterMarks[cluster.state]} spoken />
+      <HealthIcon health={healthByClusterState[cluster.state]} spoken />
       <div class="what wide">
         <div class="who">
           <a href={href(["cluster"])}>{advice}</a>
@@ -162,7 +166,7 @@ function Item({ problem }: { problem: Problem }) {
 function Age({ problem }: { problem: Problem }) {
   const since = useStateSince()(startTimeSourceOf(problem));
   const [seenAt] = useState(Date.now);
-  if (since === undefined && features.value.since !== false) return <div class="since" />;
+  if (since === undefined && apiExtensionSupport.value.since !== false) return <div class="since" />;
   return (
     <div class="since small">
       <b>

@@ -4,7 +4,7 @@ import { agentLost } from "../base/agent.ts";
 import type { Command } from "../base/commands.ts";
 import { settings } from "../base/settings.ts";
 import { Icon } from "./marks.tsx";
-import { runAction } from "./notices.tsx";
+import { runAndNotifyOnError } from "./notices.tsx";
 import { t } from "./messages.ts";
 
 interface ButtonProps {
@@ -34,7 +34,7 @@ export function Button({ class: look = "", icon, label, writes, off, busy, submi
     event.preventDefault();
     if (busyWidth > 0) return;
     setBusyWidth((event.currentTarget as HTMLElement).offsetWidth);
-    await runAction({ run: onClick, writes });
+    await runAndNotifyOnError({ run: onClick, writes });
     setBusyWidth(0);
   };
   return (

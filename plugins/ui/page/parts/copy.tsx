@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { displayName } from "../base/messages.ts";
 import { Icon } from "./marks.tsx";
-import { runAction, notify } from "./notices.tsx";
+import { runAndNotifyOnError, notify } from "./notices.tsx";
 import { t } from "./messages.ts";
 
 const checkTime = 2000;
@@ -25,7 +25,7 @@ export async function copyText(text: string): Promise<void> {
 }
 
 /** A line that copies itself. A `long` one wraps. */
-export function Copy({ text, long }: { text: string; long?: boolean }) {
+export function CopyableLine({ text, long }: { text: string; long?: boolean }) {
   const [copied, setCopied] = useState(false);
   const run = async () => {
     await toClipboard(text);
@@ -33,7 +33,7 @@ export function Copy({ text, long }: { text: string; long?: boolean }) {
     setTimeout(() => setCopied(false), checkTime);
   };
   return (
-    <button type="button" class={long ? "copy long" : "copy"} onClick={() => runAction({ run })}>
+    <button type="button" class={long ? "copy long" : "copy"} onClick={() => runAndNotifyOnError({ run })}>
       <span class="sr" aria-live="polite">
         {copied ? t.copied : t.copy}
       </span>

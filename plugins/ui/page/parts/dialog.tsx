@@ -20,7 +20,7 @@ export function closeDialog(): void {
 }
 
 /** Everything outside an open dialog is inert, so the notices move into it. */
-export const OpenDialog = () => open.value ?? <Notices />;
+export const ActiveDialogOrNotices = () => open.value ?? <Notices />;
 
 export function Modal({ label, children }: { label: string; children: ComponentChildren }) {
   const element = useRef<HTMLDialogElement>(null);

@@ -1,9 +1,9 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Command, isAllowed } from "../base/commands.ts";
-import { moveFocus } from "./choice.tsx";
+import { moveFocusByArrowKey } from "./choice.tsx";
 import { Icon } from "./marks.tsx";
-import { runAction } from "./notices.tsx";
+import { runAndNotifyOnError } from "./notices.tsx";
 
 /** A button that opens a list of commands. Without `children` it shows three dots. */
 export function Menu(props: { label: string; commands: readonly Command[]; class?: string; children?: ComponentChildren }) {
@@ -18,13 +18,13 @@ export function Menu(props: { label: string; commands: readonly Command[]; class
     setOpen(false);
   };
   const onKeyDown = (event: KeyboardEvent) => {
-    if (event.key !== "Escape") return moveFocus(event);
+    if (event.key !== "Escape") return moveFocusByArrowKey(event);
     event.preventDefault();
     close();
   };
   const choose = (command: Command) => {
     close();
-    void runAction(command);
+    void runAndNotifyOnError(command);
   };
   return (
     <div class="drop" onFocusOut={(event) => event.currentTarget.contains(event.relatedTarget as Node) || setOpen(false)}>

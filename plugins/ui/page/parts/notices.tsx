@@ -2,8 +2,8 @@
 import { signal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 import { statusOf } from "../base/api.ts";
-import { readDenial } from "../base/denial.ts";
-import { refresh } from "../base/live.ts";
+import { parsePermissionDenied } from "../base/denial.ts";
+import { refreshLiveQueries } from "../base/live.ts";
 import { datacenter, href, route } from "../base/router.ts";
 import { minute } from "../base/time.ts";
 import { type Health, Icon, HealthIcon } from "./marks.tsx";
@@ -38,13 +38,13 @@ function dismiss(notice: Notice): void {
 }
 
 /** Runs an action and shows its failure. Never rejects. */
-export async function runAction({ run, writes }: { run: () => unknown; writes?: boolean | undefined }): Promise<void> {
+export async function runAndNotifyOnError({ run, writes }: { run: () => unknown; writes?: boolean | undefined }): Promise<void> {
   try {
     await run();
   } catch (error) {
     notify({ health: "crit", ...explainError(error) });
   }
-  if (writes) refresh();
+  if (writes) refreshLiveQueries();
 }
 
 export function explainError(error: unknown): { text: string; details: string } {
@@ -57,9 +57,9 @@ export function explainError(error: unknown): { text: string; details: string } 
   return { text: /No cluster leader/.test(details) ? t.leaderless : t.failed, details };
 }
 
-export function Details({ text, details }: Notice) {
+export function NoticeErrorDetails({ text, details }: Notice) {
   if (!details) return null;
-  const denial = readDenial(details);
+  const denial = parsePermissionDenied(details);
   if (denial)
     return (
       <div class="small">
@@ -99,7 +99,7 @@ export function Notices() {
 }
 
 function Cards({ class: look, shown }: { class: string; shown: readonly Shown[] }) {
-  const undo = (notice: Notice) => runAction({ writes: true, run: () => notice.undo?.().then(() => dismiss(notice)) });
+  const undo = (notice: Notice) => runAndNotifyOnError({ writes: true, run: () => notice.undo?.().then(() => dismiss(notice)) });
   return (
     <div class={look} role="status">
       {shown.map((notice) => (
@@ -107,7 +107,7 @@ function Cards({ class: look, shown }: { class: string; shown: readonly Shown[] 
           <HealthIcon health={notice.health ?? "ok"} />
           <div class="grow">
             {notice.text}
-            <Details {...notice} />
+            <NoticeErrorDetails {...notice} />
           </div>
           {notice.undo && (
             <button type="button" class="btn tiny" onClick={() => undo(notice)}>

@@ -1,14 +1,14 @@
 /** The cards that stand in the place of data. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { readDenial } from "../base/denial.ts";
+import { parsePermissionDenied } from "../base/denial.ts";
 import { type LiveResult, useLive } from "../base/live.ts";
 import { minute } from "../base/time.ts";
 import { href, setQuery } from "../base/router.ts";
 import { Button } from "./button.tsx";
-import { Copy } from "./copy.tsx";
+import { CopyableLine } from "./copy.tsx";
 import { Icon } from "./marks.tsx";
-import { Details, explainError } from "./notices.tsx";
+import { NoticeErrorDetails, explainError } from "./notices.tsx";
 import { t } from "./messages.ts";
 
 const loadingDelay = 300;
@@ -66,7 +66,7 @@ export function NoPermission({ things, rule }: Permission) {
   return (
     <Empty icon="lock" title={t.mayNotRead(things)}>
       <p class="dim">{t.ruleNeeded(things)}</p>
-      <Copy text={rule} long />
+      <CopyableLine text={rule} long />
       {token && (
         <p class="small dim">
           {t.accessor} <code>{token.AccessorID}</code>
@@ -86,14 +86,14 @@ export function Failure({ error }: { error: unknown }) {
   return (
     <Empty icon="x" title={t.unreadable}>
       <p class="dim">{explained.text}</p>
-      <Details {...explained} />
+      <NoticeErrorDetails {...explained} />
     </Empty>
   );
 }
 
 /** Says why a live query has no data. */
-export function Pending({ live: { error }, things, rule }: { live: LiveResult<unknown> } & Permission) {
+export function LoadingOrError({ live: { error }, things, rule }: { live: LiveResult<unknown> } & Permission) {
   if (error === undefined) return <Loading />;
   if (error.status !== 403) return <Failure error={error} />;
-  return <NoPermission things={things} rule={readDenial(error.message)?.rule ?? rule} />;
+  return <NoPermission things={things} rule={parsePermissionDenied(error.message)?.rule ?? rule} />;
 }

@@ -4,9 +4,9 @@ import { isLocalDatacenter, datacenter, queryText } from "../base/router.ts";
 import { shellQuote, displayName } from "../base/messages.ts";
 import { Card, type Property, PropertyList, metaProperties } from "../catalog/detail.tsx";
 import { isInDns, groupBy, type Instance, type Service } from "../catalog/model.ts";
-import { dnsName, namesOf } from "../catalog/repairs.tsx";
+import { dnsName, shortNameList } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/messages.ts";
-import { Button, Copy, copyText, Failure, Loading } from "../parts/parts.ts";
+import { Button, CopyableLine, copyText, Failure, Loading } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 
 const namedMax = 4;
@@ -19,7 +19,7 @@ function some(values: readonly string[]): string {
   return common.list(distinct.slice(0, namedMax).map(displayName), distinct.length - namedMax);
 }
 
-export function Aside({ service }: { service: Service }) {
+export function ServiceInfoSidebar({ service }: { service: Service }) {
   const records = service.instances.map(({ record }) => record);
   const commonMeta = Object.entries(records[0]?.Meta ?? {}).filter(([name, value]) =>
     records.every(({ Meta }) => Meta?.[name] === value),
@@ -52,9 +52,9 @@ function Reach({ service }: { service: Service }) {
     <Card title={t.reach}>
       <div class="pad stack reach">
         {names.map((name) => (
-          <Copy key={name} text={dnsName({ kind, name })} />
+          <CopyableLine key={name} text={dnsName({ kind, name })} />
         ))}
-        <Copy long text={`curl ${shellQuote(url.replace("http://", ""))}`} />
+        <CopyableLine long text={`curl ${shellQuote(url.replace("http://", ""))}`} />
         <p class="small faint">{isLabel(name) ? t.dnsAnswers(some(inDns.map(({ address }) => address))) : t.noLabel}</p>
       </div>
     </Card>
@@ -71,7 +71,7 @@ export function Metadata({ service }: { service: Service }) {
   return (
     <>
       {groups.slice(0, shownMax).map(([key, instances]) => (
-        <Card key={key} title={namesOf(instances)}>
+        <Card key={key} title={shortNameList(instances)}>
           <PropertyList facts={factsOf(instances[0] as Instance)} />
         </Card>
       ))}
@@ -80,7 +80,7 @@ export function Metadata({ service }: { service: Service }) {
   );
 }
 
-export function Json({ service }: { service: Service }) {
+export function ServiceJsonView({ service }: { service: Service }) {
   const { data, error } = useLive<unknown[]>(healthPath(service));
   if (!data) return error ? <Failure error={error} /> : <Loading />;
   const beside = (

@@ -1,9 +1,9 @@
-import { awaitsResult } from "../../rules/health.ts";
+import { awaitsFirstResult } from "../../rules/health.ts";
 import { useLive } from "../base/live.ts";
 import { durationText, now } from "../base/time.ts";
 import { shellQuote, displayName } from "../base/messages.ts";
 import { type Check, healthOf, type Instance } from "../catalog/model.ts";
-import { checkPath } from "../catalog/owner.ts";
+import { checkRunApiPath } from "../catalog/owner.ts";
 import { runCheckCommand } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/messages.ts";
 import { Button, CommandButton, copyText, HealthIcon } from "../parts/parts.ts";
@@ -26,7 +26,7 @@ export function CheckCard(props: { check: Check; instance: Instance; polls: bool
   const ofSidecar = instance.sidecars.some(({ record }) => record.ID === check.ServiceID);
   const health = healthOf(check);
   const brief = health === "ok" && !whole;
-  const runs = useLive<Runs>(polls && !brief ? checkPath("runs", node, check) : undefined).data;
+  const runs = useLive<Runs>(polls && !brief ? checkRunApiPath("runs", node, check) : undefined).data;
   const title = (
     <>
       <HealthIcon health={health} spoken />
@@ -70,7 +70,7 @@ export function CheckCard(props: { check: Check; instance: Instance; polls: bool
           {["", ...rest].join("\n")}
         </pre>
       )}
-      {!output && awaitsResult(check) && <p class="small dim">{t.noResult}</p>}
+      {!output && awaitsFirstResult(check) && <p class="small dim">{t.noResult}</p>}
       {check.Notes && <p class="small dim">{check.Notes}</p>}
       {runs && <Schedule {...runs} />}
     </div>

@@ -5,7 +5,7 @@ import { Card } from "../catalog/detail.tsx";
 import { groupBy, type Instance, isUnhealthy, type Service } from "../catalog/model.ts";
 import { type RecentHistory, useChanges } from "../catalog/history.ts";
 import { t as common } from "../catalog/messages.ts";
-import { Line } from "../events/line.tsx";
+import { EventGroupRow } from "../events/line.tsx";
 import { type EventGroup, eventGroupsOf } from "../events/event-groups.ts";
 import { t } from "./messages.ts";
 
@@ -42,7 +42,7 @@ export function PrecedingEvents({ service, past, since }: { service: Service; pa
       <div class="chronicle">
         <ul class="feed">
           {latest.slice(0, leadUpMax).map((group) => (
-            <Line key={group.id} group={group} end={endOf(group)} />
+            <EventGroupRow key={group.id} group={group} end={endOf(group)} />
           ))}
         </ul>
       </div>
@@ -69,7 +69,7 @@ export function History({ service, past }: { service: Service; past: RecentHisto
       <div class="chronicle">
         <ul class="feed">
           {groups?.slice(0, historyMax).map((group) => (
-            <Line key={group.id} group={group} end={t.ago(durationText(Date.now() - group.at))} />
+            <EventGroupRow key={group.id} group={group} end={t.ago(durationText(Date.now() - group.at))} />
           ))}
         </ul>
       </div>

@@ -3,12 +3,12 @@ import { useRowCommands } from "../base/commands.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
 import { hrefOf } from "../catalog/catalog.ts";
-import { HealthTimeline, State } from "../catalog/health.tsx";
+import { HealthTimeline, HealthWithSince } from "../catalog/health.tsx";
 import { InstanceButtons, InstanceLabels, InstanceTable } from "../catalog/instances.tsx";
-import { isInDns, endpointOf, gossipCheck, healthOf, type Instance, type Service, severity } from "../catalog/model.ts";
+import { isInDns, hostPortOf, serfCheckId, healthOf, type Instance, type Service, severity } from "../catalog/model.ts";
 import type { RecentHistory } from "../catalog/history.ts";
 import { commandsOf } from "../catalog/repairs.tsx";
-import { leadingTokens, matcher } from "../catalog/search.ts";
+import { leadingFiltersPattern, matcher } from "../catalog/search.ts";
 import { t as common } from "../catalog/messages.ts";
 import { HealthIcon, SearchField } from "../parts/parts.ts";
 import { isHoveredOrFocused, useStableOrder, useRowNavigation } from "../parts/steady.ts";
@@ -59,7 +59,7 @@ function Many({ service: { instances }, chosen, past }: InstancesProps) {
           <Row key={open.key} instance={open} chosen={open.key === chosen} polls past={past} />
         </section>
       )}
-      <SearchField label={t.searchInstances} value={text} tokens={leadingTokens} onInput={(q) => setQuery({ q })} />
+      <SearchField label={t.searchInstances} value={text} tokens={leadingFiltersPattern} onInput={(q) => setQuery({ q })} />
       <section class="card">
         {found.length > 0 ? (
           <InstanceTable instances={found} by="node" past={past} />
@@ -86,7 +86,7 @@ function Row({ instance, chosen, polls, past }: RowProps) {
   useLayoutEffect(() => void (chosen && element.current?.querySelector("a")?.focus()), [chosen]);
   const open = chosen || health !== "ok";
   const checks = instance.checks
-    .filter((check) => check.CheckID !== gossipCheck || node.agent === "lost")
+    .filter((check) => check.CheckID !== serfCheckId || node.agent === "lost")
     .sort((a, b) => severity[healthOf(b)] - severity[healthOf(a)]);
   const toggle = (event: MouseEvent) => {
     if (event.ctrlKey || event.metaKey) return;
@@ -105,11 +105,13 @@ function Row({ instance, chosen, polls, past }: RowProps) {
         <HealthIcon health={health} spoken />
         <div class="which">
           <a class="cut" href={hrefOf(instance)} aria-expanded={open} onClick={toggle}>
-            <b>{displayName(node.name)}</b> <span class="faint mono no-phone">{displayName(endpointOf(instance))}</span>
+            <b>{displayName(node.name)}</b> <span class="faint mono no-phone">{displayName(hostPortOf(instance))}</span>
           </a>
           <InstanceLabels instance={instance} />
         </div>
-        <div class="small no-phone dim">{health === "ok" ? t.passingWith(checks.length) : <State subject={instance} />}</div>
+        <div class="small no-phone dim">
+          {health === "ok" ? t.passingWith(checks.length) : <HealthWithSince subject={instance} />}
+        </div>
         <div class="no-phone day-pulse">{past && <HealthTimeline subject={instance} past={past} />}</div>
         <InstanceButtons instance={instance} />
       </div>
@@ -124,7 +126,7 @@ function Row({ instance, chosen, polls, past }: RowProps) {
         <div class="check small dim">
           <p>
             <code>
-              {displayName(record.ID)} · {displayName(endpointOf(instance))}
+              {displayName(record.ID)} · {displayName(hostPortOf(instance))}
             </code>{" "}
             ·{" "}
             <a class="link" href={hrefOf(node)}>
@@ -135,7 +137,7 @@ function Row({ instance, chosen, polls, past }: RowProps) {
             <p key={sidecar.key}>
               {common.sidecar}{" "}
               <code>
-                {displayName(sidecar.record.ID)} · {displayName(endpointOf(sidecar))}
+                {displayName(sidecar.record.ID)} · {displayName(hostPortOf(sidecar))}
               </code>
             </p>
           ))}

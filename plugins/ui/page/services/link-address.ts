@@ -2,7 +2,7 @@
  * Fills the placeholders of a link on services, and encodes spaces and the like. Undefined unless
  * the result is a web address. Settings asks the same function, so a link that it accepts shows.
  */
-export function linkAddress(
+export function expandLinkTemplate(
   template: string,
   { service, datacenter }: { service: string; datacenter: string },
 ): string | undefined {

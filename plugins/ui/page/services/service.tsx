@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { features } from "../base/agent.ts";
+import { apiExtensionSupport } from "../base/agent.ts";
 import { pageConfig } from "../base/base.ts";
 import { datacenter, href, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
@@ -12,7 +12,7 @@ import {
   isInDns,
   type Catalog,
   underlyingStateOf,
-  countOf,
+  countWithHealth,
   healthyCountOf,
   isUnhealthy,
   nodeScopedKey,
@@ -21,10 +21,10 @@ import {
 import { useRecentHistory, useStateSince } from "../catalog/history.ts";
 import { t as common } from "../catalog/messages.ts";
 import { Failure, healthLabels, Icon, Loading, Tabs, UndoNotices } from "../parts/parts.ts";
-import { Aside, Json, Metadata } from "./aside.tsx";
+import { ServiceInfoSidebar, ServiceJsonView, Metadata } from "./aside.tsx";
 import { History, PrecedingEvents } from "./history.tsx";
 import { Instances } from "./instances.tsx";
-import { linkAddress } from "./link-address.ts";
+import { expandLinkTemplate } from "./link-address.ts";
 import { t } from "./messages.ts";
 
 const consulTabs = new Map([
@@ -49,7 +49,7 @@ export function ServicePage({ service, catalog }: { service: Service; catalog: C
   const labels = {
     "": `${common.instances} ${formatCount(service.instances.length)}`,
     topology: t.topology,
-    ...(features.value.changes && { history: t.history }),
+    ...(apiExtensionSupport.value.changes && { history: t.history }),
     metadata: t.metadata,
     json: "JSON",
   };
@@ -80,9 +80,9 @@ export function ServicePage({ service, catalog }: { service: Service; catalog: C
             )}
             {tab === "history" && past && <History service={service} past={past} />}
             {tab === "metadata" && <Metadata service={service} />}
-            {tab === "json" && <Json service={service} />}
+            {tab === "json" && <ServiceJsonView service={service} />}
           </div>
-          <Aside service={service} />
+          <ServiceInfoSidebar service={service} />
         </div>
       )}
     </>
@@ -109,7 +109,7 @@ function Verdict({ service, since }: { service: Service; since: number | undefin
   return (
     <p class="dim verdict">
       {cause !== health && <b>{t.verdict(healthLabels[health])}</b>}
-      {t.affected(countOf(instances, cause), instances.length, t.states[cause], since !== undefined)}
+      {t.affected(countWithHealth(instances, cause), instances.length, t.states[cause], since !== undefined)}
       {since !== undefined && (
         <>
           <b>
@@ -126,7 +126,7 @@ function Verdict({ service, since }: { service: Service; since: number | undefin
 /** The dashboard of the agent's configuration, and the user's own links. */
 function Links({ service }: { service: Service }) {
   return [{ name: t.dashboard, url: pageConfig.dashboard ?? "" }, ...settings.links.value].map(({ name, url }, at) => {
-    const address = linkAddress(url, { service: service.name, datacenter: datacenter.value });
+    const address = expandLinkTemplate(url, { service: service.name, datacenter: datacenter.value });
     return (
       address && (
         <a key={url} class="btn no-phone" href={address} target="_blank" rel="noreferrer">

@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
 import { settings } from "../base/settings.ts";
 import { Button, closeDialog, Dialog, openDialog } from "../parts/parts.ts";
-import { linkAddress } from "../services/link-address.ts";
+import { expandLinkTemplate } from "../services/link-address.ts";
 import { t } from "./messages.ts";
 
 const { links } = settings;
 
-export function Links() {
+export function ServiceLinksEditor() {
   return (
     <div class="stack links">
       {links.value.map((link) => (
@@ -32,7 +32,7 @@ export function Links() {
 
 function NewLink() {
   const [link, setLink] = useState({ name: "", url: "" });
-  const isComplete = link.name !== "" && linkAddress(link.url, { service: "web", datacenter: "dc1" }) !== undefined;
+  const isComplete = link.name !== "" && expandLinkTemplate(link.url, { service: "web", datacenter: "dc1" }) !== undefined;
   const add = () => {
     links.value = [...links.value, link];
     closeDialog();

@@ -6,12 +6,12 @@
  */
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { ownVersion, self } from "../base/agent.ts";
+import { agentVersionText, self } from "../base/agent.ts";
 import { isTokenSaved, settings } from "../base/settings.ts";
 import { displayName } from "../base/messages.ts";
-import { Choice } from "../parts/parts.ts";
-import { Links } from "./links.tsx";
-import { moveFocus } from "../parts/choice.tsx";
+import { SegmentedControl } from "../parts/parts.ts";
+import { ServiceLinksEditor } from "./links.tsx";
+import { moveFocusByArrowKey } from "../parts/choice.tsx";
 import { t } from "./messages.ts";
 import { Token } from "./token.tsx";
 
@@ -25,7 +25,7 @@ export function Page() {
       <div class="settings">
         <Setting title={t.language}>
           <div>
-            <Choice<"en" | "zh">
+            <SegmentedControl<"en" | "zh">
               label={t.language}
               value={settings.language.value}
               options={[
@@ -45,12 +45,12 @@ export function Page() {
         <Switch {...t.live} state={settings.live} />
         <Switch {...t.readOnly} state={settings.readOnly} />
         <Setting title={t.links} hint={t.linksHint}>
-          <Links />
+          <ServiceLinksEditor />
         </Setting>
         <Switch {...t.singleKeys} state={settings.singleKeys} />
         <Setting title={t.about}>
           <p class="dim">
-            {t.privacy} {agent && t.agent({ name: displayName(agent.NodeName), version: ownVersion() })}
+            {t.privacy} {agent && t.agent({ name: displayName(agent.NodeName), version: agentVersionText() })}
           </p>
         </Setting>
       </div>
@@ -91,7 +91,7 @@ function Switch({ state, effect, ...heading }: { title: string; hint?: string; e
 
 function Look() {
   return (
-    <div class="pick" role="toolbar" aria-label={t.look} onKeyDown={moveFocus}>
+    <div class="pick" role="toolbar" aria-label={t.look} onKeyDown={moveFocusByArrowKey}>
       {(["system", "light", "dark"] as const).map((theme) => (
         <button
           key={theme}

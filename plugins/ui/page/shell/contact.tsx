@@ -1,11 +1,11 @@
 import type { ComponentChildren } from "preact";
-import { connectionState, ownVersion, self, reconnectNow } from "../base/agent.ts";
+import { connectionState, agentVersionText, self, reconnectNow } from "../base/agent.ts";
 import { datacenter, href, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { durationText, now, timeText } from "../base/time.ts";
 import { displayName } from "../base/messages.ts";
-import { useCluster } from "../catalog/members.ts";
-import { clusterDetails } from "../catalog/servers.ts";
+import { useClusterHealth } from "../catalog/members.ts";
+import { clusterHealthExplanation } from "../catalog/servers.ts";
 import { Button, type Health, HealthIcon } from "../parts/parts.ts";
 import { switchLanguage, t } from "./messages.ts";
 
@@ -23,7 +23,7 @@ export function ConnectionIndicator() {
           {t.other.name}
         </button>
       </div>
-      {config && <div class="faint cut">{`${t.agent} ${displayName(config.NodeName)} · ${ownVersion()}`}</div>}
+      {config && <div class="faint cut">{`${t.agent} ${displayName(config.NodeName)} · ${agentVersionText()}`}</div>}
     </div>
   );
 }
@@ -57,7 +57,7 @@ export function ConnectionBanner() {
 
 function Leaderless() {
   return (
-    <Banner health="crit" title={t.noLeader} text={`${t.readingWorks} ${clusterDetails(useCluster())}`}>
+    <Banner health="crit" title={t.noLeader} text={`${t.readingWorks} ${clusterHealthExplanation(useClusterHealth())}`}>
       <a class="btn tiny" href={href(["cluster"])}>
         {t.recover}
       </a>

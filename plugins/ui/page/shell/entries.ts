@@ -1,5 +1,5 @@
 /** The entries of the palette. "@" asks for nodes only, "/" for keys, ">" for actions. */
-import { features } from "../base/agent.ts";
+import { apiExtensionSupport } from "../base/agent.ts";
 import { type Command, isAllowed } from "../base/commands.ts";
 import { href } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
@@ -11,8 +11,8 @@ import { useStateSince } from "../catalog/history.ts";
 import { dnsName, maintenanceCommand, removeCommand, rerunCheckCommand } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/messages.ts";
 import { keyHref } from "../kv/address.ts";
-import { foldersOf } from "../kv/store/pairs.ts";
-import { useFoundNames } from "../kv/worker/names.ts";
+import { ancestorFolders } from "../kv/store/pairs.ts";
+import { useKeyNameSearch } from "../kv/worker/names.ts";
 import { copyText, type Health, healthLabels } from "../parts/parts.ts";
 import { recentDestinations } from "./tab.tsx";
 import { pageNames, paletteMessages as t, switchLanguage } from "./messages.ts";
@@ -44,7 +44,7 @@ export function usePaletteEntries(
   const matches = (label: string) => searchWords.every((term) => label.toLowerCase().includes(term));
   const { services = [], nodes = [] } = useCatalog().data ?? {};
   const wantsKeys = only === "/" || (only === "" && word !== "");
-  const keys = useFoundNames(wantsKeys ? searchWords.join(" ") : undefined, manyMax);
+  const keys = useKeyNameSearch(wantsKeys ? searchWords.join(" ") : undefined, manyMax);
   const destinationOf = useDestinations();
   const best = <One extends Service | Node>(all: readonly One[], fits: (name: string) => boolean) => {
     const rank = ({ name }: One) => (searchWords.includes(name.toLowerCase()) ? 2 : Number(name.toLowerCase().startsWith(word)));
@@ -81,7 +81,7 @@ export function usePaletteEntries(
     })),
     ...keyDestinations(keys, matches, keysMax),
   ];
-  if (named && matches(named.name) && features.value.changes)
+  if (named && matches(named.name) && apiExtensionSupport.value.changes)
     destinations.push({
       label: t.eventsAbout(displayName(named.name)),
       icon: "events",
@@ -116,7 +116,7 @@ function keyDestinations(keys: readonly string[], matches: (key: string) => bool
   for (const key of keys) {
     if (found.size >= limit) break;
     if (!matches(key)) continue;
-    found.add(foldersOf(key).find(matches) ?? key).add(key);
+    found.add(ancestorFolders(key).find(matches) ?? key).add(key);
   }
   return [...found].map((key) => {
     const icon = key.endsWith("/") ? "folder" : "file";

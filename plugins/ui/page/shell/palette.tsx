@@ -2,7 +2,7 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 import { type Command, registeredCommands } from "../base/commands.ts";
 import { navigate } from "../base/router.ts";
-import { runAction, closeDialog, Icon, HealthIcon, Modal, openDialog } from "../parts/parts.ts";
+import { runAndNotifyOnError, closeDialog, Icon, HealthIcon, Modal, openDialog } from "../parts/parts.ts";
 import { type PaletteEntry, usePaletteEntries } from "./entries.ts";
 import { paletteMessages as t } from "./messages.ts";
 
@@ -11,7 +11,7 @@ export const openPalette = (): void => openDialog(<Palette offered={registeredCo
 function choose(entry: PaletteEntry | undefined, { ctrlKey, metaKey }: MouseEvent | KeyboardEvent): void {
   if (entry === undefined) return;
   closeDialog();
-  if ("run" in entry) void runAction(entry);
+  if ("run" in entry) void runAndNotifyOnError(entry);
   else if (ctrlKey || metaKey) open(entry.href, "_blank");
   else navigate(entry.href);
 }

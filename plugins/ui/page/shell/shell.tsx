@@ -17,12 +17,12 @@ import { useKeys } from "../base/keyboard.ts";
 import { datacenter, href, navigate, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { useCatalog } from "../catalog/catalog.ts";
-import { runAction, Button, closeDialog, Failure, Loading, OpenDialog, openDialog } from "../parts/parts.ts";
+import { runAndNotifyOnError, Button, closeDialog, Failure, Loading, ActiveDialogOrNotices, openDialog } from "../parts/parts.ts";
 import { ShortcutsDialog } from "./all-keys.tsx";
 import { ConnectionBanner } from "./contact.tsx";
 import { pages, sections } from "./pages.ts";
 import { openPalette } from "./palette.tsx";
-import { Dock, SideBar } from "./side-bar.tsx";
+import { BottomNavBar, SideBar } from "./side-bar.tsx";
 import { BrowserTabStatus } from "./tab.tsx";
 import { t } from "./messages.ts";
 
@@ -42,7 +42,7 @@ export function Shell() {
     return (
       <>
         <CurrentPage key={page} name={page} />
-        <OpenDialog />
+        <ActiveDialogOrNotices />
       </>
     );
   return (
@@ -52,9 +52,9 @@ export function Shell() {
         <ConnectionBanner />
         <CurrentPage key={`${cacheScope.value} ${page}`} name={page} />
       </main>
-      <Dock />
+      <BottomNavBar />
       <BrowserTabStatus />
-      <OpenDialog />
+      <ActiveDialogOrNotices />
     </>
   );
 }
@@ -72,7 +72,7 @@ const commandKeys = [..."abcdefhilmnpqrstuvwyz"];
 
 function runCommand(key: string): unknown {
   const command = registeredCommands().find((command) => command.key === key);
-  return command !== undefined && runAction(command);
+  return command !== undefined && runAndNotifyOnError(command);
 }
 
 function applySettings(): void {

@@ -2,7 +2,7 @@ import { useLive } from "../base/live.ts";
 import { datacenter, href, navigate, route } from "../base/router.ts";
 import { minute } from "../base/time.ts";
 import { useCatalog } from "../catalog/catalog.ts";
-import { countOf } from "../catalog/model.ts";
+import { countWithHealth } from "../catalog/model.ts";
 import { Icon, Logo, HealthIcon, Menu } from "../parts/parts.ts";
 import { ConnectionIndicator } from "./contact.tsx";
 import { sections } from "./pages.ts";
@@ -23,7 +23,10 @@ function useFailing() {
   const { data } = useCatalog();
   return (page: string) =>
     alarming
-      .map((health) => ({ health, count: data && (page === "services" || page === "nodes") ? countOf(data[page], health) : 0 }))
+      .map((health) => ({
+        health,
+        count: data && (page === "services" || page === "nodes") ? countWithHealth(data[page], health) : 0,
+      }))
       .filter(({ count }) => count > 0);
 }
 
@@ -85,7 +88,7 @@ function Datacenters() {
   );
 }
 
-export function Dock() {
+export function BottomNavBar() {
   const failing = useFailing();
   const others = [...names.slice(dockedMax), "settings"].map((page) => ({
     label: pageNames[page] as string,

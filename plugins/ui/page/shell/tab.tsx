@@ -5,7 +5,7 @@ import { assetUrl } from "../base/base.ts";
 import { route } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
 import { useCatalog } from "../catalog/catalog.ts";
-import { countOf } from "../catalog/model.ts";
+import { countWithHealth } from "../catalog/model.ts";
 import { healthLabels } from "../parts/parts.ts";
 import { pageNames, t } from "./messages.ts";
 
@@ -24,12 +24,13 @@ export function BrowserTabStatus() {
     .map(({ name, health }) => `${displayName(name)} ${healthLabels[health].toLowerCase()}`);
   const label = displayName(rest.join("/")) || (pageNames[page] ?? page);
   const count = failing?.length ?? 0;
-  const states = (["down", "degraded"] as const).filter((health) => data && countOf(data.services, health) > 0);
+  const states = (["down", "degraded"] as const).filter((health) => data && countWithHealth(data.services, health) > 0);
   const { kind } = connectionState.value;
   // In these states the counts are old.
   const outage = (kind === "leaderless" || kind === "lost" || kind === "unreachable") && t[kind];
   const alert =
-    outage || states.map((health) => `${countOf(data!.services, health)} ${healthLabels[health].toLowerCase()}`).join(", ");
+    outage ||
+    states.map((health) => `${countWithHealth(data!.services, health)} ${healthLabels[health].toLowerCase()}`).join(", ");
   const icon = outage || states[0] === "down" ? "tab-failing" : alert ? "tab-degraded" : "tab";
   useLayoutEffect(() => {
     document.title = `${alert && `(${alert}) `}${label} · Proconsul`;

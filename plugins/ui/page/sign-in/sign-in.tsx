@@ -5,7 +5,7 @@ import { request } from "../base/api.ts";
 import { datacenter, href, navigate } from "../base/router.ts";
 import { canStaySignedIn, signIn } from "../base/settings.ts";
 import { defineMessages } from "../base/messages.ts";
-import { Button, Copy, Logo, HealthIcon } from "../parts/parts.ts";
+import { Button, CopyableLine, Logo, HealthIcon } from "../parts/parts.ts";
 
 const tokenLength = 36;
 
@@ -122,7 +122,7 @@ function WithoutToken() {
     <details open class="small dim">
       <summary>{t.none}</summary>
       <p>{t.make}</p>
-      <Copy long text="consul acl token create -policy-name=builtin/global-read-only" />
+      <CopyableLine long text="consul acl token create -policy-name=builtin/global-read-only" />
       <p>{t.first}</p>
       <button type="button" class="link" onClick={goBack}>
         {t.skip}

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { createClock } from "../../../../adapters/node-api/clock.ts";
-import { Batches } from "../../../../adapters/shared/batches.ts";
-import { type ConnectionOwner, HttpConnection } from "../../../../adapters/node-api/http-connection/http-connection.ts";
+import { SocketIoBatcher } from "../../../../adapters/shared/batches.ts";
+import { type SharedServerContext, HttpConnection } from "../../../../adapters/node-api/http-connection/http-connection.ts";
 import { SharedTurns } from "../../../../core/time/turns.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { turnMax } from "../../../../core/types/work-limits.ts";
@@ -16,7 +16,7 @@ const last = "Connection: close\r\n";
 /** A server that has answered one request in this turn, so that further ones form a batch. */
 function busyServer(clock = createClock()) {
   const events: string[] = [];
-  const owner: ConnectionOwner = {
+  const owner: SharedServerContext = {
     direct({ target, cancel }) {
       events.push(`${cancel.aborted ? "cancelled" : "asked"} ${target}`);
       if (target === "/blocking")
@@ -33,7 +33,7 @@ function busyServer(clock = createClock()) {
     headerBytesMax: 1024,
     now: () => 0,
     turns: new SharedTurns(clock),
-    batches: new Batches(clock),
+    batches: new SocketIoBatcher(clock),
   };
   const arrive = (requests: string) => {
     const socket = new Duplex({

@@ -10,11 +10,11 @@ import { CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts"
 import { AclStore } from "../../../../core/agent/acl/store.ts";
 import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
-import { StoreMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
+import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import type { AclApi } from "../../../../core/api/acl.ts";
-import { readKey } from "../../../../core/api/read-key.ts";
+import { readCacheKey } from "../../../../core/api/read-key.ts";
 import type { WriteOptions } from "../../../../core/api/store.ts";
-import type { AclFields } from "../../../../core/catalog/model/acl-records.ts";
+import type { UnindexedAclRecord } from "../../../../core/catalog/model/acl-records.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command, TxnKvVerb, TxnOp } from "../../../../core/catalog/model/commands.ts";
 import { resultFromItems, type Query, type QueryKind } from "../../../../core/catalog/model/queries.ts";
@@ -71,7 +71,7 @@ export class Fixture {
       queryCache: this.shared,
       isNew: () => false,
       currentConfig: () => config,
-      metrics: new StoreMetrics(noMetrics),
+      metrics: new RequestAndApplyMetrics(noMetrics),
       raft: {
         ...leading,
         appliedIndex: 0,
@@ -96,7 +96,7 @@ export class Fixture {
   }
 
   /** Makes or changes the token with this secret. Its accessor is "id-" and the secret. */
-  grant(secret: string, rules: string, more: Partial<AclFields<"tokens">> = {}): void {
+  grant(secret: string, rules: string, more: Partial<UnindexedAclRecord<"tokens">> = {}): void {
     const token = { secret, secretHash: hashSecret(crypto, secret), policies: linksTo(secret), ...more };
     this.apply(putPolicy(secret, { rules: hcl(rules) }), putToken(`id-${secret}`, token));
   }
@@ -112,7 +112,7 @@ export class Fixture {
   }
 
   keyOf(query: Query): string {
-    return readKey(query, { consistency: "default" }, ["test"]);
+    return readCacheKey(query, { consistency: "default" }, ["test"]);
   }
 
   read(token: string, query: Query, minIndex = 0) {

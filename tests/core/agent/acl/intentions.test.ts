@@ -1,9 +1,9 @@
-import { replicatedIntentions } from "../../../../plugins/connect/config-entries.ts";
+import { intentionReplicationSpec } from "../../../../plugins/connect/config-entries.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { Query } from "../../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, encode } from "../../../../core/codec/msgpack.ts";
-import { findDecidingIntention, endOf } from "../../../../core/connect/intentions.ts";
+import { findDecidingIntention, createIntentionEnd } from "../../../../core/connect/intentions.ts";
 import { decodeIntention, encodeIntention } from "../../../../core/endpoints/wire/intention.ts";
 import { deepEqual } from "../../../../core/types/same.ts";
 import { intentionsPerDestinationMax } from "../../../../core/types/work-limits.ts";
@@ -15,7 +15,7 @@ import { Fixture } from "./fixture.ts";
 const matchOf = (...names: string[]): Query => ({
   kind: "intentionMatch",
   side: "destination",
-  ends: names.map((name) => endOf(name)),
+  ends: names.map((name) => createIntentionEnd(name)),
 });
 const idsIn = ({ catalog }: Fixture) =>
   catalog
@@ -40,7 +40,7 @@ function filled(): Fixture {
 describe("intentions", () => {
   const byNames = (name: string): readonly Command[] => [
     { ...putIntention("", `web => ${name}`), mode: "upsert" },
-    { kind: "intentionDeleteBetween", source: endOf("web"), destination: endOf(name) },
+    { kind: "intentionDeleteBetween", source: createIntentionEnd("web"), destination: createIntentionEnd(name) },
     { kind: "configEntryDelete", entryKind: "service-intentions", name },
     { kind: "configEntryPut", entry: { Kind: "service-intentions", Name: name, Sources: [{ Name: "web", Action: "allow" }] } },
   ];
@@ -66,7 +66,7 @@ describe("intentions", () => {
       const fixture = new Fixture();
       const put = putIntention("a", "* => DB");
       fixture.apply({ ...put, intention: { ...put.intention, action } });
-      const ends = { source: endOf("web"), destination: endOf("db") };
+      const ends = { source: createIntentionEnd("web"), destination: createIntentionEnd("db") };
       const defaultAction = action === "deny" ? "allow" : "deny";
       const { result } = fixture.catalog.evaluate<"intentionCheck">({ kind: "intentionCheck", ...ends, defaultAction });
       assert.equal(result, action === "allow");
@@ -133,7 +133,7 @@ describe("intentions", () => {
   });
 
   it("intention replication writes new deny intentions first and deletes old ones last", () => {
-    const commands = replicatedIntentions.commandsFor({
+    const commands = intentionReplicationSpec.commandsFor({
       changed: [row("2", "allow"), row("1", "deny")],
       gone: [row("4", "deny"), row("3", "allow")],
     });

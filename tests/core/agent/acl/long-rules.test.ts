@@ -1,7 +1,7 @@
 import { parseRules } from "../../../../core/acl/rules.ts";
 import { CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
-import { policyCharactersMax, tokenCharactersMax } from "../../../../core/types/work-limits.ts";
+import { policyCharactersMax, tokenRulesCharactersMax } from "../../../../core/types/work-limits.ts";
 import { linksTo, putPolicy } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { crypto, Fixture } from "./fixture.ts";
@@ -57,9 +57,9 @@ describe("long ACL policies", () => {
       assert.ok([...parseRules(text)].length > 10, text.slice(0, 20));
   });
 
-  it("a token is rejected when its policies together exceed tokenCharactersMax", async () => {
+  it("a token is rejected when its policies together exceed tokenRulesCharactersMax", async () => {
     const fixture = new Fixture();
-    const ids = Array.from({ length: tokenCharactersMax / policyCharactersMax + 1 }, (_, at) => `p${at}`);
+    const ids = Array.from({ length: tokenRulesCharactersMax / policyCharactersMax + 1 }, (_, at) => `p${at}`);
     fixture.apply(...ids.map((id) => putPolicy(id, { rules: " ".repeat(policyCharactersMax) })));
     fixture.grant("t", "", { policies: linksTo(...ids) });
     await assert.rejects(fixture.read("t", { kind: "nodes" }), /id-t have more than \d+ characters. Detach/);

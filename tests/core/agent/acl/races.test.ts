@@ -2,7 +2,7 @@
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
-import { checksPerEntryMax } from "../../../../core/types/work-limits.ts";
+import { checksPerRegistrationMax } from "../../../../core/types/work-limits.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
 import { createAgent } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -91,7 +91,7 @@ describe("ACL checks of a registration that races with another write", () => {
 
   it("an oversized registration that replaces a protected service fails on ACLs before the size check", async () => {
     const token = await tokenWith(agent.fetch, 'node "own-5" { policy = "write" } service "web" { policy = "write" }');
-    const checks = Array.from({ length: checksPerEntryMax + 1 }, (_, at) => checkFields(`c${at}`));
+    const checks = Array.from({ length: checksPerRegistrationMax + 1 }, (_, at) => checkFields(`c${at}`));
     const outcome = () => write(registration("own-5", { ...web, checks }), token).then(JSON.stringify, String);
     assert.match(await outcome(), /Cannot register/);
     await write(registration("own-5", db));

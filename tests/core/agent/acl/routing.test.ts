@@ -1,5 +1,5 @@
 import { entryKinds } from "../../../../core/connect/entry-schema.ts";
-import { replicatedIntentions } from "../../../../plugins/connect/config-entries.ts";
+import { intentionReplicationSpec } from "../../../../plugins/connect/config-entries.ts";
 import { tableReplicator } from "../../../../plugins/connect/table-copy.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
@@ -91,7 +91,7 @@ describe("a secondary datacenter", () => {
       datacenters: { store: () => primary.aclStore },
     };
     const round = (token: string) =>
-      tableReplicator(parts, replicatedIntentions, { ...as(token), datacenter: "", cancel: new CancelSource() }).update();
+      tableReplicator(parts, intentionReplicationSpec, { ...as(token), datacenter: "", cancel: new CancelSource() }).update();
     const before = secondary.catalog.lastIndex;
     await assert.rejects(round("t"), /replication token/);
     await round("all");

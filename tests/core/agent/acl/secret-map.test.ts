@@ -1,15 +1,15 @@
-import { SecretMap } from "../../../../core/agent/acl/secret-map.ts";
+import { TokenSecretCache } from "../../../../core/agent/acl/secret-map.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
-describe("SecretMap", () => {
+describe("TokenSecretCache", () => {
   // These pairs collide with the seed 0.
   for (const [secret, twin] of [
     ["abc", "abc\0"],
     ["ab", "\0\0ab"],
     ["\0\0\0\0", "\x01\0\u5e36\u5bd1"],
   ] as const) {
-    it(`SecretMap distinguishes ${JSON.stringify(secret)} from a secret with the same fingerprint`, () => {
-      const map = new SecretMap<number>({ randomBytes: (length) => new Uint8Array(length) }, 8);
+    it(`TokenSecretCache distinguishes ${JSON.stringify(secret)} from a secret with the same fingerprint`, () => {
+      const map = new TokenSecretCache<number>({ randomBytes: (length) => new Uint8Array(length) }, 8);
       map.set(secret, 1);
       assert.deepEqual([map.get(secret), map.get(twin)], [1, undefined]);
       map.set(twin, 2);

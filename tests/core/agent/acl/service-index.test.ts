@@ -1,4 +1,6 @@
-/** Health.ServiceIndex for a token that may not read everything, while it has a subscription. */
+/**
+ * Health.ServiceIndex for a token that may not read everything, while it has a subscription.
+ */
 import { subscribeHandlers } from "../../../../core/agent/server/subscriptions/rpc.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { Fields } from "../../../../core/codec/fields.ts";

@@ -1,7 +1,7 @@
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { Query, QueryKind } from "../../../../core/catalog/model/queries.ts";
 import { collectInSteps } from "../../../../core/types/steps.ts";
-import { shortRowsMax } from "../../../../core/types/work-limits.ts";
+import { singleTurnRowsMax } from "../../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { registration, serviceFields } from "../../../support/registration.ts";
 import { settle } from "../../../support/virtual-clock.ts";
@@ -57,7 +57,7 @@ class Watchers {
 
 for (const [size, instances] of [
   ["short", 3],
-  ["long", shortRowsMax + 1],
+  ["long", singleTurnRowsMax + 1],
 ] as const)
   describe(`watchers of a ${size} list with different permissions`, () => {
     const lists: readonly Query[] = [{ kind: "services" }, health, { kind: "serviceInstances", service: "web" }];

@@ -4,7 +4,11 @@
  * whole groups under faults.
  */
 import { Bootstrap, type BootstrapOptions } from "../../../../core/agent/bootstrap/bootstrap.ts";
-import { handleClaim, handleBootstrapMessage, type MemberInput } from "../../../../core/agent/bootstrap/member.ts";
+import {
+  handleLeaderClaim,
+  handleBootstrapMessage,
+  type BootstrapHandlerContext,
+} from "../../../../core/agent/bootstrap/member.ts";
 import {
   type Attempt,
   compareBallots,
@@ -94,7 +98,7 @@ const accepted: BootstrapResponse = { kind: "accepted" };
 describe("a server that bootstraps a cluster", () => {
   it("the bootstrap initiator enrolls all servers, then bootstraps once a majority accepts", async () => {
     const { reply, founded } = await server("a");
-    assert.equal(await reply(() => enrolled), "enrol b, enrol c");
+    assert.equal(await reply(() => enrolled), "enroll b, enroll c");
     assert.deepEqual(founded, []);
     assert.equal(
       await reply(({ to }) => (to === "b" ? accepted : { kind: "behind", promised: { round: 1, by: "c" } })),
@@ -134,7 +138,7 @@ describe("a server that bootstraps a cluster", () => {
       ?.respond({ kind: "noted" });
     await settle();
     await clock.advance(100);
-    assert.equal(await reply(() => enrolled), "accept b, accept c".replaceAll("accept", "enrol"));
+    assert.equal(await reply(() => enrolled), "accept b, accept c".replaceAll("accept", "enroll"));
     await reply(() => accepted);
     assert.deepEqual(founded, ["abc"]);
   });
@@ -143,7 +147,7 @@ describe("a server that bootstraps a cluster", () => {
     const { reply, pending, seen, clock, founded } = await server("a");
     await reply(() => ({ kind: "enrolled", others: ["d"] }));
     await clock.advance(100);
-    assert.equal(await reply(() => ({ kind: "enrolled", others: ["d"] })), "enrol b, enrol c");
+    assert.equal(await reply(() => ({ kind: "enrolled", others: ["d"] })), "enroll b, enroll c");
     assert.deepEqual(founded, []);
     seen.pool = "abcd";
     await clock.advance(100);
@@ -154,7 +158,7 @@ describe("a server that bootstraps a cluster", () => {
     await reply(() => accepted);
     await reply(() => ({ kind: "noted" }));
     await clock.advance(100);
-    assert.equal(await reply(() => enrolled), "enrol b, enrol c, enrol d");
+    assert.equal(await reply(() => enrolled), "enroll b, enroll c, enroll d");
     await reply(() => accepted);
     assert.deepEqual(founded, ["abcd"]);
   });
@@ -187,7 +191,7 @@ describe("a server that bootstraps a cluster", () => {
 describe("bootstrap with an unresponsive initiator", () => {
   const orphan = async () => {
     const one = await server("b");
-    await one.proposer.handleRequest("a", { kind: "enrol", attempt: attemptOf("a", "abc") });
+    await one.proposer.handleRequest("a", { kind: "enroll", attempt: attemptOf("a", "abc") });
     await one.clock.advance(4900);
     assert.equal(one.pending.length, 0);
     await one.clock.advance(200);
@@ -254,7 +258,7 @@ describe("bootstrap on a slow disk or network", () => {
       return store.put(name, bytes);
     };
     const { proposer, clock, pending } = await server("b", "abc", { files: { ...store, put } });
-    await proposer.handleRequest("a", { kind: "enrol", attempt: attemptOf("a", "abc") });
+    await proposer.handleRequest("a", { kind: "enroll", attempt: attemptOf("a", "abc") });
     await clock.advance(60_000);
     const ballots = new Set(pending.map(({ message }) => JSON.stringify("ballot" in message && message.ballot)));
     assert.deepEqual([...ballots], ['{"round":1,"by":"b"}']);
@@ -265,7 +269,7 @@ describe("bootstrap on a slow disk or network", () => {
     const of = attemptOf("a", "abc");
     const ballot = { round: 1, by: "c" };
     const messages: readonly BootstrapMessage[] = [
-      { kind: "enrol", attempt: of },
+      { kind: "enroll", attempt: of },
       { kind: "prepare", attempt: of, ballot },
       { kind: "accept", attempt: of, ballot, outcome: "void" },
     ];
@@ -282,39 +286,39 @@ describe("bootstrap on a slow disk or network", () => {
 });
 
 describe("bootstrap promises", () => {
-  const free: MemberInput = { hasData: false, othersThan: () => [] };
-  const enrol = (record: BootstrapRecord, to: Attempt, view = free) =>
-    handleBootstrapMessage(record, { kind: "enrol", attempt: to }, view);
+  const free: BootstrapHandlerContext = { hasData: false, othersThan: () => [] };
+  const enroll = (record: BootstrapRecord, to: Attempt, view = free) =>
+    handleBootstrapMessage(record, { kind: "enroll", attempt: to }, view);
 
   it("a server enrolled in one bootstrap attempt rejects others until that one is voided", () => {
-    const first = enrol(emptyRecord, attemptOf("a", "abc"));
+    const first = enroll(emptyRecord, attemptOf("a", "abc"));
     assert.equal(first.response.kind, "enrolled");
-    assert.equal(enrol(first.record, attemptOf("a", "abc")).response.kind, "enrolled");
-    const second = enrol(first.record, attemptOf("d", "bde", 5));
+    assert.equal(enroll(first.record, attemptOf("a", "abc")).response.kind, "enrolled");
+    const second = enroll(first.record, attemptOf("d", "bde", 5));
     assert.deepEqual(second.response, { kind: "refused", highest: 5, hasData: false });
     const { record } = handleBootstrapMessage(second.record, { kind: "voided", attempt: attemptOf("a", "abc") }, free);
-    assert.equal(enrol(record, attemptOf("d", "bde", 5)).response.kind, "refused", "what it refused it never enrols in");
-    assert.equal(enrol(record, attemptOf("d", "bde", 6)).response.kind, "enrolled");
+    assert.equal(enroll(record, attemptOf("d", "bde", 5)).response.kind, "refused", "what it refused it never enrolls in");
+    assert.equal(enroll(record, attemptOf("d", "bde", 6)).response.kind, "enrolled");
   });
 
   it("a server rejects bootstrap enrollment if it has Raft data or a cluster has claimed it", () => {
-    assert.deepEqual(enrol(emptyRecord, attemptOf("a", "abc"), { ...free, hasData: true }).response, {
+    assert.deepEqual(enroll(emptyRecord, attemptOf("a", "abc"), { ...free, hasData: true }).response, {
       kind: "refused",
       highest: 1,
       hasData: true,
     });
-    const claimed = handleClaim(emptyRecord, ["x", "y"]);
+    const claimed = handleLeaderClaim(emptyRecord, ["x", "y"]);
     assert.deepEqual(claimed.response, []);
-    assert.deepEqual(enrol(claimed.record, attemptOf("a", "abc")).response, { kind: "refused", highest: 1, hasData: true });
-    assert.deepEqual(handleClaim(claimed.record, ["y", "z"]).response, [], "the same group, with another server");
-    assert.deepEqual(handleClaim(claimed.record, ["p", "q"]).response, ["x", "y"], "another group");
-    const bound = enrol(emptyRecord, attemptOf("a", "abc"));
-    assert.deepEqual(handleClaim(bound.record, ["p", "q"]).response, ["a", "b", "c"]);
+    assert.deepEqual(enroll(claimed.record, attemptOf("a", "abc")).response, { kind: "refused", highest: 1, hasData: true });
+    assert.deepEqual(handleLeaderClaim(claimed.record, ["y", "z"]).response, [], "the same group, with another server");
+    assert.deepEqual(handleLeaderClaim(claimed.record, ["p", "q"]).response, ["x", "y"], "another group");
+    const bound = enroll(emptyRecord, attemptOf("a", "abc"));
+    assert.deepEqual(handleLeaderClaim(bound.record, ["p", "q"]).response, ["a", "b", "c"]);
   });
 
   it("a server rejects a bootstrap accept with a lower ballot than it has promised", () => {
     const of = attemptOf("a", "abc");
-    const { record } = enrol(emptyRecord, of);
+    const { record } = enroll(emptyRecord, of);
     const prepared = handleBootstrapMessage(record, { kind: "prepare", attempt: of, ballot: { round: 1, by: "b" } }, free);
     assert.deepEqual(prepared.response, { kind: "promised", accepted: undefined });
     const late: BootstrapMessage = { kind: "accept", attempt: of, ballot: { round: 0, by: "a" }, outcome: "found" };
@@ -328,9 +332,11 @@ describe("bootstrap promises", () => {
   it("Bootstrap rejects a message from the wrong sender, or for an attempt that excludes this server", async () => {
     const { proposer } = await server("b");
     const of = attemptOf("a", "abc");
-    await assert.rejects(proposer.handleRequest("c", { kind: "enrol", attempt: of }), { code: "bad-request" });
+    await assert.rejects(proposer.handleRequest("c", { kind: "enroll", attempt: of }), { code: "bad-request" });
     await assert.rejects(proposer.handleRequest("d", { kind: "voided", attempt: of }), { code: "bad-request" });
-    await assert.rejects(proposer.handleRequest("a", { kind: "enrol", attempt: attemptOf("a", "acd") }), { code: "bad-request" });
+    await assert.rejects(proposer.handleRequest("a", { kind: "enroll", attempt: attemptOf("a", "acd") }), {
+      code: "bad-request",
+    });
   });
 });
 
@@ -338,7 +344,7 @@ describe("the bootstrap record file", () => {
   const full: BootstrapRecord = {
     highest: 3,
     claimed: ["x"],
-    enrolment: {
+    enrollment: {
       attempt: attemptOf("a", "abc", 3),
       promised: { round: 2, by: "c" },
       accepted: { ballot: { round: 0, by: "a" }, outcome: "found" },
@@ -363,7 +369,7 @@ describe("the bootstrap record file", () => {
     const store = files(new Map([[recordFileName, new Uint8Array(20)]]));
     await assert.rejects(server("a", "abc", { files: store }), /raft\/bootstrap in the data directory is corrupt/);
     const { proposer } = await server("a", "abc", { files: store, hasData: true });
-    await assert.rejects(proposer.handleRequest("b", { kind: "enrol", attempt: attemptOf("b", "abc") }), {
+    await assert.rejects(proposer.handleRequest("b", { kind: "enroll", attempt: attemptOf("b", "abc") }), {
       code: "storage-failed",
     });
   });
@@ -373,13 +379,13 @@ describe("messages about a bootstrap attempt", () => {
   it("readBootstrapMessage round-trips valid messages and rejects malformed ones", () => {
     const of = attemptOf("a", "ab");
     const messages: BootstrapMessage[] = [
-      { kind: "enrol", attempt: of },
+      { kind: "enroll", attempt: of },
       { kind: "prepare", attempt: of, ballot: { round: 1, by: "b" } },
       { kind: "accept", attempt: of, ballot: { round: 0, by: "a" }, outcome: "found" },
       { kind: "voided", attempt: of },
     ];
     for (const message of messages) assert.deepEqual(readBootstrapMessage(tryDecode(encode(message))?.value), message);
-    for (const bad of [undefined, { kind: "prepare", attempt: of }, { kind: "enrol", attempt: { ...of, by: "c" } }])
+    for (const bad of [undefined, { kind: "prepare", attempt: of }, { kind: "enroll", attempt: { ...of, by: "c" } }])
       assert.equal(readBootstrapMessage(bad), undefined);
   });
 

@@ -19,7 +19,7 @@ import { checkDefinition } from "../../../../core/config/definitions/defaults.ts
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import { formatDuration, parseDuration } from "../../../../core/go/duration.ts";
 import { planCheck } from "../../../../core/agent/checks/plan.ts";
-import { type CheckInput, ChecksMachine } from "../../../../core/agent/checks/checks.ts";
+import { type ChecksMachineInput, ChecksMachine } from "../../../../core/agent/checks/checks.ts";
 import { stepTrapped } from "../../../support/harness.ts";
 import { constantRandom } from "../../../support/virtual-clock.ts";
 
@@ -83,7 +83,7 @@ export class CheckScript {
     this.#now = until;
   }
 
-  #step(input: CheckInput): void {
+  #step(input: ChecksMachineInput): void {
     stepTrapped(this.#machine, this.#now, input);
     const say = (what: string): void => {
       this.#printed.push(`${formatDuration(this.#now)} ${what}`);

@@ -2,7 +2,7 @@ import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fc } from "../../../support/property.ts";
-import { Events, type EventTarget } from "../../../../core/agent/events/events.ts";
+import { Events, type FireEventOptions } from "../../../../core/agent/events/events.ts";
 import { decodeUserEvent, encodeUserEvent } from "../../../../core/agent/events/payload.ts";
 import { Malformed } from "../../../../core/codec/msgpack.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
@@ -16,7 +16,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 interface Sent {
   readonly name: string;
   readonly payload: Uint8Array;
-  readonly where: EventTarget;
+  readonly where: FireEventOptions;
 }
 
 /**

@@ -1,5 +1,10 @@
 /** Which servers a leader adds and removes: what it sees, and what it decides. */
-import { mayJoinCluster, deadServers, hasQuorumWithout, nextChange } from "../../../../core/agent/leader/autopilot.ts";
+import {
+  mayJoinCluster,
+  removableDeadServers,
+  hasQuorumWithout,
+  nextRaftConfigChange,
+} from "../../../../core/agent/leader/autopilot.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { members, servers } from "../described.ts";
 
@@ -40,11 +45,11 @@ describe("autopilot membership decisions", () => {
     ["autopilot removes a server that left", "a b c", "a b c:left", {}, "left remove c"],
     ["autopilot keeps a server that left if its removal would lose quorum", "a b c", "a b:failed c:left", {}, "nothing"],
     ["autopilot never removes the leader itself", "a b c", "a:left b c", {}, "nothing"],
-    ["autopilot's nextChange does not remove a failed server", "a b c", "a b c:failed", {}, "nothing"],
+    ["autopilot's nextRaftConfigChange does not remove a failed server", "a b c", "a b c:failed", {}, "nothing"],
   ];
   for (const [name, raft, seen, healthy, expected] of cases)
     it(name, () => {
-      const step = nextChange({
+      const step = nextRaftConfigChange({
         now: 100_000,
         self: "a",
         datacenter: "dc1",
@@ -67,7 +72,10 @@ describe("autopilot membership decisions", () => {
     const [a, b, c] = servers("a b c");
     const group = [a, b, c, { ...c, id: "old" }] as ReturnType<typeof servers>;
     const view = { now: 0, self: "a", datacenter: "dc1", autopilot, healthySince: new Map() };
-    assert.deepEqual(nextChange({ ...view, servers: group, members: members("a b c") })?.change, { kind: "remove", id: "old" });
+    assert.deepEqual(nextRaftConfigChange({ ...view, servers: group, members: members("a b c") })?.change, {
+      kind: "remove",
+      id: "old",
+    });
   });
 
   it("autopilot admits only servers without Raft data or from the same cluster", () => {
@@ -78,7 +86,7 @@ describe("autopilot membership decisions", () => {
     assert.equal(mayJoinCluster(["c"], "c", servers("a c")), false);
     const skipped = new Set(["c"]);
     const view = { now: 0, self: "a", datacenter: "dc1", autopilot, healthySince: new Map<string, number>(), skipped };
-    assert.equal(nextChange({ ...view, servers: servers("a b"), members: members("a b c") }), undefined);
+    assert.equal(nextRaftConfigChange({ ...view, servers: servers("a b"), members: members("a b c") }), undefined);
   });
 
   it("hasQuorumWithout counts only alive servers toward the quorum after a removal", () => {
@@ -107,8 +115,8 @@ describe("autopilot membership decisions", () => {
     ["a b c d?", "a b c:failed d", 3, "c - stay"],
   ];
   for (const [raft, seen, minQuorum, expected] of dead)
-    it(`deadServers with Raft [${raft}], gossip [${seen}] and min_quorum ${minQuorum} returns ${expected}`, () => {
-      const found = deadServers({
+    it(`removableDeadServers with Raft [${raft}], gossip [${seen}] and min_quorum ${minQuorum} returns ${expected}`, () => {
+      const found = removableDeadServers({
         self: "a",
         datacenter: "dc1",
         autopilot: { ...autopilot, minQuorum },

@@ -3,7 +3,7 @@
  * harm.
  */
 import { fc } from "../../../support/property.ts";
-import { type HealthInput, HealthWatch, computeHealth } from "../../../../core/agent/leader/health.ts";
+import { type AutopilotHealthInput, ClusterHealthMonitor, computeClusterHealth } from "../../../../core/agent/leader/health.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { type RaftStats, raftStatsCall, statusHandlers } from "../../../../core/endpoints/status.ts";
 import type { AutopilotSettings } from "../../../../core/catalog/model/records.ts";
@@ -51,7 +51,7 @@ const memberOf = (id: string, status: Member["status"]): Member => ({
 
 const well: RaftStats = { lastContact: 20, lastTerm: 3, lastIndex: 1000 };
 
-function view(changes: Partial<HealthInput> = {}): HealthInput {
+function view(changes: Partial<AutopilotHealthInput> = {}): AutopilotHealthInput {
   return {
     servers: ["a", "b", "c"].map((id) => ({ id, address: `${id}:8300`, voter: true })),
     members: ["a", "b", "c"].map((id) => memberOf(id, "alive")),
@@ -72,16 +72,16 @@ function view(changes: Partial<HealthInput> = {}): HealthInput {
   };
 }
 
-const withStats = (id: string, stats: RaftStats | undefined): Partial<HealthInput> => {
+const withStats = (id: string, stats: RaftStats | undefined): Partial<AutopilotHealthInput> => {
   const all = new Map(view().stats);
   if (stats === undefined) all.delete(id);
   else all.set(id, stats);
   return { stats: all };
 };
 
-describe("computeHealth", () => {
+describe("computeClusterHealth", () => {
   it("autopilot health reports a failure tolerance of 1 for three healthy servers", () => {
-    const { healthy, failureTolerance, servers } = computeHealth(view());
+    const { healthy, failureTolerance, servers } = computeClusterHealth(view());
     assert.deepEqual([healthy, failureTolerance], [true, 1]);
     assert.deepEqual(servers?.[1], {
       id: "b",
@@ -109,35 +109,38 @@ describe("computeHealth", () => {
     ["is not known to gossip", { members: [memberOf("a", "alive"), memberOf("b", "alive")] }],
   ] as const)
     it(`autopilot health is unhealthy with tolerance 0 if one of three servers ${condition}`, () => {
-      const { healthy, failureTolerance, servers } = computeHealth(view(changes));
+      const { healthy, failureTolerance, servers } = computeClusterHealth(view(changes));
       assert.deepEqual([healthy, failureTolerance, servers?.map((server) => server.healthy)], [false, 0, [true, true, false]]);
     });
 
   it("autopilot health counts non-voters for health but not for failure tolerance", () => {
     const servers = view().servers.map((server) => ({ ...server, voter: server.id !== "c" }));
-    assert.equal(computeHealth(view({ servers })).failureTolerance, 0);
-    assert.equal(computeHealth(view({ servers, ...withStats("c", undefined) })).healthy, false);
+    assert.equal(computeClusterHealth(view({ servers })).failureTolerance, 0);
+    assert.equal(computeClusterHealth(view({ servers, ...withStats("c", undefined) })).healthy, false);
   });
 
   it("autopilot health allows a heartbeat grace period on top of last_contact_threshold", () => {
-    assert.ok(computeHealth(view({ ...withStats("c", { ...well, lastContact: 900 }), contactGrace: 1000 })).healthy);
+    assert.ok(computeClusterHealth(view({ ...withStats("c", { ...well, lastContact: 900 }), contactGrace: 1000 })).healthy);
   });
 
   it("autopilot health resets StableSince only for a server whose health changes", () => {
-    const before = computeHealth(view()).servers ?? [];
+    const before = computeClusterHealth(view()).servers ?? [];
     const changes = withStats("c", { ...well, lastTerm: 2 });
-    const since = (now: number, changed: Partial<HealthInput>) =>
-      computeHealth(view({ before, now, ...changed })).servers?.map(({ stableSince }) => stableSince);
+    const since = (now: number, changed: Partial<AutopilotHealthInput>) =>
+      computeClusterHealth(view({ before, now, ...changed })).servers?.map(({ stableSince }) => stableSince);
     assert.deepEqual(since(9000, {}), [5000, 5000, 5000]);
     assert.deepEqual(since(9000, changes), [5000, 5000, 9000]);
     assert.deepEqual(since(9000, withStats("c", undefined)), [5000, 5000, undefined]);
   });
 });
 
-function watchOver(raftStats: (id: string) => Promise<RaftStats>): { readonly clock: VirtualClock; readonly watch: HealthWatch } {
+function watchOver(raftStats: (id: string) => Promise<RaftStats>): {
+  readonly clock: VirtualClock;
+  readonly watch: ClusterHealthMonitor;
+} {
   const clock = new VirtualClock();
   const { servers, members, lastIndex, lastTerm } = view();
-  const watch = new HealthWatch({
+  const watch = new ClusterHealthMonitor({
     metrics: noMetrics,
     clock,
     logger: silent,
@@ -152,8 +155,8 @@ function watchOver(raftStats: (id: string) => Promise<RaftStats>): { readonly cl
   return { clock, watch };
 }
 
-describe("HealthWatch", () => {
-  it("HealthWatch polls the servers at start and every 2s, and clears its state on stop", async () => {
+describe("ClusterHealthMonitor", () => {
+  it("ClusterHealthMonitor polls the servers at start and every 2s, and clears its state on stop", async () => {
     let callCount = 0;
     const { clock, watch } = watchOver(async (id) => {
       callCount++;
@@ -173,7 +176,7 @@ describe("HealthWatch", () => {
     assert.deepEqual([callCount, clock.pending], [6, 0]);
   });
 
-  it("HealthWatch ignores responses that arrive after stop", async () => {
+  it("ClusterHealthMonitor ignores responses that arrive after stop", async () => {
     const pending: ((stats: RaftStats) => void)[] = [];
     const { watch } = watchOver(() => new Promise((resolve) => pending.push(resolve)));
     watch.start();
@@ -186,7 +189,7 @@ describe("HealthWatch", () => {
 });
 
 describe("the autopilot RPC encoding", () => {
-  const health = computeHealth(view(withStats("c", undefined)));
+  const health = computeClusterHealth(view(withStats("c", undefined)));
 
   it("autopilot health and configuration round-trip through their RPC encoding", () => {
     assert.deepEqual(decodeClusterHealth(unpack(pack(encodeClusterHealth(health)))), health);

@@ -1,5 +1,5 @@
 /** Which members may be in a pool, and which of them are servers. */
-import { poolRules, lanRejectReason, wanRejectReason, serverOf } from "../../../../core/agent/members/servers.ts";
+import { cidrAndReconnectConfig, lanRejectReason, wanRejectReason, serverOf } from "../../../../core/agent/members/servers.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { member, members } from "../described.ts";
 
@@ -50,9 +50,9 @@ describe("members of the WAN pool", () => {
     });
 });
 
-describe("poolRules", () => {
+describe("cidrAndReconnectConfig", () => {
   const rules = (serfLanAllowedCidrs: readonly string[], reconnectTimeoutLan = 0) =>
-    poolRules({ serfLanAllowedCidrs, serfWanAllowedCidrs: ["9.0.0.0/8"], reconnectTimeoutLan } as never, "lan");
+    cidrAndReconnectConfig({ serfLanAllowedCidrs, serfWanAllowedCidrs: ["9.0.0.0/8"], reconnectTimeoutLan } as never, "lan");
 
   it("serf_lan_allowed_cidrs admits any address when empty, and otherwise only matching ones", () => {
     assert.equal(rules([]).refuseAddress("10.1.2.3"), undefined);
@@ -63,7 +63,7 @@ describe("poolRules", () => {
     assert.equal(refuseAddress("nonsense"), "IP nonsense is not allowed");
   });
 
-  it("poolRules overrides the reconnect timeout only when one is configured", () => {
+  it("cidrAndReconnectConfig overrides the reconnect timeout only when one is configured", () => {
     assert.deepEqual([rules([]).reconnectTimeout, rules([], 5000).reconnectTimeout], [undefined, 5000]);
   });
 });

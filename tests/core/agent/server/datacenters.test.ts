@@ -2,7 +2,7 @@
  * How a server reaches other datacenters: which server it asks, the errors if nobody answers, and
  * the distances.
  */
-import { Datacenters } from "../../../../core/agent/server/datacenters.ts";
+import { DatacenterRouter } from "../../../../core/agent/server/datacenters.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, encode } from "../../../../core/codec/msgpack.ts";
 import type { Coordinate } from "../../../../core/types/coordinate.ts";
@@ -14,7 +14,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom } from "../../../support/virtual-clock.ts";
 import { recordingLogger, type ServedCatalog, servedCatalog, startServer, testConfig } from "../../endpoints/rpc-pair.ts";
 import { leaderCall } from "../../../../core/endpoints/status.ts";
-import { ClientServers } from "../../../../core/agent/client/servers.ts";
+import { ClientRpcStack } from "../../../../core/agent/client/servers.ts";
 
 /** Returns the server "b1" of dc2, at 10.0.2.1, for the name "b1.dc2". */
 function member(name: string, status: Member["status"] = "alive", tags: Readonly<Record<string, string>> = {}): Member {
@@ -41,7 +41,7 @@ class Federation {
   readonly coordinates = new Map<string, Coordinate>();
   readonly lines: string[] = [];
   readonly served: ServedCatalog;
-  readonly datacenters: Datacenters;
+  readonly datacenters: DatacenterRouter;
 
   private constructor(served: ServedCatalog, config: Awaited<ReturnType<typeof testConfig>>) {
     this.served = served;
@@ -50,8 +50,8 @@ class Federation {
       coordinate: () => at(0),
       coordinateOf: (name) => this.coordinates.get(name),
     };
-    this.datacenters = new Datacenters({
-      serversOf: (_, options) => new ClientServers({ ...options, streams: served.world.streams("10.0.1.1") }),
+    this.datacenters = new DatacenterRouter({
+      serversOf: (_, options) => new ClientRpcStack({ ...options, streams: served.world.streams("10.0.1.1") }),
       clock: served.world.clock,
       random: constantRandom(),
       logger: recordingLogger(this.lines),

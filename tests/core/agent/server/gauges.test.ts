@@ -1,11 +1,11 @@
-import { type GaugesOptions, serverGauges } from "../../../../core/agent/server/gauges.ts";
+import { type GaugesOptions, createServerGaugeEmitter } from "../../../../core/agent/server/gauges.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 describe("the gauges of a server", () => {
-  it("serverGauges samples raft.leader.lastContact for each other voter", () => {
+  it("createServerGaugeEmitter samples raft.leader.lastContact for each other voter", () => {
     const samples: unknown[] = [];
     const servers = ["leader", "voter", "learner"].map((id) => ({ id, voter: id !== "learner" }));
-    const tell = serverGauges({
+    const tell = createServerGaugeEmitter({
       clock: { monotonic: () => 30_000 },
       metrics: {
         gauge: () => ({ set() {} }),

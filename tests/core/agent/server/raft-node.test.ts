@@ -1,7 +1,7 @@
 import { memoryStorage } from "../../../../adapters/shared/memory.ts";
 import { RaftNode } from "../../../../core/agent/server/raft/raft-node.ts";
 import { StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
-import { StoreMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
+import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { noMetrics, type Runtime } from "../../../../core/ports/mod.ts";
 import type { RaftMessage } from "../../../../core/raft/messages.ts";
@@ -33,7 +33,7 @@ async function follower(formats = new Map<string, number>()) {
       formatOf: (id) => formats.get(id),
       send: (to, message) => void sent.push(`${decodeMessage(message)?.kind} to ${to}`),
     },
-    state: new StateMachine({ catalog: new Catalog(), clock, metrics: new StoreMetrics(noMetrics) }),
+    state: new StateMachine({ catalog: new Catalog(), clock, metrics: new RequestAndApplyMetrics(noMetrics) }),
   });
   await group.start("10.0.0.1:8300", {
     onLeading: () => {},

@@ -2,7 +2,12 @@
 import { fc } from "../../../support/property.ts";
 import { MemoryRaftStore, memoryStorage } from "../../../../adapters/shared/memory.ts";
 import { parsePeers } from "../../../../core/agent/server/raft/peers-file.ts";
-import { peersInfoFileName, peersFileName, recover, recoveredFileName } from "../../../../core/agent/server/raft/recovery.ts";
+import {
+  peersInfoFileName,
+  peersFileName,
+  recoverRaftConfiguration,
+  recoveredFileName,
+} from "../../../../core/agent/server/raft/recovery.ts";
 import type { FileStore, Logger } from "../../../../core/ports/mod.ts";
 import { loadRaft } from "../../../../core/raft/driver.ts";
 import { encodeConfiguration } from "../../../../core/raft/membership.ts";
@@ -11,7 +16,7 @@ import {
   decodeRecoveryRecord,
   encodeRecoveryRecord,
   type StoredState,
-  isOutdated,
+  isRecoverySuperseded,
   recoveryTerm,
   recoveryTermStep,
 } from "../../../../core/raft/recovery.ts";
@@ -137,7 +142,7 @@ describe("peers.json recovery", () => {
   it("a server's first start deletes a leftover peers.json and writes peers.info", async () => {
     const { files } = memoryStorage();
     await files.put(peersFileName, utf8("[]"));
-    assert.equal(await recover({ files, logger }, nothing), undefined);
+    assert.equal(await recoverRaftConfiguration({ files, logger }, nothing), undefined);
     assert.deepEqual(await files.list("raft/"), [peersInfoFileName]);
   });
 
@@ -145,7 +150,7 @@ describe("peers.json recovery", () => {
     const { files } = memoryStorage();
     await files.put(peersInfoFileName, utf8(""));
     await files.put(peersFileName, utf8('[{"id":"a","address":"127.0.0.1:1"}]'));
-    await assert.rejects(recover({ files, logger }, nothing), {
+    await assert.rejects(recoverRaftConfiguration({ files, logger }, nothing), {
       message: "recovery failed: refused to recover cluster with no initial state, this is probably an operator error",
     });
     assert.deepEqual(await files.list("raft/"), [peersInfoFileName, peersFileName]);
@@ -155,9 +160,9 @@ describe("peers.json recovery", () => {
     const { files } = memoryStorage();
     await files.put(peersInfoFileName, utf8(""));
     await files.put(peersFileName, utf8("[]"));
-    await assert.rejects(recover({ files, logger }, held), { code: "config-invalid" });
+    await assert.rejects(recoverRaftConfiguration({ files, logger }, held), { code: "config-invalid" });
     await files.delete(peersFileName);
-    assert.equal(await recover({ files, logger }, held), undefined);
+    assert.equal(await recoverRaftConfiguration({ files, logger }, held), undefined);
   });
 
   it("peers.json recovery that is killed at any step completes on the next start", async () => {
@@ -167,13 +172,13 @@ describe("peers.json recovery", () => {
       const { files } = memoryStorage();
       await files.put(peersInfoFileName, utf8(""));
       await files.put(peersFileName, content);
-      const outcome = await recover({ files: stopping(files, changes), logger }, held).catch(() => "killed");
+      const outcome = await recoverRaftConfiguration({ files: stopping(files, changes), logger }, held).catch(() => "killed");
       assert.equal(outcome === "killed", changes < 2);
       const record = await files.get(recoveredFileName);
       // The operator's decision is never lost. It is in one of the two files.
       assert.ok((await files.get(peersFileName)) !== undefined || record !== undefined);
       assert.deepEqual(record === undefined ? undefined : decodeRecoveryRecord(record), changes === 0 ? undefined : expected);
-      assert.deepEqual(await recover({ files, logger }, held), expected);
+      assert.deepEqual(await recoverRaftConfiguration({ files, logger }, held), expected);
       assert.deepEqual(await files.list("raft/"), [peersInfoFileName, recoveredFileName]);
     }
   });
@@ -194,16 +199,19 @@ describe("peers.json recovery", () => {
       ...held,
       snapshot: { index: 2, term, configuration: configurationData, configurationIndex: 1 },
     });
-    assert.deepEqual(await recover({ files, logger }, at(4)), recovered);
-    assert.ok(isOutdated(recovered, at(recoveryTermStep + 1)));
-    assert.equal(await recover({ files, logger }, at(recoveryTermStep + 1)), undefined);
+    assert.deepEqual(await recoverRaftConfiguration({ files, logger }, at(4)), recovered);
+    assert.ok(isRecoverySuperseded(recovered, at(recoveryTermStep + 1)));
+    assert.equal(await recoverRaftConfiguration({ files, logger }, at(recoveryTermStep + 1)), undefined);
     assert.deepEqual(await files.list("raft/"), [peersInfoFileName]);
   });
 
   it("a corrupt raft/recovered record fails startup", async () => {
     const { files } = memoryStorage();
     await files.put(recoveredFileName, utf8("rubbish"));
-    await assert.rejects(recover({ files, logger }, held), { code: "storage-failed", message: /raft\/recovered/ });
+    await assert.rejects(recoverRaftConfiguration({ files, logger }, held), {
+      code: "storage-failed",
+      message: /raft\/recovered/,
+    });
   });
 
   it("loadRaft adopts the recovered configuration and writes the new term before it sends any message", async () => {

@@ -1,16 +1,16 @@
-import { StoreMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
+import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { createMetrics } from "../../../../adapters/shared/metrics.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
-describe("StoreMetrics", () => {
+describe("RequestAndApplyMetrics", () => {
   const counted = () => {
     const metrics = createMetrics({ wall: () => 0, monotonic: () => 0 });
     const shown = (): readonly string[] =>
       metrics.snapshot().counters.map(({ name, labels, sum }) => `${name} ${Object.values(labels).join(",")} ${sum}`);
-    return { store: new StoreMetrics(metrics), shown };
+    return { store: new RequestAndApplyMetrics(metrics), shown };
   };
 
-  it("StoreMetrics counts service queries by name and tag, and empty results as not-found", () => {
+  it("RequestAndApplyMetrics counts service queries by name and tag, and empty results as not-found", () => {
     const { store, shown } = counted();
     store.onQuery({ kind: "serviceInstances", service: "web" }, true);
     store.onQuery({ kind: "checkedInstances", service: "web", passingOnly: false, tags: ["v1"] }, false);
@@ -26,7 +26,7 @@ describe("StoreMetrics", () => {
     );
   });
 
-  it("StoreMetrics keeps at most 10,000 counters however many service names are queried", () => {
+  it("RequestAndApplyMetrics keeps at most 10,000 counters however many service names are queried", () => {
     const { store, shown } = counted();
     for (let number = 0; number < 20_000; number++)
       store.onQuery({ kind: "serviceInstances", service: `s${number}`, tags: [`t${number}`] }, false);

@@ -5,12 +5,12 @@
 import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
 import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { decodeRequest, encodeRequest, type ServerRequest } from "../../../../core/agent/server/peer-requests.ts";
-import { StoreMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
+import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { StoreApi } from "../../../../core/api/store.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { decode, encode } from "../../../../core/codec/cbor.ts";
-import { AgentError, type ErrorCode, leadershipLost } from "../../../../core/types/errors.ts";
+import { AgentError, type ErrorCode, leadershipLostMessage } from "../../../../core/types/errors.ts";
 import { splitIntoPieces, pieceBytesMax, unsplitBytesMax } from "../../../../core/raft/pieces.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
@@ -89,7 +89,7 @@ class Follower {
           return response;
         },
       },
-      metrics: new StoreMetrics(noMetrics),
+      metrics: new RequestAndApplyMetrics(noMetrics),
     });
   }
 
@@ -163,7 +163,7 @@ describe("a leader's renewal of a session", () => {
       raft: group as unknown as ServerStoreOptions["raft"],
       sessions: { renew: (id: string) => renewed.push(id) > 0 },
       currentConfig,
-      metrics: new StoreMetrics(noMetrics),
+      metrics: new RequestAndApplyMetrics(noMetrics),
     } as unknown as ServerStoreOptions);
     return { clock, renewed, store };
   };
@@ -208,7 +208,7 @@ describe("a write that reaches the leader through another server", () => {
       isNew: () => false,
       clock,
       catalog: new Catalog(),
-      metrics: new StoreMetrics(noMetrics),
+      metrics: new RequestAndApplyMetrics(noMetrics),
       raft: {
         isLeader: () => true,
         write: async (_command: Command, data: Uint8Array) => {
@@ -266,7 +266,7 @@ describe("a follower's write", () => {
   for (const [name, error] of [
     ["whose response was lost", failure("connection-closed", "EOF")],
     ["that timed out", failure("timeout", "late")],
-    ["that may be committed by the next leader", failure("leadership-lost", leadershipLost)],
+    ["that may be committed by the next leader", failure("leadership-lost", leadershipLostMessage)],
   ] as const)
     it(`a follower does not retry a forwarded write ${name}`, async () => {
       const follower = new Follower();
@@ -424,7 +424,7 @@ describe("a follower whose leader is deposed", () => {
     depose(follower, "successor");
     await follower.pass(6900);
     assert.equal(write.done, false);
-    const failed = assert.rejects(write.promise, { message: `rpc error making call: ${leadershipLost}` });
+    const failed = assert.rejects(write.promise, { message: `rpc error making call: ${leadershipLostMessage}` });
     await follower.pass(200);
     await failed;
     assert.equal(follower.writes.length, 1);
@@ -491,7 +491,7 @@ describe("a leader whose disk is behind those of its followers", () => {
         datacenters: { store: () => follower.dc2 },
         currentConfig,
         requests: { send: () => assert.fail("it leads itself") },
-        metrics: new StoreMetrics(noMetrics),
+        metrics: new RequestAndApplyMetrics(noMetrics),
       });
     }
 
@@ -569,7 +569,7 @@ describe("requests between servers", () => {
       { kind: "readIndex", consistent: true },
       { kind: "renewSession", id: "x" },
       { kind: "claim", servers: ["a", "b"] },
-      { kind: "bootstrap", message: { kind: "enrol", attempt } },
+      { kind: "bootstrap", message: { kind: "enroll", attempt } },
     ];
     for (const request of requests) assert.deepEqual(decodeRequest(encodeRequest(request)), request);
     for (const bad of [

@@ -1,5 +1,9 @@
-import { Feed, keyOf } from "../../../../core/agent/server/subscriptions/feed.ts";
-import { type EventWriter, type Progress, Subscriber } from "../../../../core/agent/server/subscriptions/subscriber.ts";
+import { ServiceHealthFeed, serviceInstanceKey } from "../../../../core/agent/server/subscriptions/feed.ts";
+import {
+  type EventWriter,
+  type ProgressSinceSnapshot,
+  Subscriber,
+} from "../../../../core/agent/server/subscriptions/subscriber.ts";
 import type { CheckServiceNode } from "../../../../core/catalog/model/records.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import type { SharedTurns } from "../../../../core/time/turns.ts";
@@ -7,9 +11,12 @@ import { assert, describe, it } from "../../../support/harness.ts";
 
 describe("Subscriber", () => {
   it("Subscriber searches its feed in turns after the last hidden instance is removed", async () => {
-    const feed = new Feed({ registration: () => new Uint8Array(1), removal: () => new Uint8Array(1) });
+    const feed = new ServiceHealthFeed({ registration: () => new Uint8Array(1), removal: () => new Uint8Array(1) });
     for (const node of ["hidden", ...Array.from({ length: 100 }, (_, at) => `n${at}`)])
-      feed.stage(keyOf({ node, id: "web" }), { node: { node }, service: { id: "web", service: "web" } } as CheckServiceNode);
+      feed.stage(serviceInstanceKey({ node, id: "web" }), {
+        node: { node },
+        service: { id: "web", service: "web" },
+      } as CheckServiceNode);
     feed.publish(1);
     // A turn lasts for ten checks of permissions.
     let [checks, checksMax] = [0, 0];
@@ -27,14 +34,14 @@ describe("Subscriber", () => {
     };
     const cancel = new CancelSource();
     const flags: boolean[] = [];
-    let progress: Progress;
+    let progress: ProgressSinceSnapshot;
     const writer: EventWriter = {
       cancel,
       instances: async () => {},
       async endOfSnapshot(_instances, _index, given) {
         progress = given;
         flags.push(progress.isFiltered());
-        feed.stage(keyOf({ node: "hidden", id: "web" }), undefined);
+        feed.stage(serviceInstanceKey({ node: "hidden", id: "web" }), undefined);
         feed.publish(2);
       },
       update() {

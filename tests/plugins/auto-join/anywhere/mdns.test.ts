@@ -2,9 +2,9 @@ import dnsPacket, { type Answer, type Packet } from "dns-packet";
 import type { Address, Datagrams } from "../../../../core/ports/mod.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { announce } from "../../../../plugins/auto-join/mdns/announce.ts";
-import { interfacesFor } from "../../../../plugins/auto-join/mdns/mdns.ts";
+import { interfaceAddressesFor } from "../../../../plugins/auto-join/mdns/mdns.ts";
 import { provider } from "../../../../plugins/auto-join/providers/mdns.ts";
-import { openSource } from "../../../../plugins/auto-join/source.ts";
+import { openJoinAddressSource } from "../../../../plugins/auto-join/source.ts";
 import { World } from "../../../simulator/world.ts";
 import { configHost } from "../../../core/config/host.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -73,7 +73,7 @@ class Lan {
   }
 
   find(keys = ""): Promise<readonly string[]> {
-    const source = openSource(`provider=mdns ${keys}`, [provider], {
+    const source = openJoinAddressSource(`provider=mdns ${keys}`, [provider], {
       runtime: this.runtime,
       logger: runtime.logger,
       pool: "lan",
@@ -166,9 +166,9 @@ describe("the mDNS responder", () => {
     assert.equal(lan.members.size, 0);
   });
 
-  it("mDNS interfacesFor picks the network interface that has the agent's address", () => {
+  it("mDNS interfaceAddressesFor picks the network interface that has the agent's address", () => {
     const names = (host: string): string =>
-      interfacesFor(configHost({}, ["10.0.0.1", "fd00::1"]), { host, port: 1 })
+      interfaceAddressesFor(configHost({}, ["10.0.0.1", "fd00::1"]), { host, port: 1 })
         .map(({ name }) => name)
         .join();
     assert.deepEqual(["127.0.0.7", "::1", "10.0.0.1", "fd00::1", "203.0.113.1"].map(names), [

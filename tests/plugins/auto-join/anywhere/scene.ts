@@ -4,7 +4,7 @@ import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import { createRuntime as onDeno } from "../../../../adapters/deno/runtime.ts";
 import { createRuntime as onNode } from "../../../../adapters/node/runtime.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import { openSource } from "../../../../plugins/auto-join/source.ts";
+import { openJoinAddressSource } from "../../../../plugins/auto-join/source.ts";
 import { createAgent } from "../../../support/embedded.ts";
 import { it } from "../../../support/harness.ts";
 import { waitFor } from "../../../support/wait-limit.ts";
@@ -13,7 +13,7 @@ export const runtime = ("Bun" in globalThis ? onBun : "Deno" in globalThis ? onD
 
 /** The sorted addresses of an entry. */
 export async function find(entry: string, pool: "lan" | "wan" = "lan", cancel = new CancelSource()): Promise<string[]> {
-  return [...(await openSource(entry, [], { runtime, logger: runtime.logger, pool }).find(cancel))].sort();
+  return [...(await openJoinAddressSource(entry, [], { runtime, logger: runtime.logger, pool }).find(cancel))].sort();
 }
 
 export interface Scene {

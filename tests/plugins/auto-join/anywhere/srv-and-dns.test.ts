@@ -3,7 +3,7 @@ import { once } from "node:events";
 import dnsPacket, { type Answer, type Packet } from "dns-packet";
 import { formatAddress } from "../../../../core/ports/mod.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
-import { openSource } from "../../../../plugins/auto-join/source.ts";
+import { openJoinAddressSource } from "../../../../plugins/auto-join/source.ts";
 import { freePorts } from "../../../support/free-ports.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { waitFor } from "../../../support/wait-limit.ts";
@@ -83,7 +83,9 @@ describe("provider=srv", () => {
       return { local, send: (_to, payload) => socket.send(at, payload), close: () => socket.close() };
     };
     const context = { runtime: { ...runtime, host, datagrams: { bind } }, logger: runtime.logger, pool: "lan" } as const;
-    assert.deepEqual(await openSource("provider=srv name=s", [], context).find(new AbortController().signal), ["10.0.0.1:81"]);
+    assert.deepEqual(await openJoinAddressSource("provider=srv name=s", [], context).find(new AbortController().signal), [
+      "10.0.0.1:81",
+    ]);
   });
 
   play("provider=srv ignores forged replies, unrelated A records and invalid targets", async (scene) => {

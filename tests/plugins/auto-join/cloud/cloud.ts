@@ -12,7 +12,7 @@ import { createRuntime as createNodeRuntime } from "../../../../adapters/node/ru
 import type { Address, Clock, Host, HttpClient, HttpClientRequest, TlsOptions } from "../../../../core/ports/mod.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import type { StringMap } from "../../../../core/types/json.ts";
-import { openSource } from "../../../../plugins/auto-join/source.ts";
+import { openJoinAddressSource } from "../../../../plugins/auto-join/source.ts";
 import { assert, it } from "../../../support/harness.ts";
 
 const create = "Bun" in globalThis ? createBunRuntime : "Deno" in globalThis ? createDenoRuntime : createNodeRuntime;
@@ -72,7 +72,7 @@ export async function discover(entry: string, setting: Setting): Promise<string>
     },
   };
   const machine = { ...runtime, clock, host: hostOf(setting), httpClient: clientOf(setting) };
-  const source = openSource(`provider=${entry}`, [], { runtime: machine, logger: runtime.logger, pool: "lan" });
+  const source = openJoinAddressSource(`provider=${entry}`, [], { runtime: machine, logger: runtime.logger, pool: "lan" });
   return (await source.find(new AbortController().signal)).join(" ");
 }
 

@@ -1,12 +1,12 @@
 import { messageOf } from "../../../../../core/types/errors.ts";
 import { displayName } from "../../base/messages.ts";
 import type { Operation } from "../store/operations.ts";
-import { progress, transactAll } from "../store/store.ts";
+import { progress, transactInBatches } from "../store/store.ts";
 import { t } from "./messages.ts";
 
 /** Rejects unless all operations succeed. `onEnd` hears in either case how many are done. */
 export async function runOperations(operations: readonly Operation[], onEnd?: (done: number) => void): Promise<void> {
-  const { done, changedKey, error } = await transactAll(operations);
+  const { done, changedKey, error } = await transactInBatches(operations);
   onEnd?.(done);
   if (done === operations.length) return;
   if (done === 0 && changedKey === undefined) throw error;

@@ -2,7 +2,7 @@ import { datacenter, navigate } from "../../base/router.ts";
 import { displayName } from "../../base/messages.ts";
 import { Button, closeDialog, confirm, notify } from "../../parts/parts.ts";
 import { currentPath, keyHref } from "../address.ts";
-import { deleteOperation, writesFor, casOperation } from "../store/operations.ts";
+import { deleteOperation, neededWrites, casOperation } from "../store/operations.ts";
 import { type Entry, isFolder, nameOf, parentOf } from "../store/pairs.ts";
 import { readEntries } from "../store/store.ts";
 import { runOperations, Progress } from "./carry-out.tsx";
@@ -56,7 +56,7 @@ export async function confirmDelete(path: string): Promise<void> {
 
 /** A key that somebody has written since keeps its new value. */
 async function bringBack(path: string, entries: readonly Entry[]): Promise<void> {
-  const writes = writesFor(entries, await readEntries(path));
+  const writes = neededWrites(entries, await readEntries(path));
   const missing = writes.filter(({ before }) => before === undefined);
   await runOperations(missing.map(casOperation));
   notify({

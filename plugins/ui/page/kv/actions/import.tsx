@@ -1,20 +1,20 @@
 import { useState } from "preact/hooks";
 import { displayName } from "../../base/messages.ts";
-import { runAction, Button, closeDialog, Dialog, notify, openDialog } from "../../parts/parts.ts";
-import { Comparison } from "../source.tsx";
+import { runAndNotifyOnError, Button, closeDialog, Dialog, notify, openDialog } from "../../parts/parts.ts";
+import { SideBySideDiff } from "../source.tsx";
 import { readBytesMax, tooLargeError } from "../store/bounded.ts";
-import { readExport } from "../store/export-file.ts";
-import { type Write, writesFor, casOperation } from "../store/operations.ts";
-import { foldersOf, type Pair, textOf } from "../store/pairs.ts";
+import { parseExportJson } from "../store/export-file.ts";
+import { type Write, neededWrites, casOperation } from "../store/operations.ts";
+import { ancestorFolders, type Pair, textOf } from "../store/pairs.ts";
 import { readEntries } from "../store/store.ts";
 import { runOperations, Progress } from "./carry-out.tsx";
 import { t } from "./messages.ts";
 
 const listedWritesMax = 200;
 const chooser = Object.assign(document.createElement("input"), { type: "file", accept: ".json,application/json" });
-chooser.onchange = () => runAction({ run: () => chooser.files?.[0] && previewFile(chooser.files[0]) });
+chooser.onchange = () => runAndNotifyOnError({ run: () => chooser.files?.[0] && previewFile(chooser.files[0]) });
 
-export function chooseImport(): void {
+export function pickImportFile(): void {
   chooser.value = "";
   chooser.click();
 }
@@ -22,11 +22,11 @@ export function chooseImport(): void {
 async function previewFile(file: File): Promise<void> {
   if (file.size > readBytesMax) throw tooLargeError();
   const source = displayName(file.name);
-  const read = readExport(await file.text());
+  const read = parseExportJson(await file.text());
   if (read.kind !== "pairs") throw new Error(read.kind === "no-list" ? t.noList(source) : t.badItem(source, read));
   const { pairs } = read;
-  const common = foldersOf(pairs[0]?.Key ?? "").findLast((folder) => pairs.every(({ Key }) => Key.startsWith(folder)));
-  const writes = writesFor(pairs, await readEntries(common ?? ""));
+  const common = ancestorFolders(pairs[0]?.Key ?? "").findLast((folder) => pairs.every(({ Key }) => Key.startsWith(folder)));
+  const writes = neededWrites(pairs, await readEntries(common ?? ""));
   openDialog(<Preview action="import" source={source} count={pairs.length} writes={writes} />);
 }
 
@@ -89,7 +89,7 @@ function PlannedWrite({ before, after }: Write) {
         <span class="mono">{displayName(after.Key)}</span> <span class="tag">{before ? t.changes : t.fresh}</span>{" "}
         {before && before.Flags !== after.Flags && <span class="tag">{`flags ${before.Flags} → ${after.Flags}`}</span>}
       </summary>
-      {open && <Comparison path={after.Key} texts={{ before: shown(before), after: shown(after) }} labels={t.sides} />}
+      {open && <SideBySideDiff path={after.Key} texts={{ before: shown(before), after: shown(after) }} labels={t.sides} />}
     </details>
   );
 }

@@ -4,8 +4,8 @@ import { displayName } from "../../base/messages.ts";
 import { Button, closeDialog, Dialog, notify, openDialog } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
 import { draftOf, setDraft } from "../drafts.ts";
-import { deleteOperation, writesFor, casOperation } from "../store/operations.ts";
-import { isAddressable, isFolder, nameOf } from "../store/pairs.ts";
+import { deleteOperation, neededWrites, casOperation } from "../store/operations.ts";
+import { isUrlSafePath, isFolder, nameOf } from "../store/pairs.ts";
 import { readEntries } from "../store/store.ts";
 import { t as page } from "../messages.ts";
 import { runOperations, Progress } from "./carry-out.tsx";
@@ -47,7 +47,7 @@ function Naming({
   const [path, setPath] = useState(initial);
   const input = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => input.current?.setSelectionRange(initial.length, initial.length), []);
-  const mistake = isAddressable(path) ? undefined : t.badSegment;
+  const mistake = isUrlSafePath(path) ? undefined : t.badSegment;
   return (
     <Dialog icon={icon} title={title}>
       <label>
@@ -110,7 +110,7 @@ async function plan({ from, to }: Way) {
 
 async function copy(way: Way): Promise<void> {
   const { target, present, steps } = await plan(way);
-  const writes = writesFor(
+  const writes = neededWrites(
     steps.map(({ after }) => after),
     present,
   );

@@ -1,23 +1,23 @@
 /** The file format of `consul kv export` and `consul kv import`. */
 import { fromBase64, toBase64 } from "../../../../../core/types/bytes.ts";
-import { type Pair, parseWithFlags, stringifyWithFlags } from "./pairs.ts";
+import { type Pair, parseWithExactFlags, stringifyWithExactFlags } from "./pairs.ts";
 
-export function writeExport(pairs: readonly Pair[]): string {
+export function formatExportJson(pairs: readonly Pair[]): string {
   const items = pairs.map(({ Key, Flags, Value }) => ({ key: Key, flags: Flags, value: Value ?? "" }));
-  return `${stringifyWithFlags(items, "\t")}\n`;
+  return `${stringifyWithExactFlags(items, "\t")}\n`;
 }
 
-export type ExportFile =
+export type ExportParseResult =
   | { readonly kind: "pairs"; readonly pairs: readonly Pair[] }
   | { readonly kind: "no-list" }
   /** `item` counts from 1. */
   | { readonly kind: "bad-item"; readonly item: number; readonly field: "key" | "flags" | "value" };
 
 /** Of two items with the same key the later one counts, as it does for the command. */
-export function readExport(json: string): ExportFile {
+export function parseExportJson(json: string): ExportParseResult {
   let items: unknown;
   try {
-    items = parseWithFlags(json);
+    items = parseWithExactFlags(json);
   } catch {
     return { kind: "no-list" };
   }

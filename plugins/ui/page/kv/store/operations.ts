@@ -25,7 +25,7 @@ export function deleteOperation({ Key, ModifyIndex }: Entry): Operation {
 }
 
 /** The writes that make the store hold `wanted`. A pair that is there already needs none. */
-export function writesFor(wanted: readonly Pair[], present: readonly Entry[]): readonly Write[] {
+export function neededWrites(wanted: readonly Pair[], present: readonly Entry[]): readonly Write[] {
   const byKey = new Map(present.map((entry) => [entry.Key, entry]));
   return wanted
     .map((after) => ({ before: byKey.get(after.Key), after }))

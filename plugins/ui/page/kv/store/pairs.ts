@@ -16,12 +16,12 @@ export interface Entry extends Pair {
 }
 
 /** Like JSON.parse, but the flags become strings. No key matches, as its quotes are escaped. */
-export function parseWithFlags<Parsed>(json: string): Parsed {
+export function parseWithExactFlags<Parsed>(json: string): Parsed {
   return JSON.parse(json.replace(/([{,]\s*"flags"\s*:\s*)(\d+)/gi, '$1"$2"'));
 }
 
-/** The reverse of {@link parseWithFlags}. */
-export function stringifyWithFlags(value: unknown, indentation = ""): string {
+/** The reverse of {@link parseWithExactFlags}. */
+export function stringifyWithExactFlags(value: unknown, indentation = ""): string {
   return JSON.stringify(value, null, indentation).replace(/([{,]\s*"flags": ?)"(\d+)"/gi, "$1$2");
 }
 
@@ -45,7 +45,7 @@ export function textOf(pair: Pick<Pair, "Value">): string | undefined {
   }
 }
 
-export function encodeText(text: string): string {
+export function textToBase64(text: string): string {
   return toBase64(utf8(text));
 }
 
@@ -68,7 +68,7 @@ export function nameOf(path: string): string {
 }
 
 /** The folders down to a path: "a/b/c" and "a/b/" both give "a/" and "a/b/". */
-export function foldersOf(path: string): readonly string[] {
+export function ancestorFolders(path: string): readonly string[] {
   return [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index + 1));
 }
 
@@ -77,10 +77,10 @@ export function foldersOf(path: string): readonly string[] {
  * "." and "..", so a request for "a/../b" would reach the key "b". Consul refuses a URL with
  * invisible characters.
  */
-export function addressablePart(path: string): string {
+export function urlSafePrefix(path: string): string {
   const part = path.slice(0, /(?<=^|\/)(\.{0,2}\/|\.{1,2}$)|(?! )[\p{C}\p{Z}]/u.exec(path)?.index);
   // The cut itself may leave dots at the end.
-  return part === path ? path : addressablePart(part);
+  return part === path ? path : urlSafePrefix(part);
 }
 
-export const isAddressable = (path: string): boolean => addressablePart(path) === path;
+export const isUrlSafePath = (path: string): boolean => urlSafePrefix(path) === path;

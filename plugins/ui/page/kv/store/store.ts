@@ -14,14 +14,14 @@ import { defineMessages } from "../../base/messages.ts";
 import { readBounded } from "./bounded.ts";
 import { batchesOf, fitsTransaction, type Operation } from "./operations.ts";
 import {
-  addressablePart,
+  urlSafePrefix,
   bytesOf,
   type Entry,
-  isAddressable,
+  isUrlSafePath,
   isFolder,
   type Pair,
-  parseWithFlags,
-  stringifyWithFlags,
+  parseWithExactFlags,
+  stringifyWithExactFlags,
 } from "./pairs.ts";
 
 export interface Version extends Pair {
@@ -38,21 +38,21 @@ const t = defineMessages(
   { left: (dc) => `你已离开 ${dc}，对其键的操作已停止。` },
 );
 
-const apiPath = (path: string): string => `kv/${addressablePart(path).split("/").map(encodeURIComponent).join("/")}`;
+const apiPath = (path: string): string => `kv/${urlSafePrefix(path).split("/").map(encodeURIComponent).join("/")}`;
 
 async function read<Item>(response: Response): Promise<readonly Item[]> {
-  return parseWithFlags(await (await readBounded(response)).text());
+  return parseWithExactFlags(await (await readBounded(response)).text());
 }
 
 export function useEntry(key: string): LiveResult<Entry> {
-  const live = useLive(apiPath(key), { query: { recurse: !isAddressable(key) }, read: read<Entry> });
+  const live = useLive(apiPath(key), { query: { recurse: !isUrlSafePath(key) }, read: read<Entry> });
   return { ...live, data: live.data && (live.data.find(({ Key }) => Key === key) ?? null) };
 }
 
 /** Newest first. Empty where the agent keeps no history. */
 export function useVersions(key: string, isKept: boolean): readonly Version[] {
   return (
-    useLive(isKept && isAddressable(key) ? apiPath(key) : undefined, { query: { history: true }, read: read<Version> }).data ?? []
+    useLive(isKept && isUrlSafePath(key) ? apiPath(key) : undefined, { query: { history: true }, read: read<Version> }).data ?? []
   );
 }
 
@@ -63,7 +63,7 @@ export function useVersions(key: string, isKept: boolean): readonly Version[] {
 export async function readEntries(path: string): Promise<readonly Entry[]> {
   const dc = datacenter.value;
   const response = await request("GET", apiPath(path), {
-    query: { recurse: isFolder(path) || !isAddressable(path) },
+    query: { recurse: isFolder(path) || !isUrlSafePath(path) },
     accept: [404],
   });
   const entries = response.ok ? await read<Entry>(response) : [];
@@ -77,7 +77,7 @@ export async function readEntries(path: string): Promise<readonly Entry[]> {
  */
 export async function transact(batch: readonly Operation[], dc = datacenter.value): Promise<string | undefined> {
   const [first] = batch;
-  if (first?.Verb === "cas" && !fitsTransaction(first) && isAddressable(first.Key)) {
+  if (first?.Verb === "cas" && !fitsTransaction(first) && isUrlSafePath(first.Key)) {
     const response = await request("PUT", apiPath(first.Key), {
       query: { dc, cas: first.Index, flags: first.Flags },
       body: bytesOf(first),
@@ -86,7 +86,7 @@ export async function transact(batch: readonly Operation[], dc = datacenter.valu
   }
   const response = await request("PUT", "txn", {
     query: { dc },
-    body: stringifyWithFlags(batch.map((KV) => ({ KV }))),
+    body: stringifyWithExactFlags(batch.map((KV) => ({ KV }))),
     accept: [409],
   });
   const { Errors }: { Errors: { OpIndex: number; What: string }[] | null } = await response.json();
@@ -100,7 +100,7 @@ export async function transact(batch: readonly Operation[], dc = datacenter.valu
 export const progress = signal<number | undefined>(undefined);
 
 /** Carries out any number of operations in their order, and stops at the first batch that fails. */
-export async function transactAll(
+export async function transactInBatches(
   operations: readonly Operation[],
 ): Promise<{ done: number; changedKey?: string; error?: unknown }> {
   // The user may turn to another datacenter meanwhile.

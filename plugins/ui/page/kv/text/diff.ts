@@ -8,19 +8,19 @@ export interface Edit {
   readonly lines: readonly string[];
 }
 
-export interface Versions {
+export interface BeforeAndAfter {
   readonly before: string;
   readonly after: string;
 }
 
 /** Marked lines by their numbers from 0. "both" is a line that two people changed. */
-export type Marks = ReadonlyMap<number, "add" | "del" | "both" | "now">;
+export type ChangedLineMarks = ReadonlyMap<number, "add" | "del" | "both" | "now">;
 
 /** The time grows with the square of this number. Texts that differ more count as replaced. */
 const changedLinesMax = 1000;
 
 /** The edits that turn one version into the other, from top to bottom. */
-export function editsOf({ before, after }: Versions): readonly Edit[] {
+export function editsOf({ before, after }: BeforeAndAfter): readonly Edit[] {
   const [old, fresh] = [before.split("\n"), after.split("\n")];
   const parts = diffArrays(old, fresh, { maxEditLength: changedLinesMax });
   if (parts === undefined) return [{ start: 0, end: old.length, lines: fresh }];
@@ -38,7 +38,7 @@ export function editsOf({ before, after }: Versions): readonly Edit[] {
 }
 
 /** The numbers that the lines of each edit have in the new text. */
-export function newLinesOf<Each extends Edit>(edits: readonly Each[]): readonly (readonly [line: number, edit: Each])[] {
+export function newLineNumbersOf<Each extends Edit>(edits: readonly Each[]): readonly (readonly [line: number, edit: Each])[] {
   let shift = 0;
   return edits.flatMap((edit) => {
     const first = edit.start + shift;
@@ -47,11 +47,11 @@ export function newLinesOf<Each extends Edit>(edits: readonly Each[]): readonly 
   });
 }
 
-export function marksOf(versions: Versions): { readonly before: Marks; readonly after: Marks } {
+export function marksOf(versions: BeforeAndAfter): { readonly before: ChangedLineMarks; readonly after: ChangedLineMarks } {
   const edits = editsOf(versions);
   const removed = edits.flatMap(({ start, end }) => Array.from({ length: end - start }, (_, at) => start + at));
   return {
     before: new Map(removed.map((line) => [line, "del"])),
-    after: new Map(newLinesOf(edits).map(([line]) => [line, "add"])),
+    after: new Map(newLineNumbersOf(edits).map(([line]) => [line, "add"])),
   };
 }

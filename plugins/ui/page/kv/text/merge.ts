@@ -2,7 +2,7 @@
  * A three-way merge. Unlike diff3, it joins changes of neighbouring lines, because each line of a
  * configuration usually stands for itself.
  */
-import { type Edit, editsOf, type Marks, newLinesOf } from "./diff.ts";
+import { type Edit, editsOf, type ChangedLineMarks, newLineNumbersOf } from "./diff.ts";
 
 export type Side = "mine" | "theirs";
 export const sides = ["mine", "theirs"] as const;
@@ -18,7 +18,7 @@ export interface Region extends Readonly<Record<Side, readonly string[]>> {
 export interface Merge {
   readonly base: readonly string[];
   readonly regions: readonly Region[];
-  readonly marks: Readonly<Record<Side, Marks>>;
+  readonly marks: Readonly<Record<Side, ChangedLineMarks>>;
 }
 
 interface Overlap extends Record<Side, Edit[]> {
@@ -37,9 +37,9 @@ export function merge(texts: Readonly<Record<Side | "base", string>>): Merge {
 }
 
 /** A line that one side has removed is marked on the other, where it can still be seen. */
-function marksOn(side: Side, regions: readonly Region[]): Marks {
+function marksOn(side: Side, regions: readonly Region[]): ChangedLineMarks {
   const marks = new Map<number, "add" | "del" | "both">();
-  for (const [line, region] of newLinesOf(regions.map((region) => ({ ...region, lines: region[side] })))) {
+  for (const [line, region] of newLineNumbersOf(regions.map((region) => ({ ...region, lines: region[side] })))) {
     const { verdict } = region;
     if (verdict === "dispute") marks.set(line, "both");
     else if (verdict === side) marks.set(line, "add");

@@ -1,15 +1,15 @@
 /** Describes a change in a few words, such as "card.daily 5000 → 8000". */
-import { editsOf, type Versions } from "./diff.ts";
+import { editsOf, type BeforeAndAfter } from "./diff.ts";
 
-export type Summary =
+export type DiffSummary =
   | { readonly kind: "same" | "formatted" }
-  | ({ readonly kind: "setting"; readonly path: string } & Versions)
+  | ({ readonly kind: "setting"; readonly path: string } & BeforeAndAfter)
   | { readonly kind: "lines"; readonly added: number; readonly removed: number };
 
 const valueCharactersMax = 40;
 const lineCharactersMax = 200;
 
-export function summarize(versions: Versions): Summary {
+export function summarizeDiff(versions: BeforeAndAfter): DiffSummary {
   const { before, after } = versions;
   if (before === after) return { kind: "same" };
   if ([before, after].every(isShort)) return { kind: "setting", path: "", before, after };
@@ -21,27 +21,27 @@ export function summarize(versions: Versions): Summary {
   const [edit] = edits;
   if (edit !== undefined && edits.length === 1 && added === 1 && removed === 1) {
     const lines = before.split("\n");
-    const [old, fresh] = [settingOf(lines[edit.start]), settingOf(edit.lines[0])];
+    const [old, fresh] = [parseSettingLine(lines[edit.start]), parseSettingLine(edit.lines[0])];
     if (old && old.name === fresh?.name && old.value !== fresh.value && [old.value, fresh.value].every(isShort))
-      return { kind: "setting", path: pathOf(lines, edit.start), before: old.value, after: fresh.value };
+      return { kind: "setting", path: nestedSettingPath(lines, edit.start), before: old.value, after: fresh.value };
   }
   return { kind: "lines", added, removed };
 }
 
 /** Reads a line such as `"daily": 8000,` or `daily = 8000`. */
-export function settingOf(line = ""): { readonly name: string; readonly value: string } | undefined {
+export function parseSettingLine(line = ""): { readonly name: string; readonly value: string } | undefined {
   if (line.length > lineCharactersMax) return undefined;
   const [, name, value = ""] = /^\s*"?([^\s":={]+)"?\s*[:=]\s*(.*?),?\s*$/.exec(line) ?? [];
   return name === undefined ? undefined : { name, value };
 }
 
 /** The names of the setting in this line and of those around it, judged by their indentation. */
-export function pathOf(lines: readonly string[], line: number): string {
+export function nestedSettingPath(lines: readonly string[], line: number): string {
   const names: string[] = [];
   let inner = Number.POSITIVE_INFINITY;
   for (let at = line; at >= 0 && inner > 0; at--) {
     const indentation = lines[at]?.search(/\S/) ?? -1;
-    const setting = indentation < inner && settingOf(lines[at]);
+    const setting = indentation < inner && parseSettingLine(lines[at]);
     if (!setting) continue;
     names.unshift(setting.name);
     inner = indentation;

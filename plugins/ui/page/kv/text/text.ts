@@ -38,7 +38,10 @@ export function formatOf({ key, text }: { readonly key: string; readonly text: s
 export const lineEnds = /\r\n?|\n/g;
 
 /** A text area turns every line end into "\n". This gives each line of `typed` its own end back. */
-export function withLineEnds({ before, typed }: { readonly before: string; readonly typed: string }, usualEnd: string): string {
+export function restoreLineEndings(
+  { before, typed }: { readonly before: string; readonly typed: string },
+  usualEnd: string,
+): string {
   const [old, fresh, ends] = [before.split(lineEnds), typed.split("\n"), before.match(lineEnds) ?? []];
   const changed = fresh.findIndex((line, at) => line !== old[at]);
   const added = fresh.length - old.length;

@@ -12,7 +12,7 @@ import { displayName } from "../../base/messages.ts";
 import { Button, SearchField } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
 import { readBounded } from "../store/bounded.ts";
-import { foldersOf, isFolder, parentOf } from "../store/pairs.ts";
+import { ancestorFolders, isFolder, parentOf } from "../store/pairs.ts";
 import { t } from "../messages.ts";
 import { callWorker } from "../worker/client.ts";
 import { focusRow, RowList } from "./row-list.tsx";
@@ -26,8 +26,8 @@ export function Tree({ path, names }: { path: string; names: object | null | und
   // Matching names are drawn first, because reading all values would slow them down.
   const [showsSearch, setShowsSearch] = useState(false);
   const values = useValues(search !== "" && showsSearch);
-  const [open, setOpen] = useState(foldersOf(path));
-  useLayoutEffect(() => setOpen((before) => [...new Set([...before, ...foldersOf(parentOf(path))])]), [path]);
+  const [open, setOpen] = useState(ancestorFolders(path));
+  useLayoutEffect(() => setOpen((before) => [...new Set([...before, ...ancestorFolders(parentOf(path))])]), [path]);
   const view = useMemo(() => ({ root: "", open, search }), [open, search, names, values.data]);
   const toggle = (folder: string) =>
     setOpen(open.includes(folder) ? open.filter((other) => other !== folder) : [...open, folder]);

@@ -1,14 +1,14 @@
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { durationText, now, timeText } from "../../base/time.ts";
 import { displayName } from "../../base/messages.ts";
-import { Button, Choice, HealthIcon } from "../../parts/parts.ts";
+import { Button, SegmentedControl, HealthIcon } from "../../parts/parts.ts";
 import { type Draft, setDraft } from "../drafts.ts";
 import { PathBar } from "../path-bar.tsx";
 import { DiffPane } from "../source.tsx";
 import { type Entry, textOf } from "../store/pairs.ts";
 import type { Version } from "../store/store.ts";
 import { merge, mergedText, type Region, type Side, sides } from "../text/merge.ts";
-import { pathOf, settingOf } from "../text/summary.ts";
+import { nestedSettingPath, parseSettingLine } from "../text/summary.ts";
 import { formatOf } from "../text/text.ts";
 import { t as page } from "../messages.ts";
 import { save } from "./save.ts";
@@ -98,11 +98,12 @@ function Dispute({
   value: Side;
   onChange: (side: Side) => void;
 }) {
-  const name = settingOf(base[region.start])?.name;
+  const name = parseSettingLine(base[region.start])?.name;
   const isSetting =
-    name !== undefined && sides.every((side) => region[side].length === 1 && settingOf(region[side][0])?.name === name);
-  const label = isSetting ? displayName(pathOf(base, region.start)) : t.line(region.start + 1);
-  const brief = (lines: readonly string[]) => (isSetting ? settingOf(lines[0])?.value : lines.join(" ").trim()) || t.nothing;
+    name !== undefined && sides.every((side) => region[side].length === 1 && parseSettingLine(region[side][0])?.name === name);
+  const label = isSetting ? displayName(nestedSettingPath(base, region.start)) : t.line(region.start + 1);
+  const brief = (lines: readonly string[]) =>
+    (isSetting ? parseSettingLine(lines[0])?.value : lines.join(" ").trim()) || t.nothing;
   const option = (side: Side) => (
     <>
       {t.owners[side]} <code class="cut">{displayName(brief(region[side]))}</code>
@@ -111,7 +112,7 @@ function Dispute({
   return (
     <div class="row wrap">
       <b class="mono cut">{label}</b>
-      <Choice label={label} options={sides.map((side) => [side, option(side)] as const)} {...choice} />
+      <SegmentedControl label={label} options={sides.map((side) => [side, option(side)] as const)} {...choice} />
     </div>
   );
 }

@@ -7,11 +7,11 @@ import { runOperations } from "../actions/carry-out.tsx";
 import { keyHref } from "../address.ts";
 import { draftOf, isUnsaved, setDraft } from "../drafts.ts";
 import { PathBar } from "../path-bar.tsx";
-import { Comparison } from "../source.tsx";
+import { SideBySideDiff } from "../source.tsx";
 import { casOperation } from "../store/operations.ts";
 import { type Entry, textOf } from "../store/pairs.ts";
 import type { Version } from "../store/store.ts";
-import { summarize } from "../text/summary.ts";
+import { summarizeDiff } from "../text/summary.ts";
 import { versionTimeText, sizeText, t } from "./messages.ts";
 
 interface HistoryProps {
@@ -84,13 +84,13 @@ function changeText(version: Version, previous: Version | undefined): string {
   if (version.CreateIndex === version.Version) return t.created;
   const [before, after] = [previous && textOf(previous), textOf(version)];
   if (before === undefined || after === undefined) return sizeText(version);
-  const summary = summarize({ before, after });
+  const summary = summarizeDiff({ before, after });
   if (summary.kind === "setting") return displayName(`${summary.path} ${summary.before} → ${summary.after}`);
   return summary.kind === "lines" ? t.lines(summary) : t[summary.kind];
 }
 
 /** Compares the versions that the address names. Without any, it shows `children`. */
-export function ChosenVersions({
+export function SelectedVersionsDiff({
   path,
   entry,
   versions,
@@ -111,7 +111,7 @@ export function ChosenVersions({
       </PathBar>
       {before && after ? (
         <>
-          <Comparison
+          <SideBySideDiff
             path={path}
             texts={both((version) => textOf(version) ?? `${t.binary} · ${sizeText(version)}`)}
             labels={both(({ Version }) => `${t.version} ${numberText(Version)}`)}

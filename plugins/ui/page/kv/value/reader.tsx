@@ -11,7 +11,7 @@ import { CodeBlock } from "../source.tsx";
 import { bytesOf, type Entry, nameOf, type Pair, textOf } from "../store/pairs.ts";
 import { shellQuote } from "../../base/messages.ts";
 import type { Version } from "../store/store.ts";
-import { type Marks, marksOf } from "../text/diff.ts";
+import { type ChangedLineMarks, marksOf } from "../text/diff.ts";
 import { formatOf } from "../text/text.ts";
 import { t as page } from "../messages.ts";
 import { useSyntaxIssue, Validity } from "./validity.tsx";
@@ -61,7 +61,7 @@ export function ValueViewer({ entry, versions: [latest, previous] }: { entry: En
   );
 }
 
-function lastChanged(previous: Version | undefined, after: string | undefined): Marks | undefined {
+function lastChanged(previous: Version | undefined, after: string | undefined): ChangedLineMarks | undefined {
   const before = previous && textOf(previous);
   return before && after ? new Map([...marksOf({ before, after }).after.keys()].map((line) => [line, "now"])) : undefined;
 }

@@ -1,7 +1,7 @@
 import { datacenter } from "../../base/router.ts";
 import { draftOf, isUnsaved, setDraft } from "../drafts.ts";
 import { casOperation } from "../store/operations.ts";
-import { encodeText, textOf } from "../store/pairs.ts";
+import { textToBase64, textOf } from "../store/pairs.ts";
 import { readEntries, transact } from "../store/store.ts";
 import { t } from "./messages.ts";
 
@@ -20,7 +20,7 @@ async function saveNow(key: string): Promise<void> {
   if (sent === undefined || !isUnsaved(sent)) return;
   const { base } = sent;
   const within = datacenter.value;
-  const after = { Key: key, Value: encodeText(sent.text), Flags: base?.Flags ?? "0" };
+  const after = { Key: key, Value: textToBase64(sent.text), Flags: base?.Flags ?? "0" };
   const isWritten = (await transact([casOperation({ before: base, after })])) === undefined;
   const [stored] = await readEntries(key);
   // The user may have typed on, closed the editor or left the datacenter meanwhile.

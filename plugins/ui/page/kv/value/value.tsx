@@ -8,10 +8,10 @@
  *   validity.tsx   the result of the syntax check
  */
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { features } from "../../base/agent.ts";
+import { apiExtensionSupport } from "../../base/agent.ts";
 import { datacenter, navigate } from "../../base/router.ts";
 import { settings } from "../../base/settings.ts";
-import { runAction, Button, closeDialog, confirm, Empty, Pending } from "../../parts/parts.ts";
+import { runAndNotifyOnError, Button, closeDialog, confirm, Empty, LoadingOrError } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
 import { type Draft, draftOf, isUnsaved, setDraft } from "../drafts.ts";
 import { PathBar } from "../path-bar.tsx";
@@ -24,7 +24,7 @@ import { t as page } from "../messages.ts";
 import { save } from "./save.ts";
 import { useSyntaxIssue, Validity } from "./validity.tsx";
 import { t } from "./messages.ts";
-import { ChosenVersions, EntryProperties, History } from "./history.tsx";
+import { SelectedVersionsDiff, EntryProperties, History } from "./history.tsx";
 import { request } from "../../base/api.ts";
 import { useLive } from "../../base/live.ts";
 import { displayName } from "../../base/messages.ts";
@@ -34,7 +34,7 @@ import { ValueViewer } from "./reader.tsx";
 export function Value({ path }: { path: string }) {
   const live = useEntry(path);
   const entry = live.data ?? undefined;
-  const versions = useVersions(path, features.value.changes === true);
+  const versions = useVersions(path, apiExtensionSupport.value.changes === true);
   const draft = settings.readOnly.value ? undefined : draftOf(path);
   const hasExisted = useRef(false);
   hasExisted.current ||= entry !== undefined;
@@ -52,21 +52,21 @@ export function Value({ path }: { path: string }) {
         {draft ? (
           <Editor path={path} draft={draft} />
         ) : (
-          <ChosenVersions path={path} entry={entry} versions={versions}>
+          <SelectedVersionsDiff path={path} entry={entry} versions={versions}>
             {entry ? (
               <ValueViewer entry={entry} versions={versions} />
             ) : live.data === null ? (
               <Missing path={path} />
             ) : (
-              <Pending live={live} things={t.keys} rule={`key ${JSON.stringify(path)} { policy = "read" }`} />
+              <LoadingOrError live={live} things={t.keys} rule={`key ${JSON.stringify(path)} { policy = "read" }`} />
             )}
-          </ChosenVersions>
+          </SelectedVersionsDiff>
         )}
       </div>
       <div>
         {versions.length > 0 && <History entry={entry} versions={versions} />}
         {entry && <EntryProperties entry={entry} />}
-        {features.value.changes && <HistorySwitch path={path} />}
+        {apiExtensionSupport.value.changes && <HistorySwitch path={path} />}
       </div>
     </>
   );
@@ -94,7 +94,7 @@ function Editor({ path, draft }: { path: string; draft: Draft }) {
   const end = async () => setDraft(path, undefined);
   const close = () =>
     unsaved && draft.text ? confirm({ title: t.discardTitle, body: t.discardBody, action: t.discard, run: end }) : end();
-  useKeys({ "Mod+s": () => runAction({ writes: true, run: () => save(path) }), Escape: close });
+  useKeys({ "Mod+s": () => runAndNotifyOnError({ writes: true, run: () => save(path) }), Escape: close });
   return (
     <>
       <PathBar path={path}>

@@ -8,7 +8,7 @@ const namesPerMillisecond = 20;
 const read = async (response: Response) => callWorker("keepNames", await readBounded(response));
 
 /** Keeps the worker's names up to date. The data is a new object whenever it has got new ones. */
-export function useNames(needed = true): LiveResult<{ count: number }> {
+export function useSyncKeyNames(needed = true): LiveResult<{ count: number }> {
   return useLive(needed ? "kv/" : undefined, {
     query: { keys: true },
     read,
@@ -17,8 +17,8 @@ export function useNames(needed = true): LiveResult<{ count: number }> {
 }
 
 /** The first names with all words of `search`. The previous ones stay until the worker answers. */
-export function useFoundNames(search: string | undefined, count: number): readonly string[] {
-  const names = useNames(search !== undefined).data;
+export function useKeyNameSearch(search: string | undefined, count: number): readonly string[] {
+  const names = useSyncKeyNames(search !== undefined).data;
   const [found, setFound] = useState<readonly string[]>([]);
   useLayoutEffect(() => {
     if (names && search !== undefined) void callWorker("findNames", { search, count }).then(setFound);

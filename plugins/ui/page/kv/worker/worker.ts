@@ -8,7 +8,7 @@
  *   client.ts   the page's end of the line
  */
 import { betweenFrames } from "../../base/turns.ts";
-import { type Entry, isFolder, parseWithFlags } from "../store/pairs.ts";
+import { type Entry, isFolder, parseWithExactFlags } from "../store/pairs.ts";
 import { type Row, searchRows, treeRows } from "./rows.ts";
 import { parseValues } from "./values.ts";
 
@@ -67,7 +67,7 @@ const tasks = {
   },
   /** The keys that a session holds, and those that may describe a semaphore. */
   async pickLocks(json: Blob) {
-    const all = parseWithFlags<readonly Entry[]>(await json.text());
+    const all = parseWithExactFlags<readonly Entry[]>(await json.text());
     return all.filter(({ Key, Session }) => Session || Key.endsWith("/.lock"));
   },
 };
