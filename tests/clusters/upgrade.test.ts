@@ -13,7 +13,7 @@ import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
 
 /** The baseline: the last release, or before the first one a commit with its data format. */
-const oldCommit = "73405f1cb7a11dcc02923c2cde3aca21ed3219cd";
+const oldCommit = "9f3241e9b59fc448fe9a0a2d302f01a04df2b8ad";
 
 /** The reason to skip these tests, or false. */
 function missingHistory(): string | false {
