@@ -85,7 +85,11 @@ export class ServerStream implements Http2ServerStream {
     this.#stream = stream;
     // Node ends the body of a stream that was reset, as if it were complete.
     this.#incoming = new NodeStream(stream, headers, () => stream.aborted || Boolean(stream.rstCode));
-    stream.on("aborted", () => this.lost());
+    stream.on("aborted", () => {
+      this.lost();
+      // Deno 2.9 never frees a stream that the client resets with NO_ERROR while its data waits.
+      queueMicrotask(() => stream.destroy());
+    });
   }
 
   get headers(): Http2Headers {

@@ -195,34 +195,40 @@ describe("a client beyond its limit of connections", () => {
 });
 
 describe("memory of HTTP/2 streams", () => {
-  it("the HTTP/2 server frees a stream whose client disconnects while the response waits for a window", async (test) => {
-    const served: WeakRef<object>[] = [];
-    const listener = await streams.listen({ host: "127.0.0.1", port: 0 }, (connection) =>
-      http2.serve(connection, {
-        streamsMax: 1,
-        headerBytesMax: 4096,
-        headTimeout: ample,
-        async handleRequest(stream) {
-          served.push(new WeakRef(stream));
-          stream.respond([":status", "200"], "body");
-          await stream.write(utf8("more than one byte"));
-          await stream.end();
-        },
-      }),
-    );
-    test.after(() => listener.close());
-    const windowOfOneByte = frame(frameType.settings, 0, 0, Uint8Array.of(0, 4, 0, 0, 0, 1));
-    for (let count = 0; count < 20; count++) {
-      const peer = new Http2Peer(await streams.connect(listener.local, { timeout: ample }));
-      peer.send(windowOfOneByte, requestFrame(1));
-      await peer.until(() => peer.stream(1).body.length > 0);
-      peer.close();
-    }
-    const countAlive = async (): Promise<number> => {
-      memory?.collect();
-      return served.filter((stream) => stream.deref() !== undefined).length;
-    };
-    // A conservative collector may keep a few.
-    await waitFor(countAlive, (alive) => alive < 10);
-  });
+  const cases = { disconnects: [], "resets it with NO_ERROR": [frame(frameType.reset, 0, 1, word(0))] };
+  for (const [action, frames] of Object.entries(cases))
+    it(`the HTTP/2 server frees a stream whose client ${action} while the response waits`, async (test) => {
+      const served: WeakRef<object>[] = [];
+      const listener = await streams.listen({ host: "127.0.0.1", port: 0 }, (connection) =>
+        http2.serve(connection, {
+          streamsMax: 1,
+          headerBytesMax: 4096,
+          headTimeout: ample,
+          async handleRequest(stream) {
+            served.push(new WeakRef(stream));
+            stream.respond([":status", "200"], "body");
+            await stream.write(utf8("more than one byte"));
+            await stream.end();
+          },
+        }),
+      );
+      test.after(() => listener.close());
+      const windowOfOneByte = frame(frameType.settings, 0, 0, Uint8Array.of(0, 4, 0, 0, 0, 1));
+      for (let count = 0; count < 20; count++) {
+        const peer = new Http2Peer(await streams.connect(listener.local, { timeout: ample }));
+        peer.send(windowOfOneByte, requestFrame(1), ...frames);
+        await peer.ping();
+        await waitFor(
+          async () => served.length,
+          (length) => length > count,
+        );
+        peer.close();
+      }
+      const countAlive = async (): Promise<number> => {
+        memory?.collect();
+        return served.filter((stream) => stream.deref() !== undefined).length;
+      };
+      // A conservative collector may keep a few.
+      await waitFor(countAlive, (alive) => alive < 10);
+    });
 });
