@@ -92,7 +92,7 @@ describe("remote repairs", () => {
     assert.match(await send("PUT", "on/Owner/check/run/none"), /^404 Unknown check ID "none"/);
     assert.match(await send("PUT", "on/Owner/maintenance"), /^400 Missing value for enable/);
     assert.match(await send("GET", "on/Owner/maintenance?enable=true"), /^405/);
-    assert.match(await send("PUT", "on/Owner/service/register"), /^404 After \/v1\/agent\/on\/NODE\/ comes/);
+    assert.match(await send("PUT", "on/Owner/service/register"), /^404 \/v1\/agent\/on\/NODE\/ must be followed/);
     assert.match(await send("PUT", "on/server/service/deregister/consul"), /^400 .*stands for the server itself/);
   });
 
