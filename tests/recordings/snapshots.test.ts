@@ -12,7 +12,7 @@ const dropped: Readonly<Record<string, RegExp | undefined>> = {
   "1.21-usual": undefined,
   "1.21-rich": undefined,
   "1.8.7-rich": undefined,
-  "1.21-mesh": /keep: config entries of the kind exported-services \(1\), peerings \(1\), secrets of peerings \(1\)\./,
+  "1.21-mesh": /support: config entries of the kind exported-services \(1\), peerings \(1\), secrets of peerings \(1\)\./,
   "1.21-all-kinds": /kind api-gateway .* kind http-route .* kind tcp-route /,
 };
 
