@@ -40,7 +40,7 @@ describe("the log of an agent", () => {
       child.kill("SIGTERM");
       assert.match(await log.end, /Exit code: code=1/);
       // A short line may still fit between two that are dropped, which divides the gap into two.
-      const gaps = [...(await log.end).matchAll(/missing: lines=(\d+)/g)];
+      const gaps = [...(await log.end).matchAll(/Dropped log lines: lines=(\d+)/g)];
       const missing = gaps.reduce((sum, [, lines]) => sum + Number(lines), 0);
       const shown = (await log.end).match(/leader\?\d+x/g)?.length ?? 0;
       assert.ok(shown > 200 && missing + shown >= 400, `${shown} shown, ${missing} missing`);
