@@ -62,11 +62,11 @@ describe("the built-in console", () => {
 });
 
 describe("the sources without a built page", () => {
-  it("serveBuiltIn() returns 501 with instructions when the web UI was not built", async () => {
+  it("serveBundledUi() returns 501 with instructions when the web UI was not built", async () => {
     const source = join(root, "plugins/ui/built-in.ts");
     const { stdout } = await run(join(root, "node_modules/.bin/esbuild"), [source, "--bundle", "--format=esm"]);
-    const { serveBuiltIn } = await import(`data:text/javascript,${encodeURIComponent(stdout)}`);
-    const { status, body } = await serveBuiltIn({ rest: "", target: "/ui/" }, "/ui/", {});
+    const { serveBundledUi } = await import(`data:text/javascript,${encodeURIComponent(stdout)}`);
+    const { status, body } = await serveBundledUi({ rest: "", target: "/ui/" }, "/ui/", {});
     assert.match(`${status} ${Buffer.from(body)}`, /^501 .*npm package.*consul console/);
   });
 });
