@@ -2,7 +2,7 @@
  * `Http2` over node:http2, which all three runtimes can run on any duplex stream.
  *
  *   connection ──► FrameFloodDetector ──a few frames at a time──► node:http2 ──► streams
- *              ◄──────────────────────────────────────────┘
+ *              ◄──────────────────────────────────────────────────┘
  *
  * The runtimes differ in the floods that they resist, and none of them gives way to other work. So
  * the bounds are here and in http2-meter.ts, and are the same everywhere.

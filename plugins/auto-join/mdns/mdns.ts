@@ -106,7 +106,7 @@ export function isLoopback(host: string): boolean {
   return isInNetworks(host, loopback);
 }
 
-/** Parses networks such as "10.0.0.0/8" once, instead of for each packet. */
+/** Whether `host` is an address in one of `networks`, such as "10.0.0.0/8". */
 export function isInNetworks(host: string, networks: readonly string[]): boolean {
   const ip = parseSocketIp(host);
   return ip !== undefined && inNetworks(ip, networks);
