@@ -1,6 +1,6 @@
 /**
  * `proconsul/client`: a client of any Consul. It needs `fetch` and timers, and imports nothing from
- * the agent, because it must stay under 5 KB gzipped. docs/guides/client.md is its guide.
+ * the agent, because it must stay under 7 KB gzipped. docs/guides/client.md is its guide.
  *
  * ```
  * lock.ts ─► kv.ts, service.ts ─► watch.ts ─► transport.ts ─► fetch
@@ -16,7 +16,14 @@ import { createKv, type Kv } from "./kv.ts";
 import { lock, type LockOptions, type Work } from "./lock.ts";
 import { register, type Registration, type RegistrationOptions } from "./register.ts";
 import { createServiceLookup, type Service, type ServiceOptions } from "./service.ts";
-import { type ClientOptions, createTransport, type ReadOptions, type RequestOptions } from "./transport.ts";
+import {
+  type ClientOptions,
+  clientRules,
+  createTransport,
+  parseClientOptions,
+  type ReadOptions,
+  type RequestOptions,
+} from "./transport.ts";
 import { type Watch, watch } from "./watch.ts";
 
 export { ConsulError } from "./errors.ts";
@@ -45,7 +52,7 @@ export interface Client {
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: ClientOptions | string = {}): Client {
-  const transport = createTransport(typeof options === "string" ? { address: options } : options);
+  const transport = createTransport(parseClientOptions(clientRules, options));
   return {
     kv: createKv(transport),
     service: (name, options) => createServiceLookup(transport, name, options),

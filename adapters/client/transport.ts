@@ -1,4 +1,6 @@
 /** Requests: their time limit, their token, and the choice of an agent. */
+import { callback, type Duration, listOf, nonEmpty, type Parsed, type Rules, string, timeLimit } from "../../core/types/rules.ts";
+import { parseOptions } from "./arguments.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import { abortable, abortAfter, backOff, linkedAbortController } from "./waiting.ts";
 
@@ -18,9 +20,22 @@ export interface ClientOptions {
   /** Replaces the global `fetch`, for example with that of an embedded agent. */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /** The time that one agent has for one answer. Default: 10 s. */
-  readonly timeout?: number;
+  readonly timeout?: Duration;
   /** Hears the failures that watches, locks and registrations outlive. Default: `console.warn`. */
   readonly onError?: (error: Error) => void;
+}
+
+export const clientRules: Rules<ClientOptions> = {
+  address: (value, name) => (Array.isArray(value) ? listOf(nonEmpty) : nonEmpty)(value, name),
+  token: (value, name) => (typeof value === "function" ? callback : string)(value, name),
+  fetch: callback,
+  timeout: timeLimit,
+  onError: callback,
+};
+
+/** An address alone stands for options with that address. */
+export function parseClientOptions<Options>(rules: Rules<Options>, given: NoInfer<Options> | string): Parsed<Options> {
+  return parseOptions(rules, typeof given === "string" ? ({ address: given } as Options) : given);
 }
 
 export interface CallOptions {
@@ -63,7 +78,7 @@ export interface Transport {
   send<Body>(path: string, options?: RequestOptions): Promise<Body>;
 }
 
-export function createTransport(options: ClientOptions): Transport {
+export function createTransport(options: Parsed<ClientOptions>): Transport {
   // The token of the environment is meant for the agent of the environment, and goes to no other.
   const env = (!options.address && globalThis.process?.env) || {};
   const { token = env.CONSUL_HTTP_TOKEN, timeout = timeoutDefault, onError = (error) => console.warn(`${error}`) } = options;

@@ -1,7 +1,9 @@
 /** Adds `fetch` and the registration of servers to the client. */
+import { defined, listOf, nonEmpty, type Rules, timeLimit } from "../../../core/types/rules.ts";
+import { pickOptions } from "../arguments.ts";
 import { createClient, type RegistrationOptions } from "../client.ts";
 import { ConsulError } from "../errors.ts";
-import { createTransport } from "../transport.ts";
+import { clientRules, createTransport, parseClientOptions } from "../transport.ts";
 import { fetchService } from "./call.ts";
 import { Discovery } from "./discovery.ts";
 import type { MeshSender, ConnectionProbe } from "./sending.ts";
@@ -11,22 +13,26 @@ import { BlockingQueryCache } from "./watches.ts";
 
 const idleTimeoutDefault = 10_000;
 
+const fetchClientRules: Rules<FetchClientOptions> = {
+  ...clientRules,
+  // An unset variable must not turn mutual TLS off.
+  as: defined(nonEmpty),
+  plaintext: listOf(nonEmpty),
+  idleTimeout: timeLimit,
+};
+
 export function createFetchClient(
   given: FetchClientOptions | string,
   createMeshSender?: (as: string, options: FetchClientOptions) => MeshSender,
   probe?: ConnectionProbe,
 ): FetchClient {
-  const options = typeof given === "string" ? { address: given } : given;
+  const options = parseClientOptions(fetchClientRules, given);
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault } = options;
-  if (!(idleTimeout > 0)) throw new ConsulError("invalid", "The idleTimeout must be above 0 ms");
-  if (!Array.isArray(plaintext)) throw new ConsulError("invalid", 'The option plaintext must be a list, such as ["legacy"]');
-  // An unset variable must not turn mutual TLS off.
-  if ("as" in options && !as) throw new ConsulError("invalid", 'The option "as" must name a service, or be left out');
   if (as && !createMeshSender)
     throw new ConsulError("invalid", 'The option "as" needs mutual TLS, which only Node, Bun and Deno have');
-  const client = createClient(options);
+  const client = createClient(pickOptions(clientRules, options));
   const transport = createTransport(options);
-  const sender = as ? createMeshSender?.(as, options) : undefined;
+  const sender = as ? createMeshSender?.(as, pickOptions(clientRules, options)) : undefined;
   const watches = new BlockingQueryCache(transport, idleTimeout, () => sender?.rest());
   // A call that `close` has overtaken must not leave the watches of the certificates running.
   const mesh = sender && { ...sender, prepare: () => sender.prepare().finally(() => watches.checkIdle()) };

@@ -1,4 +1,5 @@
 /** The types of `proconsul/fetch`. */
+import type { Duration } from "../../../core/types/rules.ts";
 import type { Client, ClientOptions, Registration, RegistrationOptions } from "../client.ts";
 
 export interface FetchClientOptions extends ClientOptions {
@@ -9,8 +10,8 @@ export interface FetchClientOptions extends ClientOptions {
   readonly as?: string;
   /** Services outside the mesh, which a client with `as` calls without TLS. */
   readonly plaintext?: readonly string[];
-  /** A watch ends when no call has used it for this many milliseconds. Default: 10 s. */
-  readonly idleTimeout?: number;
+  /** A watch ends when no call has used it for this long. Default: 10 s. */
+  readonly idleTimeout?: Duration;
 }
 
 /** A server of `node:http`, of `Bun.serve` or of `Deno.serve`. Hono runs on one of these. */

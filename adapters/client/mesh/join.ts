@@ -5,7 +5,7 @@ import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { ConsulError } from "../errors.ts";
-import { createTransport, pathTo, type Transport } from "../transport.ts";
+import { clientRules, createTransport, parseClientOptions, pathTo, type Transport } from "../transport.ts";
 import { watch } from "../watch.ts";
 import { createRuntime as onDeno } from "../../deno/runtime.ts";
 import type { FullRuntime } from "../../node-api/runtime.ts";
@@ -22,7 +22,7 @@ export interface MeshMembership {
 
 export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshMembership> {
   if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
-  const transport = createTransport(typeof consul === "string" ? { address: consul } : consul);
+  const transport = createTransport(parseClientOptions(clientRules, consul));
   // Bun differs from Node only in ports that are not used here.
   const createRuntime = "Deno" in globalThis ? onDeno : onNode;
   const runtime = createRuntime({ logLevel: "warn", logSink: (line) => transport.report(new Error(line)) });
