@@ -1,13 +1,30 @@
-/** Load balancing and outlier detection. */
+/**
+ * Load balancing, outlier detection and the retry budget. The constants are Envoy's defaults, except
+ * for the times of an ejection, which are shorter.
+ */
 import { crc32 } from "../../../core/codec/checksums.ts";
 import type { LoadBalancer } from "../../../core/connect/config-entries.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 
-/** The same as Envoy's `consecutive_5xx`. */
+/** `consecutive_5xx`. */
 const failuresMax = 5;
 /** The first ejection lasts this long, and each further one in a row this much longer. */
 const ejectionTimeBase = 10_000;
 const ejectionTimeMax = 60_000;
+/** `max_ejection_percent`, with `always_eject_one_host`. */
+const ejectedShareMax = 0.1;
+/** `healthy_panic_threshold`. */
+const panicThreshold = 0.5;
+/** `budget_percent` and `min_retry_concurrency`. */
+const retryShareMax = 0.2;
+const retryConcurrencyMin = 3;
+
+/**
+ * The end of an attempt. "error" is a response such as a status from 500 on, and "reset" a
+ * connection that broke. "cancelled" says nothing about the instance.
+ */
+export type Outcome = (typeof outcomes)[number];
+export const outcomes = ["success", "error", "connect-failure", "reset", "timeout", "cancelled"] as const;
 
 /** An instance, and what this client has seen of it. */
 export class Endpoint {
@@ -16,16 +33,18 @@ export class Endpoint {
   readonly datacenter: string;
   /** Address and port as a URL has them. */
   readonly host: string;
+  meta: Readonly<Record<string, string>> = {};
   weight = 1;
-  /** Requests that wait for their answer. */
+  /** Attempts that wait for their response. */
   active = 0;
   /** Of the round robin. It begins at random, so that clients begin with different ones. */
   credit = Math.random();
+  /** Failures and ejections since the last success. */
+  failures = 0;
+  ejections = 0;
   ejectedUntil = 0;
-  respondedAt = -Infinity;
-  probing: Promise<unknown> | undefined;
-  #failures = 0;
-  #ejections = 0;
+  /** The last attempt made no connection. */
+  isUnreachable = false;
 
   constructor(address: string, port: number, datacenter: string) {
     this.address = address;
@@ -33,24 +52,77 @@ export class Endpoint {
     this.datacenter = datacenter;
     this.host = `${address.includes(":") ? `[${address}]` : address}:${port}`;
   }
+}
 
-  succeed(): void {
-    this.#failures = this.#ejections = this.ejectedUntil = 0;
+/** `endpoints` are the healthy ones of a target. Returns the time of an ejection, if one begins. */
+export function recordOutcome(endpoints: readonly Endpoint[], endpoint: Endpoint, outcome: Outcome): number | undefined {
+  if (outcome === "cancelled") return undefined;
+  endpoint.isUnreachable = outcome === "connect-failure";
+  if (outcome === "success") {
+    endpoint.failures = endpoint.ejections = endpoint.ejectedUntil = 0;
+    return undefined;
+  }
+  endpoint.failures++;
+  // If most instances fail, the cause is a common one, and none of them is an outlier.
+  if (endpoints.filter(({ failures }) => failures === 0).length < endpoints.length * panicThreshold) {
+    for (const each of endpoints) each.ejections = each.ejectedUntil = 0;
+    return undefined;
+  }
+  const now = performance.now();
+  const isOutlier = endpoint.isUnreachable || endpoint.failures >= failuresMax;
+  const ejected = endpoints.filter(({ ejectedUntil }) => ejectedUntil > now);
+  const hasRoom = ejected.length + 1 <= Math.max(endpoints.length * ejectedShareMax, 1);
+  if (!isOutlier || !hasRoom || ejected.includes(endpoint)) return undefined;
+  const duration = Math.min(ejectionTimeBase * ++endpoint.ejections, ejectionTimeMax);
+  endpoint.ejectedUntil = now + duration;
+  return duration;
+}
+
+/** The endpoints that may get the next attempt of a call which has failed at those in `tried`. */
+export function availableEndpoints(endpoints: readonly Endpoint[], tried: readonly Endpoint[]): Endpoint[] {
+  const now = performance.now();
+  const remaining = endpoints.filter(({ ejectedUntil }) => ejectedUntil <= now);
+  // The list may have shrunk since the ejections.
+  const admitted = remaining.length < endpoints.length * panicThreshold ? endpoints : remaining;
+  // One first attempt at a time is enough to learn that an unreachable instance is back.
+  return admitted.filter((each) => (each.isUnreachable ? each.active === 0 && tried.length === 0 : !tried.includes(each)));
+}
+
+/** Limits the concurrent retries of one target to a share of its calls. */
+export class RetryBudget {
+  /** Calls that wait for a response or for a retry. */
+  calls = 0;
+  readonly #retries = new Set<{ readonly expiresAt: number }>();
+  #failures = 0;
+
+  /** The last retries failed, too, so it is not worth waiting for room. */
+  get isFailing(): boolean {
+    return this.#failures >= retryConcurrencyMin;
   }
 
-  fail(): void {
-    if (++this.#failures >= failuresMax) this.eject();
+  /** Any success shows that a retry can help. */
+  recordSuccess(): void {
+    this.#failures = 0;
   }
 
-  eject(): void {
-    const now = performance.now();
-    // Requests that fail together count once.
-    if (now >= this.ejectedUntil) this.ejectedUntil = now + Math.min(ejectionTimeBase * ++this.#ejections, ejectionTimeMax);
+  /** Returns the function that ends the retry, or undefined if there is no room. */
+  acquire(expiresAt: number): ((outcome: Outcome) => void) | undefined {
+    // In a Worker, a call can vanish with its request, and never end its retry.
+    const [oldest] = this.#retries;
+    if (oldest && oldest.expiresAt < performance.now()) this.#retries.delete(oldest);
+    if (this.#retries.size + 1 > Math.max(this.calls * retryShareMax, retryConcurrencyMin)) return undefined;
+    const retry = { expiresAt };
+    this.#retries.add(retry);
+    return (outcome) => {
+      this.#retries.delete(retry);
+      if (outcome === "success") this.recordSuccess();
+      else if (outcome !== "cancelled") this.#failures++;
+    };
   }
 }
 
 /** `endpoints` must not be empty. `key` is that of `hashKeyOf`. */
-export function pickEndpoint(endpoints: readonly Endpoint[], policy: string | undefined, key: string | undefined): Endpoint {
+export function pickByPolicy(endpoints: readonly Endpoint[], policy: string | undefined, key: string | undefined): Endpoint {
   if (!policy || policy === "round_robin") return nextInTurn(endpoints);
   // Weighted rendezvous hashing: a key moves only if its instance leaves or a new one wins it.
   let best = endpoints[0]!;

@@ -1,72 +1,176 @@
-/** One call by service name, with all its attempts. */
-import { ConsulError, isTemporary } from "../errors.ts";
+/** One call by service name, with all its attempts. The client that sends them is a parameter. */
+import { ConsulError } from "../errors.ts";
 import { abortable, pause } from "../waiting.ts";
-import { type Endpoint, hashKeyOf, pickEndpoint } from "./balancer.ts";
-import type { Discovery, TargetEndpoints } from "./discovery.ts";
-import { applyHeaderModifiers, type RoutePlan, type Target } from "./routing.ts";
-import {
-  fetchAtMostOnce,
-  toRequestInit,
-  isConnectFailure,
-  isReplayable,
-  type MeshSender,
-  type ConnectionProbe,
-} from "./sending.ts";
+import type { Endpoint, Outcome } from "./balancer.ts";
+import { attemptChannel, type AttemptEvent, retryChannel } from "./events.ts";
+import { pick, type PickContext, type PickResult, reportOutcome } from "./picker.ts";
+import type { RoutedRequest, RoutePlan } from "./routing.ts";
+import { AttemptError } from "./sending.ts";
 
 const retriesDefault = 3;
+/** Bounds `NumRetries`, and apart from that the instances which a call skips as unreachable. */
 const retriesMax = 10;
-/** The longest pause before an instance gets the same request again. */
-const repeatPauseMax = 50;
-/** `fetch` has no time limit for connecting alone. So an instance this quiet is probed first. */
-const quietMax = 1000;
+/** The longest pause before an instance gets the same request again, or the budget is checked again. */
+const retryPauseMax = 50;
+/** A call without a timeout waits this long for the retry budget. */
+const budgetWaitMax = 15_000;
 /** RFC 9110, section 9.2.2. */
 const idempotentMethods = new Set(["GET", "HEAD", "OPTIONS", "PUT", "DELETE"]);
 
-interface Caller {
-  readonly discovery: Discovery;
-  readonly mesh: MeshSender | undefined;
-  readonly probe: ConnectionProbe | undefined;
-  readonly plaintext: readonly string[];
+export interface CallRequest extends RoutedRequest {
+  readonly signal?: AbortSignal | undefined;
+  /** It can be sent again even if it may have arrived. */
+  readonly isRepeatable?: boolean;
 }
 
-interface Call {
-  readonly url: URL;
-  readonly method: string;
+export class Call {
+  readonly request: CallRequest;
   readonly plan: RoutePlan;
-  readonly init: RequestInit;
-  readonly tried: Endpoint[];
-}
+  readonly tried: Endpoint[] = [];
+  readonly #context: PickContext;
+  readonly #timeout: number;
+  #deadline = Infinity;
+  #retries = 0;
+  #running: { readonly picked: PickResult; readonly startedAt: number } | undefined;
+  #last: { readonly picked: PickResult; readonly event: AttemptEvent } | undefined;
+  #releaseBudget: ((outcome: Outcome) => void) | undefined;
 
-interface Choice {
-  readonly service: string;
-  readonly endpoint: Endpoint;
-  readonly mesh: MeshSender | undefined;
-}
+  /** `timeout` is the time for all attempts together, in milliseconds. 0 is no limit. */
+  constructor(context: PickContext, request: CallRequest, plan: RoutePlan, timeout: number) {
+    this.#context = context;
+    this.request = request;
+    this.plan = plan;
+    this.#timeout = timeout;
+  }
 
-export async function fetchService(caller: Caller, input: string | URL | Request, given: RequestInit = {}): Promise<Response> {
-  const url = urlOf(input instanceof Request ? input.url : input);
-  if (given.redirect && given.redirect !== "manual")
-    throw new ConsulError("invalid", 'A call by service name follows no redirect. Leave out "redirect", or make it "manual"');
-  const init = input instanceof Request ? await toRequestInit(new Request(input, given)) : given;
-  const method = init.method?.toUpperCase() ?? "GET";
-  init.signal?.throwIfAborted();
-  const router = await unlessAborted(caller.discovery.router(url.hostname), init.signal);
-  const plan = router({ url, method, headers: init.headers });
-  const sent: RequestInit = { ...init, redirect: "manual" };
-  if (plan.changes.length > 0) sent.headers = applyHeaderModifiers(init.headers, plan.changes, "RequestHeaders");
-  const timer = plan.timeout > 0 ? limitTime(sent, plan.timeout, url.hostname) : undefined;
-  try {
-    const response = await attempts(caller, { url, method, plan, init: sent, tried: [] });
-    if (!plan.changes.some(({ ResponseHeaders }) => ResponseHeaders)) return response;
-    const { body, status, statusText } = response;
-    const headers = applyHeaderModifiers(response.headers, plan.changes, "ResponseHeaders");
-    return new Response([204, 205, 304].includes(status) ? null : body, { status, statusText, headers });
-  } finally {
-    clearTimeout(timer);
+  /**
+   * Calls `send` with an endpoint and the time that is left, and again after an `AttemptError` that
+   * allows a retry. When this has resolved, the caller must `report` the outcome.
+   */
+  async attempt<Result>(send: (destination: PickResult, timeout: number) => Promise<Result>): Promise<Result> {
+    const { signal } = this.request;
+    for (;;) {
+      try {
+        const picked = await unlessAborted(pick(this.#context, this), signal);
+        if (this.tried.includes(picked.endpoint)) await pause(Math.random() * retryPauseMax, signal);
+        signal?.throwIfAborted();
+        return await send(picked, this.#begin(picked));
+      } catch (error) {
+        if (signal?.aborted || !(error instanceof AttemptError)) {
+          this.report(signal?.reason?.name === "TimeoutError" ? "timeout" : "cancelled");
+          throw signal?.aborted ? signal.reason : error;
+        }
+        this.report(error.outcome);
+        if (!(await this.prepareRetry())) throw this.errorOf(error);
+      }
+    }
+  }
+
+  /** Ends the running attempt. Does nothing if it has ended. */
+  report(outcome: Outcome, status?: number): void {
+    this.#releaseBudget?.(outcome);
+    this.#releaseBudget = undefined;
+    if (!this.#running) return;
+    const { picked, startedAt } = this.#running;
+    const { service, endpoint, instances } = picked;
+    this.#running = undefined;
+    endpoint.active--;
+    instances.budget.calls--;
+    const duration = performance.now() - startedAt;
+    const event = {
+      service,
+      host: endpoint.host,
+      method: this.request.method,
+      attempt: this.tried.length,
+      outcome,
+      status,
+      duration,
+    };
+    this.#last = { picked, event };
+    attemptChannel?.publish(event);
+    reportOutcome(picked, outcome);
+  }
+
+  reportStatus(status: number): void {
+    this.report(status >= 500 ? "error" : "success", status);
+  }
+
+  /** Says whether another attempt may follow the one that has ended. If so, one must follow. */
+  async prepareRetry(): Promise<boolean> {
+    const { picked, event } = this.#last!;
+    const isUnsent = event.outcome === "connect-failure";
+    if (event.outcome === "timeout" || performance.now() >= this.#deadline) return false;
+    if (!isUnsent && !this.request.isRepeatable) return false;
+    // A request that was not sent has caused no load, so skipping a dead instance is no retry.
+    const isSkipped = isUnsent && event.attempt <= retriesMax && this.tried.indexOf(picked.endpoint) === event.attempt - 1;
+    const retries = Math.min(this.plan.destination?.NumRetries || retriesDefault, retriesMax);
+    if (!isSkipped && ++this.#retries > retries) return false;
+    if (!isUnsent && !(await this.#acquireBudget(picked))) return false;
+    retryChannel?.publish(event);
+    return true;
+  }
+
+  /** The error for the caller, after the last attempt was reported. */
+  errorOf({ outcome, cause }: AttemptError): ConsulError {
+    const { method, service, host } = this.#last!.event;
+    const reasons = {
+      "connect-failure": `could not connect (${cause})`,
+      reset: `failed, but the request may have arrived (${cause})`,
+      timeout: `got no response within the requestTimeout of ${this.#timeout} ms, but the request may have arrived`,
+    };
+    return new ConsulError("unavailable", `${method} to "${service}" at ${host} ${reasons[outcome]}`, { cause });
+  }
+
+  /** Returns the time that is left, or 0 for no limit. */
+  #begin(picked: PickResult): number {
+    const startedAt = performance.now();
+    if (this.tried.push(picked.endpoint) === 1) this.#deadline = startedAt + (this.#timeout || Infinity);
+    picked.endpoint.active++;
+    picked.instances.budget.calls++;
+    this.#running = { picked, startedAt };
+    return this.#deadline === Infinity ? 0 : Math.max(Math.round(this.#deadline - startedAt), 1);
+  }
+
+  /**
+   * A crash breaks more calls at once than the budget has room for, so they wait while retries
+   * succeed. They poll, because in a Worker one request cannot wake another.
+   */
+  async #acquireBudget({ instances: { budget } }: PickResult): Promise<boolean> {
+    const { signal } = this.request;
+    const deadline = this.#deadline < Infinity ? this.#deadline : performance.now() + budgetWaitMax;
+    budget.calls++;
+    do {
+      this.#releaseBudget = budget.acquire(deadline);
+      if (this.#releaseBudget || budget.isFailing) break;
+      await pause(Math.random() * retryPauseMax, signal);
+    } while (!signal?.aborted && !budget.isFailing && performance.now() < deadline);
+    budget.calls--;
+    if (!this.#releaseBudget) signal?.throwIfAborted();
+    return this.#releaseBudget !== undefined;
   }
 }
 
-function urlOf(input: string | URL): URL {
+/** Follows the discovery chain of the service that the URL names. */
+export async function route({ discovery }: PickContext, request: CallRequest): Promise<RoutePlan> {
+  request.signal?.throwIfAborted();
+  return (await unlessAborted(discovery.router(request.url.hostname), request.signal))(request);
+}
+
+/** For the clients of other packages, which build their own requests and have their own timeouts. */
+export async function startCall(context: PickContext, request: CallRequest): Promise<Call> {
+  const plan = await route(context, request);
+  if (plan.path === undefined && plan.changes.length === 0) return new Call(context, request, plan, 0);
+  throw new ConsulError(
+    "invalid",
+    `The route of "${request.url.hostname}" changes the path or headers. Call it with consul.fetch`,
+  );
+}
+
+export function isIdempotent(method: string): boolean {
+  return idempotentMethods.has(method);
+}
+
+export function serviceUrlOf(input: string | URL): URL {
   try {
     const url = new URL(input);
     if ((url.protocol === "http:" || url.protocol === "https:") && !url.port && !url.username && !url.password) return url;
@@ -76,120 +180,9 @@ function urlOf(input: string | URL): URL {
   throw new ConsulError("invalid", 'The URL of a call must look like "http://SERVICE/path", without port or credentials');
 }
 
-function unlessAborted<Result>(result: Result | Promise<Result>, signal: RequestInit["signal"]): Result | Promise<Result> {
+export function unlessAborted<Result>(
+  result: Result | Promise<Result>,
+  signal: AbortSignal | undefined,
+): Result | Promise<Result> {
   return signal && result instanceof Promise ? abortable(result, signal) : result;
-}
-
-function limitTime(init: RequestInit, timeout: number, name: string): ReturnType<typeof setTimeout> {
-  const limit = new AbortController();
-  // The caller's signal must also reach the body, which is read after the call has returned.
-  init.signal = init.signal ? AbortSignal.any([init.signal, limit.signal]) : limit.signal;
-  const expire = () => limit.abort(new ConsulError("unavailable", `"${name}" exceeded its RequestTimeout of ${timeout} ms`));
-  return setTimeout(expire, Math.min(timeout, 2 ** 31 - 1));
-}
-
-async function attempts(caller: Caller, call: Call): Promise<Response> {
-  const { url, method, plan, init, tried } = call;
-  const { signal } = init;
-  const retries = isReplayable(init.body) ? Math.min(plan.destination?.NumRetries || retriesDefault, retriesMax) : 0;
-  const isIdempotent = idempotentMethods.has(method);
-  const path = (plan.path ?? url.pathname) + url.search;
-  const plain = isIdempotent ? fetch : fetchAtMostOnce;
-  for (;;) {
-    const { service, endpoint, mesh } = await unlessAborted(choose(caller, call), signal);
-    if (tried.includes(endpoint)) await pause(Math.random() * repeatPauseMax, signal ?? undefined);
-    const secure = mesh && (await unlessAborted(mesh.prepare(), signal));
-    const isLast = tried.push(endpoint) > retries;
-    const request = secure && new Request(`https://${url.hostname}${path}`, init);
-    endpoint.active++;
-    try {
-      if (!secure && caller.probe && performance.now() - endpoint.respondedAt > quietMax)
-        endpoint.probing ??= caller.probe(endpoint, plan.connectTimeout).finally(() => (endpoint.probing = undefined));
-      if (endpoint.probing) await unlessAborted(endpoint.probing, signal);
-      const plainUrl = `http://${endpoint.host}${path}`;
-      const response = await (request ? secure(service, endpoint, request, plan.connectTimeout) : plain(plainUrl, init));
-      endpoint.respondedAt = performance.now();
-      if (response.status >= 500) endpoint.fail();
-      else endpoint.succeed();
-      if (isLast || !isIdempotent || !isRetryableStatus(plan, response.status)) return response;
-      response.body?.cancel().catch(() => {});
-    } catch (cause) {
-      if (signal?.aborted) {
-        if (signal.reason?.name === "TimeoutError" || isTemporary(signal.reason)) endpoint.fail();
-        throw signal.reason;
-      }
-      const isUnsent = mesh ? mesh.isConnectFailure(cause) : isConnectFailure(cause);
-      // `fetch` rejects bad arguments and broken connections alike. This throws for the former.
-      if (!isUnsent) new Request(url, isReplayable(init.body) ? init : { ...init, body: null });
-      if (isUnsent) endpoint.eject();
-      else endpoint.fail();
-      if (isLast || !(isUnsent || isIdempotent)) {
-        const outcome = isUnsent ? "could not connect" : "failed, but the request may have arrived";
-        throw new ConsulError("unavailable", `${method} to "${service}" at ${endpoint.host} ${outcome} (${cause})`, { cause });
-      }
-    } finally {
-      endpoint.active--;
-    }
-  }
-}
-
-function isRetryableStatus({ destination }: RoutePlan, status: number): boolean {
-  if (!destination) return false;
-  const { RetryOn: conditions = [], RetryOnStatusCodes: statuses = [] } = destination;
-  return (
-    statuses.includes(status) ||
-    (status >= 500 && conditions.includes("5xx")) ||
-    (status >= 502 && status <= 504 && conditions.includes("gateway-error")) ||
-    (status === 409 && conditions.includes("retriable-4xx"))
-  );
-}
-
-/**
- * Picks from the first target that has an instance which is neither ejected nor tried. If none has,
- * such an instance is still better than an error.
- */
-async function choose(caller: Caller, { url, plan, init, tried }: Call): Promise<Choice> {
-  const key = hashKeyOf(plan.balancer, url, init.headers);
-  const now = performance.now();
-  let fallback: (Omit<Choice, "endpoint"> & { readonly endpoints: readonly Endpoint[]; readonly isTried: boolean }) | undefined;
-  let explain: (() => Promise<unknown>) | undefined;
-  for (const target of plan.targets) {
-    const service = target.Service;
-    const mesh = url.protocol === "http:" && caller.plaintext.includes(service) ? undefined : caller.mesh;
-    let instances: TargetEndpoints;
-    try {
-      instances = await instancesOf(caller, target, url, mesh);
-    } catch (error) {
-      if (!isTemporary(error) && target === plan.targets[0]) throw error;
-      explain ??= async () => error;
-      continue;
-    }
-    const { healthy } = instances;
-    const untried = tried.length === 0 ? healthy : healthy.filter((endpoint) => !tried.includes(endpoint));
-    const usable = untried.filter(({ ejectedUntil }) => ejectedUntil <= now);
-    if (usable.length > 0) return { service, mesh, endpoint: pickEndpoint(usable, plan.balancer?.Policy, key) };
-    const isTried = untried.length === 0;
-    if (healthy.length > 0 && (!fallback || (fallback.isTried && !isTried)))
-      fallback = { service, mesh, isTried, endpoints: isTried ? healthy : untried };
-    explain ??= () => caller.discovery.explain(target, instances, mesh ? "connect" : "service");
-  }
-  if (!fallback) throw await explain?.();
-  return { ...fallback, endpoint: pickEndpoint(fallback.endpoints, plan.balancer?.Policy, key) };
-}
-
-async function instancesOf(
-  { discovery }: Caller,
-  target: Target,
-  url: URL,
-  mesh: MeshSender | undefined,
-): Promise<TargetEndpoints> {
-  const { Service, Peer } = target;
-  if (Peer) throw new ConsulError("unavailable", `"${Service}" is in the peer "${Peer}", and calls cannot pass mesh gateways`);
-  if (mesh) return discovery.instances(target, "connect");
-  const advice = 'Give createClient the option "as", on Node, Bun or Deno';
-  if (url.protocol === "https:") throw new ConsulError("invalid", `"https://${url.hostname}" needs mutual TLS. ${advice}`);
-  const lookups = [discovery.instances(target, "service"), discovery.isInMesh(target)] as const;
-  const [instances, isInMesh] = lookups.some((lookup) => lookup instanceof Promise) ? await Promise.all(lookups) : lookups;
-  if (!isInMesh) return instances;
-  throw new ConsulError("invalid", `"${Service}" is in the mesh. ${advice}, and do not list the service in "plaintext"`);
 }

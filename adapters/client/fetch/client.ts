@@ -4,14 +4,16 @@ import { pickOptions } from "../arguments.ts";
 import { createClient, type RegistrationOptions } from "../client.ts";
 import { ConsulError } from "../errors.ts";
 import { clientRules, createTransport, parseClientOptions } from "../transport.ts";
-import { fetchService } from "./call.ts";
 import { Discovery } from "./discovery.ts";
-import type { MeshSender, ConnectionProbe } from "./sending.ts";
+import { fetchService } from "./request.ts";
+import { createFetchSender, type MeshSender, type ConnectionProbe } from "./sending.ts";
 import { registerHttpServer } from "./servers.ts";
 import type { FetchClient, FetchClientOptions, HttpServer, ServerRegistrationOptions } from "./types.ts";
 import { BlockingQueryCache } from "./watches.ts";
 
 const idleTimeoutDefault = 10_000;
+/** The same as the timeout of a route in Envoy. */
+const requestTimeoutDefault = 15_000;
 
 const fetchClientRules: Rules<FetchClientOptions> = {
   ...clientRules,
@@ -19,6 +21,7 @@ const fetchClientRules: Rules<FetchClientOptions> = {
   as: defined(nonEmpty),
   plaintext: listOf(nonEmpty),
   idleTimeout: timeLimit,
+  requestTimeout: timeLimit,
 };
 
 export function createFetchClient(
@@ -27,7 +30,7 @@ export function createFetchClient(
   probe?: ConnectionProbe,
 ): FetchClient {
   const options = parseClientOptions(fetchClientRules, given);
-  const { as, plaintext = [], idleTimeout = idleTimeoutDefault } = options;
+  const { as, plaintext = [], idleTimeout = idleTimeoutDefault, requestTimeout = requestTimeoutDefault } = options;
   if (as && !createMeshSender)
     throw new ConsulError("invalid", 'The option "as" needs mutual TLS, which only Node, Bun and Deno have');
   const client = createClient(pickOptions(clientRules, options));
@@ -36,7 +39,13 @@ export function createFetchClient(
   const watches = new BlockingQueryCache(transport, idleTimeout, () => sender?.rest());
   // A call that `close` has overtaken must not leave the watches of the certificates running.
   const mesh = sender && { ...sender, prepare: () => sender.prepare().finally(() => watches.checkIdle()) };
-  const caller = { discovery: new Discovery(transport, watches), mesh, probe, plaintext };
+  const caller = {
+    discovery: new Discovery(transport, watches),
+    sender: createFetchSender(mesh, probe),
+    as,
+    plaintext,
+    requestTimeout,
+  };
   const close = (): void => watches.stop();
   return {
     ...client,

@@ -3,7 +3,7 @@ import type { DiscoveryChain } from "../../../core/connect/discovery-chain.ts";
 import { ConsulError } from "../errors.ts";
 import { pathTo, type Transport } from "../transport.ts";
 import { waitAtMost } from "../waiting.ts";
-import { Endpoint } from "./balancer.ts";
+import { Endpoint, RetryBudget } from "./balancer.ts";
 import { routerFromChain, defaultRouter, type Router, type Target } from "./routing.ts";
 import type { BlockingQueryCache } from "./watches.ts";
 
@@ -14,6 +14,7 @@ export interface TargetEndpoints {
   readonly healthy: readonly Endpoint[];
   /** Counts the unhealthy ones, too. */
   readonly count: number;
+  readonly budget: RetryBudget;
   explanation?: { readonly at: number; readonly error: Promise<ConsulError> };
 }
 
@@ -23,6 +24,7 @@ interface Row {
     readonly Service: string;
     readonly Address: string;
     readonly Port?: number;
+    readonly Meta?: Endpoint["meta"] | null;
     readonly Weights?: { readonly Passing: number; readonly Warning: number };
     readonly Connect?: { readonly Native?: boolean };
     readonly Proxy?: { readonly DestinationServiceName?: string };
@@ -43,7 +45,7 @@ export class Discovery {
     return this.#watches.latest<{ readonly Chain: DiscoveryChain }, Router>(`chain ${name}`, () => ({
       path: pathTo("/v1/discovery-chain/", name),
       shape: ({ Chain }) => routerFromChain(Chain),
-      recover: (error) => (`${error}`.includes("Connect must be enabled") ? defaultRouter(name) : undefined),
+      recover: (error) => (lacksConnect(error) ? defaultRouter(name) : undefined),
     }));
   }
 
@@ -54,7 +56,11 @@ export class Discovery {
     return this.#watches.latest<readonly Row[], TargetEndpoints>(key, () => ({
       path: pathTo(`/v1/health/${list}/`, Service),
       query: { dc: Datacenter, filter: Subset?.Filter || undefined },
-      shape: (rows, previous) => ({ count: rows.length, healthy: endpointsOf(rows, target, list, previous?.healthy) }),
+      shape: (rows, previous) => ({
+        count: rows.length,
+        healthy: endpointsOf(rows, target, list, previous?.healthy),
+        budget: previous?.budget ?? new RetryBudget(),
+      }),
     }));
   }
 
@@ -87,7 +93,7 @@ export class Discovery {
     if (!names.some((each) => each.toLowerCase() === name.toLowerCase())) {
       // This read needs service:read, and is refused without it.
       await get(pathTo("/v1/config/service-defaults/", name)).catch((error: ConsulError) => {
-        if (error.status !== 404) throw error;
+        if (error.status !== 404 && !lacksConnect(error)) throw error;
       });
       return new ConsulError("unknown-service", `No service "${name}" is registered. For a host name, use the global fetch`);
     }
@@ -97,6 +103,11 @@ export class Discovery {
     const advice = list === "connect" ? '. The token needs service:read for sidecars. Without TLS, list it in "plaintext"' : "";
     return new ConsulError("no-instance", `The service "${name}" has no healthy instance${where}${advice}`);
   }
+}
+
+/** Connect is disabled, or the agent was built without that plugin. */
+function lacksConnect(error: unknown): boolean {
+  return error instanceof ConsulError && (error.status === 501 || error.message.includes("Connect must be enabled"));
 }
 
 /** An instance that stays in the list keeps its failures and its running requests. */
@@ -118,6 +129,7 @@ function endpointsOf(rows: readonly Row[], target: Target, list: string, previou
     const fresh = new Endpoint(address, Service.Port, target.Datacenter ?? Node.Datacenter);
     const endpoint = known.get(fresh.host) ?? fresh;
     endpoint.weight = weight;
+    endpoint.meta = Service.Meta ?? {};
     endpoints.set(endpoint.host, endpoint);
   }
   return [...endpoints.values()];

@@ -23,7 +23,9 @@ export interface RoutePlan {
   readonly targets: readonly Target[];
   readonly balancer?: LoadBalancer | undefined;
   readonly destination?: Route["Destination"];
-  /** In milliseconds. 0 is no limit. */
+  /** The protocol of the service is "http2" or "grpc". */
+  readonly isHttp2?: boolean;
+  /** The `RequestTimeout` in milliseconds, or 0 if none is set. */
   readonly timeout: number;
   readonly connectTimeout: number;
   /** Replaces the path of the URL. */
@@ -32,10 +34,12 @@ export interface RoutePlan {
   readonly changes: readonly Changes[];
 }
 
-interface RoutedRequest {
+export interface RoutedRequest {
   readonly url: URL;
   readonly method: string;
-  readonly headers: HeadersInit | undefined;
+  readonly headers?: HeadersInit | undefined;
+  /** From 0 to 1. Requests with the same number take the same split. */
+  readonly splitPosition?: number;
 }
 
 export type Router = (request: RoutedRequest) => RoutePlan;
@@ -64,7 +68,9 @@ function compileNode(chain: DiscoveryChain, node: ChainNode, at: (name: string) 
       const { Target, Failover, RequestTimeout, ConnectTimeout } = node.Resolver;
       const targets = [Target, ...(Failover?.Targets ?? [])].map((id) => chain.Targets[id]!);
       const connectTimeout = millisOf(ConnectTimeout) || connectTimeoutDefault;
-      const plan = { targets, balancer: node.LoadBalancer, timeout: millisOf(RequestTimeout), connectTimeout, changes: [] };
+      const isHttp2 = chain.Protocol === "http2" || chain.Protocol === "grpc";
+      const timeout = millisOf(RequestTimeout);
+      const plan = { targets, balancer: node.LoadBalancer, isHttp2, timeout, connectTimeout, changes: [] };
       return () => plan;
     }
     case "splitter": {
@@ -73,8 +79,9 @@ function compileNode(chain: DiscoveryChain, node: ChainNode, at: (name: string) 
       const ends = splits.map(({ Weight = 0 }) => (total += Weight));
       let position = Math.random();
       return (request) => {
-        position = (position + goldenRatio) % 1;
-        const split = splits[ends.findIndex((end) => position * total < end)] ?? splits[0]!;
+        if (request.splitPosition === undefined) position = (position + goldenRatio) % 1;
+        const point = (request.splitPosition ?? position) * total;
+        const split = splits[ends.findIndex((end) => point < end)] ?? splits[0]!;
         return { ...at(split.NextNode)(request), changes: changesOf(split.Definition) };
       };
     }

@@ -1,9 +1,67 @@
 /** One attempt: the body that it sends, and what its failure proves. */
+import { abortable } from "../waiting.ts";
 import type { Endpoint } from "./balancer.ts";
 
 /** The body of a `Request` is kept for a second attempt up to this size. */
 const replayBytesMax = 1024 * 1024;
 const causesMax = 4;
+
+/** Where an attempt goes, and how it is secured. */
+export interface Destination {
+  /** It is also the `host` option of `http.request`, so that a trace names the service. */
+  readonly service: string;
+  readonly endpoint: Pick<Endpoint, "address" | "port" | "host" | "datacenter">;
+  readonly security: "none" | "tls" | "mutual-tls";
+  readonly isHttp2: boolean;
+  readonly connectTimeout: number;
+}
+
+export interface Sender {
+  /**
+   * `timeout` limits the wait for the head of the response, in milliseconds; 0 is no limit. Rejects
+   * with an `AttemptError` if the instance or the network failed.
+   */
+  send(destination: Destination, path: string, init: RequestInit, timeout: number): Promise<Response>;
+  /** Stops the renewal of certificates, and closes idle connections. */
+  rest(): void;
+}
+
+/** "connect-failure" proves that nothing was sent. */
+export class AttemptError extends Error {
+  readonly outcome: "connect-failure" | "timeout" | "reset";
+
+  constructor(outcome: AttemptError["outcome"], cause?: unknown) {
+    super(`${cause ?? outcome}`, { cause });
+    this.outcome = outcome;
+  }
+}
+
+export function createFetchSender(mesh?: MeshSender, probe?: ConnectionProbe): Sender {
+  return {
+    rest: () => mesh?.rest(),
+    async send({ service, endpoint, security, connectTimeout }, path, given, timeout) {
+      const limit = new AbortController();
+      // The caller's signal must also reach the body, which is read after the call has returned.
+      const init = { ...given, signal: given.signal ? AbortSignal.any([given.signal, limit.signal]) : limit.signal };
+      const secure = security === "mutual-tls" && (await abortable(mesh!.prepare(), init.signal));
+      const url = `${security === "none" ? "http" : "https"}://${secure ? service : endpoint.host}${path}`;
+      const timer = timeout > 0 ? setTimeout(() => limit.abort(new AttemptError("timeout")), timeout) : undefined;
+      try {
+        if (secure) return await secure(service, endpoint as Endpoint, new Request(url, init), connectTimeout);
+        await probe?.(endpoint as Endpoint, connectTimeout);
+        return await (init.method === "POST" || init.method === "PATCH" ? fetchAtMostOnce : fetch)(url, init);
+      } catch (cause) {
+        init.signal.throwIfAborted();
+        if (secure ? mesh!.isConnectFailure(cause) : isConnectFailure(cause)) throw new AttemptError("connect-failure", cause);
+        // `fetch` rejects bad arguments and broken connections alike. This throws for the former.
+        new Request(url, isReplayable(init.body) ? init : { ...init, body: null });
+        throw new AttemptError("reset", cause);
+      } finally {
+        clearTimeout(timer);
+      }
+    },
+  };
+}
 
 /** Mutual TLS, which adapters/client/mesh provides. */
 export interface MeshSender {

@@ -12,6 +12,13 @@ export interface FetchClientOptions extends ClientOptions {
   readonly plaintext?: readonly string[];
   /** A watch ends when no call has used it for this long. Default: 10 s. */
   readonly idleTimeout?: Duration;
+  /** `fetch` waits this long for the head of a response, unless its route says otherwise. Default: 15 s. */
+  readonly requestTimeout?: Duration;
+}
+
+export interface FetchInit extends RequestInit {
+  /** Replaces the client's `requestTimeout` and the route's `RequestTimeout`. */
+  readonly requestTimeout?: Duration;
 }
 
 /** A server of `node:http`, of `Bun.serve` or of `Deno.serve`. Hono runs on one of these. */
@@ -32,7 +39,7 @@ export interface FetchClient extends Client {
    * redirect. Rejects with "unknown-service", "no-instance", "refused", "unavailable", "invalid",
    * or the signal's reason.
    */
-  readonly fetch: (input: string | URL | Request, init?: RequestInit) => Promise<Response>;
+  readonly fetch: (input: string | URL | Request, init?: FetchInit) => Promise<Response>;
   register(options: RegistrationOptions): Promise<Registration>;
   /** Registers a server, and deregisters it before it closes and on SIGINT and SIGTERM. */
   register(server: HttpServer, options: ServerRegistrationOptions): Promise<Registration>;

@@ -85,7 +85,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
 
   async "consul.fetch rejects unknown services, invalid URLs and malformed instance addresses"({ consul, list }) {
     assert.equal(await codeOf(consul.fetch("http://localhost/")), "unknown-service");
-    for (const url of ["/path", "http://web:80a/", "http://web:81/", "ftp://web/", "http://a:b@web/", "https://web/"])
+    for (const url of ["/path", "http://web:80a/", "http://web:81/", "ftp://web/", "http://a:b@web/"])
       assert.equal(await codeOf(consul.fetch(url)), "invalid", url);
     await list("odd", "odd", 80, { Address: "127.0.0.1:8500/v1/agent/self?" });
     assert.equal(await codeOf(consul.fetch("http://odd/")), "no-instance");
@@ -172,7 +172,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     );
     assert.equal((await consul.fetch("http://front/busy")).status, 200);
     assert.deepEqual([(await consul.fetch("http://front/busy", { method: "POST" })).status, tries], [503, 4]);
-    await assert.rejects(get("/slow"), /RequestTimeout of 20 ms/);
+    await assert.rejects(get("/slow"), /requestTimeout of 20 ms/);
   },
 
   async "consul.fetch follows a service-resolver's redirect, and fails over past an unreachable datacenter"({
