@@ -1,7 +1,15 @@
 /** A failure of the client. docs/guides/client.md explains each code. */
 export class ConsulError extends Error {
   override readonly name = "ConsulError";
-  declare readonly code: "unavailable" | "refused" | "invalid" | "unknown-service" | "no-instance" | "contended" | "lock-lost";
+  declare readonly code:
+    | "unavailable"
+    | "refused"
+    | "invalid"
+    | "unknown-service"
+    | "no-instance"
+    | "contended"
+    | "lock-lost"
+    | "closed";
   /** The HTTP status, if an agent answered. */
   declare readonly status?: number;
 

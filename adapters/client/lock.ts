@@ -3,8 +3,9 @@ import { fencingTokenOf, lockFlagValue as flags, lockRetryInterval, sessionTtlDe
 import { ConsulError } from "./errors.ts";
 import { createKv, keyPath, type RawKvPair, type Value } from "./kv.ts";
 import { type ClientLease, createLease, sessionWriteOptions } from "./lease.ts";
+import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
 import { retryUntilAborted, type Transport } from "./transport.ts";
-import { abortAfter, pause, linkedAbortController } from "./waiting.ts";
+import { abortable, abortAfter, pause, linkedAbortController } from "./waiting.ts";
 
 /** Consul cuts a lock-delay to a minute, and the lease relies on one as long as the TTL. */
 const ttlMax = 60_000;
@@ -25,9 +26,42 @@ export interface LockOptions {
 
 export async function lock<Result>(
   transport: Transport,
+  lifecycle: Lifecycle,
   key: string,
   work: Work<Result>,
   options: LockOptions = {},
+): Promise<Result> {
+  const stopping = linkedAbortController(options.signal);
+  const state = { isContender: false };
+  if (lifecycle.isClosed) stopping.abort();
+  const running = runLocked(transport, key, work, { ...options, signal: stopping.signal }, state);
+  const remove = addParticipant(lifecycle, {
+    // Other calls go on for now, because a request that is being served may depend on them.
+    prepare: () => state.isContender && stopping.abort(),
+    abort() {
+      stopping.abort();
+      return Promise.allSettled([running]);
+    },
+  });
+  try {
+    return await running.finally(remove);
+  } catch (error) {
+    if (!stopping.signal.aborted || options.signal?.aborted) throw error;
+    // The signal may be that of an outer lock, for whose work the shutdown waits.
+    const closed = rejectAsClosed(lifecycle, error);
+    return options.signal ? abortable(closed, options.signal) : closed;
+  } finally {
+    stopping.abort();
+  }
+}
+
+/** Sets `isContender` while it waits for another holder without a limit. */
+async function runLocked<Result>(
+  transport: Transport,
+  key: string,
+  work: Work<Result>,
+  options: LockOptions,
+  state: { isContender: boolean },
 ): Promise<Result> {
   const { ttl = sessionTtlDefault, wait = Infinity, value } = options;
   if (!(ttl > 0 && ttl <= ttlMax)) throw new ConsulError("invalid", `The ttl of a lock must be from 1 to ${ttlMax} ms`);
@@ -42,6 +76,7 @@ export async function lock<Result>(
       await transport.send(path, { ...sessionWriteOptions, query: { acquire: session, flags }, body: value, signal });
       const entry = await kv.get(key, { consistency: "consistent", signal });
       const fence = fencingTokenOf(session, entry);
+      state.isContender = fence === undefined && wait === Infinity;
       if (fence !== undefined) return fence;
       if (!hasWaited && wait < Infinity)
         abortAfter(waiting, wait, () => new ConsulError("contended", `The lock "${key}" is taken`));

@@ -1,5 +1,16 @@
 /** Requests: their time limit, their token, and the choice of an agent. */
-import { callback, type Duration, listOf, nonEmpty, type Parsed, type Rules, string, timeLimit } from "../../core/types/rules.ts";
+import {
+  boolean,
+  callback,
+  duration,
+  type Duration,
+  listOf,
+  nonEmpty,
+  type Parsed,
+  type Rules,
+  string,
+  timeLimit,
+} from "../../core/types/rules.ts";
 import { parseOptions } from "./arguments.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import { abortable, abortAfter, backOff, linkedAbortController } from "./waiting.ts";
@@ -23,6 +34,12 @@ export interface ClientOptions {
   readonly timeout?: Duration;
   /** Hears the failures that watches, locks and registrations outlive. Default: `console.warn`. */
   readonly onError?: (error: Error) => void;
+  /** A shutdown serves on for this long after the catalog has dropped an instance. Default: 1 s. */
+  readonly shutdownDelay?: Duration;
+  /** The time that a shutdown has besides `shutdownDelay`. Default: 8 s. */
+  readonly shutdownTimeout?: Duration;
+  /** False leaves SIGINT and SIGTERM to the program. Default: true. */
+  readonly signals?: boolean;
 }
 
 export const clientRules: Rules<ClientOptions> = {
@@ -31,6 +48,9 @@ export const clientRules: Rules<ClientOptions> = {
   fetch: callback,
   timeout: timeLimit,
   onError: callback,
+  shutdownDelay: duration,
+  shutdownTimeout: timeLimit,
+  signals: boolean,
 };
 
 /** An address alone stands for options with that address. */
@@ -70,6 +90,8 @@ export interface Transport {
   readonly addresses: readonly string[];
   readonly timeout: number;
   report(error: unknown): void;
+  /** Has the shutdown call `end`. Returns a function that cancels that. */
+  trackWatch?(end: () => void): () => void;
   /** Sends one request to one agent. */
   sendTo<Body>(address: string, path: string, options: RequestOptions): Promise<ApiResponse<Body>>;
   /** Tries each agent at most once, beginning with the one that is in use. */

@@ -12,7 +12,7 @@ const intervalMin = 50;
 
 /**
  * Yields the present state, and then each different one. A slow reader skips states, but always
- * gets the last. Ends with `break` or the `signal`. Outlives "unavailable", and no other error.
+ * gets the last. Ends with `break`, the `signal` or `close()`. Outlives only "unavailable".
  */
 export type Watch<State> = AsyncGenerator<State, void, void>;
 
@@ -46,6 +46,7 @@ export function watch<Body, State>(
   }
 
   async function* states(): Watch<State> {
+    const untrack = transport.trackWatch?.(() => watching.abort());
     try {
       for (let last = ""; ; ) {
         const interval = pause(intervalMin, signal);
@@ -58,6 +59,7 @@ export function watch<Body, State>(
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
+      untrack?.();
       watching.abort();
     }
   }

@@ -222,7 +222,7 @@ describe("proconsul/fetch", () => {
       const codes = ["secret", "open-hidden", "open-missing"].map((name) => codeOf(site.said(`http://${name}/`)));
       assert.deepEqual(await Promise.all(codes), ["refused", "refused", "unknown-service"]);
       await root.consul.request(`/v1/acl/token/${AccessorID}`, { method: "DELETE" });
-      site.consul.close();
+      await site.consul.close();
       await site.reaches("http://open/", "refused");
     });
 

@@ -23,7 +23,7 @@ export type TestMesh = Awaited<ReturnType<typeof startMesh>>;
 export async function startMesh() {
   let { privateKey: key } = await certificates.createKeys();
   const agent = await createAgent({ config: { connect: { enabled: true, ca_config: { private_key: key } } } });
-  const consul = { address: agent.url!, timeout: waitLimit, onError() {} };
+  const consul = { address: agent.url!, timeout: waitLimit, shutdownDelay: 0, onError() {} };
   const client = createClient(consul);
   const put = (path: string, body: object) => client.request(path, { method: "PUT", body });
   return {

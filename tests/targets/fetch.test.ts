@@ -174,16 +174,6 @@ server.listen({ port: 0, host: "127.0.0.1", backlog: 1 }, () => {
     assert.deepEqual(await once(child, "exit"), [0, null]);
   });
 
-  it("register() of proconsul/fetch lets another SIGTERM listener exit once it is the only one left", async () => {
-    using site = createSite(agent.url!);
-    const child = startProgram(`import { createServer } from "node:http";
-process.on("SIGTERM", () => process.listenerCount("SIGTERM") === 1 && process.exit(7));
-await createClient().register(createServer().listen(0), { name: "polite", id: "polite" });
-process.kill(process.pid, "SIGTERM");`);
-    assert.deepEqual(await once(child, "exit"), [7, null]);
-    await site.put("/v1/agent/service/deregister/polite", {}).catch(() => {});
-  });
-
   it("register() of proconsul/fetch exits on SIGTERM while the first health check hangs", async () => {
     const child = startProgram(`import { createServer } from "node:http";
 const check = () => new Promise(() => process.kill(process.pid, "SIGTERM"));

@@ -1,9 +1,12 @@
 /** Adds `fetch` and the registration of servers to the client. */
 import { defined, listOf, nonEmpty, type Rules, timeLimit } from "../../../core/types/rules.ts";
 import { pickOptions } from "../arguments.ts";
-import { createClient, type RegistrationOptions } from "../client.ts";
+import type { RegistrationOptions } from "../client.ts";
+import { createClientParts } from "../create.ts";
 import { ConsulError } from "../errors.ts";
-import { clientRules, createTransport, parseClientOptions } from "../transport.ts";
+import { addParticipant } from "../shutdown.ts";
+import { updateSignalListeners } from "../signals.ts";
+import { clientRules, parseClientOptions } from "../transport.ts";
 import { Discovery } from "./discovery.ts";
 import { fetchService } from "./request.ts";
 import { createFetchSender, type MeshSender, type ConnectionProbe } from "./sending.ts";
@@ -33,8 +36,7 @@ export function createFetchClient(
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault, requestTimeout = requestTimeoutDefault } = options;
   if (as && !createMeshSender)
     throw new ConsulError("invalid", 'The option "as" needs mutual TLS, which only Node, Bun and Deno have');
-  const client = createClient(pickOptions(clientRules, options));
-  const transport = createTransport(options);
+  const { client, transport, lifecycle } = createClientParts(options, updateSignalListeners);
   const sender = as ? createMeshSender?.(as, pickOptions(clientRules, options)) : undefined;
   const watches = new BlockingQueryCache(transport, idleTimeout, () => sender?.rest());
   // A call that `close` has overtaken must not leave the watches of the certificates running.
@@ -46,15 +48,14 @@ export function createFetchClient(
     plaintext,
     requestTimeout,
   };
-  const close = (): void => watches.stop();
+  addParticipant(lifecycle, { end: () => watches.stop() });
   return {
     ...client,
     fetch: (input, init) => fetchService(caller, input, init),
     register: (first: HttpServer | RegistrationOptions, second?: ServerRegistrationOptions) =>
-      second || "fetch" in first || !("name" in first)
-        ? registerHttpServer(transport, first as HttpServer, second)
+      second || typeof first !== "object" || "fetch" in first || !("name" in first)
+        ? registerHttpServer(transport, lifecycle, first as HttpServer, second)
         : client.register(first),
-    close,
-    [Symbol.dispose]: close,
+    [Symbol.dispose]: () => void client.close(),
   };
 }

@@ -1,14 +1,11 @@
-/** Registers a running server, and deregisters it before it stops. */
+/** Registers a server, or the server of an app. */
 import { ConsulError } from "../errors.ts";
 import { register, type Registration } from "../register.ts";
+import { type Lifecycle, rejectAsClosed } from "../shutdown.ts";
 import type { Transport } from "../transport.ts";
-import { waitAtMost } from "../waiting.ts";
+import { pause, waitAtMost } from "../waiting.ts";
+import { manageServer, type StoppableServer } from "./drain.ts";
 import type { HttpServer, ServerRegistrationOptions } from "./types.ts";
-
-/** After a signal, the agent gets this long, and then running requests do. */
-const drainTimeMax = 5000;
-/** With the exit codes that a shell reports for them. */
-const signals = { SIGINT: 130, SIGTERM: 143 } as const;
 
 interface Bound {
   readonly address?: string;
@@ -16,61 +13,70 @@ interface Bound {
   readonly port?: number;
 }
 
-/** The members of all three kinds of server. */
-interface AnyServer {
+/** The members of all kinds of server and app. */
+interface AnyServer extends StoppableServer {
   readonly address?: (() => Bound | string | null) | Bound;
   readonly addr?: Bound;
-  readonly listening?: boolean;
+  readonly url?: URL;
+  readonly server?: AnyServer;
   once?(event: string, listener: (error?: unknown) => void): unknown;
-  close?(...given: unknown[]): unknown;
-  stop?(...given: unknown[]): unknown;
-  shutdown?(...given: unknown[]): unknown;
+  listeners?(event: string): unknown[];
+  listen?(at: object, done: (error?: unknown) => void): AnyServer;
 }
-
-interface Member {
-  leave(): Promise<void>;
-  drain(): Promise<unknown>;
-}
-
-/** Signals belong to the process, so all clients share these. */
-const members = new Set<Member>();
 
 export async function registerHttpServer(
   transport: Transport,
-  given: HttpServer,
-  options: ServerRegistrationOptions | undefined,
+  lifecycle: Lifecycle,
+  target: HttpServer,
+  given: ServerRegistrationOptions | undefined,
 ): Promise<Registration> {
-  const server = given as AnyServer;
-  const method = (["shutdown", "stop", "close"] as const).find((name) => typeof server?.[name] === "function");
-  if (!method || !options?.name)
+  const app = target as AnyServer;
+  const isExpress = typeof target === "function" && app.listen;
+  if (!(isExpress || (app?.shutdown ?? app?.stop ?? app?.close)) || !given?.name)
     throw new ConsulError(
       "invalid",
-      "register needs a server of node:http, Bun.serve or Deno.serve, and { name }. For Hono, pass the server that runs the app",
+      "register needs a server or an app of Express or Fastify, and { name }. For Hono, pass the server that runs the app",
     );
-  const check = () => server.listening !== false && (options.check ? options.check() : true);
-  const registering = boundOf(server, transport.timeout).then((bound) => register(transport, { ...bound, ...options, check }));
-  const stop = server[method]!;
-  const deregister = async (): Promise<void> => {
-    try {
-      await (await registering).deregister();
-    } finally {
-      if (server[method] === stopAfterLeaving) server[method] = stop;
-      dismiss(member);
-    }
-  };
-  const member: Member = {
-    leave: () => deregister().catch(transport.report),
-    drain: async () => (method === "close" ? new Promise((closed) => stop.call(server, closed)) : stop.call(server)),
-  };
-  function stopAfterLeaving(...parameters: unknown[]): unknown {
-    const stopped = member.leave().then(() => stop.apply(server, parameters));
-    return method === "close" ? server : stopped;
-  }
+  const { signals, ...options } = given;
+  if (signals === false) Object.assign(lifecycle.options, { signals });
+  const running = isExpress ? await findServerOf(app) : (app.server ?? app);
+  const server = running ?? (await listen(app, options));
   // The server may be told to stop while it is being registered.
-  server[method] = stopAfterLeaving;
-  if (options.signals !== false) admit(member);
-  await registering.catch(deregister);
-  return { id: (await registering).id, deregister, [Symbol.asyncDispose]: deregister };
+  const managed = manageServer(server);
+  const detach = managed.attach(lifecycle);
+  if (app.server && app.close) {
+    // Fastify answers 503 from the moment at which its own `close` is called.
+    const close = app.close.bind(app);
+    app.close = (...parameters) => managed.close().then(() => close(...parameters));
+  }
+  try {
+    const bound = await boundOf(server, transport.timeout);
+    if (managed.isClosing) await managed.close().then(() => rejectAsClosed(lifecycle));
+    const check = () => server.listening !== false && (options.check ? options.check() : true);
+    const meta = { ...protocolMetaOf(server), ...options.meta };
+    return await register(transport, lifecycle, { ...bound, ...options, port: options.port || bound.port, meta, check }, server);
+  } catch (error) {
+    if (!managed.isClosing) detach();
+    if (!running) await managed.close();
+    throw error;
+  }
+}
+
+/** An Express app has no reference to its server. Only the runtime's list of handles leads to it. */
+async function findServerOf(app: AnyServer): Promise<AnyServer | undefined> {
+  // `listen` with an address binds in a later tick.
+  await pause(0);
+  const handles = (process as { _getActiveHandles?(): AnyServer[] })._getActiveHandles?.();
+  return handles?.find((handle) => handle.listening && handle.listeners?.("request").includes(app));
+}
+
+function listen(app: AnyServer, { address: host, port = 0 }: ServerRegistrationOptions): Promise<AnyServer> {
+  return new Promise((resolve, reject) => {
+    const fail = (cause: unknown) =>
+      reject(new ConsulError("invalid", `The app cannot listen (${cause}). Pass the result of app.listen()`, { cause }));
+    const server = app.listen!({ host, port }, (error) => (error ? fail(error) : resolve(server)));
+    server.once?.("error", fail);
+  });
 }
 
 /** Leaves out the address of a server that listens on all, so that the agent's applies. */
@@ -83,26 +89,8 @@ async function boundOf(server: AnyServer, timeout: number): Promise<{ readonly a
   return { port: bound.port, ...(address && address !== "0.0.0.0" && address !== "::" && { address }) };
 }
 
-function admit(member: Member): void {
-  // Ours comes first, so that it still sees the program's listeners that are called only once.
-  if (members.size === 0)
-    for (const name of Object.keys(signals)) globalThis.process?.prependListener(name as "SIGINT", onSignal);
-  members.add(member);
-}
-
-function dismiss(member: Member): void {
-  if (members.delete(member) && members.size === 0)
-    for (const name of Object.keys(signals)) globalThis.process?.off(name, onSignal);
-}
-
-/** A listener keeps the signal from ending the process. So if it is the only one, it does that. */
-async function onSignal(name: string): Promise<void> {
-  const isOnlyListener = process.listenerCount(name) === 1;
-  const leaving = [...members];
-  // Other listeners may follow the same rule, as signal-exit does. Then none would end the process.
-  if (!isOnlyListener) leaving.forEach(dismiss);
-  await waitAtMost(Promise.all(leaving.map(({ leave }) => leave())), drainTimeMax);
-  if (!isOnlyListener) return;
-  await waitAtMost(Promise.allSettled(leaving.map(({ drain }) => drain())), drainTimeMax);
-  process.exit(signals[name as keyof typeof signals]);
+/** Tells callers how to reach a server that does not speak HTTP/1.1 in cleartext. */
+function protocolMetaOf(server: AnyServer): Record<string, string> {
+  if ("setSecureContext" in server || server.url?.protocol === "https:") return { scheme: "https" };
+  return "updateSettings" in server ? { protocol: "http2" } : {};
 }

@@ -21,15 +21,17 @@ export interface FetchInit extends RequestInit {
   readonly requestTimeout?: Duration;
 }
 
-/** A server of `node:http`, of `Bun.serve` or of `Deno.serve`. Hono runs on one of these. */
+/** A server of Node, `Bun.serve` or `Deno.serve`, or an app of Fastify or Express. */
 export type HttpServer =
   | { address(): unknown; close(): unknown }
   | { readonly port: number | undefined; stop(): unknown }
-  | { readonly addr: unknown; shutdown(): unknown };
+  | { readonly addr: unknown; shutdown(): unknown }
+  | { readonly server: unknown; close(): unknown }
+  | { (...given: never[]): unknown; listen(): unknown };
 
 /** Without `address` and `port`, those on which the server listens are registered. */
 export interface ServerRegistrationOptions extends RegistrationOptions {
-  /** False leaves SIGINT and SIGTERM to the program. Default: true. */
+  /** False sets the client's option of that name. */
   readonly signals?: boolean;
 }
 
@@ -41,9 +43,8 @@ export interface FetchClient extends Client {
    */
   readonly fetch: (input: string | URL | Request, init?: FetchInit) => Promise<Response>;
   register(options: RegistrationOptions): Promise<Registration>;
-  /** Registers a server, and deregisters it before it closes and on SIGINT and SIGTERM. */
+  /** Registers a server, and makes it part of the graceful shutdown. */
   register(server: HttpServer, options: ServerRegistrationOptions): Promise<Registration>;
-  /** Ends the watches of `fetch`, so that the process can exit. A later call restarts them. */
-  close(): void;
+  /** Starts `close()`, and does not wait for it. */
   [Symbol.dispose](): void;
 }

@@ -4,8 +4,11 @@ import { leafCertificateApiPath, ConnectService } from "../../../core/connect/me
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { messageOf } from "../../../core/types/errors.ts";
+import { createClientParts } from "../create.ts";
 import { ConsulError } from "../errors.ts";
-import { clientRules, createTransport, parseClientOptions, pathTo, type Transport } from "../transport.ts";
+import type { Lifecycle } from "../shutdown.ts";
+import { updateSignalListeners } from "../signals.ts";
+import { clientRules, parseClientOptions, pathTo, type Transport } from "../transport.ts";
 import { watch } from "../watch.ts";
 import { createRuntime as onDeno } from "../../deno/runtime.ts";
 import type { FullRuntime } from "../../node-api/runtime.ts";
@@ -16,13 +19,14 @@ export interface MeshMembership {
   readonly mesh: ConnectService;
   readonly runtime: FullRuntime;
   readonly transport: Transport;
+  readonly lifecycle: Lifecycle;
   /** Its abort ends the watches of the certificates. */
   readonly leaving: CancelSource;
 }
 
 export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshMembership> {
   if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
-  const transport = createTransport(parseClientOptions(clientRules, consul));
+  const { transport, lifecycle } = createClientParts(parseClientOptions(clientRules, consul), updateSignalListeners);
   // Bun differs from Node only in ports that are not used here.
   const createRuntime = "Deno" in globalThis ? onDeno : onNode;
   const runtime = createRuntime({ logLevel: "warn", logSink: (line) => transport.report(new Error(line)) });
@@ -32,7 +36,7 @@ export async function joinMesh(service: string, { consul = {} }: ConsulClientOpt
     // A watch would outlive a wrong address or token, and the caller would not learn the reason.
     await link.send({ method: "GET", path: leafCertificateApiPath(service) });
     const mesh = await withTimeout(runtime.clock, transport.timeout, ConnectService.join({ ...runtime, link }, service, leaving));
-    return { mesh, runtime, transport, leaving };
+    return { mesh, runtime, transport, lifecycle, leaving };
   } catch (error) {
     leaving.abort();
     throw toConsulError(`Cannot get the certificates of "${service}"`, error);

@@ -9,10 +9,18 @@
  *
  * These files are loaded at the first call. types.ts has all that a user sees.
  */
+import { type Client, createClientParts } from "../create.ts";
+import { updateSignalListeners } from "../signals.ts";
+import { type ClientOptions, clientRules, parseClientOptions } from "../transport.ts";
 import type { ConnectOptions, Handler, ServeOptions, Server, Upstream } from "./types.ts";
 
 export * from "../client.ts";
 export type { Caller, ConnectOptions, Handler, ServeOptions, Server, Upstream } from "./types.ts";
+
+/** Makes a client from options or from an address. Sends nothing yet. */
+export function createClient(options: ClientOptions | string = {}): Client {
+  return createClientParts(parseClientOptions(clientRules, options), updateSignalListeners).client;
+}
 
 /**
  * Prepares calls of a service over mutual TLS. Only on Node, Bun and Deno. Rejects with a

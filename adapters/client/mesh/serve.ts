@@ -6,21 +6,24 @@ import { assert } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { ConsulError } from "../errors.ts";
 import { register } from "../register.ts";
+import { addParticipant, closeClient } from "../shutdown.ts";
 import type { Transport } from "../transport.ts";
 import { toConsulError, joinMesh, type MeshMembership } from "./join.ts";
 import type { Caller, Handler, ServeOptions, Server } from "./types.ts";
 
-const closeTimeMax: Millis = 5_000;
 const limits = { headerBytesMax: 64 * 1024, connectionsPerClientMax: () => 4096 };
 
 export async function openServer(name: string, handler: Handler, options: ServeOptions): Promise<Server> {
   const { address, bind = address ?? "0.0.0.0", bodyBytesMax } = options;
   const joined = await joinMesh(name, options);
   let listener: HttpListener | undefined;
-  const stop = async (): Promise<void> => {
+  let draining: Promise<void> | undefined;
+  const drain = (timeLeft: Millis) => (draining ??= listener?.close(Math.max(timeLeft, 0)));
+  const end = (): void => {
     joined.leaving.abort();
-    await listener?.close(closeTimeMax);
+    untrack();
   };
+  const untrack = addParticipant(joined.lifecycle, { drain, end });
   try {
     listener = await joined.runtime.httpServer.serve({
       at: { host: bind, port: options.port ?? 0 },
@@ -29,12 +32,12 @@ export async function openServer(name: string, handler: Handler, options: ServeO
       limits: { ...limits, ...(bodyBytesMax !== undefined && { bodyBytesMax }) },
     });
     const { port } = listener.local as Address;
-    const registration = await register(markingNative(joined.transport), { ...options, name, port });
-    let closed: Promise<void> | undefined;
-    const close = (): Promise<void> => (closed ??= registration.deregister().finally(stop));
+    const registration = await register(markingNative(joined.transport), joined.lifecycle, { ...options, name, port });
+    const close = () => closeClient(joined.lifecycle);
     return { id: registration.id, port, close, [Symbol.asyncDispose]: close };
   } catch (error) {
-    await stop();
+    end();
+    await drain(0);
     throw toConsulError(`Cannot serve "${name}"`, error);
   }
 }

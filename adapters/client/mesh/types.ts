@@ -46,7 +46,7 @@ export interface Server {
   /** Of the registration. */
   readonly id: string;
   readonly port: number;
-  /** Deregisters, and gives running requests five seconds. */
+  /** Runs the graceful shutdown, as SIGINT and SIGTERM do. */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }

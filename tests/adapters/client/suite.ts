@@ -126,7 +126,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     await until(consul.service("db").watch(), ({ length }) => length === 2);
     same(
       (await consul.service("db", { tags: ["a", "b"] }).healthy()).map(({ id }) => id),
-      ["db-2"],
+      [registrations[1]!.id],
     );
     same((await consul.service("db", { filter: "Service.Port == 1" }).pick()).host, "127.0.0.1:1");
     for (const { deregister } of registrations) await deregister();

@@ -67,7 +67,7 @@ export function createSite(address: string, options: FetchClientOptions = {}) {
         (text) => text === expected,
       ),
     [Symbol.dispose]() {
-      consul.close();
+      void consul.close();
       for (const kill of kills) kill();
     },
   };
@@ -205,7 +205,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     await assert.rejects(web.said("https://thief/"), /certificate mismatch/);
     await assert.rejects(web.said("http://thief/"), /is in the mesh/);
     await assert.rejects(consul.fetch("http://vault/"), /is in the mesh/);
-    web.consul.close();
+    await web.consul.close();
     assert.equal(await web.said("https://vault/"), "web");
   },
 

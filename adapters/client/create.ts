@@ -1,0 +1,55 @@
+/** Puts a client together. Each entry point adds what its runtimes have. */
+import type { Parsed } from "../../core/types/rules.ts";
+import { createKv, type Kv } from "./kv.ts";
+import { lock, type LockOptions, type Work } from "./lock.ts";
+import { register, type Registration, type RegistrationOptions } from "./register.ts";
+import { createServiceLookup, type Service, type ServiceOptions } from "./service.ts";
+import { addParticipant, closeClient, type Lifecycle } from "./shutdown.ts";
+import { type ClientOptions, createTransport, type ReadOptions, type RequestOptions, type Transport } from "./transport.ts";
+import { type Watch, watch } from "./watch.ts";
+
+/** Calls reject with a `ConsulError`, or with the reason of their `signal`. */
+export interface Client {
+  readonly kv: Kv;
+  /** Names a service. Sends nothing yet. */
+  service(name: string, options?: ServiceOptions): Service;
+  /**
+   * Waits for the lock, runs `work`, and releases the lock when `work` has settled. Rejects with
+   * "lock-lost" if the lock was lost meanwhile, whatever `work` returned.
+   */
+  lock<Result>(key: string, work: Work<Result>, options?: LockOptions): Promise<Result>;
+  /** Registers an instance, reports its health, and registers it again if its agent forgets it. */
+  register(options: RegistrationOptions): Promise<Registration>;
+  /** Follows the JSON of any path that has blocking queries, such as "/v1/catalog/nodes". */
+  watch<Body = unknown>(path: string, options?: ReadOptions & Pick<RequestOptions, "query">): Watch<Body>;
+  /** Calls any path that answers with JSON or with nothing. */
+  request<Body = unknown>(path: string, options?: RequestOptions): Promise<Body>;
+  /**
+   * The graceful shutdown: deregisters, drains servers, releases locks and ends watches. Failures
+   * go to `onError`. Afterwards, `lock` rejects with "closed"; other calls still work.
+   */
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+export function createClientParts(
+  options: Parsed<ClientOptions>,
+  onChange?: Lifecycle["onChange"],
+): { readonly client: Client; readonly transport: Transport; readonly lifecycle: Lifecycle } {
+  const transport = createTransport(options);
+  const lifecycle: Lifecycle = { options, participants: new Set(), report: transport.report, onChange };
+  // The shutdown ends only the user's watches. That of a lock must last as long as its work.
+  const tracked: Transport = { ...transport, trackWatch: (end) => addParticipant(lifecycle, { end }) };
+  const close = () => closeClient(lifecycle);
+  const client: Client = {
+    kv: createKv(tracked),
+    service: (name, options) => createServiceLookup(tracked, name, options),
+    lock: (key, work, options) => lock(transport, lifecycle, key, work, options),
+    register: (options) => register(transport, lifecycle, options),
+    watch: (path, options) => watch(tracked, path, { ...options }, (body: never) => body),
+    request: transport.send,
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+  return { client, transport, lifecycle };
+}

@@ -1,0 +1,78 @@
+/** The graceful shutdown. `close()`, signals, and the closing of a server all run `shutDown`. */
+import type { Parsed } from "../../core/types/rules.ts";
+import { ConsulError } from "./errors.ts";
+import type { ClientOptions } from "./transport.ts";
+import { pause, waitAtMost } from "./waiting.ts";
+
+/** PM2 kills a process 1.6 s after its signal. */
+const delayDefault = 1000;
+/** With the delay, this stays below the 10 s after which Docker kills a process. */
+const timeoutDefault = 8000;
+/** Keeps a loop that ignores "closed" from starving the event loop. */
+const rejectionDelay = 100;
+
+/** The steps in their order, each with the share of `shutdownTimeout` by which it must be over. */
+const steps = { prepare: 0, deregister: 0.5, drain: 0.75, abort: 1, end: 1 };
+type Step = keyof typeof steps;
+
+/** A registration, server, lock or watch. Shutdowns can overlap, so a step may be called twice. */
+export type Participant = { readonly [step in Step]?: (timeLeft: number) => unknown } & {
+  /** The server with which it ends. */
+  readonly server?: object | undefined;
+};
+
+/** All that one client must end. */
+export interface Lifecycle {
+  readonly options: Parsed<ClientOptions>;
+  readonly participants: Set<Participant>;
+  readonly report: (error: unknown) => void;
+  /** The shutdown that is under way. */
+  closing?: Promise<void> | undefined;
+  /** No lock may be taken. */
+  isClosed?: boolean;
+  /** Called when the participants have changed. */
+  readonly onChange: ((lifecycle: Lifecycle) => void) | undefined;
+}
+
+/** Returns the function that removes the participant. */
+export function addParticipant(lifecycle: Lifecycle, participant: Participant): () => void {
+  lifecycle.participants.add(participant);
+  lifecycle.onChange?.(lifecycle);
+  return () => {
+    lifecycle.participants.delete(participant);
+    lifecycle.onChange?.(lifecycle);
+  };
+}
+
+/** Starts the shutdown of one client, or joins the one that is under way. */
+export function closeClient(lifecycle: Lifecycle): Promise<void> {
+  lifecycle.closing ??= shutDown([lifecycle]).finally(() => (lifecycle.closing = undefined));
+  return lifecycle.closing;
+}
+
+/**
+ * Takes the clients through each step together. With `server`, it ends only that server and its
+ * registrations. A step that fails or exceeds its time is reported, and the next one begins.
+ */
+export async function shutDown(lifecycles: Iterable<Lifecycle>, server?: object): Promise<void> {
+  const began = performance.now();
+  async function run(lifecycle: Lifecycle, step: Step): Promise<void> {
+    const { shutdownDelay = delayDefault, shutdownTimeout = timeoutDefault } = lifecycle.options;
+    const participants = [...lifecycle.participants].filter((each) => !server || each.server === server);
+    const isListed = step === "deregister" && participants.some((each) => each.deregister ?? each.drain);
+    if (step === "abort" && !server) lifecycle.isClosed = true;
+    const timeLeft = began + shutdownTimeout * steps[step] + (isListed ? 0 : shutdownDelay) - performance.now();
+    const results = participants.map(async (each) => each[step]?.(timeLeft)).map((result) => result.catch(lifecycle.report));
+    if (!(await waitAtMost(Promise.all(results), timeLeft)))
+      lifecycle.report(new ConsulError("unavailable", `The step "${step}" exceeded shutdownTimeout`));
+    if (isListed) await pause(shutdownDelay);
+  }
+  for (const step in steps) await Promise.all([...lifecycles].map((lifecycle) => run(lifecycle, step as Step)));
+}
+
+/** Rejects only after the shutdown, because an unhandled rejection would end the process. */
+export async function rejectAsClosed(lifecycle: Lifecycle, cause?: unknown): Promise<never> {
+  await lifecycle.closing;
+  await pause(rejectionDelay);
+  throw new ConsulError("closed", "The client is closed", { cause });
+}
