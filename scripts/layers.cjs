@@ -60,7 +60,7 @@ const layers = {
     ["adapters/client", "adapters/shared", "adapters/memory-network"],
     ["adapters/node-api/http-connection", "adapters/client/fetch"],
     ["adapters/node-api"],
-    ["adapters/compose/loading"],
+    ["adapters/compose/loading", "adapters/client/node-http"],
     ["adapters/compose"],
     ["adapters/compose/cluster"],
     ["adapters/node", "adapters/node/launcher", "adapters/bun", "adapters/deno", "adapters/web"],

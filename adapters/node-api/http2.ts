@@ -211,7 +211,7 @@ class Link<Session extends NodeSession> {
  * Some frames, such as GOAWAY, make node:http2 destroy the session from within its parser. Deno 2.9
  * then goes on with freed memory, so any peer could crash the process.
  */
-function deferDestroy(session: NodeSession): void {
+export function deferDestroy(session: NodeSession): void {
   const destroy = session.destroy.bind(session);
   session.destroy = (...args) => queueMicrotask(() => destroy(...args));
 }

@@ -6,6 +6,7 @@ import type { PeerCertificate, Tls } from "../../core/ports/streams.ts";
 import { lazyBuiltin } from "./builtin.ts";
 
 const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
+const net = lazyBuiltin<typeof import("node:net")>("node:net");
 
 const chainLengthMax = 8;
 /** A runtime may load a shorter key, and then fail each handshake. */
@@ -61,7 +62,9 @@ export function peerCertificateOf(socket: TLSSocket): PeerCertificate {
   };
   return {
     isFor: (name) =>
-      withChain(false, ([leaf]) => leaf?.checkHost(name, { subject: "never", partialWildcards: false }) !== undefined),
+      withChain(false, ([leaf]) =>
+        Boolean(net().isIP(name) ? leaf?.checkIP(name) : leaf?.checkHost(name, { subject: "never", partialWildcards: false })),
+      ),
     isFrom: (authorities) => withChain(false, (links) => findTrustPath(links, authorities) !== undefined),
     uris() {
       try {

@@ -74,8 +74,8 @@ export function connectSocket(time: Clock, names: () => DnsResolver, to: DialTar
   return dial(dependencies, to, options);
 }
 
-/** Connects to one place. */
-function connectTo(
+/** Connects to one place. The runtime resolves a name. */
+export function connectTo(
   clock: Clock,
   to: DialTarget,
   options: {

@@ -137,7 +137,7 @@ function clientHandshake(dependencies: Duplex, options: TlsOptions, trusted: Tru
       ...(serverName === undefined ? {} : net().isIP(serverName) === 0 ? { servername: serverName } : { host: serverName }),
       // If there is no name to compare with, only the certificate chain is verified. That is
       // Consul's verify_outgoing without verify_server_hostname.
-      ...(serverName === undefined ? { checkServerIdentity: () => undefined } : {}),
+      ...(serverName === undefined || options.skipsNameCheck ? { checkServerIdentity: () => undefined } : {}),
     });
     socket.once("secureConnect", () => resolve(socket));
     // This listener stays, because an error after the refusal would have no other one.

@@ -74,6 +74,8 @@ export interface TlsOptions {
   readonly certificatePem?: string;
   readonly keyPem?: string;
   readonly serverName?: string;
+  /** `serverName` is only sent, because `rejectReason` checks the names. */
+  readonly skipsNameCheck?: boolean;
   /** The protocols that this side offers to speak (ALPN), most wanted first. May be empty. */
   readonly protocols?: readonly string[];
   /** Refuses a peer without a certificate signed by `caPem`. */
@@ -100,7 +102,7 @@ export type TlsVersion = "TLSv1.2" | "TLSv1.3";
 
 /** Narrows what the handshake has verified. If that is nothing, answers are false or empty. */
 export interface PeerCertificate {
-  /** Whether one of its alternative names covers this DNS name. */
+  /** Whether one of its alternative names covers this DNS name or IP address. */
   isFor(name: string): boolean;
   /** Whether its signatures lead to one of these CAs (PEM). Dates are not looked at. */
   isFrom(authorities: readonly string[]): boolean;

@@ -3,7 +3,7 @@ import { after, before } from "node:test";
 import { Hono } from "hono";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { HttpServer } from "../../adapters/client/mesh/fetch.ts";
-import { createMeshSender } from "../../adapters/client/mesh/sender.ts";
+import { createMembership } from "../../adapters/client/mesh/membership.ts";
 import { cases, codeOf, createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -186,10 +186,10 @@ describe("proconsul/fetch", () => {
     assert.deepEqual(new Set(await Promise.all(names.map((name) => site.said(`http://${name}/`)))), new Set(["many"]));
   });
 
-  it("createMeshSender() keeps watching certificates when a request from before rest() fails late", async () => {
+  it("createMembership() keeps watching certificates when a request from before rest() fails late", async () => {
     const requests = countRequests();
     let fail: ((error: Error) => void) | undefined;
-    const sender = createMeshSender("late", {
+    const sender = createMembership("late", {
       address: agent.url!,
       timeout: waitLimit,
       fetch: (url, init) => (fail ? requests.fetch(url, init) : new Promise((_, reject) => (fail = reject))),

@@ -11,11 +11,12 @@
  * ```
  */
 import { createFetchClient } from "./client.ts";
+import { createFetchSender } from "./sending.ts";
 import type { FetchClient, FetchClientOptions } from "./types.ts";
 
 export { ConsulError } from "../errors.ts";
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: FetchClientOptions | string = {}): FetchClient {
-  return createFetchClient(options);
+  return createFetchClient(options, createFetchSender);
 }

@@ -23,7 +23,7 @@ export async function fetchService(
     throw new ConsulError("invalid", 'A call by service name follows no redirect. Leave out "redirect", or make it "manual"');
   const timeout =
     given.requestTimeout === undefined ? undefined : parseArgument(timeLimit, given.requestTimeout, "requestTimeout");
-  const init = input instanceof Request ? await toRequestInit(new Request(input, given)) : given;
+  const init = input instanceof Request ? await toRequestInit(input, given) : given;
   const method = init.method?.toUpperCase() ?? "GET";
   const isRepeatable = isIdempotent(method) && isReplayable(init.body);
   const request = { url, method, headers: init.headers, signal: init.signal ?? undefined, isRepeatable };

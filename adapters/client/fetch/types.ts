@@ -10,10 +10,23 @@ export interface FetchClientOptions extends ClientOptions {
   readonly as?: string;
   /** Services outside the mesh, which a client with `as` calls without TLS. */
   readonly plaintext?: readonly string[];
+  /** For instances that speak HTTPS outside the mesh. Only on Node, Bun and Deno. */
+  readonly tls?: InstanceTlsOptions;
   /** A watch ends when no call has used it for this long. Default: 10 s. */
   readonly idleTimeout?: Duration;
   /** `fetch` waits this long for the head of a response, unless its route says otherwise. Default: 15 s. */
   readonly requestTimeout?: Duration;
+}
+
+/** Certificates and keys are PEM text. */
+export interface InstanceTlsOptions {
+  /** Replaces the CAs that the machine trusts. */
+  readonly ca?: string | readonly string[];
+  /** With `key`, for instances that demand a client certificate. */
+  readonly cert?: string;
+  readonly key?: string;
+  /** The name that certificates must have. Default: the instance's address, or its service. */
+  readonly servername?: string;
 }
 
 export interface FetchInit extends RequestInit {

@@ -7,6 +7,7 @@ import { messageOf } from "../../../core/types/errors.ts";
 import { createClientParts } from "../create.ts";
 import { ConsulError } from "../errors.ts";
 import type { Lifecycle } from "../shutdown.ts";
+import { fetchFromAgent } from "../node-http/agent-fetch.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { clientRules, parseClientOptions, pathTo, type Transport } from "../transport.ts";
 import { watch } from "../watch.ts";
@@ -26,7 +27,10 @@ export interface MeshMembership {
 
 export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshMembership> {
   if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
-  const { transport, lifecycle } = createClientParts(parseClientOptions(clientRules, consul), updateSignalListeners);
+  const { transport, lifecycle } = createClientParts(
+    { fetch: fetchFromAgent, ...parseClientOptions(clientRules, consul) },
+    updateSignalListeners,
+  );
   // Bun differs from Node only in ports that are not used here.
   const createRuntime = "Deno" in globalThis ? onDeno : onNode;
   const runtime = createRuntime({ logLevel: "warn", logSink: (line) => transport.report(new Error(line)) });

@@ -10,6 +10,7 @@
  * These files are loaded at the first call. types.ts has all that a user sees.
  */
 import { type Client, createClientParts } from "../create.ts";
+import { fetchFromAgent } from "../node-http/agent-fetch.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { type ClientOptions, clientRules, parseClientOptions } from "../transport.ts";
 import type { ConnectOptions, Handler, ServeOptions, Server, Upstream } from "./types.ts";
@@ -19,7 +20,7 @@ export type { Caller, ConnectOptions, Handler, ServeOptions, Server, Upstream } 
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: ClientOptions | string = {}): Client {
-  return createClientParts(parseClientOptions(clientRules, options), updateSignalListeners).client;
+  return createClientParts({ fetch: fetchFromAgent, ...parseClientOptions(clientRules, options) }, updateSignalListeners).client;
 }
 
 /**

@@ -1,85 +1,97 @@
-/** Sends the attempts of `proconsul/fetch` over mutual TLS. */
-import { CancelSource } from "../../../core/time/cancel-source.ts";
-import type { ClientOptions } from "../client.ts";
-import { isTemporary } from "../errors.ts";
-import { waitAtMost } from "../waiting.ts";
-import type { MeshSender } from "../fetch/sending.ts";
-import { ConnectionPool } from "../../shared/http-pool.ts";
-import { idlePerInstanceMax, sendToUpstream } from "./connect.ts";
-import { joinMesh, type MeshMembership } from "./join.ts";
+/** Sends the attempts of `proconsul/fetch` on Node, Bun and Deno. They never take a proxy. */
+import type { Socket } from "node:net";
+import type { ConnectService } from "../../../core/connect/mesh/mesh.ts";
+import type { TlsOptions } from "../../../core/ports/mod.ts";
+import { pickOptions } from "../arguments.ts";
+import { unlessAborted } from "../fetch/call.ts";
+import type { Destination, Sender } from "../fetch/sending.ts";
+import type { FetchClientOptions, InstanceTlsOptions } from "../fetch/types.ts";
+import { dial, type Route, tls } from "../node-http/dial.ts";
+import { asConnectAttempt, outsideCall, Pool } from "../node-http/pool.ts";
+import { clientRules } from "../transport.ts";
+import { createMembership } from "./membership.ts";
 
-const poolsMax = 256;
-/** After a rest, a call waits this long for new certificates, and then uses the last ones. */
-const refreshWaitMax = 1000;
-const connectFailures = new WeakSet<object>();
+export interface SocketSender extends Sender {
+  /** Opens a connection for HTTP/1.1, which the caller owns. Rejects as `send` does. */
+  connect(destination: Destination, signal?: AbortSignal): Promise<Socket>;
+}
 
-export function createMeshSender(as: string, consul: ClientOptions): MeshSender {
-  /** By identity, because a connection proves only the name for which it was dialed. */
-  const pools = new Map<string, ConnectionPool>();
-  /** Requests outlive the watches of the certificates. */
-  const leaving = new CancelSource();
-  let joining: Promise<MeshMembership> | undefined;
-  let ready: Promise<MeshMembership> | undefined;
-  let last: MeshMembership | undefined;
-
-  function rejoin(): Promise<MeshMembership> {
-    const attempt = joinMesh(as, { consul });
-    joining = attempt;
-    const outcome = attempt.then(
-      // After `rest`, nothing renews these certificates, so they must not replace newer ones.
-      (joined) => (last = (joining !== attempt && last) || joined),
-      (error: unknown) => {
-        if (joining === attempt) joining = ready = undefined;
-        if (!isTemporary(error)) last = undefined;
-        if (last) return last;
-        throw error;
-      },
-    );
-    const previous = last;
-    return previous ? waitAtMost(outcome, refreshWaitMax).then((joined) => joined ?? previous) : outcome;
-  }
-  function clearPools(): void {
-    for (const pool of pools.values()) pool.clear();
-    pools.clear();
-  }
-  function poolOf(identity: string, { runtime }: MeshMembership): ConnectionPool {
-    if (!pools.has(identity)) {
-      if (pools.size >= poolsMax) clearPools();
-      pools.set(identity, new ConnectionPool(runtime.clock, idlePerInstanceMax));
-    }
-    return pools.get(identity)!;
+/** Calls `onPrepared` whenever it may have started the watches that `rest` stops. */
+export function createSocketSender(options: FetchClientOptions, onPrepared: () => void): SocketSender {
+  const pool = new Pool();
+  const membership = createMembership(options.as ?? "", pickOptions(clientRules, options));
+  function routeTo(destination: Destination, protocols: string[], signal?: AbortSignal): Route | Promise<Route> {
+    if (destination.security === "none") return plainRoute(destination);
+    if (destination.security === "tls") return tlsRoute(destination, options.tls ?? {}, protocols);
+    const joined = outsideCall(() => membership.prepare().finally(onPrepared));
+    const route = joined.then(({ mesh }) => meshRoute(destination, mesh));
+    return unlessAborted(route, signal);
   }
   return {
-    async prepare() {
-      ready ??= rejoin();
-      const waitedFor = await ready;
-      const joined = last ?? waitedFor;
-      return async (service, { address: host, port, datacenter }, request, connectTimeout) => {
-        let isUnsent = false;
-        const identity = `${datacenter} ${service}`;
-        const pool = poolOf(identity, joined);
-        const way = {
-          ...joined,
-          leaving,
-          pool,
-          connectTimeout,
-          name: service,
-          find: async () => [{ address: { host, port }, service, datacenter }],
-          onUnreachable: () => (isUnsent = true),
-          // A connection that comes back after `rest` would keep the process alive.
-          onEnd: () => (joining && pools.get(identity) === pool) || pool.clear(),
-        };
-        return sendToUpstream(way, request).catch((error: Error) => {
-          if (isUnsent && !request.signal.aborted) connectFailures.add(error);
-          throw error;
-        });
-      };
+    send(destination, path, init, timeout) {
+      const route = routeTo(destination, ["h2", "http/1.1"], init.signal ?? undefined);
+      const send = (known: Route) => pool.send(known, path, init, timeout);
+      return route instanceof Promise ? route.then(send) : send(route);
     },
-    isConnectFailure: (error) => connectFailures.has(error as object),
+    async connect(destination, signal = new AbortController().signal) {
+      const route = await routeTo(destination, ["http/1.1"], signal);
+      return asConnectAttempt(() => dial(route, signal), signal);
+    },
     rest() {
-      joining?.then((joined) => joined.leaving.abort()).catch(() => {});
-      joining = ready = undefined;
-      clearPools();
+      membership.rest();
+      pool.closeIdle();
     },
+  };
+}
+
+function plainRoute({ service, endpoint: { address, port, host }, isHttp2, connectTimeout }: Destination): Route {
+  return {
+    key: isHttp2 ? `h2 ${host}` : host,
+    name: service,
+    address: { host: address, port },
+    origin: `http://${host}`,
+    authority: host,
+    protocol: isHttp2 ? "h2" : "http/1.1",
+    connectTimeout,
+  };
+}
+
+function tlsRoute(destination: Destination, { ca = [], cert, key, servername }: InstanceTlsOptions, protocols: string[]): Route {
+  const { service, endpoint, connectTimeout } = destination;
+  const { address, host, datacenter } = endpoint;
+  const names = servername
+    ? [servername]
+    : [address, service, `${service}.service.consul`, `${service}.service.${datacenter}.consul`];
+  const options: TlsOptions = {
+    caPem: [ca].flat(),
+    ...(cert && key && { certificatePem: cert, keyPem: key }),
+    serverName: servername ?? address,
+    verifyPeer: true,
+    skipsNameCheck: true,
+    rejectReason: (peer) => (names.some(peer.isFor) ? undefined : `the certificate is for none of ${names.join(", ")}`),
+    protocols,
+    timeout: connectTimeout,
+  };
+  return {
+    ...plainRoute(destination),
+    key: `tls ${host} ${datacenter} ${service}`,
+    origin: `https://${host}`,
+    authority: servername ?? host,
+    protocol: "alpn",
+    handshake: (plain) => tls.wrap(plain, "client", options),
+  };
+}
+
+/** Uses no ALPN, because Consul's proxy offers "h2" whatever it carries. */
+export function meshRoute(destination: Destination, mesh: ConnectService): Route {
+  const { service, endpoint, connectTimeout } = destination;
+  const { datacenter, host } = endpoint;
+  const route = plainRoute(destination);
+  return {
+    ...route,
+    key: `mesh ${route.key} ${datacenter} ${service}`,
+    origin: `https://${host}`,
+    authority: encodeURIComponent(service),
+    handshake: (plain) => mesh.secure(plain, { address: route.address, service, datacenter }, connectTimeout),
   };
 }

@@ -107,6 +107,14 @@ export class ConnectService {
     throw failure ?? refused("no healthy instances found");
   }
 
+  /** Starts TLS, and rejects unless the target proves its name. The caller then closes `plain`. */
+  async secure(plain: ByteStream, target: DialTarget, timeout: Millis): Promise<ByteStream> {
+    const secure = await this.#options.tls.wrap(plain, "client", this.tlsOptions(timeout));
+    const shown = this.#identify(secure.peer);
+    if (shown.service === target.service && shown.datacenter === target.datacenter) return secure;
+    throw refused(`peer certificate mismatch got ${serviceUri(shown)}, want ${serviceUri({ ...shown, ...target })}`);
+  }
+
   /** Asks the agent about a caller. Rejects if that is no service, or if the agent fails. */
   async authorize(peer: PeerCertificate | undefined): Promise<Verdict> {
     const caller = this.#identify(peer);
@@ -117,15 +125,11 @@ export class ConnectService {
   }
 
   async #dialOne(target: DialTarget, timeout: Millis, cancel: Cancel): Promise<ByteStream> {
-    const { streams, tls } = this.#options;
-    const plain = await streams.connect(target.address, { timeout, cancel, allowsHalfOpen: true });
+    const plain = await this.#options.streams.connect(target.address, { timeout, cancel, allowsHalfOpen: true });
     const abort = (): void => plain.abort(refused("the connection was aborted"));
     cancel.addEventListener("abort", abort);
     try {
-      const secure = await tls.wrap(plain, "client", this.tlsOptions(timeout));
-      const shown = this.#identify(secure.peer);
-      if (shown.service === target.service && shown.datacenter === target.datacenter) return secure;
-      throw refused(`peer certificate mismatch got ${serviceUri(shown)}, want ${serviceUri({ ...shown, ...target })}`);
+      return await this.secure(plain, target, timeout);
     } catch (error) {
       abort();
       throw error;

@@ -110,8 +110,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     assert.equal(await codeOf(consul.fetch("http://rude/", { method: "POST" })), "unavailable");
     assert.equal(arrivals, 3);
     assert.equal(await codeOf(consul.fetch("http://rude/")), "unavailable");
-    // Deno's own `fetch` makes each of the four attempts twice.
-    assert.equal(arrivals - 3, "Deno" in globalThis ? 8 : 4);
+    assert.equal(arrivals - 3, 4);
     await assert.rejects(consul.fetch("http://half/", { headers: { "a b": "c" } }), TypeError);
   },
 

@@ -1,0 +1,40 @@
+/** Requests to agents. They take a proxy exactly where those of Consul's own client would. */
+import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
+import type { Address, ByteStream } from "../../../core/ports/mod.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { toBase64, utf8 } from "../../../core/types/bytes.ts";
+import { grantedEnvironment } from "../../node-api/permissions.ts";
+import { connectAlongRoute, dialRouteOf, needsAbsoluteFormTarget } from "../../shared/http-route.ts";
+import { AttemptError } from "../fetch/sending.ts";
+import { clock, type Route, tls } from "./dial.ts";
+import { Pool } from "./pool.ts";
+
+/** As in Go. The client's `timeout` usually comes first. */
+const connectTimeout = 30_000;
+/** All clients share it, because an agent limits the connections from one address. */
+const pool = new Pool();
+
+/** The default of the option `fetch`. */
+export async function fetchFromAgent(href: string, init: RequestInit): Promise<Response> {
+  const proxies = proxyFromEnvironment(grantedEnvironment());
+  const { origin, host: authority, pathname, search } = new URL(href);
+  const way = dialRouteOf({ method: "GET", url: origin }, proxies);
+  const isForProxy = needsAbsoluteFormTarget(way);
+  const credentials = isForProxy && way.proxy?.credentials;
+  const handshake = (plain: ByteStream) =>
+    connectAlongRoute({ clock, tls, proxies, connect: async () => plain }, way, undefined, connectTimeout, new CancelSource());
+  const route: Route = {
+    key: `${origin} ${way.key}`,
+    name: way.url.host,
+    address: way.to as Address,
+    origin,
+    authority,
+    headers: { "accept-encoding": "gzip", ...(credentials && { "proxy-authorization": `Basic ${toBase64(utf8(credentials))}` }) },
+    protocol: "http/1.1",
+    connectTimeout,
+    handshake: way.proxy || way.url.secure ? handshake : undefined,
+  };
+  return pool.send(route, isForProxy ? href : pathname + search, init, 0).catch((error: unknown) => {
+    throw error instanceof AttemptError ? error.cause : error;
+  });
+}

@@ -1,0 +1,61 @@
+/** Opens connections. TLS goes through the port `Tls`, which adds the checks that Deno lacks. */
+import { Buffer } from "node:buffer";
+import type { Socket } from "node:net";
+import { pauseAwareClock } from "../../../core/ports/clock.ts";
+import type { Address, ByteStream } from "../../../core/ports/mod.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
+import { createClock } from "../../node-api/clock.ts";
+import { SocketStream } from "../../node-api/socket-stream.ts";
+import { connectTo } from "../../node-api/streams.ts";
+import { createTls } from "../../node-api/tls.ts";
+import { abortable } from "../waiting.ts";
+
+export const clock = pauseAwareClock(createClock());
+export const tls = createTls(clock);
+
+/** How to reach a server. */
+export interface Route {
+  /** Routes with the same key share connections, so it includes the identity that is verified. */
+  readonly key: string;
+  /** The server as a trace names it. */
+  readonly name: string;
+  readonly address: Address;
+  /** The beginning of `response.url`. */
+  readonly origin: string;
+  /** The default of the header Host. */
+  readonly authority: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly protocol: "http/1.1" | "h2" | "alpn";
+  /** For the connection, and again for each handshake on it. */
+  readonly connectTimeout: number;
+  /** Starts TLS or a tunnel, and rejects unless the right server is at the other end. */
+  readonly handshake?: ((plain: ByteStream) => Promise<ByteStream>) | undefined;
+}
+
+export async function dial({ address, connectTimeout: timeout, handshake }: Route, signal: AbortSignal): Promise<Socket> {
+  const tcp = await connectTo(clock, address, { timeout, cancel: signal, allowsHalfOpen: false });
+  // The user of the socket learns of a failure by "close", even between two requests.
+  tcp.on("error", () => {});
+  if (!handshake) return tcp.resume();
+  try {
+    const stream = await abortable(withTimeout(clock, timeout, handshake(new SocketStream(tcp))), signal);
+    const socket = (stream as SocketStream).takeSocket(() => undefined);
+    socket.allowHalfOpen = false;
+    if ("Deno" in globalThis && socket !== tcp) patchDenoTlsSocket(socket, tcp);
+    return socket.resume();
+  } catch (error) {
+    tcp.destroy();
+    throw error;
+  }
+}
+
+/** It does not know the socket that keeps the process alive, and it writes Latin-1 as UTF-8. */
+function patchDenoTlsSocket(socket: Socket, tcp: Socket): void {
+  const write = socket.write.bind(socket);
+  Object.assign(socket, {
+    ref: () => tcp.ref(),
+    unref: () => tcp.unref(),
+    write: (data: string, encoding?: BufferEncoding, done?: () => void) =>
+      write(encoding === "latin1" ? Buffer.from(data, encoding) : data, encoding, done),
+  });
+}

@@ -1,0 +1,78 @@
+/** A connection of HTTP/1.1. */
+import http from "node:http";
+import type { Socket } from "node:net";
+import type { Connection, RequestStream } from "./exchange.ts";
+import type { EncodedRequest } from "./request.ts";
+import { headerBytesMax, type ResponseHead } from "./response.ts";
+
+/**
+ * A POST fails if the server closes the connection at that moment. So a connection is used for half
+ * of the server's time: of the one that it announces, or else of Gunicorn's, which is the shortest.
+ */
+const keepAliveSecondsDefault = 2;
+const keepAliveSecondsMax = 60;
+
+export class Http1Connection implements Connection {
+  requests = 1;
+  expiresAt = 0;
+  readonly #socket: Socket;
+  /** The part of `http.Agent` that a request uses. */
+  readonly #agent: object;
+
+  constructor(socket: Socket) {
+    this.#socket = socket;
+    this.#agent = { keepAlive: true, protocol: "http:", addRequest: (request: http.ClientRequest) => request.onSocket(socket) };
+    socket.on("free", () => {
+      this.requests = 0;
+      socket.resume().unref();
+    });
+    // Bytes between two requests, such as a 408, must not become the next response.
+    socket.on("data", () => this.requests === 0 && this.close());
+  }
+
+  get hasCapacity(): boolean {
+    return this.requests === 0 && this.#socket.writable && this.#socket.readable;
+  }
+
+  get isClosed(): boolean {
+    return this.#socket.destroyed;
+  }
+
+  start(request: EncodedRequest, onHead: (head: ResponseHead) => void): RequestStream {
+    const { route, method, path, body } = request;
+    const headers =
+      body && !request.headers["content-length"] ? { ...request.headers, "transfer-encoding": "chunked" } : request.headers;
+    const options = {
+      host: route.name,
+      port: route.address.port,
+      method,
+      path,
+      headers,
+      agent: this.#agent,
+      maxHeaderSize: headerBytesMax,
+    };
+    let outgoing: http.ClientRequest;
+    try {
+      // OpenTelemetry replaces this property of the module, and would miss a named import.
+      outgoing = http.request(options as http.RequestOptions);
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+    this.#socket.ref();
+    const cancel = (): void => void outgoing.destroy();
+    outgoing.on("response", (message) => {
+      const { statusCode: status = 0, statusMessage: statusText = "", rawHeaders } = message;
+      const seconds = /\btimeout=(\d+)/i.exec(`${message.headers["keep-alive"]}`)?.[1] ?? keepAliveSecondsDefault;
+      this.expiresAt = performance.now() + (Math.min(Number(seconds), keepAliveSecondsMax) * 1000) / 2;
+      onHead({ request, status, statusText, rawHeaders, body: message, isComplete: () => message.complete, cancel });
+    });
+    // The first piece of a stream may wait for the response. `flushHeaders` would write UTF-8.
+    if (body && Symbol.asyncIterator in body) outgoing.write(new Uint8Array());
+    return { outgoing, cancel };
+  }
+
+  close(): void {
+    this.#socket.destroy();
+  }
+}

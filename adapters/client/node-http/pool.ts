@@ -1,0 +1,117 @@
+/**
+ * Keeps connections between requests. `http.Agent` does not fit: it knows no HTTP/2, and the
+ * runtimes attach their proxies and their silent repeats to it.
+ */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { clearInterval, setInterval } from "node:timers";
+import type { TLSSocket } from "node:tls";
+import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
+import { AttemptError } from "../fetch/sending.ts";
+import { abortable, abortAfter, linkedAbortController } from "../waiting.ts";
+import { dial, type Route } from "./dial.ts";
+import { type Connection, exchange } from "./exchange.ts";
+import { Http1Connection } from "./http1.ts";
+import { encodeRequest } from "./request.ts";
+
+const sweepInterval = 500;
+
+/** Sockets and timers outlive the call that made them, and must not keep its context. */
+export const outsideCall: <Result>(act: () => Result) => Result = AsyncLocalStorage.snapshot();
+
+export class Pool {
+  readonly #connections = new Map<string, Connection[]>();
+  /** Connections that may turn out to be of HTTP/2, so that other requests can share them. */
+  readonly #opening = new Map<string, Promise<unknown>>();
+  readonly #closing = new CancelSource();
+  #sweeper: ReturnType<typeof setInterval> | undefined;
+
+  /** Rejects as `Sender.send` does. */
+  async send(route: Route, path: string, init: RequestInit, timeout: number): Promise<Response> {
+    const request = await encodeRequest(route, path, init);
+    const { signal } = request;
+    const deadline = performance.now() + (timeout || Infinity);
+    for (let isRepeat = false; ; isRepeat = true) {
+      signal?.throwIfAborted();
+      const connection = this.#take(route) ?? (await this.#openBefore(deadline, route, signal));
+      try {
+        return await exchange(connection, request, deadline - performance.now());
+      } catch (error) {
+        // Healthy servers of HTTP/2 retire connections, and refuse the requests that are under way.
+        if (isRepeat || !isUnsent(error)) throw error;
+      }
+    }
+  }
+
+  /** Closes the idle connections that expire before `time`. */
+  closeIdle(time = Infinity): void {
+    for (const [key, connections] of this.#connections) {
+      for (const connection of connections) if (connection.requests === 0 && connection.expiresAt < time) connection.close();
+      const open = connections.filter(({ isClosed }) => !isClosed);
+      if (open.length > 0) this.#connections.set(key, open);
+      else this.#connections.delete(key);
+    }
+    if (this.#connections.size > 0) return;
+    clearInterval(this.#sweeper);
+    this.#sweeper = undefined;
+  }
+
+  /** Ends all requests, also later ones. */
+  close(): void {
+    this.#closing.abort();
+    for (const connection of [...this.#connections.values()].flat()) connection.close();
+  }
+
+  #take({ key }: Route): Connection | undefined {
+    // The sweeper is late after the process was busy or frozen.
+    const now = performance.now();
+    const found = this.#connections.get(key)?.find((one) => (one.requests > 0 || one.expiresAt > now) && one.hasCapacity);
+    if (found) found.requests++;
+    return found;
+  }
+
+  async #openBefore(deadline: number, route: Route, signal: AbortSignal | undefined): Promise<Connection> {
+    const limit = linkedAbortController(signal);
+    const end = abortWith(this.#closing, limit);
+    abortAfter(limit, deadline - performance.now(), () => new Error("no connection within the timeout of the request"));
+    return asConnectAttempt(() => this.#open(route, limit.signal), signal).finally(end);
+  }
+
+  async #open(route: Route, signal: AbortSignal): Promise<Connection> {
+    const { key } = route;
+    const earlier = this.#opening.get(key);
+    const outcome = earlier && (await abortable(earlier, signal));
+    if (isUnsent(outcome)) throw outcome;
+    const shared = this.#take(route);
+    if (shared) return shared;
+    // Another request has already begun to replace a connection of HTTP/2 that was full at once.
+    if (this.#opening.has(key) && !(outcome instanceof Http1Connection)) return this.#open(route, signal);
+    const opening = asConnectAttempt(() => this.#add(route, signal), signal);
+    if (route.protocol !== "http/1.1") {
+      const settled = opening.catch((error: unknown) => error).finally(() => this.#opening.delete(key));
+      this.#opening.set(key, settled);
+    }
+    return opening;
+  }
+
+  async #add(route: Route, signal: AbortSignal): Promise<Connection> {
+    const http2 = route.protocol === "http/1.1" ? undefined : await import("./http2.ts");
+    const socket = await dial(route, signal);
+    const isHttp2 = http2 && (route.protocol === "h2" || (socket as TLSSocket).alpnProtocol === "h2");
+    const connection = isHttp2 ? await http2.openHttp2(socket, route, signal) : new Http1Connection(socket);
+    this.#connections.set(route.key, [...(this.#connections.get(route.key) ?? []), connection]);
+    this.#sweeper ??= setInterval(() => this.closeIdle(performance.now()), sweepInterval).unref();
+    return connection;
+  }
+}
+
+/** Runs `open` outside the caller's context. Its failure proves that no request was sent. */
+export function asConnectAttempt<Result>(open: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+  return outsideCall(open).catch((cause: unknown) => {
+    signal?.throwIfAborted();
+    throw isUnsent(cause) ? cause : new AttemptError("connect-failure", cause);
+  });
+}
+
+export function isUnsent(error: unknown): boolean {
+  return error instanceof AttemptError && error.outcome === "connect-failure";
+}

@@ -1,0 +1,58 @@
+/** From the arguments of `fetch` to headers and bytes. */
+import { Buffer } from "node:buffer";
+import { isReplayable } from "../fetch/sending.ts";
+import type { Route } from "./dial.ts";
+
+/** RFC 9110, section 7.6.1. They describe one connection, and are wrong in a forwarded message. */
+export const hopByHopHeaders = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
+const droppedHeaders = [...hopByHopHeaders, "expect", "http2-settings", "proxy-authorization", "trailer"];
+
+export interface EncodedRequest {
+  readonly route: Route;
+  readonly method: string;
+  readonly path: string;
+  readonly headers: Record<string, string>;
+  readonly body: Uint8Array | Blob | AsyncIterable<Uint8Array | string> | undefined;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Rejects with a `TypeError` where `fetch` would. Leaves a stream unread. */
+export async function encodeRequest(route: Route, path: string, init: RequestInit): Promise<EncodedRequest> {
+  const method = init.method?.toUpperCase() ?? "GET";
+  if (method === "CONNECT" || !/^[\w!#$%&'*+.^`|~-]+$/.test(method)) throw new TypeError(`Cannot send the method "${method}"`);
+  const headers: Record<string, string> = { host: route.authority, "user-agent": "proconsul", ...route.headers };
+  if (init.headers) Object.assign(headers, endToEndHeaders(init.headers));
+  const given = init.body ?? undefined;
+  if (given !== undefined && (method === "GET" || method === "HEAD")) throw new TypeError(`A ${method} cannot have a body`);
+  const body = given === undefined ? undefined : await encodeBody(given, headers);
+  if (body instanceof Uint8Array) headers["content-length"] = `${body.length}`;
+  else if (body instanceof Blob) headers["content-length"] = `${body.size}`;
+  else if (!body) delete headers["content-length"];
+  return { route, method, path, headers, body, signal: init.signal ?? undefined };
+}
+
+function endToEndHeaders(given: HeadersInit): Record<string, string> {
+  const headers = Object.fromEntries(new Headers(given));
+  const named = headers.connection?.toLowerCase().split(",") ?? [];
+  for (const name of [...droppedHeaders, ...named]) delete headers[name.trim()];
+  // Servers of gRPC demand this one value.
+  if (headers.te !== "trailers") delete headers.te;
+  return headers;
+}
+
+/** Also sets the default of Content-Type. */
+async function encodeBody(body: BodyInit, headers: Record<string, string>): Promise<EncodedRequest["body"]> {
+  if (typeof body === "string") {
+    headers["content-type"] ??= "text/plain;charset=UTF-8";
+    return Buffer.from(body);
+  }
+  if (body instanceof Blob) {
+    if (body.type) headers["content-type"] ??= body.type;
+    return body;
+  }
+  if (!isReplayable(body)) return body as AsyncIterable<Uint8Array>;
+  const encoded = new Response(body);
+  const type = encoded.headers.get("content-type");
+  if (type) headers["content-type"] ??= type;
+  return new Uint8Array(await encoded.arrayBuffer());
+}
