@@ -61,7 +61,7 @@ const layers = {
     ["adapters/node-api/http-connection", "adapters/client/fetch"],
     ["adapters/node-api"],
     ["adapters/compose/loading", "adapters/client/node-http"],
-    ["adapters/compose"],
+    ["adapters/compose", "adapters/client/integrations"],
     ["adapters/compose/cluster"],
     ["adapters/node", "adapters/node/launcher", "adapters/bun", "adapters/deno", "adapters/web"],
     ["adapters/client/mesh", "adapters/edge"],

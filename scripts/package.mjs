@@ -29,8 +29,9 @@ function copyTypes(file, seen = new Set()) {
   mkdirSync(join(out, "types", dirname(file)), { recursive: true });
   // The user's `lib` need not know `await using`.
   const library = /Symbol\.(?:asyncD|d)ispose|Disposable\b/.test(text) ? '/// <reference lib="esnext.disposable" />\n' : "";
-  // Only authors of Hono middleware need Hono's types, and they have installed it.
-  const lenient = text.replace(/^import .* from "hono";$/m, "// @ts-ignore\n$&");
+  // Only authors of Hono middleware need Hono's types, and they have installed it. The same
+  // holds for the users of an http.Agent.
+  const lenient = text.replace(/^import .* from "(?:hono|node:http)";$/gm, "// @ts-ignore\n$&");
   writeFileSync(join(out, "types", file), library + lenient);
 }
 
@@ -55,12 +56,14 @@ try {
   writeFileSync(join(out, "LICENSES-OF-LIBRARIES.md"), licences());
 
   for (const entry of Object.values(exports)) entry.types = entry.types.replace(/^\.\/(.*)\.ts$/, "./types/$1.d.ts");
+  // Only systemd's units of the type "notify" need koffi. The adapters for the other two check the
+  // version themselves, because a range would stop the installation for users who need no adapter.
+  const peerDependencies = { ...optionalDependencies, "@grpc/grpc-js": "*", undici: "*" };
   const manifest = {
     ...{ name, version, description, keywords, license, type, engines },
     bin: { consul: launcher },
-    // Only systemd's units of the type "notify" need it, so it is not installed by itself.
-    peerDependencies: optionalDependencies,
-    peerDependenciesMeta: Object.fromEntries(Object.keys(optionalDependencies).map((name) => [name, { optional: true }])),
+    peerDependencies,
+    peerDependenciesMeta: Object.fromEntries(Object.keys(peerDependencies).map((name) => [name, { optional: true }])),
     exports: { ...exports, "./consul": `./${launcher}`, "./package.json": "./package.json" },
     files: ["dist", "types", "LICENSES-OF-LIBRARIES.md", ...new Set(documents.map((file) => file.split("/")[0]))],
   };

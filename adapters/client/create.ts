@@ -35,7 +35,7 @@ export interface Client {
 export function createClientParts(
   options: Parsed<ClientOptions>,
   onChange?: Lifecycle["onChange"],
-): { readonly client: Client; readonly transport: Transport; readonly lifecycle: Lifecycle } {
+): { readonly client: Client; readonly transport: Transport; readonly tracked: Transport; readonly lifecycle: Lifecycle } {
   const transport = createTransport(options);
   const lifecycle: Lifecycle = { options, participants: new Set(), report: transport.report, onChange };
   // The shutdown ends only the user's watches. That of a lock must last as long as its work.
@@ -51,5 +51,5 @@ export function createClientParts(
     close,
     [Symbol.asyncDispose]: close,
   };
-  return { client, transport, lifecycle };
+  return { client, transport, tracked, lifecycle };
 }

@@ -1,5 +1,6 @@
 /** The lease of core/time/lease.ts, over the client's transport and the platform's timers. */
 import { type LeaseRequestWrapper, type Lease, type LeaseOptions, startLease } from "../../core/time/lease.ts";
+import { runDetached } from "./context.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import type { RequestOptions, Transport } from "./transport.ts";
 
@@ -32,7 +33,7 @@ export async function createLease(transport: Transport, key: string, ttl: number
     ttl,
     create: async (extend, fields) => (await send(extend, "create", { body: { Name: key, ...fields }, signal: cancel })).body.ID,
     renew: (extend, session, timeout) =>
-      send(extend, `renew/${session}`, { signal, timeout }).catch((error) => {
+      runDetached(() => send(extend, `renew/${session}`, { signal, timeout })).catch((error) => {
         if (!isTemporary(error)) throw error;
         transport.report(error);
       }),

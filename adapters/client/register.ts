@@ -1,4 +1,5 @@
 /** An instance of a service that stays registered for as long as its process lives. */
+import { runDetached } from "./context.ts";
 import { ConsulError } from "./errors.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
 import { pathTo, type Transport } from "./transport.ts";
@@ -111,7 +112,7 @@ export async function register(
   const announcing = announce(health);
   inFlight = announcing.catch(untrack);
   await announcing;
-  void keepReporting();
+  void runDetached(keepReporting);
   return { id, deregister, [Symbol.asyncDispose]: deregister };
 }
 

@@ -1,4 +1,5 @@
 /** Blocking queries as an async iterator. */
+import { runDetached } from "./context.ts";
 import { ConsulError } from "./errors.ts";
 import { retryUntilAborted, type RequestOptions, type Transport } from "./transport.ts";
 import { pause, linkedAbortController } from "./waiting.ts";
@@ -46,26 +47,33 @@ export function watch<Body, State>(
   }
 
   async function* states(): Watch<State> {
+    for (let last = ""; ; ) {
+      const interval = pause(intervalMin, signal);
+      const state = shape(await runDetached(() => retryUntilAborted(transport, signal, () => transport.failOver(poll))));
+      const json = JSON.stringify([state]);
+      if (json !== last) yield state;
+      last = json;
+      await interval;
+    }
+  }
+  return abortableWatch(transport, watching, states());
+}
+
+/** `states` must throw when `watching` aborts, which `return` and the client's shutdown do. */
+export function abortableWatch<State>(transport: Transport, watching: AbortController, states: Watch<State>): Watch<State> {
+  async function* untilAborted(): Watch<State> {
     const untrack = transport.trackWatch?.(() => watching.abort());
     try {
-      for (let last = ""; ; ) {
-        const interval = pause(intervalMin, signal);
-        const state = shape(await retryUntilAborted(transport, signal, () => transport.failOver(poll)));
-        const json = JSON.stringify([state]);
-        if (json !== last) yield state;
-        last = json;
-        await interval;
-      }
+      yield* states;
     } catch (error) {
-      if (!signal.aborted) throw error;
+      if (!watching.signal.aborted) throw error;
     } finally {
       untrack?.();
       watching.abort();
     }
   }
-
   // A generator would put `return` off until the query in flight has an answer.
-  const iterator = states();
+  const iterator = untilAborted();
   const finish = iterator.return.bind(iterator);
   iterator.return = () => {
     watching.abort();

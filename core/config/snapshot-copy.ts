@@ -9,7 +9,7 @@ import type { AgentConfig } from "./config.ts";
 /** Throws `permission-denied` in a copy. */
 export function requireWritable({ snapshotCopy }: Pick<AgentConfig, "snapshotCopy">): void {
   if (!snapshotCopy) return;
-  const message = "Permission denied: this agent is a read-only copy of a snapshot. Write to the cluster that it came from";
+  const message = "Permission denied: this agent is a read-only copy of another cluster. Write to that cluster";
   throw new AgentError("permission-denied", { message });
 }
 

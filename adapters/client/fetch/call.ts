@@ -170,7 +170,9 @@ export function isIdempotent(method: string): boolean {
   return idempotentMethods.has(method);
 }
 
-export function serviceUrlOf(input: string | URL): URL {
+/** `path` is appended to the origin, and not resolved against it: "//other/" must stay a path. */
+export function serviceUrlOf(input: string | URL, path?: string): URL {
+  if (path !== undefined) return new URL(`${serviceUrlOf(input).origin}/${path.replace(/^\//, "")}`);
   try {
     const url = new URL(input);
     if ((url.protocol === "http:" || url.protocol === "https:") && !url.port && !url.username && !url.password) return url;

@@ -6,6 +6,8 @@ import { addParticipant } from "../shutdown.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { clientRules, parseClientOptions } from "../transport.ts";
 import { Discovery } from "./discovery.ts";
+import { pickEndpoint, watchEndpoint } from "./endpoints.ts";
+import type { PickContext } from "./picker.ts";
 import { fetchService } from "./request.ts";
 import type { Sender } from "./sending.ts";
 import { registerHttpServer } from "./servers.ts";
@@ -37,18 +39,18 @@ const fetchClientRules: Rules<FetchClientOptions> = {
   requestTimeout: timeLimit,
 };
 
-export function createFetchClient(
+export function createFetchClient<OwnSender extends Sender>(
   given: FetchClientOptions | string,
-  createSender: (options: FetchClientOptions, onPrepared: () => void) => Sender,
+  createSender: (options: FetchClientOptions, onPrepared: () => void) => OwnSender,
   defaults?: Pick<FetchClientOptions, "fetch">,
-): FetchClient {
+): { readonly client: FetchClient; readonly context: PickContext; readonly sender: OwnSender } {
   const options = { ...defaults, ...parseClientOptions(fetchClientRules, given) };
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault, requestTimeout = requestTimeoutDefault } = options;
-  const { client, transport, lifecycle } = createClientParts(options, updateSignalListeners);
+  const { client, transport, tracked, lifecycle } = createClientParts(options, updateSignalListeners);
   const watches = new BlockingQueryCache(transport, idleTimeout, () => sender.rest());
   // A call that `close` has overtaken must not leave the watches of the certificates running.
-  const sender: Sender = createSender(options, () => watches.checkIdle());
-  const caller = {
+  const sender: OwnSender = createSender(options, () => watches.checkIdle());
+  const context = {
     discovery: new Discovery(transport, watches),
     sender,
     as,
@@ -56,13 +58,16 @@ export function createFetchClient(
     requestTimeout,
   };
   addParticipant(lifecycle, { end: () => watches.stop() });
-  return {
+  const fetchClient: FetchClient = {
     ...client,
-    fetch: (input, init) => fetchService(caller, input, init),
+    fetch: (input, init) => fetchService(context, input, init),
+    pickEndpoint: (service, options) => pickEndpoint(context, service, options),
+    watchEndpoint: (service, options) => watchEndpoint({ ...context, transport: tracked, watches }, service, options),
     register: (first: HttpServer | RegistrationOptions, second?: ServerRegistrationOptions) =>
       second || typeof first !== "object" || "fetch" in first || !("name" in first)
         ? registerHttpServer(transport, lifecycle, first as HttpServer, second)
         : client.register(first),
     [Symbol.dispose]: () => void client.close(),
   };
+  return { client: fetchClient, context, sender };
 }

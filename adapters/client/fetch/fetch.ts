@@ -3,11 +3,11 @@
  * adapters/client/mesh/fetch.ts adds mutual TLS. docs/guides/fetch.md is the guide.
  *
  * ```
- * client.ts ─► call.ts ─► routing.ts     which targets? the discovery chain decides
- *    │            ├─────► discovery.ts ─► watches.ts ─► adapters/client ─► the agent
- *    │            ├─────► balancer.ts    which instance?
- *    │            └─────► sending.ts     one attempt
- *    └───────► servers.ts
+ * client.ts ─► request.ts ─► call.ts ─► picker.ts ─► discovery.ts ─► watches.ts ─► the agent
+ *    │            │          retries       │             └─► routing.ts   which targets?
+ *    │            └─► sending.ts           └─► balancer.ts                which instance?
+ *    ├───────► endpoints.ts ─► picker.ts
+ *    └───────► servers.ts ─► drain.ts
  * ```
  */
 import { createFetchClient } from "./client.ts";
@@ -18,5 +18,5 @@ export { ConsulError } from "../errors.ts";
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: FetchClientOptions | string = {}): FetchClient {
-  return createFetchClient(options, createFetchSender);
+  return createFetchClient(options, createFetchSender).client;
 }

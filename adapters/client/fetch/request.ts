@@ -1,29 +1,45 @@
 /** `consul.fetch`: one HTTP request to a service. */
-import { timeLimit } from "../../../core/types/rules.ts";
-import { parseArgument } from "../arguments.ts";
-import { ConsulError } from "../errors.ts";
+import { abortSignal, nonEmpty, oneOf, rule, type Rules, timeLimit, typeOf } from "../../../core/types/rules.ts";
+import { parseOptions } from "../arguments.ts";
 import { Call, isIdempotent, route, serviceUrlOf } from "./call.ts";
 import type { PickContext } from "./picker.ts";
 import { applyHeaderModifiers, type RoutePlan } from "./routing.ts";
 import { isReplayable, type Sender, toRequestInit } from "./sending.ts";
 import type { FetchInit } from "./types.ts";
 
+const unchecked = (value: unknown) => value as never;
+
+const initRules: Rules<FetchInit> = {
+  method: nonEmpty,
+  headers: unchecked,
+  body: rule<BodyInit>("a string, bytes, a Blob, a form or a stream. Use JSON.stringify for an object", isBody),
+  signal: (value, name) => (value === null ? null : abortSignal(value, name)),
+  requestTimeout: timeLimit,
+  redirect: rule('"manual", because a call by service name follows no redirect', (value) => value === "manual"),
+  integrity: rule("empty, because it is not verified", (value) => value === ""),
+  duplex: oneOf("half"),
+  // These concern only browsers. Libraries that wrap `fetch` pass them everywhere.
+  cache: unchecked,
+  credentials: unchecked,
+  keepalive: unchecked,
+  mode: unchecked,
+  priority: unchecked,
+  referrer: unchecked,
+  referrerPolicy: unchecked,
+  window: unchecked,
+};
+
 interface FetchContext extends PickContext {
   readonly sender: Sender;
   readonly requestTimeout: number;
 }
 
-export async function fetchService(
-  context: FetchContext,
-  input: string | URL | Request,
-  given: FetchInit = {},
-): Promise<Response> {
+export async function fetchService(context: FetchContext, input: string | URL | Request, given?: FetchInit): Promise<Response> {
   const url = serviceUrlOf(input instanceof Request ? input.url : input);
-  if (given.redirect && given.redirect !== "manual")
-    throw new ConsulError("invalid", 'A call by service name follows no redirect. Leave out "redirect", or make it "manual"');
-  const timeout =
-    given.requestTimeout === undefined ? undefined : parseArgument(timeLimit, given.requestTimeout, "requestTimeout");
-  const init = input instanceof Request ? await toRequestInit(input, given) : given;
+  const options = given && !(given instanceof Request) ? parseOptions(initRules, given) : {};
+  // A proxy passes its incoming request in place of the options.
+  const source = given instanceof Request ? given : input;
+  const init = source instanceof Request ? await toRequestInit(source, options) : options;
   const method = init.method?.toUpperCase() ?? "GET";
   const isRepeatable = isIdempotent(method) && isReplayable(init.body);
   const request = { url, method, headers: init.headers, signal: init.signal ?? undefined, isRepeatable };
@@ -31,13 +47,20 @@ export async function fetchService(
   const path = (plan.path ?? url.pathname) + url.search;
   const sent: RequestInit = { ...init, method, redirect: "manual" };
   if (plan.changes.length > 0) sent.headers = applyHeaderModifiers(init.headers, plan.changes, "RequestHeaders");
-  const call = new Call(context, request, plan, timeout ?? (plan.timeout || context.requestTimeout));
+  const call = new Call(context, request, plan, options.requestTimeout ?? (plan.timeout || context.requestTimeout));
   for (;;) {
     const response = await call.attempt((destination, timeout) => context.sender.send(destination, path, sent, timeout));
     call.reportStatus(response.status);
     if (!(isRetryableStatus(plan, response.status) && (await call.prepareRetry()))) return withHeaderModifiers(response, plan);
     response.body?.cancel().catch(() => {});
   }
+}
+
+function isBody(body: unknown): boolean {
+  const isStream = Symbol.asyncIterator in Object(body) || body instanceof ReadableStream;
+  return (
+    isStream || ArrayBuffer.isView(body) || /^(Null|String|ArrayBuffer|Blob|File|FormData|URLSearchParams)$/.test(typeOf(body))
+  );
 }
 
 function withHeaderModifiers(response: Response, { changes }: RoutePlan): Response {

@@ -1,6 +1,10 @@
 /** The types of `proconsul/fetch`. */
 import type { Duration } from "../../../core/types/rules.ts";
-import type { Client, ClientOptions, Registration, RegistrationOptions } from "../client.ts";
+import type { Client, ClientOptions, Registration, RegistrationOptions, Watch } from "../client.ts";
+import type { Outcome } from "./balancer.ts";
+
+export type { AttemptEvent, EjectionEvent } from "./events.ts";
+export type { Outcome };
 
 export interface FetchClientOptions extends ClientOptions {
   /**
@@ -30,8 +34,27 @@ export interface InstanceTlsOptions {
 }
 
 export interface FetchInit extends RequestInit {
+  /** The standard demands it with a stream. Both directions stream whether or not it is given. */
+  readonly duplex?: "half";
   /** Replaces the client's `requestTimeout` and the route's `RequestTimeout`. */
   readonly requestTimeout?: Duration;
+}
+
+/** An instance that was picked for a connection. */
+export interface ServiceEndpoint {
+  /** The service to which the discovery chain has led. */
+  readonly service: string;
+  readonly address: string;
+  readonly port: number;
+  /** Address and port as a URL has them: "10.0.0.1:80", "[::1]:80". */
+  readonly host: string;
+  readonly meta: Readonly<Record<string, string>>;
+  /** Tells the balancer how a connection or a request ended, so that it can eject the instance. */
+  report(outcome: Outcome): void;
+}
+
+export interface EndpointOptions {
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A server of Node, `Bun.serve` or `Deno.serve`, or an app of Fastify or Express. */
@@ -55,6 +78,10 @@ export interface FetchClient extends Client {
    * or the signal's reason.
    */
   readonly fetch: (input: string | URL | Request, init?: FetchInit) => Promise<Response>;
+  /** Picks an instance as `fetch` would, and rejects with the same errors. */
+  pickEndpoint(service: string, options?: EndpointOptions): Promise<ServiceEndpoint>;
+  /** Yields one instance, and another whenever the program should reconnect. Waits if none is left. */
+  watchEndpoint(service: string, options?: EndpointOptions): Watch<ServiceEndpoint>;
   register(options: RegistrationOptions): Promise<Registration>;
   /** Registers a server, and makes it part of the graceful shutdown. */
   register(server: HttpServer, options: ServerRegistrationOptions): Promise<Registration>;

@@ -1,11 +1,16 @@
 /** The last answers of blocking queries, which run for as long as calls use them. */
+import { runDetached } from "../context.ts";
 import { ConsulError, isTemporary } from "../errors.ts";
 import type { RequestOptions, Transport } from "../transport.ts";
-import { pause, waitAtMost } from "../waiting.ts";
+import { linkedAbortController, pause, waitAtMost } from "../waiting.ts";
 import { watch } from "../watch.ts";
 
 /** Each watch has a connection, and by default an agent accepts 200 from one address. */
 const runningMax = 150;
+/** A client keeps this many watches even if the agent has no connections left. */
+const runningMin = 6;
+/** A first call looks this often whether there is room for its watch. */
+const roomInterval = 50;
 const keptMax = 1024;
 /** A watch looks this often whether it is idle, which also shows that it is alive. */
 const tickInterval = 500;
@@ -44,6 +49,9 @@ interface Entry {
 const isAlive = (run: Run | undefined): boolean => run !== undefined && performance.now() - run.tickedAt < silenceMax;
 
 export class BlockingQueryCache {
+  /** Grows with each change of any state. */
+  revision = 0;
+  readonly #waiting = new Set<AbortController>();
   readonly #entries = new Map<string, Entry>();
   readonly #running = new Set<Entry>();
   readonly #transport: Transport;
@@ -80,10 +88,20 @@ export class BlockingQueryCache {
       if (left <= 0) break;
       await (run
         ? waitAtMost(run.firstResponse, Math.min(left, tickInterval)).catch(() => (run!.tickedAt = -Infinity))
-        : pause(tickInterval));
+        : pause(roomInterval));
     }
     if (entry.state !== undefined) return entry.state as State;
     throw entry.failure ?? new ConsulError("unavailable", `The watch of ${source().path} ended without an answer`);
+  }
+
+  /** Also resolves after a tick, so that a caller which reads again keeps its watches running. */
+  async waitForChange(revision: number, signal: AbortSignal): Promise<void> {
+    if (revision !== this.revision) return;
+    const waiting = linkedAbortController(signal);
+    this.#waiting.add(waiting);
+    await pause(tickInterval, waiting.signal);
+    this.#waiting.delete(waiting);
+    waiting.abort();
   }
 
   stop(): void {
@@ -98,7 +116,8 @@ export class BlockingQueryCache {
   #add(key: string): Entry {
     if (this.#entries.size >= keptMax) {
       const [oldestKey, oldest] = [...this.#entries].reduce((a, b) => (b[1].usedAt < a[1].usedAt ? b : a));
-      this.#end(oldest);
+      // A call may be waiting for the first response. The watch then ends when it is idle.
+      if (oldest.run?.hasHeard) this.#end(oldest);
       this.#entries.delete(oldestKey);
     }
     const entry = { usedAt: 0 };
@@ -110,11 +129,13 @@ export class BlockingQueryCache {
     const { run } = entry;
     entry.run = undefined;
     this.#running.delete(entry);
-    try {
-      run?.controller.abort();
-    } catch {
-      // workerd lets only the request that made a controller abort it. The watch ends with it.
-    }
+    abortIfAllowed(run?.controller);
+  }
+
+  /** Ends the less used half of the watches, because other processes share the agent's limit. */
+  #freeConnections(): void {
+    const byUse = [...this.#running].filter(({ run }) => run?.hasHeard).sort((a, b) => b.usedAt - a.usedAt);
+    for (const entry of byUse.slice(Math.max(byUse.length >> 1, runningMin))) this.#end(entry);
   }
 
   /** Starts nothing while all watches wait for their first answer, because calls wait for them. */
@@ -136,10 +157,12 @@ export class BlockingQueryCache {
       hasHeard: false,
     };
     entry.run = run;
-    void this.#tick(entry, run);
-    void this.#follow(entry, run.controller.signal, source, () => {
-      run.hasHeard = true;
-      resolve();
+    runDetached(() => {
+      void this.#tick(entry, run);
+      void this.#follow(entry, run.controller.signal, source, () => {
+        run.hasHeard = true;
+        resolve();
+      });
     });
     return run;
   }
@@ -164,13 +187,19 @@ export class BlockingQueryCache {
       if (recovered !== undefined) entry.state = recovered;
       else if (entry.state !== undefined) this.#transport.report(error);
       entry.failure = error;
-      hear();
+      const isThrottled = (error as ConsulError).status === 429;
+      if (isThrottled && `${error}`.includes("connections")) this.#freeConnections();
+      // A first call waits for the next attempt of a throttled watch.
+      if (!isThrottled || entry.state !== undefined) hear();
     };
     const options = { signal, ...(source.query && { query: source.query }) };
     try {
       for await (const body of watch({ ...this.#transport, report }, source.path, options, (body: Body) => body)) {
         entry.state = source.shape(body, entry.state as State | undefined);
         hear();
+        this.revision++;
+        this.#waiting.forEach(abortIfAllowed);
+        this.#waiting.clear();
       }
     } catch (error) {
       // A token that has lost its right also loses what it has learned.
@@ -180,5 +209,13 @@ export class BlockingQueryCache {
     } finally {
       hear();
     }
+  }
+}
+
+function abortIfAllowed(controller: AbortController | undefined): void {
+  try {
+    controller?.abort();
+  } catch {
+    // workerd lets only the request that made a controller abort it. Its work ends with that request.
   }
 }

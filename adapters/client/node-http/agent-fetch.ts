@@ -6,6 +6,7 @@ import { toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { grantedEnvironment } from "../../node-api/permissions.ts";
 import { connectAlongRoute, dialRouteOf, needsAbsoluteFormTarget } from "../../shared/http-route.ts";
 import { AttemptError } from "../fetch/sending.ts";
+import { abortable } from "../waiting.ts";
 import { clock, type Route, tls } from "./dial.ts";
 import { Pool } from "./pool.ts";
 
@@ -14,8 +15,36 @@ const connectTimeout = 30_000;
 /** All clients share it, because an agent limits the connections from one address. */
 const pool = new Pool();
 
+/** With the 150 watches of a client, this stays below the 200 connections that an agent accepts. */
+const requestsMax = 32;
+/** Blocking queries would hold their place, and these writes must not wait behind a burst. */
+const unqueued = /[?&]index=|\/v1\/(session\/renew|agent\/check\/update)\//;
+/** The requests to each agent, in order. The first `requestsMax` run, and `timeout` ends the others. */
+const queues = new Map<string, Set<() => void>>();
+
 /** The default of the option `fetch`. */
 export async function fetchFromAgent(href: string, init: RequestInit): Promise<Response> {
+  if (unqueued.test(href)) return send(href, init);
+  const { origin } = new URL(href);
+  const queue = queues.get(origin) ?? new Set();
+  queues.set(origin, queue);
+  let start!: () => void;
+  const started = new Promise<void>((resolve) => (start = resolve));
+  try {
+    if (queue.add(start).size > requestsMax) await abortable(started, init.signal!);
+    return await send(href, init);
+  } finally {
+    queue.delete(start);
+    if (queue.size === 0) queues.delete(origin);
+    let place = 0;
+    for (const wake of queue) {
+      wake();
+      if (++place === requestsMax) break;
+    }
+  }
+}
+
+async function send(href: string, init: RequestInit): Promise<Response> {
   const proxies = proxyFromEnvironment(grantedEnvironment());
   const { origin, host: authority, pathname, search } = new URL(href);
   const way = dialRouteOf({ method: "GET", url: origin }, proxies);

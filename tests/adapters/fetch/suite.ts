@@ -2,12 +2,7 @@
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import {
-  type ConsulError,
-  createClient,
-  type FetchClient,
-  type FetchClientOptions,
-} from "../../../adapters/client/mesh/fetch.ts";
+import { type ConsulError, createClient, type FetchClientOptions } from "../../../adapters/client/mesh/fetch.ts";
 import { serve } from "../../../adapters/client/mesh/mesh.ts";
 import { assert } from "../../support/harness.ts";
 import { waitFor, waitLimit } from "../../support/wait-limit.ts";
@@ -20,7 +15,7 @@ export const codeOf = (call: Promise<unknown>): Promise<string> =>
 
 /** A client, and instances that answer with their ID, the path and the header "via". */
 export function createSite(address: string, options: FetchClientOptions = {}) {
-  const consul: FetchClient = createClient({ address, timeout: waitLimit, onError() {}, ...options });
+  const consul = createClient({ address, timeout: waitLimit, onError() {}, ...options });
   const put = (path: string, body: object) => consul.request(path, { method: "PUT", body });
   const kills: (() => void)[] = [];
   const said = async (url: string | Request, init?: RequestInit) => (await consul.fetch(url, init)).text();
@@ -105,7 +100,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     };
     for (const id of ["rude1", "rude2"]) await start("rude", id, {}, hangUp);
     assert.equal(await codeOf(consul.fetch("http://rude/", { method: "POST", body: "a" })), "unavailable");
-    const stream = { method: "PUT", body: new Blob(["a"]).stream(), duplex: "half" };
+    const stream = { method: "PUT", body: new Blob(["a"]).stream(), duplex: "half" as const };
     assert.equal(await codeOf(consul.fetch("http://rude/", stream)), "unavailable");
     assert.equal(await codeOf(consul.fetch("http://rude/", { method: "POST" })), "unavailable");
     assert.equal(arrivals, 3);

@@ -1,7 +1,8 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
-import { createCluster } from "../../support/embedded.ts";
+import { codeOf, createSite } from "../../adapters/fetch/suite.ts";
+import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { waitFor } from "../../support/wait-limit.ts";
 import { bundleWorker, deploy, token } from "./deployment.ts";
@@ -28,6 +29,18 @@ async function listen(test: TestContext, handle: Parameters<typeof createServer>
 }
 
 describe("a Durable Object that follows a cluster", () => {
+  it("consul.fetch finds instances at a Durable Object replica, which lacks the plugin connect", async (test) => {
+    await using agent = await createAgent();
+    using origin = createSite(agent.url!);
+    const first = await origin.start("web", "first");
+    const edge = await deploy(test, worker, { CONSUL_LOCAL_CONFIG: { follow: { address: agent.url, services: ["web"] } } });
+    using site = createSite(edge.workerd.url, { token });
+    await site.reaches("http://web/", "first");
+    await origin.list("web", "first", first.port, { Status: "critical" });
+    await site.reaches("http://web/", "no-instance");
+    assert.equal(await codeOf(site.said("http://nothing/")), "unknown-service");
+  });
+
   it("a Durable Object replica converges after kills and failovers and reports its staleness in an outage", async (test) => {
     await using cluster = await createCluster({ servers: 3, clients: 1 });
     const origin = cluster.clients[0] ?? assert.fail();

@@ -1,0 +1,88 @@
+/** `pickEndpoint` and `watchEndpoint`, for programs that make their own connections. */
+import { abortSignal, nonEmpty, oneOf, type Rules } from "../../../core/types/rules.ts";
+import { parseArgument, parseOptions } from "../arguments.ts";
+import { ConsulError } from "../errors.ts";
+import type { Transport } from "../transport.ts";
+import { backOff, linkedAbortController } from "../waiting.ts";
+import { abortableWatch, type Watch } from "../watch.ts";
+import { type Endpoint, type Outcome, outcomes } from "./balancer.ts";
+import { type CallRequest, route, serviceUrlOf, unlessAborted } from "./call.ts";
+import { pick, type PickContext, type PickRequest, type PickResult, refuseMutualTls, reportOutcome } from "./picker.ts";
+import type { EndpointOptions, ServiceEndpoint } from "./types.ts";
+import type { BlockingQueryCache } from "./watches.ts";
+
+/** A watch prefers other endpoints for this long to one that accepted no connection. */
+const avoidTime = 10_000;
+
+const endpointRules: Rules<EndpointOptions> = { signal: abortSignal };
+
+interface WatchContext extends PickContext {
+  readonly transport: Transport;
+  readonly watches: BlockingQueryCache;
+}
+
+export async function pickEndpoint(context: PickContext, service: string, options?: EndpointOptions): Promise<ServiceEndpoint> {
+  return serviceEndpointOf(await pickFor(context, { request: requestOf(service, options), tried: [] }));
+}
+
+export function watchEndpoint(context: WatchContext, service: string, options?: EndpointOptions): Watch<ServiceEndpoint> {
+  const { transport, watches } = context;
+  const given = requestOf(service, options);
+  const watching = linkedAbortController(given.signal);
+  const { signal } = watching;
+  const request = { ...given, signal, splitPosition: Math.random() };
+  let current: PickResult | undefined;
+  let failure: { readonly endpoint: Endpoint; readonly at: number; readonly count: number } | undefined;
+  let lastError: string | undefined;
+
+  function onReport(picked: PickResult, outcome: Outcome): void {
+    if (picked !== current || outcome !== "connect-failure") return;
+    failure = { endpoint: picked.endpoint, at: performance.now(), count: failure ? failure.count + 1 : 0 };
+    current = undefined;
+  }
+  function onError(error: unknown): undefined {
+    if (!(error instanceof ConsulError) || error.code === "invalid" || error.code === "refused") throw error;
+    if (error.code !== lastError) transport.report(error);
+    lastError = error.code;
+  }
+  async function* endpoints(): Watch<ServiceEndpoint> {
+    for (;;) {
+      const { revision } = watches;
+      if (failure && performance.now() - failure.at > avoidTime) failure = undefined;
+      const preferred = current?.endpoint.host;
+      const picked = await pickFor(context, { request, tried: failure ? [failure.endpoint] : [], preferred }).catch(onError);
+      if (picked && (picked.endpoint.host !== preferred || lastError)) {
+        current = picked;
+        lastError = undefined;
+        yield serviceEndpointOf(picked, onReport);
+      }
+      await (failure && !current ? backOff(failure.count, signal) : watches.waitForChange(revision, signal));
+    }
+  }
+  return abortableWatch(transport, watching, endpoints());
+}
+
+function requestOf(service: string, options: EndpointOptions | undefined): CallRequest {
+  if (/[^\w.-]/.test(parseArgument(nonEmpty, service, "service")))
+    throw new ConsulError("invalid", 'service must be the name of a service, such as "postgres"');
+  return { ...parseOptions(endpointRules, options), url: serviceUrlOf(`http://${service}`), method: "GET" };
+}
+
+async function pickFor(
+  context: PickContext,
+  given: Omit<PickRequest, "plan"> & { readonly request: CallRequest },
+): Promise<PickResult> {
+  const plan = await route(context, given.request);
+  const picked = await unlessAborted(pick(context, { ...given, plan }), given.request.signal);
+  refuseMutualTls(picked);
+  return picked;
+}
+
+function serviceEndpointOf(picked: PickResult, onReport?: (picked: PickResult, outcome: Outcome) => void): ServiceEndpoint {
+  const { address, port, host, meta } = picked.endpoint;
+  const report = (outcome: Outcome): void => {
+    reportOutcome(picked, parseArgument(oneOf(...outcomes), outcome, "outcome"));
+    onReport?.(picked, outcome);
+  };
+  return { service: picked.service, address, port, host, meta: { ...meta }, report };
+}
