@@ -16,7 +16,7 @@ const rows = [
   // Only this tier installs the two programs, which are large.
   { files: /^interop\/(?:nomad|vault)$/, once: "long", everywhere: "long" },
   // These are the slowest files whose subject also has a quicker test in --all.
-  { files: /^interop\/(?:go-client|gossip-encryption|metrics|federation)$/, once: "long" },
+  { files: /^interop\/(?:go-client|shop|gossip-encryption|metrics|federation)$/, once: "long" },
   { files: /^console\/(?:keys|night|traps|limits)$/, once: "long" },
   // It installs VitePress, and builds the whole site.
   { files: /^console\/docs-site$/, once: "long" },
@@ -39,6 +39,7 @@ const rows = [
   { files: /^clusters\/crashes$/, once: "all", everywhere: "all" },
   { files: /^clusters\/(?:pauses|disks)$/, once: "all", everywhere: "long" },
   { files: /^clusters\//, once: "all" },
+  { files: /^program\/client-shutdown$/, once: "all", everywhere: "all" },
   { files: /^program\/deno-/, once: "all", only: "deno" },
   { files: /^program\/memory$/, once: "long", everywhere: "long" },
   // It asserts a duration, which a busy machine can exceed.

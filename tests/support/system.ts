@@ -75,3 +75,9 @@ export function temporaryFolder(): string {
   });
   return folder;
 }
+
+/** The command that runs a script on the runtime under test. */
+export function runtimeCommand(): [string, ...string[]] {
+  const name = process.env["CONSUL_RUNTIME"] ?? "node";
+  return [runtimeProgram(name), ...(name === "deno" ? ["run", "--allow-all"] : [])];
+}

@@ -1,0 +1,38 @@
+// Charges customers, in Fastify. One of its instances, the leader, also runs the settlement job.
+import { setTimeout as sleep } from "node:timers/promises";
+import Fastify from "fastify";
+import { createClient } from "proconsul/fetch";
+
+const version = process.env.VERSION ?? "v1";
+const consul = createClient();
+const app = Fastify();
+
+app.get("/charges/:id", async () => ({ version }));
+app.post("/charges/:id", async ({ params, body }) => {
+  console.log(JSON.stringify({ event: "charged", id: params.id, amount: body.amount }));
+  return { version };
+});
+
+await app.listen({ host: "127.0.0.1", port: 0 });
+const { id } = await consul.register(app, { name: "payments", meta: { version } });
+console.log(JSON.stringify({ event: "registered", id }));
+
+// The signal aborts in a shutdown, or when the lock is lost. The fence is greater for each new
+// leader, so a database can refuse the writes of an old one.
+async function settle(signal, fence) {
+  while (!signal.aborted) {
+    console.log(JSON.stringify({ event: "settled", fence, time: Date.now() }));
+    await sleep(100);
+  }
+}
+
+// Each instance waits for the lock, and waits again if it loses it.
+while (true) {
+  try {
+    await consul.lock("shop/settlement/.lock", settle, { value: id });
+  } catch (error) {
+    if (error.code === "closed") break;
+    console.error(error.message);
+    await sleep(1000);
+  }
+}
