@@ -15,6 +15,6 @@ export const plantedPath = 'import { utf8 } from "../../core/types/bytes.ts";';
 
 /** Examples import the package by name: so they show what works outside of this repository. */
 export function importsByPath({ file, text }) {
-  const found = /(?:from|import)\s*\(?"(\.[^"]*)"/.exec(text);
+  const found = /(?:from|import)\s*\(?"((?:\.\/)?\.\.[^"]*)"/.exec(text);
   return found === null ? [] : [`${file}: imports "${found[1]}"; an example imports "proconsul", "proconsul/plugin"…`];
 }

@@ -89,7 +89,7 @@ describe("the graceful shutdown of the client", () => {
   const nodeServer = "const server = listen();";
   const native = `const handle = () => new Response("ok");
     const server = globalThis.Bun?.serve({ port: 0, fetch: handle }) ?? Deno.serve({ port: 0, onListen() {} }, handle);`;
-  const fastify = `const server = (await import("fastify")).default().post("/", async () => "ok"); await server.listen({ host: "127.0.0.1" });`;
+  const fastify = `const server = (await import("fastify")).default().post("/", async () => "ok"); await server.listen({ host: "127.0.0.1", port: 0 });`;
   const express = `const server = (await import("express")).default().use((_, response) => response.end("ok"));`;
   const closings: Record<string, readonly [setup: string, close: string]> = {
     "close() of the client, called twice,": [nodeServer, "Promise.all([consul.close(), consul.close()])"],
@@ -99,6 +99,10 @@ describe("the graceful shutdown of the client", () => {
     ],
     "`await using` of a server": [nodeServer, "server[Symbol.asyncDispose]()"],
     "close() of a Fastify app": [fastify, "server.close()"],
+    "close() of a Fastify app whose server was registered": [
+      `${fastify.replaceAll("server", "app")} const { server } = app;`,
+      "app.close()",
+    ],
     "`await using` of a client with an Express app": [express, "consul[Symbol.asyncDispose]()"],
     "server.close() in the program's signal handler": [
       nodeServer,
@@ -111,7 +115,7 @@ describe("the graceful shutdown of the client", () => {
   for (const [subject, [setup, close]] of Object.entries(closings))
     it(`${subject} serves until the catalog knows, and then ends locks and watches`, async () => {
       const program = start(`${setup}
-        await consul.register(server, { name });
+        await consul.register(server, { name, port: 0 });
         await freezeCatalog();
         consul.lock(name, lead).catch(({ code }) => console.log(code));
         (async () => { for await (const _ of consul.kv.watch("never")); })();
@@ -243,7 +247,7 @@ describe("the graceful shutdown of the client", () => {
     await first.listed(1);
   });
 
-  it("worker.disconnect() of node:cluster costs no POST on the shared port", { skip: runtime !== "node" }, async () => {
+  it("worker.disconnect() of node:cluster costs no POST on the shared port", async () => {
     const program = start(`import cluster from "node:cluster";
       if (cluster.isWorker) await createClient().register(listen(), { name });
       else {
@@ -279,11 +283,12 @@ describe("the graceful shutdown of the client", () => {
     assert.deepEqual((await program.listed(1))[0]!.meta, { scheme: "https" });
   });
 
-  it("register() finds the server of an Express app that listens already", async () => {
+  it("register() finds the server of an Express app that listens already, or rejects on Bun", async () => {
     const program = start(`${express}
       const running = server.listen(0, "127.0.0.1");
-      await consul.register(server, { name });
+      await consul.register(server, { name }).catch(({ code }) => console.log(code));
       console.log("port", running.address().port);`);
+    if (runtime === "bun") return assert.match(await program.said("port"), /^invalid/);
     const { port } = (await program.listed(1))[0]!;
     assert.equal(await program.said("port"), `port ${port}\n`);
   });

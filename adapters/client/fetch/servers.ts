@@ -24,13 +24,16 @@ interface AnyServer extends StoppableServer {
   listen?(at: object, done: (error?: unknown) => void): AnyServer;
 }
 
+/** The Fastify app of a server, for programs that register `app.server`. */
+export const fastifyApps: WeakMap<object, object> = new WeakMap();
+
 export async function registerHttpServer(
   transport: Transport,
   lifecycle: Lifecycle,
   target: HttpServer,
   given: ServerRegistrationOptions | undefined,
 ): Promise<Registration> {
-  const app = target as AnyServer;
+  const app = (fastifyApps.get(target) ?? target) as AnyServer;
   const isExpress = typeof target === "function" && app.listen;
   if (!(isExpress || (app?.shutdown ?? app?.stop ?? app?.close)) || !given?.name)
     throw new ConsulError(
@@ -70,11 +73,14 @@ async function findServerOf(app: AnyServer): Promise<AnyServer | undefined> {
   return handles?.find((handle) => handle.listening && handle.listeners?.("request").includes(app));
 }
 
-function listen(app: AnyServer, { address: host, port = 0 }: ServerRegistrationOptions): Promise<AnyServer> {
+function listen(app: AnyServer, { address: host, port }: ServerRegistrationOptions): Promise<AnyServer> {
+  // Bun lists no handles. A second listener could expose an app that listens only on loopback.
+  if ("Bun" in globalThis && port === undefined)
+    throw new ConsulError("invalid", "On Bun, register needs the result of app.listen(), or a port for the app to listen on");
   return new Promise((resolve, reject) => {
     const fail = (cause: unknown) =>
       reject(new ConsulError("invalid", `The app cannot listen (${cause}). Pass the result of app.listen()`, { cause }));
-    const server = app.listen!({ host, port }, (error) => (error ? fail(error) : resolve(server)));
+    const server = app.listen!({ host, port: port ?? 0 }, (error) => (error ? fail(error) : resolve(server)));
     server.once?.("error", fail);
   });
 }
@@ -91,6 +97,6 @@ async function boundOf(server: AnyServer, timeout: number): Promise<{ readonly a
 
 /** Tells callers how to reach a server that does not speak HTTP/1.1 in cleartext. */
 function protocolMetaOf(server: AnyServer): Record<string, string> {
-  if ("setSecureContext" in server || server.url?.protocol === "https:") return { scheme: "https" };
+  if ("setSecureContext" in server || "ALPNProtocols" in server || server.url?.protocol === "https:") return { scheme: "https" };
   return "updateSettings" in server ? { protocol: "http2" } : {};
 }

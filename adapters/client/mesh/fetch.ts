@@ -1,6 +1,8 @@
 /** `proconsul/fetch` on Node, Bun and Deno: adapters/client/fetch, over node:http and with mutual TLS. */
 import type { Agent } from "node:http";
+import { subscribe } from "node:diagnostics_channel";
 import { createFetchClient } from "../fetch/client.ts";
+import { fastifyApps } from "../fetch/servers.ts";
 import type { FetchClient, FetchClientOptions } from "../fetch/types.ts";
 import { registerGrpcResolver } from "../integrations/grpc.ts";
 import { ServiceAgent } from "../integrations/http-agent.ts";
@@ -20,6 +22,11 @@ export interface NodeFetchClient extends FetchClient {
   /** Takes the module `@grpc/grpc-js`, and lets its channels use targets like "consul:///web". */
   registerGrpcResolver(grpc: { readonly experimental: object }): void;
 }
+
+subscribe("fastify.initialization", (message) => {
+  const { fastify } = message as { fastify: { server: object } };
+  fastifyApps.set(fastify.server, fastify);
+});
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: FetchClientOptions | string = {}): NodeFetchClient {
