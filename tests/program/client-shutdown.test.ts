@@ -247,22 +247,24 @@ describe("the graceful shutdown of the client", () => {
     await first.listed(1);
   });
 
-  it("worker.disconnect() of node:cluster costs no POST on the shared port", async () => {
-    const program = start(`import cluster from "node:cluster";
+  // On Bun, disconnect() closes no server.
+  if (runtime !== "bun")
+    it("worker.disconnect() of node:cluster costs no POST on the shared port", async () => {
+      const program = start(`import cluster from "node:cluster";
       if (cluster.isWorker) await createClient().register(listen(), { name });
       else {
         const [first] = [cluster.fork(), cluster.fork()];
         await untilKey("stop");
         first.disconnect().on("exit", (code) => console.log("exit", code));
       }`);
-    const { host } = (await program.listed(2))[0]!;
-    let hasExited = false;
-    const callers = Array.from({ length: 4 }, async () => {
-      for (const pool = new Agent({ keepAlive: true }); !hasExited; ) assert.equal(await text(await post(host, pool)), "ok");
+      const { host } = (await program.listed(2))[0]!;
+      let hasExited = false;
+      const callers = Array.from({ length: 4 }, async () => {
+        for (const pool = new Agent({ keepAlive: true }); !hasExited; ) assert.equal(await text(await post(host, pool)), "ok");
+      });
+      await Promise.all([...callers, program.set("stop"), program.said("exit 0").then(() => (hasExited = true))]);
+      await program.listed(1);
     });
-    await Promise.all([...callers, program.set("stop"), program.said("exit 0").then(() => (hasExited = true))]);
-    await program.listed(1);
-  });
 
   it("a registered server of node:http2 names its protocol, and finishes a stream after GOAWAY", async () => {
     const program = start(`const server = (await import("node:http2")).createServer().on("stream", async (stream) => {
