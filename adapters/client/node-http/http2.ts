@@ -1,6 +1,8 @@
 /** A connection of HTTP/2. */
+import { Buffer } from "node:buffer";
 import http2 from "node:http2";
 import type { Socket } from "node:net";
+import { Duplex } from "node:stream";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { deferDestroy } from "../../node-api/http2.ts";
 import { AttemptError } from "../fetch/sending.ts";
@@ -15,18 +17,16 @@ const idleTimeMax = 4000;
 const headersMax = 2000;
 /** With the default of 10, Node resets streams while a few hundred uploads are under way. */
 const sessionMegabytesMax = 512;
-const { NGHTTP2_REFUSED_STREAM } = http2.constants;
+const frameHeaderBytes = 9;
+/** The default of SETTINGS_MAX_FRAME_SIZE. */
+const frameBytesMax = 16_384;
+const frameType = { data: 0, headers: 1, pushPromise: 5 };
+const { NGHTTP2_FLAG_END_STREAM, NGHTTP2_REFUSED_STREAM } = http2.constants;
 
 /** Waits for the server's settings, which prove that it speaks HTTP/2 and limit the streams. */
 export async function openHttp2(socket: Socket, route: Route, signal: AbortSignal): Promise<Connection> {
-  const session = http2.connect(route.origin, {
-    createConnection: () => socket,
-    settings: { enablePush: false, maxHeaderListSize: headerBytesMax },
-    maxHeaderListPairs: headersMax,
-    maxSessionMemory: sessionMegabytesMax,
-  });
-  deferDestroy(session);
-  const connection = new Http2Connection(session, socket);
+  const connection = new Http2Connection(socket, route);
+  const { session } = connection;
   const ready = new Promise((resolve, reject) => {
     session.once("remoteSettings", resolve).on("error", reject);
     session.on("close", () => reject(new Error("the server does not speak HTTP/2")));
@@ -43,24 +43,40 @@ export async function openHttp2(socket: Socket, route: Route, signal: AbortSigna
 class Http2Connection implements Connection {
   requests = 1;
   expiresAt = 0;
-  readonly #session: http2.ClientHttp2Session;
+  readonly session: http2.ClientHttp2Session;
   readonly #socket: Socket;
+  /** By stream. node:http2 does not tell END_STREAM from a reset without an error code. */
+  readonly #responses = new Map<number, { isComplete: boolean }>();
   /** After GOAWAY, the server processes no stream above this one. */
   #lastStreamId = Infinity;
+  #hasFailed = false;
 
-  constructor(session: http2.ClientHttp2Session, socket: Socket) {
-    this.#session = session;
+  constructor(socket: Socket, route: Route) {
+    const onEndStream = (id: number): void => {
+      const response = this.#responses.get(id);
+      if (response) response.isComplete = true;
+    };
+    const session = http2.connect(route.origin, {
+      createConnection: () => inspectFrames(socket, onEndStream),
+      settings: { enablePush: false, maxHeaderListSize: headerBytesMax },
+      maxHeaderListPairs: headersMax,
+      maxSessionMemory: sessionMegabytesMax,
+    });
+    deferDestroy(session);
+    this.session = session;
     this.#socket = socket;
-    session.on("goaway", (_code, lastStreamId) => (this.#lastStreamId = lastStreamId));
+    session.on("goaway", (code, lastStreamId) => {
+this.#lastStreamId = lastStreamId;
+this.#hasFailed ||= code !== 0;});
     session.on("close", () => socket.destroy());
   }
 
   get #isOpen(): boolean {
-    return this.#lastStreamId === Infinity && !this.#session.closed && !this.#session.destroyed && this.#socket.writable;
+    return this.#lastStreamId === Infinity && !this.session.closed && !this.session.destroyed && this.#socket.writable;
   }
 
   get hasCapacity(): boolean {
-    return this.#isOpen && this.requests < (this.#session.remoteSettings.maxConcurrentStreams ?? Infinity);
+    return this.#isOpen && this.requests < (this.session.remoteSettings.maxConcurrentStreams ?? Infinity);
   }
 
   get isClosed(): boolean {
@@ -75,25 +91,32 @@ class Http2Connection implements Connection {
     let stream: http2.ClientHttp2Stream;
     try {
       if (!this.#isOpen) throw new AttemptError("connect-failure", new Error("the server is closing the connection"));
-      stream = this.#session.request(headers, { endStream: !request.body, signal: reset.signal });
+      stream = this.session.request(headers, { endStream: !request.body, signal: reset.signal });
     } catch (error) {
       this.#release();
       throw error;
     }
     this.#socket.ref();
     const cancel = (): void => reset.abort();
-    const isComplete = (): boolean => stream.readableEnded && !stream.rstCode;
-    stream.once("close", () => this.#release());
+    const { id = 0 } = stream;
+    const response = { isComplete: false };
+    const isComplete = (): boolean => response.isComplete;
+    this.#responses.set(id, response);
+    stream.once("close", () => {
+      this.#responses.delete(id);
+      this.#release();
+    });
     stream.on("response", (fields) => {
       const rawHeaders = Object.entries(fields).flatMap(([name, values]) => [values].flat().flatMap((one) => [name, `${one}`]));
       onHead({ request, status: Number(fields[":status"]), statusText: "", rawHeaders, body: stream, isComplete, cancel });
     });
-    const isRefused = (): boolean => stream.rstCode === NGHTTP2_REFUSED_STREAM || (stream.id ?? 0) > this.#lastStreamId;
+    // The code of a GOAWAY also becomes the `rstCode` of streams that were processed.
+    const isRefused = (): boolean => id > this.#lastStreamId || (stream.rstCode === NGHTTP2_REFUSED_STREAM && !this.#hasFailed);
     return { outgoing: stream, cancel, isRefused };
   }
 
   close(): void {
-    this.#session.destroy();
+    this.session.destroy();
     this.#socket.destroy();
   }
 
@@ -101,4 +124,35 @@ class Http2Connection implements Connection {
     this.expiresAt = performance.now() + idleTimeMax;
     if (--this.requests === 0) this.#socket.unref();
   }
+}
+
+/**
+ * Reads the header of each frame before the session does. Closes the connection if the server opens
+ * a stream, whose errors nobody could catch on Bun.
+ */
+function inspectFrames(socket: Socket, onEndStream: (id: number) => void): Duplex {
+  const duplex = new Duplex({
+    read: () => socket.resume(),
+    writev: (pieces, done) => socket.write(Buffer.concat(pieces.map(({ chunk }) => chunk)), () => done()),
+    final: (done) => socket.end(() => done()),
+  });
+  let bytes: Buffer = Buffer.alloc(0);
+  socket.on("data", (piece) => {
+    bytes = Buffer.concat([bytes, piece]);
+    let at = 0;
+    while (at + frameHeaderBytes <= bytes.length) {
+      const length = bytes.readUIntBE(at, 3);
+      const [type, flags, id] = [bytes[at + 3], bytes[at + 4]!, bytes.readUInt32BE(at + 5) & 0x7fffffff];
+      if (length > frameBytesMax || type === frameType.pushPromise || (id > 0 && id % 2 === 0)) return void socket.destroy();
+      if (at + frameHeaderBytes + length > bytes.length) break;
+      if ((type === frameType.data || type === frameType.headers) && flags & NGHTTP2_FLAG_END_STREAM) onEndStream(id);
+      at += frameHeaderBytes + length;
+    }
+    const frames = bytes.subarray(0, at);
+    bytes = bytes.subarray(at);
+    if (at > 0 && !duplex.push(frames)) socket.pause();
+  });
+  // The session gets a turn for the last bytes.
+  socket.on("close", () => setImmediate(() => duplex.destroy()));
+  return duplex.on("error", () => {});
 }

@@ -3,6 +3,7 @@
  * runtimes attach their proxies and their silent repeats to it.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { setMaxListeners } from "node:events";
 import { clearInterval, setInterval } from "node:timers";
 import type { TLSSocket } from "node:tls";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
@@ -29,6 +30,7 @@ export class Pool {
   async send(route: Route, path: string, init: RequestInit, timeout: number): Promise<Response> {
     const request = await encodeRequest(route, path, init);
     const { signal } = request;
+    if (signal) allowManyListeners(signal);
     const deadline = performance.now() + (timeout || Infinity);
     for (let isRepeat = false; ; isRepeat = true) {
       signal?.throwIfAborted();
@@ -114,4 +116,13 @@ export function asConnectAttempt<Result>(open: () => Promise<Result>, signal?: A
 
 export function isUnsent(error: unknown): boolean {
   return error instanceof AttemptError && error.outcome === "connect-failure";
+}
+
+/** As `fetch` does, because Node 20 warns when more than ten requests share a signal. */
+function allowManyListeners(signal: AbortSignal): void {
+  try {
+    setMaxListeners(0, signal);
+  } catch {
+    // The signal is that of a library, such as jsdom, and has no limit.
+  }
 }

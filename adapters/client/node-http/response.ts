@@ -45,17 +45,18 @@ export function toResponse(head: ResponseHead): Response | Promise<Response> {
     body.resume();
     return createResponse(head, headers, null);
   }
+  if (body.readableEnded && head.isComplete()) return createResponse(head, headers, new Uint8Array());
   // A range of a compressed body cannot be decoded.
   const decoder = status === 206 ? undefined : decoders.get(encoding)?.();
   if (decoder) {
     const decoded = headers.filter(([name]) => name !== "content-encoding" && name !== "content-length");
     return createResponse(head, decoded, toWebStream(pipeBody(head, decoder)));
   }
-  if (!head.isComplete())
+  if (!head.isComplete() || body.destroyed)
     return createResponse(head, headers, toWebStream(pipeBody(head, new PassThrough({ highWaterMark: readAheadBytesMax }))));
-  // Most bodies arrive with their head. After "close", the next call finds the connection free.
+  // Most bodies arrive with their head. They need no web stream.
   const pieces: Buffer<ArrayBuffer>[] = [];
-  return new Promise((resolve) => body.on("data", (piece) => pieces.push(piece)).on("close", resolve)).then(() => {
+  return new Promise((resolve) => body.on("data", (piece) => pieces.push(piece)).on("end", resolve).on("close", resolve)).then(() => {
     if (!body.readableEnded || head.abortReason) throw truncationError(head);
     return createResponse(head, headers, pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces));
   });
@@ -89,7 +90,7 @@ function pipeBody(head: ResponseHead, buffer: Transform): Readable {
     else buffer.destroy(truncationError(head) as Error);
   };
   body.on("end", finish).on("close", finish).pipe(buffer, { end: false });
-  if (body.destroyed) finish();
+  if (body.destroyed || body.readableEnded) finish();
   // The iterator of `toWebStream` reports the error, whenever it is read.
   return buffer.on("error", () => {}).on("close", () => buffer.writableEnded || head.cancel());
 }
