@@ -25,7 +25,14 @@ async function listen(server: net.Server, fields: Partial<Destination> = {}, add
   await once(server.listen(at, address), "listening");
   const { port } = server.address() as AddressInfo;
   const endpoint = { address, port, host: `${address === "::1" ? "[::1]" : address}:${port}`, datacenter: "dc1" };
-  const destination: Destination = { service: "web", endpoint, security: "none", isHttp2: false, connectTimeout: waitLimit, ...fields };
+  const destination: Destination = {
+    service: "web",
+    endpoint,
+    security: "none",
+    isHttp2: false,
+    connectTimeout: waitLimit,
+    ...fields,
+  };
   const sender = createSocketSender({ tls: { ca: authority.ca } }, () => {});
   const send = (init: RequestInit = {}, path = "/", timeout = 0) => sender.send(destination, path, init, timeout);
   return {
@@ -95,8 +102,18 @@ for (const [protocol, start] of Object.entries(protocols))
 
     it(`${subject} sends Host and Cookie, drops hop-by-hop headers, and adds only User-Agent`, async () => {
       using site = await start(echo);
-      const hops = { connection: "a", a: "1", "transfer-encoding": "chunked", upgrade: "h2c", expect: "100-continue", te: "gzip" };
-      const response = await site.send(post(new Blob(["a"]).stream(), { headers: { host: "shop", cookie: "b=é", ...hops } }), "/a?b");
+      const hops = {
+        connection: "a",
+        a: "1",
+        "transfer-encoding": "chunked",
+        upgrade: "h2c",
+        expect: "100-continue",
+        te: "gzip",
+      };
+      const response = await site.send(
+        post(new Blob(["a"]).stream(), { headers: { host: "shop", cookie: "b=é", ...hops } }),
+        "/a?b",
+      );
       const seen = headersSeen(response);
       const names = Object.keys(seen).filter((name) => !/^(:|host|connection|transfer-encoding)/.test(name));
       assert.deepEqual([seen.host ?? seen[":authority"], seen.cookie, names.sort()], ["shop", "b=é", ["cookie", "user-agent"]]);
@@ -113,20 +130,26 @@ for (const [protocol, start] of Object.entries(protocols))
       for (const status of [200, 204, 302, 304, 407, 421])
         for (const method of ["GET", "HEAD"]) {
           const response = await site.send({ method }, `/${status}`);
-          assert.deepEqual([response.status, response.headers.getSetCookie(), await response.text()], [status, ["a=1", "b=2"], ""]);
+          assert.deepEqual(
+            [response.status, response.headers.getSetCookie(), await response.text()],
+            [status, ["a=1", "b=2"], ""],
+          );
         }
       assert.equal(arrivals, 12);
     });
 
     it(`${subject} decodes a compressed body, and drops the headers that described it`, async () => {
       using site = await start(({ url }, response) => {
-response.setHeader("content-encoding", url!.slice(1));
-response.end((url === "/br" ? brotliCompressSync : gzipSync)("plain"));}
-      );
+        response.setHeader("content-encoding", url!.slice(1));
+        response.end((url === "/br" ? brotliCompressSync : gzipSync)("plain"));
+      });
       for (const path of ["/gzip", "/br"]) {
         const response = await site.send({}, path);
         const { headers } = response;
-        assert.deepEqual([await response.text(), headers.get("content-encoding"), headers.get("content-length")], ["plain", null, null]);
+        assert.deepEqual(
+          [await response.text(), headers.get("content-encoding"), headers.get("content-length")],
+          ["plain", null, null],
+        );
       }
     });
 
@@ -170,7 +193,10 @@ response.end((url === "/br" ? brotliCompressSync : gzipSync)("plain"));}
       using site = await start(({ url }, response) => (url === "/wait" ? waiting.abort(new Error("wait")) : response.write("a")));
       const first = site.send({ signal: connecting.signal });
       setImmediate(() => connecting.abort(new Error("connect")));
-      await assert.rejects(first.then((response) => response.text()), /^Error: connect/);
+      await assert.rejects(
+        first.then((response) => response.text()),
+        /^Error: connect/,
+      );
       await assert.rejects(site.send({ signal: waiting.signal }, "/wait"), /^Error: wait/);
       const response = await site.send({ signal: reading.signal });
       reading.abort(new Error("read"));
@@ -207,7 +233,9 @@ describe("the sender before unusual servers", () => {
   const ok = (headers = "") => `HTTP/1.1 200 OK\r\nContent-Length: 2\r\n${headers}\r\nok`;
 
   it("A call reaches port 10080, skips 1xx, and reads a body that ends with its connection", async () => {
-    const server = rawServer((socket) => socket.end("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Hints\r\n\r\nHTTP/1.0 999 Odd\r\n\r\nok"));
+    const server = rawServer((socket) =>
+      socket.end("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Hints\r\n\r\nHTTP/1.0 999 Odd\r\n\r\nok"),
+    );
     using site = await listen(server, {}, `127.9.${(process.pid >> 7) % 256}.${(process.pid % 128) + 1}`, 10080);
     const response = await site.send();
     assert.deepEqual([response.status, await response.text()], [999, "ok"]);
@@ -215,7 +243,9 @@ describe("the sender before unusual servers", () => {
 
   it("A call is not repeated when its kept connection breaks", async () => {
     let arrivals = 0;
-    using site = await listen(rawServer((socket) => (++arrivals > 2 ? socket.destroy() : socket.write(ok("Keep-Alive: timeout=60\r\n")))));
+    using site = await listen(
+      rawServer((socket) => (++arrivals > 2 ? socket.destroy() : socket.write(ok("Keep-Alive: timeout=60\r\n")))),
+    );
     assert.deepEqual([await site.read(), await site.read()], ["ok", "ok"]);
     await assert.rejects(site.send(), { outcome: "reset" });
     assert.deepEqual([arrivals, site.sockets.length], [3, 1]);
@@ -229,14 +259,24 @@ describe("the sender before unusual servers", () => {
 
   it("A call fails on a malformed, truncated or upgraded response", async () => {
     const chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n";
-    for (const bytes of ["SSH-2.0\r\n", ok().slice(0, -1), chunked, `${chunked}x`, ok("Content-Encoding: gzip\r\n"), "HTTP/1.1 101 Go\r\nConnection: upgrade\r\nUpgrade: a\r\n\r\n"]) {
+    for (const bytes of [
+      "SSH-2.0\r\n",
+      ok().slice(0, -1),
+      chunked,
+      `${chunked}x`,
+      ok("Content-Encoding: gzip\r\n"),
+      "HTTP/1.1 101 Go\r\nConnection: upgrade\r\nUpgrade: a\r\n\r\n",
+    ]) {
       using site = await listen(rawServer((socket) => socket.end(bytes)));
       await assert.rejects(site.read(), Error, bytes);
     }
   });
 
   it("A call that cannot connect leaves its stream unread", async () => {
-    using site = await listen(rawServer((socket) => socket.end(ok())), { isHttp2: true });
+    using site = await listen(
+      rawServer((socket) => socket.end(ok())),
+      { isHttp2: true },
+    );
     const body = new Blob(["a"]).stream();
     await assert.rejects(site.send(post(body)), { outcome: "connect-failure" });
     assert.equal(await new Response(body).text(), "a");
@@ -246,10 +286,14 @@ describe("the sender before unusual servers", () => {
     const server = https.createServer(keys, (_, response) => response.end("ok"));
     using site = await listen(server, { security: "tls" }, "127.0.0.2");
     const other = { ...site.destination, service: "other" };
-    const sendWith = (tls: InstanceTlsOptions, to = site.destination) => createSocketSender({ tls }, () => {}).send(to, "/", {}, 0);
+    const sendWith = (tls: InstanceTlsOptions, to = site.destination) =>
+      createSocketSender({ tls }, () => {}).send(to, "/", {}, 0);
     const { ca } = authority;
     assert.equal(await site.read(), "ok");
-    await assert.rejects(site.sender.send(other, "/", {}, 0), { outcome: "connect-failure", message: /none of 127.0.0.2, other/ });
+    await assert.rejects(site.sender.send(other, "/", {}, 0), {
+      outcome: "connect-failure",
+      message: /none of 127.0.0.2, other/,
+    });
     for (const tls of [{}, { ca: (await testAuthority()).ca }, { ca, servername: "wrong" }])
       await assert.rejects(sendWith(tls), { outcome: "connect-failure" });
     assert.equal((await sendWith({ ca, servername: "server.dc1.consul" }, other)).status, 200);
@@ -259,7 +303,8 @@ describe("the sender before unusual servers", () => {
   });
 
   it("createClient() rejects a `tls` with a path, without CAs, or with half of a key pair", () => {
-    for (const tls of [{ ca: "ca.pem" }, { ca: [] }, { cert: keys.cert }]) assert.throws(() => createClient({ tls }), { code: "invalid" });
+    for (const tls of [{ ca: "ca.pem" }, { ca: [] }, { cert: keys.cert }])
+      assert.throws(() => createClient({ tls }), { code: "invalid" });
   });
 
   it("A connection does not keep the async context of the call that opened it", async () => {
@@ -278,7 +323,8 @@ describe("the sender before unusual servers", () => {
       socket.on("data", (piece) => {
         bytes = Buffer.concat([bytes, piece]);
         const { frames } = framesIn(bytes.subarray(preface.length));
-        for (const { type, stream } of frames.slice(handled)) if (type === frameType.headers) socket.write(Buffer.concat(respond(stream)));
+        for (const { type, stream } of frames.slice(handled))
+          if (type === frameType.headers) socket.write(Buffer.concat(respond(stream)));
         handled = frames.length;
       });
     });
@@ -288,7 +334,11 @@ describe("the sender before unusual servers", () => {
   const reset = (stream: number, code: number) => frame(frameType.reset, 0, stream, word(code));
   const goAway = (last: number, code = 0) => frame(frameType.goAway, 0, 0, Buffer.concat([word(last), word(code)]));
 
-  for (const [name, refuse] of Object.entries({ REFUSED_STREAM: (id: number) => reset(id, 7), GOAWAY: () => goAway(0), "GOAWAY with an error": () => goAway(0, 11) }))
+  for (const [name, refuse] of Object.entries({
+    REFUSED_STREAM: (id: number) => reset(id, 7),
+    GOAWAY: () => goAway(0),
+    "GOAWAY with an error": () => goAway(0, 11),
+  }))
     it(`A POST that meets ${name} is sent again and counts as unsent, unless its body is a stream`, async () => {
       let arrivals = 0;
       using site = await listenWithFrames((id) => [++arrivals === 2 ? status200(id, flag.endStream) : refuse(id)]);

@@ -1,8 +1,9 @@
 /** Opens connections. TLS goes through the port `Tls`, which adds the checks that Deno lacks. */
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
+import { setTimeout } from "node:timers";
 import { pauseAwareClock } from "../../../core/ports/clock.ts";
-import type { Address, ByteStream } from "../../../core/ports/mod.ts";
+import type { Address, ByteStream, Clock, Tls } from "../../../core/ports/mod.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { createClock } from "../../node-api/clock.ts";
 import { SocketStream } from "../../node-api/socket-stream.ts";
@@ -10,8 +11,10 @@ import { connectTo } from "../../node-api/streams.ts";
 import { createTls } from "../../node-api/tls.ts";
 import { abortable } from "../waiting.ts";
 
-export const clock = pauseAwareClock(createClock());
-export const tls = createTls(clock);
+const writeErrorDelay = 1000;
+
+export const clock: Clock = pauseAwareClock(createClock());
+export const tls: Tls = createTls(clock);
 
 /** How to reach a server. */
 export interface Route {
@@ -36,12 +39,15 @@ export async function dial({ address, connectTimeout: timeout, handshake }: Rout
   const tcp = await connectTo(clock, address, { timeout, cancel: signal, allowsHalfOpen: false });
   // The user of the socket learns of a failure by "close", even between two requests.
   tcp.on("error", () => {});
+  readBeforeWriteErrors(tcp);
   if (!handshake) return tcp.resume();
   try {
     const stream = await abortable(withTimeout(clock, timeout, handshake(new SocketStream(tcp))), signal);
     const socket = (stream as SocketStream).takeSocket(() => undefined);
+    if (socket === tcp) return tcp.resume();
+    readBeforeWriteErrors(socket);
     socket.allowHalfOpen = false;
-    if ("Deno" in globalThis && socket !== tcp) patchDenoTlsSocket(socket, tcp);
+    if ("Deno" in globalThis) patchDenoTlsSocket(socket, tcp);
     return socket.resume();
   } catch (error) {
     tcp.destroy();
@@ -58,4 +64,16 @@ function patchDenoTlsSocket(socket: Socket, tcp: Socket): void {
     write: (data: string, encoding?: BufferEncoding, done?: () => void) =>
       write(encoding === "latin1" ? Buffer.from(data, encoding) : data, encoding, done),
   });
+}
+
+/**
+ * A server may send a 413 and close the connection during an upload. The failure of the next write
+ * would destroy the socket before that response is read.
+ */
+function readBeforeWriteErrors(socket: Socket): void {
+  const { _write, _writev } = socket;
+  const delayed = (done: (error?: Error) => void) => (error?: Error | null) =>
+    error ? setTimeout(done, writeErrorDelay, error).unref() : done();
+  socket._write = (chunk, encoding, done) => _write.call(socket, chunk, encoding, delayed(done));
+  if (_writev) socket._writev = (chunks, done) => _writev.call(socket, chunks, delayed(done));
 }

@@ -1,7 +1,7 @@
 /** One request and its response, in either version of HTTP. */
 import { Buffer } from "node:buffer";
 import type { Writable } from "node:stream";
-import { clearTimeout, setTimeout } from "node:timers";
+import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { AttemptError } from "../fetch/sending.ts";
 import type { EncodedRequest } from "./request.ts";
 import { type ResponseHead, toResponse } from "./response.ts";
@@ -35,6 +35,7 @@ export function exchange(connection: Connection, request: EncodedRequest, timeou
   const { body, signal } = request;
   return new Promise<ResponseHead>((resolve, reject) => {
     let received: ResponseHead | undefined;
+    let isUploading = body !== undefined && !(body instanceof Uint8Array && body.length <= pieceBytesMax);
     let timer: NodeJS.Timeout | undefined;
     const stream = connection.start(request, (head) => {
       received = head;
@@ -42,7 +43,7 @@ export function exchange(connection: Connection, request: EncodedRequest, timeou
       timer = undefined;
       // The reader of the body learns of a failure by "close".
       head.body.on("error", () => {});
-      if (body) head.body.on("end", () => limitUpload(head));
+      if (isUploading) head.body.on("end", () => limitUpload(head));
       resolve(head);
     });
     const { outgoing } = stream;
@@ -61,20 +62,21 @@ export function exchange(connection: Connection, request: EncodedRequest, timeou
     };
     // As in curl, an upload continues after an early response only if that reports success.
     const limitUpload = ({ status }: ResponseHead): void => {
-      if (!outgoing.writableEnded && !outgoing.destroyed) timer = setTimeout(stream.cancel, status < 300 ? uploadStallMax : 0);
+      if (isUploading && !outgoing.destroyed) timer = setTimeout(stream.cancel, status < 300 ? uploadStallMax : 0);
     };
     outgoing.on("error", onEnd).on("close", onEnd);
     if (signal?.aborted) return onAbort();
     signal?.addEventListener("abort", onAbort);
     const expire = (): void => fail(new AttemptError("timeout"));
     if (timeout < 2 ** 31 - 1) timer = setTimeout(expire, Math.max(Math.ceil(timeout), 1));
-    if (!body || (body instanceof Uint8Array && body.length <= pieceBytesMax)) outgoing.end(body);
-    else upload(request, outgoing, () => (received?.status ?? 0) < 300 && timer?.refresh()).catch(fail);
+    if (!isUploading) return void outgoing.end(body);
+    const onProgress = () => (received?.status ?? 0) < 300 && timer?.refresh();
+    upload(request, outgoing, onProgress).then((isSent) => (isUploading = !isSent), fail);
   }).then(toResponse);
 }
 
-/** Reads the body only as fast as the server does. Rejects if the body itself fails. */
-async function upload({ body, headers }: EncodedRequest, outgoing: Writable, onProgress: () => void): Promise<void> {
+/** Sends as fast as the server reads, and says whether that was all. Rejects if the body fails. */
+async function upload({ body, headers }: EncodedRequest, outgoing: Writable, onProgress: () => void): Promise<boolean> {
   const source = body instanceof Uint8Array ? [body] : body instanceof Blob ? body.stream() : body!;
   const { next, cancel } = readerOf(source);
   outgoing.on("close", () => cancel().catch(() => {}));
@@ -88,13 +90,16 @@ async function upload({ body, headers }: EncodedRequest, outgoing: Writable, onP
     if (declared !== undefined && !(length <= Number(declared))) throw mismatch();
     for (let at = 0; at < bytes.length; at += pieceBytesMax) {
       const error = await new Promise((resolve) => outgoing.write(bytes.subarray(at, at + pieceBytesMax), resolve));
-      if (error || outgoing.destroyed) return;
+      // Writes that succeed at once would keep timers and an early response waiting.
+      await new Promise((resolve) => setImmediate(resolve));
+      if (error || outgoing.destroyed) return false;
       onProgress();
     }
   }
-  if (outgoing.destroyed) return;
+  if (outgoing.destroyed) return false;
   if (declared !== undefined && length !== Number(declared)) throw mismatch();
   outgoing.end();
+  return true;
 }
 
 function readerOf(source: Uint8Array[] | AsyncIterable<Uint8Array | string>) {

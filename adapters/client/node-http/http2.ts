@@ -2,7 +2,8 @@
 import { Buffer } from "node:buffer";
 import http2 from "node:http2";
 import type { Socket } from "node:net";
-import { Duplex } from "node:stream";
+import { Duplex, Readable } from "node:stream";
+import { setImmediate } from "node:timers";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { deferDestroy } from "../../node-api/http2.ts";
 import { AttemptError } from "../fetch/sending.ts";
@@ -21,7 +22,7 @@ const frameHeaderBytes = 9;
 /** The default of SETTINGS_MAX_FRAME_SIZE. */
 const frameBytesMax = 16_384;
 const frameType = { data: 0, headers: 1, pushPromise: 5 };
-const { NGHTTP2_FLAG_END_STREAM, NGHTTP2_REFUSED_STREAM } = http2.constants;
+const { NGHTTP2_FLAG_END_STREAM, NGHTTP2_FLAG_PADDED, NGHTTP2_REFUSED_STREAM } = http2.constants;
 
 /** Waits for the server's settings, which prove that it speaks HTTP/2 and limit the streams. */
 export async function openHttp2(socket: Socket, route: Route, signal: AbortSignal): Promise<Connection> {
@@ -45,19 +46,14 @@ class Http2Connection implements Connection {
   expiresAt = 0;
   readonly session: http2.ClientHttp2Session;
   readonly #socket: Socket;
-  /** By stream. node:http2 does not tell END_STREAM from a reset without an error code. */
-  readonly #responses = new Map<number, { isComplete: boolean }>();
+  readonly #bodies = new Map<number, ResponseBody>();
   /** After GOAWAY, the server processes no stream above this one. */
   #lastStreamId = Infinity;
   #hasFailed = false;
 
   constructor(socket: Socket, route: Route) {
-    const onEndStream = (id: number): void => {
-      const response = this.#responses.get(id);
-      if (response) response.isComplete = true;
-    };
     const session = http2.connect(route.origin, {
-      createConnection: () => inspectFrames(socket, onEndStream),
+      createConnection: () => inspectFrames(socket, this.#bodies),
       settings: { enablePush: false, maxHeaderListSize: headerBytesMax },
       maxHeaderListPairs: headersMax,
       maxSessionMemory: sessionMegabytesMax,
@@ -66,8 +62,9 @@ class Http2Connection implements Connection {
     this.session = session;
     this.#socket = socket;
     session.on("goaway", (code, lastStreamId) => {
-this.#lastStreamId = lastStreamId;
-this.#hasFailed ||= code !== 0;});
+      this.#lastStreamId = lastStreamId;
+      this.#hasFailed ||= code !== 0;
+    });
     session.on("close", () => socket.destroy());
   }
 
@@ -99,16 +96,24 @@ this.#hasFailed ||= code !== 0;});
     this.#socket.ref();
     const cancel = (): void => reset.abort();
     const { id = 0 } = stream;
-    const response = { isComplete: false };
+    const response = new ResponseBody(stream);
     const isComplete = (): boolean => response.isComplete;
-    this.#responses.set(id, response);
+    this.#bodies.set(id, response);
     stream.once("close", () => {
-      this.#responses.delete(id);
+      this.#bodies.delete(id);
       this.#release();
     });
     stream.on("response", (fields) => {
       const rawHeaders = Object.entries(fields).flatMap(([name, values]) => [values].flat().flatMap((one) => [name, `${one}`]));
-      onHead({ request, status: Number(fields[":status"]), statusText: "", rawHeaders, body: stream, isComplete, cancel });
+      onHead({
+        request,
+        status: Number(fields[":status"]),
+        statusText: "",
+        rawHeaders,
+        body: response.readable,
+        isComplete,
+        cancel,
+      });
     });
     // The code of a GOAWAY also becomes the `rstCode` of streams that were processed.
     const isRefused = (): boolean => id > this.#lastStreamId || (stream.rstCode === NGHTTP2_REFUSED_STREAM && !this.#hasFailed);
@@ -127,10 +132,47 @@ this.#hasFailed ||= code !== 0;});
 }
 
 /**
+ * node:http2 reports a reset without an error code as a normal end, and drops the unread rest of a
+ * complete body when the connection closes. So the frames decide whether a body is complete.
+ */
+class ResponseBody {
+  readonly readable: Readable = new Readable({ read: () => this.#stream.resume() });
+  readonly #stream: http2.ClientHttp2Stream;
+  #bytesExpected = 0;
+  #hasLastFrame = false;
+
+  constructor(stream: http2.ClientHttp2Stream) {
+    this.#stream = stream;
+    stream.on("data", (piece) => {
+      this.#bytesExpected -= piece.length;
+      if (!this.readable.push(piece) && !this.#hasLastFrame) stream.pause();
+    });
+    const finish = (): void => {
+      if (this.isComplete) this.readable.push(null);
+      else this.readable.destroy();
+      // After a reset, the stream would wait for ever for its last write.
+      if (stream.closed) stream.destroy();
+    };
+    stream.on("end", finish).on("close", finish);
+  }
+
+  get isComplete(): boolean {
+    return this.#hasLastFrame && this.#bytesExpected === 0;
+  }
+
+  /** Counts a frame that the session is about to get. */
+  expect(bytes: number, isLast: boolean): void {
+    this.#bytesExpected += bytes;
+    this.#hasLastFrame ||= isLast;
+    if (isLast) this.#stream.resume();
+  }
+}
+
+/**
  * Reads the header of each frame before the session does. Closes the connection if the server opens
  * a stream, whose errors nobody could catch on Bun.
  */
-function inspectFrames(socket: Socket, onEndStream: (id: number) => void): Duplex {
+function inspectFrames(socket: Socket, bodies: ReadonlyMap<number, ResponseBody>): Duplex {
   const duplex = new Duplex({
     read: () => socket.resume(),
     writev: (pieces, done) => socket.write(Buffer.concat(pieces.map(({ chunk }) => chunk)), () => done()),
@@ -145,7 +187,9 @@ function inspectFrames(socket: Socket, onEndStream: (id: number) => void): Duple
       const [type, flags, id] = [bytes[at + 3], bytes[at + 4]!, bytes.readUInt32BE(at + 5) & 0x7fffffff];
       if (length > frameBytesMax || type === frameType.pushPromise || (id > 0 && id % 2 === 0)) return void socket.destroy();
       if (at + frameHeaderBytes + length > bytes.length) break;
-      if ((type === frameType.data || type === frameType.headers) && flags & NGHTTP2_FLAG_END_STREAM) onEndStream(id);
+      const padding = flags & NGHTTP2_FLAG_PADDED ? 1 + bytes[at + frameHeaderBytes]! : 0;
+      if (type === frameType.data || type === frameType.headers)
+        bodies.get(id)?.expect(type === frameType.data ? length - padding : 0, (flags & NGHTTP2_FLAG_END_STREAM) !== 0);
       at += frameHeaderBytes + length;
     }
     const frames = bytes.subarray(0, at);

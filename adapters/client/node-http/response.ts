@@ -45,7 +45,6 @@ export function toResponse(head: ResponseHead): Response | Promise<Response> {
     body.resume();
     return createResponse(head, headers, null);
   }
-  if (body.readableEnded && head.isComplete()) return createResponse(head, headers, new Uint8Array());
   // A range of a compressed body cannot be decoded.
   const decoder = status === 206 ? undefined : decoders.get(encoding)?.();
   if (decoder) {
@@ -56,7 +55,12 @@ export function toResponse(head: ResponseHead): Response | Promise<Response> {
     return createResponse(head, headers, toWebStream(pipeBody(head, new PassThrough({ highWaterMark: readAheadBytesMax }))));
   // Most bodies arrive with their head. They need no web stream.
   const pieces: Buffer<ArrayBuffer>[] = [];
-  return new Promise((resolve) => body.on("data", (piece) => pieces.push(piece)).on("end", resolve).on("close", resolve)).then(() => {
+  return new Promise((resolve) =>
+    body
+      .on("data", (piece) => pieces.push(piece))
+      .on("end", resolve)
+      .on("close", resolve),
+  ).then(() => {
     if (!body.readableEnded || head.abortReason) throw truncationError(head);
     return createResponse(head, headers, pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces));
   });
@@ -83,14 +87,13 @@ function truncationError({ abortReason, request }: ResponseHead): unknown {
 
 function pipeBody(head: ResponseHead, buffer: Transform): Readable {
   const { body } = head;
-  // A stream of HTTP/2 may emit "end" although it was reset.
   const finish = (): void => {
     if (buffer.writableEnded) return;
     if (body.readableEnded && head.isComplete() && !head.abortReason) buffer.end();
     else buffer.destroy(truncationError(head) as Error);
   };
   body.on("end", finish).on("close", finish).pipe(buffer, { end: false });
-  if (body.destroyed || body.readableEnded) finish();
+  if (body.destroyed) finish();
   // The iterator of `toWebStream` reports the error, whenever it is read.
   return buffer.on("error", () => {}).on("close", () => buffer.writableEnded || head.cancel());
 }
