@@ -41,6 +41,8 @@ const rows = [
   { files: /^clusters\//, once: "all" },
   { files: /^program\/client-shutdown$/, once: "all", everywhere: "all" },
   { files: /^program\/deno-/, once: "all", only: "deno" },
+  // It starts all three runtimes itself.
+  { files: /^program\/client-network$/, once: "all", only: "node" },
   { files: /^program\/memory$/, once: "long", everywhere: "long" },
   // It asserts a duration, which a busy machine can exceed.
   { files: /^program\/turns$/, once: "long", everywhere: "long" },

@@ -170,22 +170,30 @@ for (const [protocol, start] of Object.entries(protocols))
       assert.equal((await reader.read()).done, true);
     });
 
-    it(`${subject} stops reading its body while the echo is unread, and cancels both together`, async () => {
-      using site = await start(echo);
-      const source = endlessBody();
-      const response = await site.send(post(source.body));
-      const counts: number[] = [];
-      await until(() => counts.push(source.bytes) && (counts.at(-4) === source.bytes || source.bytes > 2 ** 27));
-      assert.ok(source.bytes <= 2 ** 27);
-      await response.body!.cancel();
-      await until(() => source.isCancelled);
-    });
+    // Deno's server of node:https reads without limit.
+    if (protocol !== "HTTPS" || !("Deno" in globalThis))
+      it(`${subject} stops reading its body while the echo is unread, and cancels both together`, async () => {
+        using site = await start(echo);
+        const source = endlessBody();
+        const response = await site.send(post(source.body));
+        const counts: number[] = [];
+        await until(() => counts.push(source.bytes) && (counts.at(-4) === source.bytes || source.bytes > 2 ** 27));
+        assert.ok(source.bytes <= 2 ** 27);
+        await response.body!.cancel();
+        await until(() => source.isCancelled);
+      });
 
     it(`${subject} returns a 413 that arrives during the upload, and ends the upload`, async () => {
       using site = await start((_, response) => response.writeHead(413).end("too long"));
       const source = endlessBody();
       assert.equal(await site.read(post(source.body)), "too long");
       await until(() => source.isCancelled);
+    });
+
+    it(`${subject} times out if the server stops reading its upload`, async () => {
+      using site = await start(() => {});
+      // On a busy machine, the time can be over before there is a connection.
+      await until(() => site.send(post(new Uint8Array(2 ** 23)), "/", 50).catch(({ outcome }) => outcome === "timeout"));
     });
 
     it(`${subject} rejects with the signal's reason while it connects, waits or reads`, async () => {
@@ -270,6 +278,20 @@ describe("the sender before unusual servers", () => {
       using site = await listen(rawServer((socket) => socket.end(bytes)));
       await assert.rejects(site.read(), Error, bytes);
     }
+  });
+
+  it("A call outlasts its timeout while its upload makes progress", async () => {
+    using site = await listen(http.createServer((request, response) => request.resume().on("end", () => response.end())));
+    async function* pieces() {
+      for (const end = performance.now() + 300; performance.now() < end; ) yield "a";
+    }
+    // A pause of the machine is a real stall.
+    await until(() => site.send(post(pieces()), "/", 100).catch(() => false));
+  });
+
+  it("A call returns a 413 whose server closes the connection during the upload", async () => {
+    using site = await listen(http.createServer((_, response) => response.writeHead(413, { connection: "close" }).end()));
+    for (let calls = 0; calls < 5; calls++) assert.equal((await site.send(post(endlessBody().body))).status, 413);
   });
 
   it("A call that cannot connect leaves its stream unread", async () => {
