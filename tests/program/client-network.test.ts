@@ -73,7 +73,7 @@ for (const runtime of ["node", "bun", "deno"] as const)
       const source = `for (const address of ${JSON.stringify(addresses)})
         console.log(await createClient({ address, token: "secret", timeout: "3m" }).request("/a").catch(({ code }) => code));`;
       const env = { ...proxyVariables(proxy.port), NO_PROXY: "0.0.0.0/8", NODE_EXTRA_CA_CERTS: write("ca.pem", authority.ca) };
-      const output = await outputOf("client-mesh.mjs", source, env, ["--allow-env", "--allow-read"]);
+      const output = await outputOf("client-mesh.mjs", source, env, ["--allow-env", "--allow-read", "--allow-sys=ca"]);
       assert.deepEqual(output.split("\n"), ["direct", "direct", "proxy", "tunnel", "unavailable"]);
       assert.deepEqual(seen, [
         "GET http://agent.invalid:6000/a secret Basic bWU6cHc=",
@@ -103,7 +103,7 @@ for (const runtime of ["node", "bun", "deno"] as const)
         for (const url of ["http://plain/", "http://secure/", "http://h2c/"]) {
           await consul.fetch(url + "endless").then(() => {});
           let version;
-          while (!(version = await (await consul.fetch(url)).text())) gc();
+          while (!(version = await (await consul.fetch(url)).text())) await new Promise((resolve) => setTimeout(resolve, 10, gc()));
           console.log(version);
         }
         await consul.close();`;

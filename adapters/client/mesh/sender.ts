@@ -3,11 +3,12 @@ import type { Socket } from "node:net";
 import type { ConnectService } from "../../../core/connect/mesh/mesh.ts";
 import type { TlsOptions } from "../../../core/ports/mod.ts";
 import { pickOptions } from "../arguments.ts";
+import { runDetached } from "../context.ts";
 import { unlessAborted } from "../fetch/call.ts";
 import type { Destination, Sender } from "../fetch/sending.ts";
 import type { FetchClientOptions, InstanceTlsOptions } from "../fetch/types.ts";
 import { dial, type Route, tls } from "../node-http/dial.ts";
-import { asConnectAttempt, outsideCall, Pool } from "../node-http/pool.ts";
+import { asConnectAttempt, Pool } from "../node-http/pool.ts";
 import { clientRules } from "../transport.ts";
 import { createMembership } from "./membership.ts";
 
@@ -23,7 +24,7 @@ export function createSocketSender(options: FetchClientOptions, onPrepared: () =
   function routeTo(destination: Destination, protocols: string[], signal?: AbortSignal): Route | Promise<Route> {
     if (destination.security === "none") return plainRoute(destination);
     if (destination.security === "tls") return tlsRoute(destination, options.tls ?? {}, protocols);
-    const joined = outsideCall(() => membership.prepare().finally(onPrepared));
+    const joined = runDetached(() => membership.prepare().finally(onPrepared));
     const route = joined.then(({ mesh }) => meshRoute(destination, mesh));
     return unlessAborted(route, signal);
   }

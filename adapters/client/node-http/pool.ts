@@ -2,11 +2,11 @@
  * Keeps connections between requests. `http.Agent` does not fit: it knows no HTTP/2, and the
  * runtimes attach their proxies and their silent repeats to it.
  */
-import { AsyncLocalStorage } from "node:async_hooks";
 import { setMaxListeners } from "node:events";
 import { clearInterval, setInterval } from "node:timers";
 import type { TLSSocket } from "node:tls";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
+import { runDetached } from "../context.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { abortable, abortAfter, linkedAbortController } from "../waiting.ts";
 import { dial, type Route } from "./dial.ts";
@@ -15,9 +15,6 @@ import { Http1Connection } from "./http1.ts";
 import { encodeRequest } from "./request.ts";
 
 const sweepInterval = 500;
-
-/** Sockets and timers outlive the call that made them, and must not keep its context. */
-export const outsideCall: <Result>(act: () => Result) => Result = AsyncLocalStorage.snapshot();
 
 export class Pool {
   readonly #connections = new Map<string, Connection[]>();
@@ -108,7 +105,7 @@ export class Pool {
 
 /** Runs `open` outside the caller's context. Its failure proves that no request was sent. */
 export function asConnectAttempt<Result>(open: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
-  return outsideCall(open).catch((cause: unknown) => {
+  return runDetached(open).catch((cause: unknown) => {
     signal?.throwIfAborted();
     throw isUnsent(cause) ? cause : new AttemptError("connect-failure", cause);
   });
