@@ -16,12 +16,14 @@ export class Http1Connection implements Connection {
   requests = 1;
   expiresAt = 0;
   readonly #socket: Socket;
-  /** The part of `http.Agent` that a request uses. */
-  readonly #agent: object;
+  /** It gives every request this socket. */
+  readonly #agent: http.Agent;
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    this.#agent = { keepAlive: true, protocol: "http:", addRequest: (request: http.ClientRequest) => request.onSocket(socket) };
+    const addRequest = (request: http.ClientRequest): void => request.onSocket(socket);
+    // Without `proxyEnv`, Deno would add the credentials of HTTP_PROXY to each request.
+    this.#agent = Object.assign(new http.Agent({ keepAlive: true, proxyEnv: {} }), { addRequest });
     socket.on("free", () => {
       this.requests = 0;
       socket.resume().unref();
@@ -54,7 +56,7 @@ export class Http1Connection implements Connection {
     let outgoing: http.ClientRequest;
     try {
       // OpenTelemetry replaces this property of the module, and would miss a named import.
-      outgoing = http.request(options as http.RequestOptions);
+      outgoing = http.request(options);
     } catch (error) {
       this.close();
       throw error;
