@@ -8,18 +8,21 @@
  * ```
  *
  * - A write of the user is sent once. Only requests that do no harm twice go to a second agent.
- * - Every request has a time limit. All durations are in milliseconds.
+ * - Every request has a time limit.
+ * - Each public function checks its arguments first. After that, durations are milliseconds.
  * - Nothing runs in the background but watches, locks and registrations. shutdown.ts ends them.
  */
 import { type Client, createClientParts } from "./create.ts";
 import { type ClientOptions, clientRules, parseClientOptions } from "./transport.ts";
 
 export { ConsulError } from "./errors.ts";
-export type { Entry, Kv, Value, WriteOptions } from "./kv.ts";
+export type { Duration } from "../../core/types/rules.ts";
+export type { CheckOptions, RegistrationOptions } from "./definition.ts";
+export type { DeleteOptions, Entry, Kv, Value, WriteOptions } from "./kv.ts";
 export type { LockOptions, Work } from "./lock.ts";
-export type { Registration, RegistrationOptions } from "./register.ts";
+export type { Registration } from "./register.ts";
 export type { Instance, Service, ServiceOptions } from "./service.ts";
-export type { ReadOptions, RequestOptions } from "./transport.ts";
+export type { CallOptions, ReadOptions, RequestOptions, WatchOptions } from "./transport.ts";
 export type { Watch } from "./watch.ts";
 export type { Client, ClientOptions };
 

@@ -1,11 +1,14 @@
 /** Puts a client together. Each entry point adds what its runtimes have. */
 import type { Parsed } from "../../core/types/rules.ts";
+import { parseOptions } from "./arguments.ts";
+import type { RegistrationOptions } from "./definition.ts";
 import { createKv, type Kv } from "./kv.ts";
 import { lock, type LockOptions, type Work } from "./lock.ts";
-import { register, type Registration, type RegistrationOptions } from "./register.ts";
+import { register, type Registration } from "./register.ts";
 import { createServiceLookup, type Service, type ServiceOptions } from "./service.ts";
 import { addParticipant, closeClient, type Lifecycle } from "./shutdown.ts";
-import { type ClientOptions, createTransport, type ReadOptions, type RequestOptions, type Transport } from "./transport.ts";
+import { type ClientOptions, createTransport, type RequestOptions, type Transport } from "./transport.ts";
+import { requestRules, type WatchOptions, watchRules } from "./transport.ts";
 import { type Watch, watch } from "./watch.ts";
 
 /** Calls reject with a `ConsulError`, or with the reason of their `signal`. */
@@ -21,7 +24,7 @@ export interface Client {
   /** Registers an instance, reports its health, and registers it again if its agent forgets it. */
   register(options: RegistrationOptions): Promise<Registration>;
   /** Follows the JSON of any path that has blocking queries, such as "/v1/catalog/nodes". */
-  watch<Body = unknown>(path: string, options?: ReadOptions & Pick<RequestOptions, "query">): Watch<Body>;
+  watch<Body = unknown>(path: string, options?: WatchOptions): Watch<Body>;
   /** Calls any path that answers with JSON or with nothing. */
   request<Body = unknown>(path: string, options?: RequestOptions): Promise<Body>;
   /**
@@ -46,8 +49,8 @@ export function createClientParts(
     service: (name, options) => createServiceLookup(tracked, name, options),
     lock: (key, work, options) => lock(transport, lifecycle, key, work, options),
     register: (options) => register(transport, lifecycle, options),
-    watch: (path, options) => watch(tracked, path, { ...options }, (body: never) => body),
-    request: transport.send,
+    watch: (path, options) => watch(tracked, path, parseOptions(watchRules, options), (body: never) => body),
+    request: async (path, options) => transport.send(path, parseOptions(requestRules, options)),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -1,12 +1,14 @@
 /** Keys and values. */
+import { boolean, callback, defined, integer, type Rules } from "../../core/types/rules.ts";
+import { parseArgument, parseOptions } from "./arguments.ts";
 import { ConsulError } from "./errors.ts";
-import { type CallOptions, pathTo, type ReadOptions, type Transport } from "./transport.ts";
+import { type CallOptions, callRules, encodeBody, pathTo, type ReadOptions, readRules, type Transport } from "./transport.ts";
 import { backOff } from "./waiting.ts";
 import { type Watch, watch } from "./watch.ts";
 
 const updateAttemptsMax = 16;
 
-/** Text and bytes are stored as they are, everything else as JSON. */
+/** Text, bytes and Blobs are stored as they are, and plain data as JSON. The rest is "invalid". */
 export type Value = string | Uint8Array | number | boolean | object | null;
 
 export interface Entry {
@@ -27,6 +29,14 @@ export interface WriteOptions extends CallOptions {
   readonly cas?: number;
 }
 
+export interface DeleteOptions extends WriteOptions {
+  readonly recurse?: boolean;
+}
+
+// `cas: entry?.index` for a missing entry must not become an unconditional write.
+const writeRules: Rules<WriteOptions> = { ...callRules, cas: defined(integer()) };
+const deleteRules: Rules<DeleteOptions> = { ...writeRules, recurse: boolean };
+
 export interface Kv {
   get(key: string, options?: ReadOptions): Promise<Entry | undefined>;
   /** The entries whose keys begin with `prefix`, ordered by key. */
@@ -34,7 +44,7 @@ export interface Kv {
   /** Resolves with false if `cas` did not match. */
   put(key: string, value: Value, options?: WriteOptions): Promise<boolean>;
   /** With `recurse`, deletes all keys that begin with `key`. False if `cas` did not match. */
-  delete(key: string, options?: WriteOptions & { readonly recurse?: boolean }): Promise<boolean>;
+  delete(key: string, options?: DeleteOptions): Promise<boolean>;
   /** Changes a value atomically. Calls `change` again if another writer came in between. */
   update<Next extends Value>(key: string, change: (entry?: Entry) => Next | Promise<Next>, options?: CallOptions): Promise<Next>;
   /** Follows `get`. */
@@ -53,29 +63,36 @@ export interface RawKvPair {
 }
 
 export const keyPath = (key: string): string => pathTo("/v1/kv/", key);
-const prefixPath = (prefix: string): string => `${prefix ? keyPath(prefix) : "/v1/kv/"}?recurse`;
+const prefixPath = (prefix: string): string => `${prefix === "" ? "/v1/kv/" : keyPath(prefix)}?recurse`;
 const all = (rows: readonly RawKvPair[] = []): Entry[] => rows.map(entryOf);
 const first = (rows?: readonly RawKvPair[]): Entry | undefined => all(rows)[0];
 
 export function createKv(transport: Transport): Kv {
   const { send } = transport;
   const kv: Kv = {
-    get: async (key, options) => first(await send(keyPath(key), options)),
-    list: async (prefix, options) => all(await send(prefixPath(prefix), options)),
-    put: async (key, body, { cas, ...options } = {}) => send(keyPath(key), { ...options, method: "PUT", query: { cas }, body }),
-    delete: async (key, { cas, recurse, ...options } = {}) =>
-      send(keyPath(key), { ...options, method: "DELETE", query: { cas, recurse } }),
-    async update(key, change, options) {
+    get: async (key, options) => first(await send(keyPath(key), parseOptions(readRules, options))),
+    list: async (prefix, options) => all(await send(prefixPath(prefix), parseOptions(readRules, options))),
+    async put(key, value, given) {
+      const { cas, ...options } = parseOptions(writeRules, given);
+      return send(keyPath(key), { ...options, method: "PUT", query: { cas }, body: parseArgument(encodeBody, value, "value") });
+    },
+    async delete(key, given) {
+      const { cas, recurse, ...options } = parseOptions(deleteRules, given);
+      return send(keyPath(key), { ...options, method: "DELETE", query: { cas, recurse } });
+    },
+    async update(key, change, given) {
+      parseArgument(callback, change, "change");
+      const options = parseOptions(callRules, given);
       for (let failures = 0; failures < updateAttemptsMax; failures++) {
         const entry = await kv.get(key, options);
         const value = await change(entry);
         if (await kv.put(key, value, { ...options, cas: entry?.index ?? 0 })) return value;
-        await backOff(failures, options?.signal);
+        await backOff(failures, options.signal);
       }
       throw new ConsulError("contended", `Too many conflicting writes to "${key}". Use a lock on another key`);
     },
-    watch: (key, options) => watch(transport, keyPath(key), { ...options }, first),
-    watchList: (prefix, options) => watch(transport, prefixPath(prefix), { ...options }, all),
+    watch: (key, options) => watch(transport, keyPath(key), parseOptions(readRules, options), first),
+    watchList: (prefix, options) => watch(transport, prefixPath(prefix), parseOptions(readRules, options), all),
   };
   return kv;
 }

@@ -1,10 +1,12 @@
 /** A lock that is held for as long as a function runs. Its lease makes it safe. */
 import { fencingTokenOf, lockFlagValue as flags, lockRetryInterval, sessionTtlDefault } from "../../core/time/lease.ts";
+import { abortSignal, callback, type Duration, duration, type Parsed, period, type Rules } from "../../core/types/rules.ts";
+import { parseArgument, parseOptions } from "./arguments.ts";
 import { ConsulError } from "./errors.ts";
 import { createKv, keyPath, type RawKvPair, type Value } from "./kv.ts";
 import { type ClientLease, createLease, sessionWriteOptions } from "./lease.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
-import { retryUntilAborted, type Transport } from "./transport.ts";
+import { encodeBody, retryUntilAborted, type Transport } from "./transport.ts";
 import { abortable, abortAfter, pause, linkedAbortController } from "./waiting.ts";
 
 /** Consul cuts a lock-delay to a minute, and the lease relies on one as long as the TTL. */
@@ -17,20 +19,24 @@ export interface LockOptions {
   /** Ends the waiting, or aborts the work's signal. The lock is held until the work has settled. */
   readonly signal?: AbortSignal;
   /** Rejects with "contended" after waiting this long for another holder. 0 tries once. */
-  readonly wait?: number;
+  readonly wait?: Duration;
   /** From the servers' `session_ttl_min` (10 s) to 60 s. Default: 15 s. */
-  readonly ttl?: number;
+  readonly ttl?: Duration;
   /** The value of the key while the lock is held, such as the address of the holder. */
   readonly value?: Value;
 }
+
+const lockRules: Rules<LockOptions> = { signal: abortSignal, wait: duration, ttl: period, value: encodeBody };
 
 export async function lock<Result>(
   transport: Transport,
   lifecycle: Lifecycle,
   key: string,
   work: Work<Result>,
-  options: LockOptions = {},
+  given?: LockOptions,
 ): Promise<Result> {
+  parseArgument(callback, work, "work");
+  const options = parseOptions(lockRules, given);
   const stopping = linkedAbortController(options.signal);
   const state = { isContender: false };
   if (lifecycle.isClosed) stopping.abort();
@@ -60,11 +66,11 @@ async function runLocked<Result>(
   transport: Transport,
   key: string,
   work: Work<Result>,
-  options: LockOptions,
+  options: Parsed<LockOptions>,
   state: { isContender: boolean },
 ): Promise<Result> {
   const { ttl = sessionTtlDefault, wait = Infinity, value } = options;
-  if (!(ttl > 0 && ttl <= ttlMax)) throw new ConsulError("invalid", `The ttl of a lock must be from 1 to ${ttlMax} ms`);
+  if (ttl > ttlMax) throw new ConsulError("invalid", `options.ttl must be at most ${ttlMax} ms`);
   const path = keyPath(key);
   const kv = createKv(transport);
   const waiting = linkedAbortController(options.signal);

@@ -1,32 +1,13 @@
 /** An instance of a service that stays registered for as long as its process lives. */
 import { runDetached } from "./context.ts";
-import { ConsulError } from "./errors.ts";
+import { parseRegistration, processTag, type RegistrationOptions } from "./definition.ts";
+import type { ConsulError } from "./errors.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
 import { pathTo, type Transport } from "./transport.ts";
 import { pause } from "./waiting.ts";
 import { watch } from "./watch.ts";
 
-const ttlDefault = 15_000;
 const reportsPerTtl = 3;
-/** The agent removes an instance that was critical for this long. Consul allows no less. */
-const criticalMax = "1m";
-/** Tells apart processes that share a port. Their PIDs can be equal, in containers. */
-const processTag = Math.random().toString(36).slice(2, 8);
-
-export interface RegistrationOptions {
-  readonly name: string;
-  /** Unique on its agent. Default: name, address, port and a random tag of the process. */
-  readonly id?: string;
-  /** Default: that of the client's first agent. The instance then never moves to another agent. */
-  readonly address?: string;
-  readonly port?: number;
-  readonly tags?: readonly string[];
-  readonly meta?: Readonly<Record<string, string>>;
-  /** The instance becomes critical when its process is silent for this long. Default: 15 s. */
-  readonly ttl?: number;
-  /** Asked three times per `ttl`. The instance is critical while this throws or gives false. */
-  readonly check?: () => unknown;
-}
 
 export interface Registration {
   readonly id: string;
@@ -36,7 +17,7 @@ export interface Registration {
 }
 
 interface Health {
-  readonly Status: "passing" | "critical";
+  readonly Status: "passing" | "warning" | "critical";
   readonly Output?: string;
 }
 
@@ -46,17 +27,7 @@ export async function register(
   options: RegistrationOptions,
   server?: object,
 ): Promise<Registration> {
-  const {
-    name,
-    address,
-    port,
-    tags,
-    meta,
-    check,
-    ttl = ttlDefault,
-    id = [name, address, port, processTag].filter(Boolean).join("-"),
-  } = options;
-  if (!(ttl > 0)) throw new ConsulError("invalid", "The ttl of a service must be above 0 ms");
+  const { name, id, address, ttl, check, body } = parseRegistration(options);
   const removal = pathTo("service/deregister/", id);
   const reporting = new AbortController();
   const { signal } = reporting;
@@ -68,9 +39,8 @@ export async function register(
   let inFlight: Promise<unknown> | undefined;
 
   function announce({ Status }: Health): Promise<void> {
-    const Check = { TTL: `${ttl}ms`, Status, Notes: processTag, DeregisterCriticalServiceAfter: criticalMax };
     const attempt = async (agent: string): Promise<void> => {
-      await put(agent, "service/register", { ID: id, Name: name, Address: address, Port: port, Tags: tags, Meta: meta, Check });
+      await put(agent, "service/register", body(Status));
       // If the old agent cannot be told, its copy expires.
       if (home && home !== agent) remove(home).catch(transport.report);
       home = agent;
@@ -125,7 +95,7 @@ function joinShutdown(
 ): () => void {
   // An instance on another node may have the same ID.
   const isListed = (checks: readonly { ServiceID: string; Notes: string }[]) =>
-    checks.some((check) => check.ServiceID === id && check.Notes === processTag);
+    checks.some((check) => check.ServiceID === id && check.Notes.endsWith(processTag));
   const listings = watch(transport, pathTo("/v1/health/checks/", name), {}, isListed);
   const untrack = addParticipant(lifecycle, {
     server,
@@ -141,9 +111,14 @@ function joinShutdown(
   return untrack;
 }
 
-async function healthOf(check: RegistrationOptions["check"]): Promise<Health> {
+async function healthOf(check?: () => unknown): Promise<Health> {
   try {
-    return { Status: (await check?.()) === false ? "critical" : "passing" };
+    const result = await check?.();
+    if (result === "warning" || result === "critical") return { Status: result };
+    // A Response has `ok`.
+    const { ok = result, status = result } = Object(result);
+    if (result === undefined || (ok && !(result instanceof Error))) return { Status: "passing" };
+    return { Status: "critical", Output: `${status}` };
   } catch (error) {
     return { Status: "critical", Output: `${error}` };
   }

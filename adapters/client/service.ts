@@ -1,6 +1,8 @@
 /** Finding the healthy instances of a service. */
+import { listOf, type Rules, string } from "../../core/types/rules.ts";
+import { parseOptions } from "./arguments.ts";
 import { ConsulError } from "./errors.ts";
-import { pathTo, type ReadOptions, type Transport } from "./transport.ts";
+import { pathTo, type ReadOptions, readRules, type Transport } from "./transport.ts";
 import { type Watch, watch } from "./watch.ts";
 
 export interface ServiceOptions {
@@ -11,6 +13,8 @@ export interface ServiceOptions {
   /** Sorts by the distance from this node. "_agent" is the agent that is asked. */
   readonly near?: string;
 }
+
+const serviceRules: Rules<ServiceOptions> = { tags: listOf(string), filter: string, near: string };
 
 export interface Instance {
   readonly id: string;
@@ -46,10 +50,12 @@ interface Row {
   };
 }
 
-export function createServiceLookup(transport: Transport, name: string, { tags, filter, near }: ServiceOptions = {}): Service {
+export function createServiceLookup(transport: Transport, name: string, given?: ServiceOptions): Service {
+  const { tags, filter, near } = parseOptions(serviceRules, given);
   const path = pathTo("/v1/health/service/", name);
   const query = { passing: true, tag: tags, filter, near };
-  const healthy: Service["healthy"] = async (options) => instancesOf(await transport.send(path, { ...options, query }));
+  const healthy: Service["healthy"] = async (options) =>
+    instancesOf(await transport.send(path, { ...parseOptions(readRules, options), query }));
   return {
     healthy,
     async pick(options) {
@@ -62,7 +68,7 @@ export function createServiceLookup(transport: Transport, name: string, { tags, 
       if (!picked) throw new ConsulError("no-instance", `The service "${name}" has no healthy instance`);
       return picked;
     },
-    watch: (options) => watch(transport, path, { ...options, query }, instancesOf),
+    watch: (options) => watch(transport, path, { ...parseOptions(readRules, options), query }, instancesOf),
   };
 }
 

@@ -1,17 +1,7 @@
 /** Requests: their time limit, their token, and the choice of an agent. */
-import {
-  boolean,
-  callback,
-  duration,
-  type Duration,
-  listOf,
-  nonEmpty,
-  type Parsed,
-  type Rules,
-  string,
-  timeLimit,
-} from "../../core/types/rules.ts";
-import { parseOptions } from "./arguments.ts";
+import { callback, type Duration, listOf, nonEmpty, type Parsed, type Rules, string, timeLimit } from "../../core/types/rules.ts";
+import { abortSignal, boolean, duration, json, mapOf, oneOf, type Rule, typeOf } from "../../core/types/rules.ts";
+import { parseArgument, parseOptions } from "./arguments.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import { abortable, abortAfter, backOff, linkedAbortController } from "./waiting.ts";
 
@@ -69,17 +59,42 @@ export interface ReadOptions extends CallOptions {
   readonly consistency?: "stale" | "consistent";
 }
 
-export interface RequestOptions extends ReadOptions {
-  readonly method?: "GET" | "PUT" | "POST" | "DELETE";
+export interface WatchOptions extends ReadOptions {
   /** A list repeats its parameter. False and undefined leave it out. */
   readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+}
+
+export interface RequestOptions extends WatchOptions {
+  readonly method?: "GET" | "PUT" | "POST" | "DELETE";
   /** Text and bytes are sent as they are, everything else as JSON. */
   readonly body?: unknown;
   /** Replaces the client's `timeout`. */
-  readonly timeout?: number;
+  readonly timeout?: Duration;
   /** Allows sending the request to a second agent. Default: only for GET. */
   readonly repeatable?: boolean;
 }
+
+/** Text and bytes stay as they are, and everything else becomes JSON. */
+export const encodeBody: Rule<BodyInit> = (value, name) => {
+  if (ArrayBuffer.isView(value) || ["ArrayBuffer", "Blob", "File"].includes(typeOf(value))) return value as BodyInit;
+  return (typeof value === "string" ? string : json)(value, name);
+};
+
+const queryValue: Rule<string | number | boolean | string[] | undefined> = (value, name) => {
+  if (value === undefined || typeof value === "boolean" || Number.isFinite(value)) return value as number | boolean | undefined;
+  return (Array.isArray(value) ? listOf(string) : string)(value, name);
+};
+
+export const callRules: Rules<CallOptions> = { signal: abortSignal, datacenter: nonEmpty };
+export const readRules: Rules<ReadOptions> = { ...callRules, consistency: oneOf("stale", "consistent") };
+export const watchRules: Rules<WatchOptions> = { ...readRules, query: mapOf(queryValue) };
+export const requestRules: Rules<RequestOptions> = {
+  ...watchRules,
+  method: oneOf("GET", "PUT", "POST", "DELETE"),
+  body: encodeBody,
+  timeout: timeLimit,
+  repeatable: boolean,
+};
 
 interface ApiResponse<Body> {
   readonly body: Body;
@@ -108,13 +123,14 @@ export function createTransport(options: Parsed<ClientOptions>): Transport {
   const addresses = [options.address || env.CONSUL_HTTP_ADDR || "127.0.0.1:8500"]
     .flat()
     .map((address) => (address.includes("://") ? address : `${scheme}://${address}`).replace(/\/$/, ""));
-  if (addresses.length === 0 || !addresses.every((address) => /^https?:\/\/[^\s?#@]+$/.test(address)))
+  if (addresses.length === 0 || !addresses.every((address) => /^https?:\/\/[^\s?#@]+$/.test(address) && URL.canParse(address)))
     throw new ConsulError("invalid", 'An address must look like "host:8500" or "https://host"');
   let current = 0;
 
   const sendTo: Transport["sendTo"] = async (address, path, request) => {
     // Without the slash, the path could continue the name of the host.
-    if (path[0] !== "/") throw new ConsulError("invalid", `The path "${path}" must begin with "/"`);
+    if (parseArgument(string, path, "path")[0] !== "/")
+      throw new ConsulError("invalid", `The path "${path}" must begin with "/"`);
     // The class URL resolves dots and backslashes. A proxy that removes a prefix resolves even
     // escaped slashes. Either would lead to another name.
     const isProxied = /\/\/.+\//.test(address);
@@ -154,23 +170,23 @@ async function exchange<Body>(
   fetch: NonNullable<ClientOptions["fetch"]>,
   url: URL,
   token: ClientOptions["token"],
-  { method = "GET", query, body, datacenter, consistency, signal, timeout }: RequestOptions & { readonly timeout: number },
+  { method = "GET", query, body, datacenter, consistency, signal, timeout }: RequestOptions,
 ): Promise<ApiResponse<Body>> {
   signal?.throwIfAborted();
   const subject = `${method} ${url.origin}${url.pathname}`;
   for (const [name, values] of Object.entries<unknown>({ dc: datacenter, ...(consistency && { [consistency]: "" }), ...query }))
     for (const value of [values ?? []].flat()) if (value !== false) url.searchParams.append(name, `${value}`);
-  const isRaw = typeof body === "string" || ArrayBuffer.isView(body) || body instanceof ArrayBuffer;
+  if (body !== undefined && method === "GET") throw new ConsulError("invalid", 'A body needs a method such as "PUT"');
   const init: RequestInit = {
     method,
-    body: isRaw ? (body as BodyInit) : JSON.stringify(body),
+    body: body === undefined ? null : encodeBody(body, "body"),
     // A redirect would carry the token to another host.
     redirect: "manual",
     // The cache of a browser makes equal requests wait for each other.
     cache: "no-store",
   };
   const limit = linkedAbortController(signal);
-  abortAfter(limit, timeout, () => new Error(`no answer in ${timeout} ms`));
+  abortAfter(limit, timeout as number, () => new Error(`no answer in ${timeout} ms`));
   let response: Response;
   let text: string;
   try {
@@ -197,8 +213,8 @@ async function exchange<Body>(
   }
 }
 
-async function headersOf(token: ClientOptions["token"]): Promise<Record<string, string>> {
-  const secret = (typeof token === "function" ? await token() : token)?.trim();
+async function headersOf(token: ClientOptions["token"] = ""): Promise<Record<string, string>> {
+  const secret = parseArgument(string, typeof token === "function" ? await token() : token, "token").trim();
   if (!secret) return {};
   // `fetch` would quote such a token in its error, and so put it into logs.
   if (/[^ -~]/.test(secret)) throw new ConsulError("invalid", "A token must be one line of ASCII");
@@ -228,6 +244,6 @@ export async function retryUntilAborted<Result>(
  * so that "../acl/tokens" stays a name.
  */
 export function pathTo(route: string, name: string): string {
-  if (!name) throw new ConsulError("invalid", "A name must not be empty");
+  parseArgument(nonEmpty, name, "A key or name");
   return `${route}${name.split("/").map(encodeURIComponent).join("/")}`.replace(/\/(?=\/|\.\.?(\/|$))/g, "%2F");
 }

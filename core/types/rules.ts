@@ -19,6 +19,12 @@ type NormalForm<Value> = [Value, Duration] extends [Duration, Value] ? number : 
 /** One rule for each option, so that a table cannot differ from its interface. */
 export type Rules<Options> = { readonly [Key in keyof Options]-?: Rule<Parsed<Options>[Key]> };
 
+/** "tlsSkipVerify" becomes "tls_skip_verify". */
+type SnakeCase<Key> = Key extends `${infer First}${infer Rest}`
+  ? `${First extends Lowercase<First> ? First : `_${Lowercase<First>}`}${SnakeCase<Rest>}`
+  : Key;
+export type InBothCases<Fields> = { readonly [Key in keyof Fields as Key | SnakeCase<Key>]?: Fields[Key] | undefined };
+
 /** Such as "Object", "Array" or "Promise". Unlike `instanceof`, this works across realms. */
 export const typeOf = (value: unknown): string => Object.prototype.toString.call(value).slice("[object ".length, -1);
 
@@ -50,6 +56,15 @@ export function listOf<Item>(item: Rule<Item>): Rule<Item[]> {
     Array.from(rule<unknown[]>("an array", Array.isArray)(value, name), (given, at) => item(given, `${name}[${at}]`));
 }
 
+export function mapOf<Item>(item: Rule<Item>): Rule<Record<string, Item>> {
+  return (value, name) =>
+    Object.fromEntries(Object.entries(object(value, name)).map(([key, given]) => [key, item(given, `${name}.${key}`)]));
+}
+
+/** Also takes digits, as an environment variable has them. */
+export const port: Rule<number> = (value, name) =>
+  integer(0, 65_535)(typeof value === "string" && /^\d+$/.test(value) ? Number(value) : value, name);
+
 /** For an option whose absence is dangerous: an unset variable does not count as leaving it out. */
 export function defined<Value>(inner: Rule<Value>): Rule<Value> {
   return Object.assign(inner.bind(undefined), { rejectsUndefined: true });
@@ -71,16 +86,48 @@ export const duration: Rule<number> = (value, name) => {
 /** A duration above 0. */
 export const timeLimit: Rule<number> = (value, name) => rule<number>("above 0", Boolean)(duration(value, name), name);
 
-/** An object of options. Undefined stands for an empty one, and for an option that is left out. */
+/** A smaller number for a TTL or an interval was meant as seconds. */
+const periodMin = 100;
+
+/** A finite duration. A very short one needs its unit. */
+export const period: Rule<number> = (value, name) => {
+  const isPlausible = (millis: number) => typeof value === "string" || (millis >= periodMin && millis < Infinity);
+  return rule(`finite and at least ${periodMin} milliseconds, or a string such as "10s"`, isPlausible)(
+    timeLimit(value, name),
+    name,
+  );
+};
+
+/** Like `JSON.stringify`, but rejects a value that this would drop or empty, such as a Map. */
+export const json: Rule<string> = (given, name) =>
+  JSON.stringify(given, function (this: Record<string, unknown>, key, value: unknown) {
+    const isLossless = (): unknown => {
+      if (value === undefined) return key && !Array.isArray(this);
+      // The `toJSON` of an invalid Date returns null.
+      if (value === null) return this[key] === null;
+      if (typeOf(value) === "Object") return !Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value);
+      return Number.isFinite(value) || Array.isArray(value) || typeof value === "string" || typeof value === "boolean";
+    };
+    return rule(`plain JSON data, not this ${typeOf(this[key])}`, isLossless)(value, key ? `${name}: "${key}"` : name);
+  });
+
+/**
+ * An object of options. Undefined stands for an empty one, and for an option that is left out. Keys
+ * may be in snake_case, as in a configuration file.
+ */
 export function optionsOf<Options>(rules: Rules<Options>): Rule<Parsed<Options>> {
   return (value = {}, name) => {
     const given = object(value, name);
     const known = Object.keys(rules);
     const parsed: Record<string, unknown> = {};
-    for (const key in given)
-      if (!known.includes(key)) throw new TypeError(`${name} has no "${key}". Did you mean "${nearestName(key, known)}"?`);
-    for (const [key, inner] of Object.entries<Rule<unknown>>(rules))
-      if (inner.rejectsUndefined ? key in given : given[key] !== undefined) parsed[key] = inner(given[key], `${name}.${key}`);
+    // The known keys are read too, because an option may be inherited, or a getter of a class.
+    for (const key of [...Object.keys(given), ...known]) {
+      const option = key.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+      if (!known.includes(option)) throw new TypeError(`${name} has no "${key}". The nearest is "${nearestName(key, known)}"`);
+      const inner = rules[option as keyof Options];
+      if (inner.rejectsUndefined ? key in given : given[key] !== undefined)
+        parsed[option] ??= inner(given[key], `${name}.${key}`);
+    }
     return parsed as Parsed<Options>;
   };
 }

@@ -64,9 +64,9 @@ export function createFetchClient<OwnSender extends Sender>(
     pickEndpoint: (service, options) => pickEndpoint(context, service, options),
     watchEndpoint: (service, options) => watchEndpoint({ ...context, transport: tracked, watches }, service, options),
     register: (first: HttpServer | RegistrationOptions, second?: ServerRegistrationOptions) =>
-      second || typeof first !== "object" || "fetch" in first || !("name" in first)
+      second || ["fetch", "listen", "addr"].some((member) => member in Object(first))
         ? registerHttpServer(transport, lifecycle, first as HttpServer, second)
-        : client.register(first),
+        : client.register(first as RegistrationOptions),
     [Symbol.dispose]: () => void client.close(),
   };
   return { client: fetchClient, context, sender };

@@ -15,6 +15,8 @@ import { createFetchSender } from "./sending.ts";
 import type { FetchClient, FetchClientOptions } from "./types.ts";
 
 export { ConsulError } from "../errors.ts";
+export type * from "../client.ts";
+export type * from "./types.ts";
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: FetchClientOptions | string = {}): FetchClient {

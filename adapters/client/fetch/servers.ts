@@ -1,4 +1,7 @@
 /** Registers a server, or the server of an app. */
+import { boolean, type Rules } from "../../../core/types/rules.ts";
+import { parseOptions } from "../arguments.ts";
+import { registrationRules, splitChecks } from "../definition.ts";
 import { ConsulError } from "../errors.ts";
 import { register, type Registration } from "../register.ts";
 import { type Lifecycle, rejectAsClosed } from "../shutdown.ts";
@@ -6,6 +9,8 @@ import type { Transport } from "../transport.ts";
 import { pause, waitAtMost } from "../waiting.ts";
 import { manageServer, type StoppableServer } from "./drain.ts";
 import type { HttpServer, ServerRegistrationOptions } from "./types.ts";
+
+const serverRules: Rules<ServerRegistrationOptions> = { ...registrationRules, signals: boolean };
 
 interface Bound {
   readonly address?: string;
@@ -34,13 +39,13 @@ export async function registerHttpServer(
   given: ServerRegistrationOptions | undefined,
 ): Promise<Registration> {
   const app = (fastifyApps.get(target) ?? target) as AnyServer;
+  const { signals, ...options } = parseOptions(serverRules, given);
   const isExpress = typeof target === "function" && app.listen;
-  if (!(isExpress || (app?.shutdown ?? app?.stop ?? app?.close)) || !given?.name)
+  if (!(isExpress || (app?.shutdown ?? app?.stop ?? app?.close)) || !options.name)
     throw new ConsulError(
       "invalid",
       "register needs a server or an app of Express or Fastify, and { name }. For Hono, pass the server that runs the app",
     );
-  const { signals, ...options } = given;
   if (signals === false) Object.assign(lifecycle.options, { signals });
   const running = isExpress ? await findServerOf(app) : (app.server ?? app);
   const server = running ?? (await listen(app, options));
@@ -55,9 +60,11 @@ export async function registerHttpServer(
   try {
     const bound = await boundOf(server, transport.timeout);
     if (managed.isClosing) await managed.close().then(() => rejectAsClosed(lifecycle));
-    const check = () => server.listening !== false && (options.check ? options.check() : true);
+    const [ownCheck, checks] = splitChecks(options);
+    const check = () => server.listening !== false && ownCheck?.();
     const meta = { ...protocolMetaOf(server), ...options.meta };
-    return await register(transport, lifecycle, { ...bound, ...options, port: options.port || bound.port, meta, check }, server);
+    const port = options.port || bound.port;
+    return await register(transport, lifecycle, { ...bound, ...options, port, meta, check, checks }, server);
   } catch (error) {
     if (!managed.isClosing) detach();
     if (!running) await managed.close();

@@ -2,17 +2,22 @@
 import { connectTimeoutDefault } from "../../../core/connect/mesh/mesh.ts";
 import type { Destination, DialTarget } from "../../../core/connect/mesh/targets.ts";
 import { formatAddress } from "../../../core/ports/mod.ts";
+import { boolean, nonEmpty, type Rules } from "../../../core/types/rules.ts";
+import { parseArgument, parseOptions } from "../arguments.ts";
 import { ConsulError } from "../errors.ts";
 import { unlessAborted } from "../fetch/call.ts";
 import { toRequestInit } from "../fetch/sending.ts";
 import { isUnsent, Pool } from "../node-http/pool.ts";
-import { toConsulError, joinMesh } from "./join.ts";
+import { toConsulError, consulRules, joinMesh } from "./join.ts";
 import { meshRoute } from "./sender.ts";
 import type { ConnectOptions, Upstream } from "./types.ts";
 
-export async function openUpstream(name: string, options: ConnectOptions): Promise<Upstream> {
-  // A caller without types may leave the options out.
-  const joined = await joinMesh(options?.as, { ...options });
+const connectRules: Rules<ConnectOptions> = { ...consulRules, as: nonEmpty, datacenter: nonEmpty, query: boolean };
+
+export async function openUpstream(name: string, given: ConnectOptions): Promise<Upstream> {
+  parseArgument(nonEmpty, name, "service");
+  const options = parseOptions(connectRules, given);
+  const joined = await joinMesh(options.as, options);
   const destination: Destination = {
     kind: options.query ? "prepared_query" : "service",
     name,

@@ -11,7 +11,9 @@ import { fetchFromAgent } from "../node-http/agent-fetch.ts";
 import { createSocketSender } from "./sender.ts";
 
 export { ConsulError } from "../errors.ts";
+export type * from "../client.ts";
 export type * from "../fetch/types.ts";
+export type * from "./types.ts";
 
 /** The client on Node, Bun and Deno, with the adapters for the clients of other packages. */
 export interface NodeFetchClient extends FetchClient {

@@ -4,6 +4,7 @@ import { leafCertificateApiPath, ConnectService } from "../../../core/connect/me
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { messageOf } from "../../../core/types/errors.ts";
+import { nonEmpty, optionsOf, type Rules } from "../../../core/types/rules.ts";
 import { createClientParts } from "../create.ts";
 import { ConsulError } from "../errors.ts";
 import type { Lifecycle } from "../shutdown.ts";
@@ -24,6 +25,10 @@ export interface MeshMembership {
   /** Its abort ends the watches of the certificates. */
   readonly leaving: CancelSource;
 }
+
+export const consulRules: Rules<ConsulClientOption> = {
+  consul: (value, name) => (typeof value === "string" ? nonEmpty : optionsOf(clientRules))(value, name),
+};
 
 export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshMembership> {
   if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');

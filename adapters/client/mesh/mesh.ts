@@ -16,7 +16,8 @@ import { type ClientOptions, clientRules, parseClientOptions } from "../transpor
 import type { ConnectOptions, Handler, ServeOptions, Server, Upstream } from "./types.ts";
 
 export * from "../client.ts";
-export type { Caller, ConnectOptions, Handler, ServeOptions, Server, Upstream } from "./types.ts";
+export type * from "../fetch/types.ts";
+export type * from "./types.ts";
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: ClientOptions | string = {}): Client {

@@ -4,16 +4,25 @@ import type { Address, HttpListener, HttpServeOptions } from "../../../core/port
 import type { PeerCertificate } from "../../../core/ports/streams.ts";
 import { assert } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { callback, integer, nonEmpty, type Rules } from "../../../core/types/rules.ts";
+import { parseArgument, parseOptions, pickOptions } from "../arguments.ts";
+import { registrationRules } from "../definition.ts";
 import { ConsulError } from "../errors.ts";
 import { register } from "../register.ts";
 import { addParticipant, closeClient } from "../shutdown.ts";
 import type { Transport } from "../transport.ts";
-import { toConsulError, joinMesh, type MeshMembership } from "./join.ts";
+import { consulRules, toConsulError, joinMesh, type MeshMembership } from "./join.ts";
 import type { Caller, Handler, ServeOptions, Server } from "./types.ts";
 
 const limits = { headerBytesMax: 64 * 1024, connectionsPerClientMax: () => 4096 };
 
-export async function openServer(name: string, handler: Handler, options: ServeOptions): Promise<Server> {
+const { name: nameRule, ...instanceRules } = registrationRules;
+const serveRules: Rules<ServeOptions> = { ...consulRules, ...instanceRules, bind: nonEmpty, bodyBytesMax: integer() };
+
+export async function openServer(name: string, handler: Handler, given: ServeOptions): Promise<Server> {
+  parseArgument(nameRule, name, "service");
+  parseArgument(callback, handler, "handler");
+  const options = parseOptions(serveRules, given);
   const { address, bind = address ?? "0.0.0.0", bodyBytesMax } = options;
   const joined = await joinMesh(name, options);
   let listener: HttpListener | undefined;
@@ -32,7 +41,8 @@ export async function openServer(name: string, handler: Handler, options: ServeO
       limits: { ...limits, ...(bodyBytesMax !== undefined && { bodyBytesMax }) },
     });
     const { port } = listener.local as Address;
-    const registration = await register(markingNative(joined.transport), joined.lifecycle, { ...options, name, port });
+    const instance = pickOptions(registrationRules, { ...options, name, port });
+    const registration = await register(markingNative(joined.transport), joined.lifecycle, instance);
     const close = () => closeClient(joined.lifecycle);
     return { id: registration.id, port, close, [Symbol.asyncDispose]: close };
   } catch (error) {
