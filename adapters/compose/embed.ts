@@ -14,7 +14,7 @@ import type { Agent } from "../../core/agent/agent.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { ChangesOptions } from "../../core/api/changes.ts";
 import type { ClusterApi } from "../../core/api/cluster.ts";
-import type { StoreApi, WriteOptions } from "../../core/api/store.ts";
+import type { StoreApi } from "../../core/api/store.ts";
 import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
 import type { CheckStatusSince, KvRecord } from "../../core/catalog/model/records.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
@@ -34,9 +34,23 @@ import {
   parseCheck,
   parseService,
 } from "../../core/config/definitions-from-code.ts";
-import { stringifyLosslessOrThrow, refuseUnknownOptions } from "../../core/config/known-options.ts";
+import { parseArgument, parseOptions } from "../../core/config/arguments.ts";
+import type { ConfigInput } from "../../core/config/input.ts";
+import {
+  boolean,
+  callback,
+  integer,
+  json,
+  listOf,
+  nonEmpty,
+  object,
+  oneOf,
+  type Rules,
+  rule,
+  string,
+} from "../../core/types/rules.ts";
 import { asPlugin } from "./loading/forms.ts";
-import { type NodeHandle, createNodeRepairHandle } from "./repair.ts";
+import { type NodeHandle, createNodeRepairHandle, type Where, whereRules } from "./repair.ts";
 import { type Override, override, tokens } from "./tokens.ts";
 import { serverOf } from "../../core/agent/members/servers.ts";
 import { type ExtensionPoint, type Plugin, repairApi } from "../../core/plugin/plugin.ts";
@@ -52,7 +66,7 @@ const othersPause: Millis = 50;
 
 export interface CreateAgentOptions {
   /** Same keys as in a configuration file: `{ node_name: "a", datacenter: "dc2" }`. */
-  readonly config?: Readonly<Record<string, unknown>>;
+  readonly config?: ConfigInput;
   /**
    * "random" (default): HTTP, DNS and the other services use free ports of 127.0.0.1. "none": there
    * are no sockets at all, but `fetch` still answers. "configured": the ports are those of
@@ -71,8 +85,15 @@ export interface CreateAgentOptions {
   readonly overrides?: readonly Override[];
 }
 
-/** By default the agent's own datacenter, and its default token. */
-type Where = Pick<WriteOptions, "datacenter" | "token">;
+export const agentRules: Rules<CreateAgentOptions> = {
+  config: object,
+  listen: oneOf("random", "none", "configured"),
+  dataDir: nonEmpty,
+  joinCode: nonEmpty,
+  plugins: listOf(asPlugin),
+  log: callback,
+  overrides: listOf(rule<Override>("the result of override()", (given) => given?.token && typeof given.replace === "function")),
+};
 
 /** A running agent. */
 export interface AgentHandle {
@@ -118,7 +139,7 @@ export interface AgentHandle {
    * Sends a request to the HTTP API within this process, with or without sockets. `input` is a path
    * or a Request.
    */
-  fetch(input: string | Request, init?: RequestInit): Promise<Response>;
+  fetch(input: string | URL | Request, init?: RequestInit): Promise<Response>;
   /**
    * Resolves when the agent can read and write, or after 10 s. Of use where `createAgent` does not
    * wait: for servers with `bootstrap_expect`.
@@ -151,9 +172,9 @@ export interface Preset {
  * others waits for them for a while; a server with `bootstrap_expect` does not, because its program
  * may start the others next. If this rejects, nothing is left running.
  */
-export async function createEmbeddedAgent(preset: Preset, options: CreateAgentOptions = {}): Promise<AgentHandle> {
-  refuseUnknownOptions("createAgent", options, ["config", "listen", "dataDir", "joinCode", "plugins", "log", "overrides"]);
-  const listen = listenOf(options);
+export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOptions): Promise<AgentHandle> {
+  const options = parseOptions("createAgent", agentRules, given);
+  const { listen = "random" } = options;
   const ports = preset.createRuntime({
     logSink: options.log ?? (() => {}),
     logLevel: options.log === undefined ? "error" : "info",
@@ -201,24 +222,28 @@ export async function createEmbeddedAgent(preset: Preset, options: CreateAgentOp
     joinAddress: gossip !== undefined && "host" in gossip ? formatAddress(gossip) : undefined,
     store: agent.store,
     cluster: agent.cluster,
-    changes: (selection) => changesOf(agent, selection),
+    changes: (selection) => agent.changes(parseOptions("changes", changesRules, selection)),
     history: (key, where) => historyOf(agent.store, key, where),
     api: agent,
     extensions: (point) => agent.extensions(point),
-    local: {
-      registerService: async (definition) => agent.local.registerService(parseService(definition)),
-      deregisterService: (id) => agent.local.deregisterService(id),
-      registerCheck: async (definition) => agent.local.registerCheck(parseCheck(definition)),
-      deregisterCheck: (id) => agent.local.deregisterCheck(id),
-      updateTtl: (checkId, status, output = "") => agent.local.updateTtl(checkId, status, output),
-    },
+    local: localOf(agent),
     on: (node, where) => createNodeRepairHandle(agent.extensions(repairApi)[0], node, where),
     since: (of) => sinceOf(agent.store, of),
-    fetch: async (input, init) =>
-      runtime.httpServer.fetch(typeof input === "string" ? embeddedAgentRequest(input, base, init) : input),
+    fetch: async (input, init) => runtime.httpServer.fetch(embeddedAgentRequest(input, base, init)),
     ready: () => readyWithOthers(agent, runtime.clock),
     stop,
     [Symbol.asyncDispose]: stop,
+  };
+}
+
+function localOf({ local }: AgentApi): AgentHandle["local"] {
+  const parseId = (id: string) => parseArgument(nonEmpty, id, "id");
+  return {
+    registerService: async (definition) => local.registerService(parseService(definition)),
+    deregisterService: async (id) => local.deregisterService(parseId(id)),
+    registerCheck: async (definition) => local.registerCheck(parseCheck(definition)),
+    deregisterCheck: async (id) => local.deregisterCheck(parseId(id)),
+    updateTtl: async (id, status, output = "") => local.updateTtl(parseId(id), status, parseArgument(string, output, "output")),
   };
 }
 
@@ -250,20 +275,32 @@ async function withLoadedPlugins(
   return preset.loadPlugins(config.plugins, { ...runtime, logger }, others);
 }
 
-function changesOf(agent: AgentApi, options: ChangesOptions = {}): ReturnType<AgentApi["changes"]> {
-  const selecting = ["kinds", "prefix", "service", "node", "last", "withoutValues", "withoutState"] as const;
-  refuseUnknownOptions("changes", options, [...selecting, "after", "signal", "consistency", "datacenter", "token"]);
-  return agent.changes(options);
-}
+const changesRules: Rules<ChangesOptions> = {
+  ...whereRules,
+  kinds: rule("an array", Array.isArray),
+  prefix: string,
+  service: string,
+  node: string,
+  last: integer(),
+  withoutValues: boolean,
+  withoutState: boolean,
+  after: rule("an ID or an index", (given) => typeof given === "string" || Number.isInteger(given)),
+  signal: rule("an AbortSignal", (given) => given?.addEventListener),
+  consistency: oneOf("default", "consistent", "stale"),
+};
 
 async function sinceOf(store: StoreApi, of: Parameters<AgentHandle["since"]>[0] = {}): ReturnType<AgentHandle["since"]> {
-  refuseUnknownOptions("since", of, ["node", "service", "datacenter", "token"]);
-  const { node = "", service = "", ...where } = of;
+  const {
+    node = "",
+    service = "",
+    ...where
+  } = parseOptions<typeof of>("since", { ...whereRules, node: string, service: string }, of);
   return (await store.read<"checksSince">({ kind: "checksSince", node, service }, { ...where, consistency: "default" })).result;
 }
 
-async function historyOf(store: StoreApi, key: string, where: Where = {}): ReturnType<AgentHandle["history"]> {
-  refuseUnknownOptions("history", where, ["datacenter", "token"]);
+async function historyOf(store: StoreApi, key: string, given?: Where): ReturnType<AgentHandle["history"]> {
+  parseArgument(nonEmpty, key, "key");
+  const where = parseOptions("history", whereRules, given);
   const { result } = await store.read<"kvHistory">({ kind: "kvHistory", key }, { ...where, consistency: "default" });
   return result.map((version) => ({ ...version, isDeletion: isDeletion(version) }));
 }
@@ -274,12 +311,6 @@ async function historyOf(store: StoreApi, key: string, where: Where = {}): Retur
  */
 type Others = "none" | "joined" | "expected";
 type Listen = NonNullable<CreateAgentOptions["listen"]>;
-
-function listenOf({ listen = "random" }: CreateAgentOptions): Listen {
-  if (["random", "none", "configured"].includes(listen)) return listen;
-  const message = `createAgent takes "random", "none" or "configured" for listen. It got ${JSON.stringify(listen)}`;
-  throw new AgentError("config-invalid", { message });
-}
 
 /** A server that depends on no others begins a cluster of its own. */
 async function configure(
@@ -296,7 +327,7 @@ async function configure(
       freePorts: listen !== "configured",
       fragmentsName: "the config of createAgent",
       fragments: [defaults(options, listen), settings, options.config ?? {}].map((fragment) =>
-        stringifyLosslessOrThrow(fragment, configError),
+        parseArgument(json, fragment, "Cannot use the config of createAgent", "config-invalid"),
       ),
     },
     { runtime, plugins, joinCode: options.joinCode, print: (sentence) => runtime.logger.child("agent").log("info", sentence) },
@@ -304,10 +335,6 @@ async function configure(
   const config = await loadConfig(sources, runtime.host);
   const others = listen === "none" ? "none" : othersOf(config);
   return { config: others === "none" && config.server ? { ...config, bootstrap: true } : config, others };
-}
-
-function configError(reason: string): AgentError {
-  return new AgentError("config-invalid", { message: `Cannot use the config of createAgent: ${reason}` });
 }
 
 function othersOf(config: AgentConfig): Others {

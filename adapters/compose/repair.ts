@@ -3,7 +3,12 @@ import type { CheckRunReport } from "../../core/api/local.ts";
 import type { Repair, RepairApi, RepairResult } from "../../core/api/repair.ts";
 import type { WriteOptions } from "../../core/api/store.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { refuseUnknownOptions } from "../../core/config/known-options.ts";
+import { parseArgument, parseOptions } from "../../core/config/arguments.ts";
+import { boolean, defined, nonEmpty, type Rules, string } from "../../core/types/rules.ts";
+
+/** By default the agent's own datacenter, and its default token. */
+export type Where = Pick<WriteOptions, "datacenter" | "token">;
+export const whereRules: Rules<Where> = { datacenter: string, token: string };
 
 /** An agent anywhere in the cluster. Each method rejects as {@link RepairApi.carryOut} does. */
 export interface NodeHandle {
@@ -17,11 +22,14 @@ export interface NodeHandle {
   deregisterService(serviceId: string): Promise<RepairResult["at"]>;
 }
 
-export function createNodeRepairHandle(repair: RepairApi | undefined, node: string, where: WriteOptions = {}): NodeHandle {
+export function createNodeRepairHandle(repair: RepairApi | undefined, node: string, given?: Where): NodeHandle {
   if (repair === undefined) throw new AgentError("not-supported", { message: 'agent.on needs the plugin "repair"' });
-  refuseUnknownOptions("on", where, ["datacenter", "token"]);
+  parseArgument(nonEmpty, node, "node");
+  const where = parseOptions("on", whereRules, given);
+  const carryOut = (kind: Repair["kind"], id: string) =>
+    repair.carryOut({ kind, node, id: parseArgument(nonEmpty, id, "id") }, where);
   const runsOf = async (kind: Repair["kind"], id: string): Promise<CheckRunReport> => {
-    const { runs } = await repair.carryOut({ kind, node, id }, where);
+    const { runs } = await carryOut(kind, id);
     if (runs === undefined) throw new AgentError("rejected", { message: `The response from ${node} contains no check result` });
     return runs;
   };
@@ -29,12 +37,13 @@ export function createNodeRepairHandle(repair: RepairApi | undefined, node: stri
     checkRuns: (id) => runsOf("check/runs", id),
     runCheck: (id) => runsOf("check/run", id),
     async setMaintenance(enable, options = {}) {
-      // A misspelt `serviceId` would take the whole node out of service.
-      refuseUnknownOptions("setMaintenance", options, ["serviceId", "reason"]);
-      const { serviceId, reason = "" } = options;
+      parseArgument(boolean, enable, "enable");
+      // A misspelt or undefined `serviceId` would take the whole node out of service.
+      const rules: Rules<typeof options> = { serviceId: defined(nonEmpty), reason: string };
+      const { serviceId, reason = "" } = parseOptions("setMaintenance", rules, options);
       const kind = serviceId === undefined ? "maintenance" : "service/maintenance";
       await repair.carryOut({ kind, node, id: serviceId ?? "", enable, reason }, where);
     },
-    deregisterService: async (id) => (await repair.carryOut({ kind: "service/deregister", node, id }, where)).at,
+    deregisterService: async (id) => (await carryOut("service/deregister", id)).at,
   };
 }

@@ -9,14 +9,17 @@
  * before it are durable, so nothing that a client has seen is lost. settings.ts reads the Worker's
  * variables, and platform.ts has the types of the platform.
  */
+import { parseOptions } from "../../core/config/arguments.ts";
 import { isChangedByUrlParser } from "../../core/go/url.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
+import { type Duration, duration, listOf, type Rules } from "../../core/types/rules.ts";
 import { createRendezvous, durableObjectStorage, type Rendezvous } from "../../plugins/auto-join/rendezvous/extension.ts";
 import { hashOf, matchesHash } from "../../plugins/auto-join/rendezvous/secrets.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { readToken } from "../../plugins/http/query.ts";
 import { createEmbeddedAgent } from "../compose/embed.ts";
+import { asPlugin } from "../compose/loading/forms.ts";
 import { override, tokens } from "../compose/tokens.ts";
 import { createClock } from "../web/clock.ts";
 import { createRuntimeWithHttpClient } from "../web/runtime.ts";
@@ -32,10 +35,11 @@ export type { ConsulVariables } from "./settings.ts";
 /** A subclass passes these to `super`. */
 export interface ConsulOptions {
   readonly plugins?: readonly AnyPlugin[];
-  /** Milliseconds without a request after which the agent stops. Default: 30,000. */
-  readonly idleTime?: number;
+  /** The time without a request after which the agent stops. Default: 30 s. */
+  readonly idleTime?: Duration;
 }
 
+const consulRules: Rules<ConsulOptions> = { plugins: listOf(asPlugin), idleTime: duration };
 const rendezvousPath = "/rendezvous";
 
 /** The agent decodes a path before it resolves "..", so no spelling of that may pass. */
@@ -59,7 +63,8 @@ export class Consul {
   readonly #hasUi: boolean;
   #rendezvous: Promise<Rendezvous> | undefined;
 
-  constructor(state: DurableObjectContext, variables: ConsulVariables, { plugins = [], idleTime = 30_000 }: ConsulOptions = {}) {
+  constructor(state: DurableObjectContext, variables: ConsulVariables, options?: ConsulOptions) {
+    const { plugins = [], idleTime = 30_000 } = parseOptions("Consul", consulRules, options);
     this.#state = state;
     this.#variables = variables;
     this.#hasUi = plugins.some(({ name }) => name === "ui");

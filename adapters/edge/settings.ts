@@ -1,3 +1,4 @@
+import type { ConfigInput } from "../../core/config/input.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { isStrongSecret } from "../../plugins/auto-join/rendezvous/secrets.ts";
 
@@ -6,7 +7,7 @@ export interface ConsulVariables {
   /** Every request must bring it. Without it, the object serves nobody. */
   readonly CONSUL_HTTP_TOKEN?: string;
   /** The keys of a configuration file, as an object or as JSON. */
-  readonly CONSUL_LOCAL_CONFIG?: string | Readonly<Record<string, unknown>>;
+  readonly CONSUL_LOCAL_CONFIG?: string | ConfigInput;
 }
 
 export const agentDefaults = {
@@ -30,7 +31,7 @@ export function httpTokenFromEnv({ CONSUL_HTTP_TOKEN: token = "" }: ConsulVariab
 }
 
 /** Throws `config-invalid` if the text is not JSON. */
-export function localConfigFromEnv({ CONSUL_LOCAL_CONFIG: config = {} }: ConsulVariables): Readonly<Record<string, unknown>> {
+export function localConfigFromEnv({ CONSUL_LOCAL_CONFIG: config = {} }: ConsulVariables): ConfigInput {
   try {
     return typeof config === "string" ? JSON.parse(config) : config;
   } catch (cause) {

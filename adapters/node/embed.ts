@@ -4,6 +4,9 @@ import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "
 import { embeddedPreset } from "../compose/presets.ts";
 import { createRuntime } from "./runtime.ts";
 
+export type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/definitions-from-code.ts";
+export type { ConfigInput } from "../../core/config/input.ts";
+export type { NodeHandle } from "../compose/repair.ts";
 export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
 export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
 export type { ClusterHandle, ClusterMember, CreateClusterOptions } from "../compose/cluster/cluster.ts";

@@ -1,6 +1,8 @@
 /** The library `proconsul` in browsers and under workerd. `proconsul/web` names it everywhere. */
 import { AgentError } from "../../core/types/errors.ts";
-import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
+import { parseOptions } from "../../core/config/arguments.ts";
+import { callback, type Rules } from "../../core/types/rules.ts";
+import { type AgentHandle, agentRules, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
 import type { OpenKeyValueStore } from "./key-value-store.ts";
 import { openIndexedDb } from "./indexed-db.ts";
 import { createRuntimeWithHttpClient } from "./runtime.ts";
@@ -9,6 +11,9 @@ import { featurePlugins } from "../compose/features.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
 
+export type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/definitions-from-code.ts";
+export type { ConfigInput } from "../../core/config/input.ts";
+export type { NodeHandle } from "../compose/repair.ts";
 export type { AgentHandle } from "../compose/embed.ts";
 export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
 export type { KeyValueStore } from "./key-value-store.ts";
@@ -25,10 +30,9 @@ export interface CreateWebAgentOptions extends CreateAgentOptions {
  * Starts a server without sockets, and resolves when it is ready. Rejects with `config-invalid` if
  * the options ask for sockets or files.
  */
-export async function createAgent({
-  openStore = openPlatformStore,
-  ...options
-}: CreateWebAgentOptions = {}): Promise<AgentHandle> {
+export async function createAgent(given?: CreateWebAgentOptions): Promise<AgentHandle> {
+  const rules: Rules<CreateWebAgentOptions> = { ...agentRules, openStore: callback };
+  const { openStore = openPlatformStore, ...options } = parseOptions("createAgent", rules, given);
   if ((options.listen ?? "none") !== "none" || options.joinCode !== undefined)
     refuse("Cannot listen or join: browsers and edge runtimes have no sockets. Ask the agent with agent.fetch");
   return createEmbeddedAgent(

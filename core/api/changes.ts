@@ -27,7 +27,7 @@ import { finish, type Steps } from "../types/steps.ts";
 import { readCacheKey } from "./read-key.ts";
 import type { ReadOptions, CachedResult, StoreApi } from "./store.ts";
 
-export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOptions, "cancel">> {
+export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOptions, "cancel" | "maxStale">> {
   /**
    * The ID of the last change that was handled, or the index of any read. "now" skips earlier
    * changes, and "state" begins with all current records. Default: the oldest change that is

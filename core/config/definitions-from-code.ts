@@ -6,24 +6,23 @@ import { decodeDefinition, type Settings } from "./schema/decode.ts";
 import { checkFromFile, serviceFromFile } from "./definitions-from-file.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
 import { AgentError } from "../types/errors.ts";
-import type { Millis } from "../types/ids.ts";
 import { isObject, type Json } from "../types/json.ts";
-import { stringifyLosslessOrThrow } from "./known-options.ts";
+import { type Duration, type InBothCases, json, port } from "../types/rules.ts";
+import { parseArgument } from "./arguments.ts";
 
-/** "tlsSkipVerify" becomes "tls_skip_verify". */
-type SnakeCase<Key> = Key extends `${infer First}${infer Rest}`
-  ? `${First extends Lowercase<First> ? First : `_${Lowercase<First>}`}${SnakeCase<Rest>}`
-  : Key;
-type InBothCases<Fields> = { readonly [Key in keyof Fields as Key | SnakeCase<Key>]?: Fields[Key] | undefined };
-
-type Duration = "ttl" | "interval" | "timeout" | "deregisterCriticalServiceAfter";
+type DurationKey = "ttl" | "interval" | "timeout" | "deregisterCriticalServiceAfter";
 
 /** A check as in a configuration file. A duration is a text such as "10s", or milliseconds. */
-export type CheckDefinitionInput = InBothCases<Omit<CheckDefinition, Duration> & Record<Duration, string | Millis>>;
+export type CheckDefinitionInput = InBothCases<Omit<CheckDefinition, DurationKey> & Record<DurationKey, Duration>>;
 
 /** A service as in a configuration file. */
 export interface ServiceDefinitionInput
-  extends InBothCases<Omit<ServiceDefinition, "checks" | "ports" | "connectNative" | "sidecar" | "isSidecar">> {
+  extends InBothCases<
+    Omit<ServiceDefinition, "checks" | "port" | "ports" | "weights" | "connectNative" | "sidecar" | "isSidecar">
+  > {
+  /** A number, or its digits. */
+  readonly port?: number | string | undefined;
+  readonly weights?: { readonly passing?: number; readonly warning?: number } | undefined;
   readonly check?: CheckDefinitionInput | undefined;
   readonly checks?: readonly CheckDefinitionInput[] | undefined;
   readonly ports?: readonly { readonly name: string; readonly port: number; readonly default?: boolean }[];
@@ -53,10 +52,12 @@ function parse<Definition>(
 ): Definition {
   const createError = (reason: string) => new AgentError("bad-request", { message: `Cannot register the ${kind}: ${reason}` });
   if (!isObject(given as Json)) throw createError("its definition must be an object");
-  const decoded = decodeDefinition(kind, JSON.parse(stringifyLosslessOrThrow(given, createError)));
+  // An unset variable must not register a service without its port.
+  if ("port" in given) parseArgument(port, given.port, `Cannot register the ${kind}: port`);
+  const decoded = decodeDefinition(kind, JSON.parse(parseArgument(json, given, `Cannot register the ${kind}`)));
   const errors = [
     ...decoded.errors,
-    ...decoded.unknown.map((key) => `unknown key "${key}". The keys are those of a ${kind} in a configuration file`),
+    ...decoded.unknown.map((key) => `unknown key "${key}". The nearest is "${decoded.nearest.get(key)}"`),
     // A file gets a warning for these, but an embedded agent may have no log.
     ...decoded.ignored.map((key) => `"${key}" has no effect in this agent. Leave it out`),
   ];

@@ -136,7 +136,7 @@ export function optionsOf<Options>(rules: Rules<Options>): Rule<Parsed<Options>>
 const synonyms: Readonly<Record<string, string>> = { dc: "datacenter", host: "address", port: "address", stale: "consistency" };
 
 /** The name with the fewest letters that only one of the two has. */
-function nearestName(wrong: string, known: readonly string[]): string | undefined {
+export function nearestName(wrong: string, known: readonly string[]): string | undefined {
   const word = `${synonyms[wrong] ?? wrong}`.toLowerCase();
   const distance = (name: string): number =>
     [...word, ...name].filter((letter) => word.includes(letter) !== name.includes(letter)).length;

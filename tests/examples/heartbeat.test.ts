@@ -9,7 +9,7 @@ test("the heartbeat example plugin reads its config section, starts, serves its 
   const agent = await createAgent({
     listen: "none",
     plugins: [heartbeat],
-    config: { heartbeat: { key: "pulse" } },
+    config: { heartbeat: { key: "pulse" } } as object,
     log: (line) => log.push(line),
   });
   const pulse = async (): Promise<string> => (await agent.fetch("/v1/kv/pulse?raw")).text();
@@ -23,7 +23,7 @@ test("the heartbeat example plugin reads its config section, starts, serves its 
 });
 
 test("an invalid setting of the heartbeat example plugin prevents the agent from starting", async () => {
-  const config = { heartbeat: { key: 7 } };
+  const config: object = { heartbeat: { key: 7 } };
   await assert.rejects(createAgent({ listen: "none", plugins: [heartbeat], config }), (error) => {
     return error instanceof AgentError && error.code === "config-invalid";
   });

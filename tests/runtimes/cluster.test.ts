@@ -86,13 +86,13 @@ describe("createCluster", () => {
     await assert.rejects(server.restart(), /server-1 cannot restart, because its cluster has stopped/);
   });
 
-  it("createCluster() and createAgent() reject a misspelled option and list the valid ones", async () => {
-    await assert.rejects(createCluster({ server: 1 } as never), /createCluster has no option "server". It takes servers,/);
-    await assert.rejects(createAgent({ datadir: "a" } as never), /createAgent has no option "datadir". It takes .*dataDir/);
+  it("createCluster() and createAgent() reject a misspelled option and name the nearest one", async () => {
+    await assert.rejects(createCluster({ server: 1 } as never), /has no "server". The nearest is "servers"/);
+    await assert.rejects(createAgent({ datadir: "a" } as never), /has no "datadir". The nearest is "dataDir"/);
   });
 
   it("createCluster() rejects zero servers, and stops all members if one fails to start", async () => {
-    await assert.rejects(createCluster({ servers: 0 }), /at least 1 server/);
+    await assert.rejects(createCluster({ servers: 0 }), /servers must be an integer from 1/);
     const stopped: string[] = [];
     const picky: Plugin = {
       name: "picky",

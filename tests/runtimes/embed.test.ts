@@ -116,13 +116,13 @@ describe("createAgent", () => {
   });
 
   it("createAgent() and the AgentHandle methods reject invalid values and unknown options", async () => {
-    await assert.rejects(createAgent({ listen: false as never }), /"none" or "configured" for listen/);
-    await assert.rejects(createAgent({ config: { ports: { http: Number.NaN } } }), /"http" is NaN/);
+    await assert.rejects(createAgent({ listen: false as never }), /listen must be one of random, none, configured/);
+    await assert.rejects(createAgent({ config: { ports: { http: Number.NaN } } }), /"http" must be plain JSON data/);
     const agent = await createAgent({ listen: "none" });
     await agent.local.registerCheck({ name: "a", ttl: "1h" });
     await assert.rejects(agent.local.updateTtl("a", "fail" as never), /Invalid check status: 'fail'/);
     const misspelt: object = { serviceID: "web" };
-    const unknown = /has no option "serviceID"/;
+    const unknown = /has no "serviceID"/;
     await assert.rejects(agent.on(agent.config.nodeName).setMaintenance(true, misspelt), unknown);
     await assert.rejects(agent.since(misspelt), unknown);
     await assert.rejects(agent.history("key", misspelt), unknown);
@@ -199,7 +199,7 @@ describe("createAgent", () => {
     const agent = await createAgent({
       listen: "none",
       plugins: [plugin],
-      config: { node_name: "n1", greeter: { greeting: "hello" } },
+      config: { node_name: "n1", greeter: { greeting: "hello" } } as object,
     });
     await agent.stop();
     assert.deepEqual(received, ["hello, n1", "bye"]);
@@ -214,7 +214,7 @@ describe("createAgent", () => {
 
   it("createAgent() names the unknown or invalid configuration key in its error", async () => {
     const dataDir = mkdtempSync(join(tmpdir(), "proconsul-embed-"));
-    await assert.rejects(createAgent({ config: { node_nam: "a" } }), /the config of createAgent: .*node_nam/s);
+    await assert.rejects(createAgent({ config: { node_nam: "a" } as object }), /the config of createAgent: .*node_nam/s);
     await assert.rejects(createAgent({ dataDir, config: { bootstrap_expect: -1 } }), /^\S+ bootstrap_expect cannot be -1/);
     rmSync(dataDir, { recursive: true });
   });

@@ -6,8 +6,9 @@ import type { Clock } from "../../../core/ports/mod.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { memoryStorage } from "../../shared/memory.ts";
-import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent, type Preset } from "../embed.ts";
-import { refuseUnknownOptions } from "../../../core/config/known-options.ts";
+import { type AgentHandle, agentRules, type CreateAgentOptions, createEmbeddedAgent, type Preset } from "../embed.ts";
+import { parseArgument, parseOptions } from "../../../core/config/arguments.ts";
+import { integer, listOf, type Rules, rule } from "../../../core/types/rules.ts";
 import { type Override, override, tokens } from "../tokens.ts";
 import { MemoryNetwork, memoryNetworkPortNumbers } from "./network.ts";
 
@@ -35,6 +36,14 @@ export interface CreateClusterOptions extends Pick<CreateAgentOptions, "config" 
   /** Default: 0. */
   readonly clients?: number;
 }
+
+const clusterRules: Rules<CreateClusterOptions> = {
+  servers: integer(1, membersMax),
+  clients: integer(),
+  config: agentRules.config,
+  plugins: agentRules.plugins,
+  log: agentRules.log,
+};
 
 /** `url` and `dns` are real, and no partition affects them. Agents outside cannot join. */
 export interface ClusterMember extends AgentHandle {
@@ -75,13 +84,10 @@ interface ClusterContext {
 }
 
 /** Resolves when all members can read and write. If this rejects, nothing is left running. */
-export async function createEmbeddedCluster(preset: Preset, options: CreateClusterOptions = {}): Promise<ClusterHandle> {
-  refuseUnknownOptions("createCluster", options, ["servers", "clients", "config", "plugins", "log"]);
+export async function createEmbeddedCluster(preset: Preset, given?: CreateClusterOptions): Promise<ClusterHandle> {
+  const options = parseOptions("createCluster", clusterRules, given);
   const { servers = 3, clients = 0 } = options;
-  if (![servers, clients].every(Number.isInteger) || servers < 1 || clients < 0 || servers + clients > membersMax) {
-    const message = `createCluster takes whole numbers: at least 1 server, and at most ${membersMax} members. It got servers: ${servers}, clients: ${clients}`;
-    throw new AgentError("config-invalid", { message });
-  }
+  parseArgument(integer(1, membersMax), servers + clients, "createCluster: servers + clients", "config-invalid");
   const { clock } = preset.createRuntime({ logSink() {}, logLevel: "error" });
   const context: ClusterContext = {
     preset,
@@ -118,6 +124,11 @@ export async function createEmbeddedCluster(preset: Preset, options: CreateClust
 }
 
 const addressOf = (member: ClusterMember): string => member.config.advertiseAddr;
+
+function addressesOf({ members }: ClusterContext, companions: readonly ClusterMember[]): string[] {
+  const member = rule<ClusterMember>("a member of this cluster", (given) => members.includes(given));
+  return parseArgument(listOf(member), companions, "companions").map(addressOf);
+}
 
 async function addMember(context: ClusterContext, name: string, role: object): Promise<void> {
   const { preset, options, network, running } = context;
@@ -169,7 +180,7 @@ async function addMember(context: ClusterContext, name: string, role: object): P
       });
       return restarting;
     },
-    partition: (...companions: readonly ClusterMember[]) => network.partition([address, ...companions.map(addressOf)]),
+    partition: (...companions: readonly ClusterMember[]) => network.partition([address, ...addressesOf(context, companions)]),
     async heal() {
       if (!network.isCutOff(address)) return;
       network.heal(address);

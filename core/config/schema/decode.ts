@@ -9,6 +9,8 @@
 import { checkKeys, type DefinitionKeyRow, type DefinitionKeyType, serviceKeys } from "./definition-keys.ts";
 import { setOwnProperty } from "../../go/text.ts";
 import type { HclObject, HclValue } from "../../hcl/hcl.ts";
+import { messageOf } from "../../types/errors.ts";
+import { nearestName, period, port, type Rule } from "../../types/rules.ts";
 import { configKeys, type KeyType } from "./keys.ts";
 
 /**
@@ -34,6 +36,8 @@ export interface DecodedConfig {
   readonly errors: readonly string[];
   /** Unknown keys, dotted and sorted. */
   readonly unknown: readonly string[];
+  /** For each unknown key of a program, the most similar known name. */
+  readonly nearest: ReadonlyMap<string, string | undefined>;
   /** Keys with a value that has no effect, dotted and sorted. `settings` does not contain them. */
   readonly ignored: readonly string[];
 }
@@ -82,6 +86,7 @@ function decodeWith(section: Section, raw: HclObject, options: DecodeOptions): D
     settings: decoder.settings,
     errors: decoder.errors.sort(),
     unknown: decoder.unknown.sort(),
+    nearest: decoder.nearest,
     ignored: decoder.ignored.sort(),
   };
 }
@@ -140,6 +145,7 @@ class Decoder {
   readonly settings: Settings = new Map();
   readonly errors: string[] = [];
   readonly unknown: string[] = [];
+  readonly nearest = new Map<string, string | undefined>();
   readonly ignored: string[] = [];
   readonly #options: DecodeOptions;
 
@@ -163,6 +169,7 @@ class Decoder {
       if (used.has(key)) continue;
       if (path === "" && this.#options.sections?.includes(key)) into.set(key, { value });
       else this.unknown.push(join(path, key));
+      if (this.#options.format === "code") this.nearest.set(join(path, key), nearestName(key, [...section.children.keys()]));
     }
   }
 
@@ -237,8 +244,21 @@ class Decoder {
     return elements;
   }
 
+  /** Applies a rule that `proconsul/client` has for the same value. */
+  #byRule(rule: Rule<number>, raw: HclValue, path: string): number {
+    try {
+      return rule(raw, path);
+    } catch (error) {
+      this.errors.push(messageOf(error));
+      return 0;
+    }
+  }
+
   #leaf(type: Leaf, raw: HclValue, path: string): Setting | undefined {
-    if (type === "duration" && typeof raw === "number" && this.#options.format === "code") return `${raw}ms`;
+    if (this.#options.format === "code") {
+      if (type === "duration" && typeof raw === "number") return `${raw && this.#byRule(period, raw, path)}ms`;
+      if (/(^|\.)port$/.test(path)) return this.#byRule(port, raw, path);
+    }
     switch (type) {
       case "string":
       case "duration":

@@ -67,7 +67,7 @@ type Row = readonly [string, KeyType, KeyDefault | undefined, "yes" | "no", KeyS
 const none = undefined;
 
 // biome-ignore format: a table reads best with one row per line
-const rows: readonly Row[] = [
+const rows = [
   // key, type, default, reloadable, status, flag
   ["acl_agent_master_token", "string", "", "yes", "built"],
   ["acl_agent_token", "string", "", "yes", "built"],
@@ -371,10 +371,10 @@ const rows: readonly Row[] = [
   ["segments[].name", "string", "", "no", "enterprise"],
   ["segments[].port", "int", 0, "no", "enterprise"],
   ["segments[].rpc_listener", "bool", false, "no", "enterprise"],
-];
+] as const satisfies readonly Row[];
 
 // biome-ignore format: a table reads best with one row per line
-const newerVersionRows: readonly Row[] = [
+const newerVersionRows = [
   ["acl.tokens.config_file_service_registration", "string", "", "yes", "built"],
   ["acl.tokens.dns", "string", "", "yes", "built"],
   ["addresses.grpc_tls", "string", "", "no", "idle"],
@@ -449,22 +449,33 @@ const newerVersionRows: readonly Row[] = [
   ["use_streaming_backend", "bool", true, "no", "built"],
   ["version_metadata", "string", "", "no", "fixed"],
   ["xds.update_max_per_second", "float", none, "yes", "idle"],
-  ...Object.entries({ defaults: "built", internal_rpc: "built", https: "built", grpc: "idle" } as const).flatMap(([protocol, status]): readonly Row[] => [
-    [`tls.${protocol}.ca_file`, "string", "", "yes", status],
-    [`tls.${protocol}.ca_path`, "string", "", "yes", status],
-    [`tls.${protocol}.cert_file`, "string", "", "yes", status],
-    [`tls.${protocol}.key_file`, "string", "", "yes", status],
-    [`tls.${protocol}.tls_cipher_suites`, "string", "", "yes", status],
-    [`tls.${protocol}.tls_min_version`, "string", "", "yes", status],
-    [`tls.${protocol}.use_auto_cert`, "bool", false, "yes", "idle"],
-    [`tls.${protocol}.verify_incoming`, "bool", none, "yes", status],
-    [`tls.${protocol}.verify_outgoing`, "bool", none, "yes", protocol === "https" ? "idle" : status],
-    [`tls.${protocol}.verify_server_hostname`, "bool", none, "yes", protocol === "https" ? "idle" : status],
-  ]),
-];
+] as const satisfies readonly Row[];
+
+const tlsSections = ["defaults", "internal_rpc", "https", "grpc"] as const;
+
+/** Each of the `tlsSections` has these keys. */
+const tlsRows = [
+  ["ca_file", "string", "", "yes", "built"],
+  ["ca_path", "string", "", "yes", "built"],
+  ["cert_file", "string", "", "yes", "built"],
+  ["key_file", "string", "", "yes", "built"],
+  ["tls_cipher_suites", "string", "", "yes", "built"],
+  ["tls_min_version", "string", "", "yes", "built"],
+  ["use_auto_cert", "bool", false, "yes", "idle"],
+  ["verify_incoming", "bool", none, "yes", "built"],
+  ["verify_outgoing", "bool", none, "yes", "built"],
+  ["verify_server_hostname", "bool", none, "yes", "built"],
+] as const satisfies readonly Row[];
+
+function tlsRowsOf(section: string): Row[] {
+  return tlsRows.map(([key, type, fallback, reloadable, status]) => {
+    const isIdle = section === "grpc" || (section === "https" && ["verify_outgoing", "verify_server_hostname"].includes(key));
+    return [`tls.${section}.${key}`, type, fallback, reloadable, isIdle ? "idle" : status];
+  });
+}
 
 /** Keys that Consul does not have. */
-const ownRows: readonly Row[] = [
+const ownRows = [
   ["addresses.dns_tls", "string", "", "no", "built"],
   ["ports.dns_tls", "int", -1, "no", "built"],
   ["changes.max_bytes", "int", defaultRetention.changesBytesMax, "yes", "built"],
@@ -477,33 +488,40 @@ const ownRows: readonly Row[] = [
   ["restore", "string", "", "no", "built", "restore"],
   ["restore_partial", "bool", false, "no", "built", "restore-partial"],
   ["reported_version", "string", consulVersion, "no", "built"],
-];
+] as const satisfies readonly Row[];
 
 // biome-ignore format: a table reads best with one row per line
-const renamed: readonly (readonly [later: string, known: string, flag?: string])[] = [
+const renamed = [
   ["acl.tokens.agent_recovery", "acl.tokens.agent_master"],
   ["acl.tokens.initial_management", "acl.tokens.master"],
   ["read_replica", "non_voting_server", "read-replica"],
   ["ui_config.content_path", "ui_content_path"],
   ["ui_config.dir", "ui_dir"],
   ["ui_config.enabled", "ui"],
-];
+] as const;
+
+type ListedRow = (typeof rows | typeof newerVersionRows | typeof ownRows)[number];
+
+/** The name of each dotted key's type. */
+export type TypeByKey = { [Each in ListedRow as Each[0]]: Each[1] } & {
+  [Each in (typeof tlsRows)[number] as `tls.${(typeof tlsSections)[number]}.${Each[0]}`]: Each[1];
+} & { [Each in (typeof renamed)[number] as Each[0]]: Extract<ListedRow, { 0: Each[1] }>[1] };
 
 function renamedRow([later, known, flag]: (typeof renamed)[number]): Row {
   const [, type, , reloadable] = rows.find(([key]) => key === known) as Row;
   return flag === undefined ? [later, type, none, reloadable, "renamed"] : [later, type, none, reloadable, "renamed", flag];
 }
 
-export const configKeys: readonly KeyRow[] = [...rows, ...newerVersionRows, ...ownRows, ...renamed.map(renamedRow)].map(
-  ([key, type, fallback, reloadable, status, flag]) => ({
-    key,
-    type,
-    default: fallback,
-    reloadable: reloadable === "yes",
-    status,
-    flag,
-  }),
-);
+const allRows: Row[] = [...rows, ...newerVersionRows, ...tlsSections.flatMap(tlsRowsOf), ...ownRows, ...renamed.map(renamedRow)];
+
+export const configKeys: readonly KeyRow[] = allRows.map(([key, type, fallback, reloadable, status, flag]) => ({
+  key,
+  type,
+  default: fallback,
+  reloadable: reloadable === "yes",
+  status,
+  flag,
+}));
 
 /**
  * Keys that got another name after Consul 1.8: the later name, and the one under which the rest of

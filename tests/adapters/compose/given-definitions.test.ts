@@ -29,16 +29,16 @@ describe("parseService and parseCheck", () => {
 
   const refused: readonly (readonly [string, unknown, RegExp])[] = [
     ["a definition that is not an object", "web", /must be an object/],
-    ["a misspelt key", { prot: 80 }, /unknown key "prot"/],
+    ["a misspelt key", { prot: 80 }, /unknown key "prot". The nearest is "port"/],
     ["a misspelt nested key", { connect: { sidecar_service: { check: { intervall: 1 } } } }, /check\.intervall"/],
     ["two spellings of a key", { enable_tag_override: true, enableTagOverride: false }, /"enableTagOverride"/],
     ["a key without effect", { partition: "east" }, /"partition" has no effect/],
     ["an unknown kind", { kind: "proxy" }, /unknown kind "proxy"/],
-    ["a wrong type", { port: "80" }, /'port' expected type 'int'/],
+    ["a wrong type", { name: 80 }, /'name' expected type 'string'/],
     ["a duration without a unit", { check: { ttl: "10" } }, /ttl: invalid duration/],
-    ["NaN", { port: Number.NaN }, /"port" is NaN/],
-    ["a function", { check: () => true }, /"check" is of the type Function/],
-    ["a Map", { meta: new Map([["a", "b"]]) }, /"meta" is of the type Map/],
+    ["NaN", { port: Number.NaN }, /port must be an integer/],
+    ["a function", { check: () => true }, /"check" must be plain JSON data, not this Function/],
+    ["a Map", { meta: new Map([["a", "b"]]) }, /"meta" must be plain JSON data, not this Map/],
   ];
   for (const [flaw, given, message] of refused) {
     it(`parseService rejects ${flaw}`, () => {

@@ -1,0 +1,57 @@
+/** The type of a configuration that a program gives. It is derived from the table of keys. */
+import type { CheckDefinitionInput, ServiceDefinitionInput } from "./definitions-from-code.ts";
+import type { TypeByKey } from "./schema/keys.ts";
+
+/**
+ * The keys of a configuration file. To add the section of your own plugin, write
+ * `declare module "proconsul" { interface ConfigInput { racks?: object } }`.
+ */
+export interface ConfigInput extends ConfigSection<""> {
+  /** Modules to load, each with its own section. */
+  readonly plugins?: Readonly<Record<string, object>> | readonly string[];
+  // These two belong to our optional plugins, which core cannot import.
+  readonly follow?: SectionKeys<"address" | "token", string> & SectionKeys<"kv_prefixes" | "services", readonly string[]>;
+  readonly snapshot_schedule?: SectionKeys<"interval" | "path", string> & {
+    readonly retain?: number;
+    readonly s3?: SectionKeys<"endpoint" | "region" | "access_key_id" | "secret_access_key" | "session_token" | "kms_key", string> &
+      SectionKeys<"server_side_encryption" | "enable_kms" | "allow_http", boolean>;
+  };
+}
+
+type SectionKeys<Name extends string, Value> = { readonly [Key in Name]?: Value | undefined };
+
+type ConfigSection<Prefix extends string> = {
+  readonly [Name in NameAfter<Prefix, keyof TypeByKey> as Name extends `${infer List}[]`
+    ? List
+    : Name extends "*"
+      ? string
+      : Name]?: ConfigValue<`${Prefix}${Name}`> | undefined;
+};
+
+/** A dot before a digit belongs to the name. */
+type NameAfter<Prefix extends string, Key> = Key extends `${Prefix}${infer Rest}`
+  ? Rest extends `${infer Name}.${infer Tail}`
+    ? Tail extends `${number}`
+      ? Rest
+      : Name
+    : Rest
+  : never;
+
+type ConfigValue<Key extends string> = Key extends keyof TypeByKey
+  ? ValueByType[TypeByKey[Key]]
+  : Key extends `${string}[]`
+    ? readonly ConfigSection<`${Key}.`>[]
+    : ConfigSection<`${Key}.`>;
+
+interface ValueByType extends Record<"int" | "uint" | "uint64" | "float", number>, Record<"string" | "duration", string> {
+  bool: boolean;
+  /** Allows `retry_join: [agent.joinAddress]`. An item that is undefined is rejected at run time. */
+  strings: readonly (string | undefined)[];
+  map: Readonly<Record<string, string>>;
+  object: object;
+  objects: readonly object[];
+  check: CheckDefinitionInput;
+  checks: readonly CheckDefinitionInput[];
+  service: ServiceDefinitionInput;
+  services: readonly ServiceDefinitionInput[];
+}
