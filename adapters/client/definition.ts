@@ -90,7 +90,7 @@ const checkFields = optionsOf<CheckFields>({
 });
 /** Of several targets, an agent would check only one. */
 const singleKind = rule<CheckFields>(
-  "{ ttl } or { interval, http | tcp | grpc }",
+  "ttl, or interval and one of http, tcp, grpc",
   ({ ttl, interval, http, tcp, grpc }) => [ttl, http, tcp, grpc].filter(Boolean).length === 1 && !ttl !== !interval,
 );
 const checkDefinition: Rule<CheckOptions> = (value, name) => singleKind(checkFields(value, name), name);
@@ -132,7 +132,7 @@ export function parseRegistration(given: RegistrationOptions): Definition {
   const [check, checks] = splitChecks(options);
   const own = checks.find((each) => each.ttl && !each.id);
   const { ttl = ttlDefault, deregisterCriticalServiceAfter = deregisterAfterDefault } = { ...options, ...own };
-  const notes = [own?.notes, processTag].filter(Boolean).join(" ");
+  const notes = `${own?.notes ?? ""} ${processTag}`.trim();
   const body = (status: string) => ({
     id,
     name,

@@ -1,6 +1,15 @@
 /** A lock that is held for as long as a function runs. Its lease makes it safe. */
 import { fencingTokenOf, lockFlagValue as flags, lockRetryInterval, sessionTtlDefault } from "../../core/time/lease.ts";
-import { abortSignal, callback, type Duration, duration, type Parsed, period, type Rules } from "../../core/types/rules.ts";
+import {
+  abortSignal,
+  callback,
+  type Duration,
+  duration,
+  integer,
+  type Parsed,
+  period,
+  type Rules,
+} from "../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { ConsulError } from "./errors.ts";
 import { createKv, keyPath, type RawKvPair, type Value } from "./kv.ts";
@@ -70,7 +79,7 @@ async function runLocked<Result>(
   state: { isContender: boolean },
 ): Promise<Result> {
   const { ttl = sessionTtlDefault, wait = Infinity, value } = options;
-  if (ttl > ttlMax) throw new ConsulError("invalid", `options.ttl must be at most ${ttlMax} ms`);
+  parseArgument(integer(1, ttlMax), ttl, "options.ttl");
   const path = keyPath(key);
   const kv = createKv(transport);
   const waiting = linkedAbortController(options.signal);

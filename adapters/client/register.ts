@@ -95,7 +95,7 @@ function joinShutdown(
 ): () => void {
   // An instance on another node may have the same ID.
   const isListed = (checks: readonly { ServiceID: string; Notes: string }[]) =>
-    checks.some((check) => check.ServiceID === id && check.Notes.endsWith(processTag));
+    checks.some((check) => check.ServiceID === id && check.Notes.includes(processTag));
   const listings = watch(transport, pathTo("/v1/health/checks/", name), {}, isListed);
   const untrack = addParticipant(lifecycle, {
     server,

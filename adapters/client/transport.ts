@@ -1,6 +1,6 @@
 /** Requests: their time limit, their token, and the choice of an agent. */
 import { callback, type Duration, listOf, nonEmpty, type Parsed, type Rules, string, timeLimit } from "../../core/types/rules.ts";
-import { abortSignal, boolean, duration, json, mapOf, oneOf, type Rule, typeOf } from "../../core/types/rules.ts";
+import { abortSignal, boolean, duration, json, mapOf, oneOf, type Rule, rule, typeOf } from "../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import { abortable, abortAfter, backOff, linkedAbortController } from "./waiting.ts";
@@ -80,10 +80,10 @@ export const encodeBody: Rule<BodyInit> = (value, name) => {
   return (typeof value === "string" ? string : json)(value, name);
 };
 
-const queryValue: Rule<string | number | boolean | string[] | undefined> = (value, name) => {
-  if (value === undefined || typeof value === "boolean" || Number.isFinite(value)) return value as number | boolean | undefined;
-  return (Array.isArray(value) ? listOf(string) : string)(value, name);
-};
+const absolutePath = rule<string>('a string such as "/v1/status/leader"', (path) => string(path, "path")[0] === "/");
+const queryValue = rule<never>("a string, number or boolean", (value) =>
+  [value ?? []].flat().every((item) => Number.isFinite(item) || typeof item === "string" || typeof item === "boolean"),
+);
 
 export const callRules: Rules<CallOptions> = { signal: abortSignal, datacenter: nonEmpty };
 export const readRules: Rules<ReadOptions> = { ...callRules, consistency: oneOf("stale", "consistent") };
@@ -123,14 +123,13 @@ export function createTransport(options: Parsed<ClientOptions>): Transport {
   const addresses = [options.address || env.CONSUL_HTTP_ADDR || "127.0.0.1:8500"]
     .flat()
     .map((address) => (address.includes("://") ? address : `${scheme}://${address}`).replace(/\/$/, ""));
-  if (addresses.length === 0 || !addresses.every((address) => /^https?:\/\/[^\s?#@]+$/.test(address) && URL.canParse(address)))
+  if (!addresses[0] || !addresses.every((address) => /^https?:\/\/[^\s?#@]+$/.test(address) && URL.canParse(address)))
     throw new ConsulError("invalid", 'An address must look like "host:8500" or "https://host"');
   let current = 0;
 
   const sendTo: Transport["sendTo"] = async (address, path, request) => {
     // Without the slash, the path could continue the name of the host.
-    if (parseArgument(string, path, "path")[0] !== "/")
-      throw new ConsulError("invalid", `The path "${path}" must begin with "/"`);
+    parseArgument(absolutePath, path, "path");
     // The class URL resolves dots and backslashes. A proxy that removes a prefix resolves even
     // escaped slashes. Either would lead to another name.
     const isProxied = /\/\/.+\//.test(address);
@@ -176,7 +175,7 @@ async function exchange<Body>(
   const subject = `${method} ${url.origin}${url.pathname}`;
   for (const [name, values] of Object.entries<unknown>({ dc: datacenter, ...(consistency && { [consistency]: "" }), ...query }))
     for (const value of [values ?? []].flat()) if (value !== false) url.searchParams.append(name, `${value}`);
-  if (body !== undefined && method === "GET") throw new ConsulError("invalid", 'A body needs a method such as "PUT"');
+  if (body !== undefined && method === "GET") throw new ConsulError("invalid", "A body needs a method");
   const init: RequestInit = {
     method,
     body: body === undefined ? null : encodeBody(body, "body"),
@@ -244,6 +243,6 @@ export async function retryUntilAborted<Result>(
  * so that "../acl/tokens" stays a name.
  */
 export function pathTo(route: string, name: string): string {
-  parseArgument(nonEmpty, name, "A key or name");
+  parseArgument(nonEmpty, name, "key or name");
   return `${route}${name.split("/").map(encodeURIComponent).join("/")}`.replace(/\/(?=\/|\.\.?(\/|$))/g, "%2F");
 }

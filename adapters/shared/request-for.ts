@@ -1,5 +1,3 @@
-import { parseArgument } from "../../core/config/arguments.ts";
-import { string } from "../../core/types/rules.ts";
 import { isChangedByUrlParser } from "../../core/go/url.ts";
 import { AgentError } from "../../core/types/errors.ts";
 
@@ -9,9 +7,11 @@ import { AgentError } from "../../core/types/errors.ts";
  */
 export function embeddedAgentRequest(input: string | URL | Request, base = "http://agent", init?: RequestInit): Request {
   // A server such as Hono passes its environment as the second argument, which must change nothing.
-  if (typeof input === "object" && "url" in Object(input))
-    return init?.method || init?.headers || init?.body || init?.signal ? new Request(input, init) : (input as Request);
-  const target = input instanceof URL ? input.href : parseArgument(string, input, "The path");
+  const hasInit = init?.method ?? init?.headers ?? init?.body ?? init?.signal;
+  if ("url" in Object(input)) return hasInit ? new Request(input, init) : (input as Request);
+  const target = input instanceof URL ? input.href : input;
+  if (typeof target !== "string")
+    throw new AgentError("bad-request", { message: "agent.fetch takes a path, a URL or a Request" });
   // The class also drops tabs, the ends of lines, and blanks at the end.
   if (isChangedByUrlParser(target) || /^[^?]*(?:\p{Cc}| $)/u.test(target))
     throw new AgentError("bad-request", {

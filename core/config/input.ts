@@ -13,7 +13,10 @@ export interface ConfigInput extends ConfigSection<""> {
   readonly follow?: SectionKeys<"address" | "token", string> & SectionKeys<"kv_prefixes" | "services", readonly string[]>;
   readonly snapshot_schedule?: SectionKeys<"interval" | "path", string> & {
     readonly retain?: number;
-    readonly s3?: SectionKeys<"endpoint" | "region" | "access_key_id" | "secret_access_key" | "session_token" | "kms_key", string> &
+    readonly s3?: SectionKeys<
+      "endpoint" | "region" | "access_key_id" | "secret_access_key" | "session_token" | "kms_key",
+      string
+    > &
       SectionKeys<"server_side_encryption" | "enable_kms" | "allow_http", boolean>;
   };
 }
@@ -45,7 +48,7 @@ type ConfigValue<Key extends string> = Key extends keyof TypeByKey
 
 interface ValueByType extends Record<"int" | "uint" | "uint64" | "float", number>, Record<"string" | "duration", string> {
   bool: boolean;
-  /** Allows `retry_join: [agent.joinAddress]`. An item that is undefined is rejected at run time. */
+  /** Allows `retry_join: [agent.joinAddress]`. An undefined item is rejected at run time. */
   strings: readonly (string | undefined)[];
   map: Readonly<Record<string, string>>;
   object: object;

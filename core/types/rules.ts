@@ -26,7 +26,7 @@ type SnakeCase<Key> = Key extends `${infer First}${infer Rest}`
 export type InBothCases<Fields> = { readonly [Key in keyof Fields as Key | SnakeCase<Key>]?: Fields[Key] | undefined };
 
 /** Such as "Object", "Array" or "Promise". Unlike `instanceof`, this works across realms. */
-export const typeOf = (value: unknown): string => Object.prototype.toString.call(value).slice("[object ".length, -1);
+export const typeOf = (value: unknown): string => ({}).toString.call(value).slice("[object ".length, -1);
 
 export function rule<Value>(expected: string, accepts: (value: Value) => unknown): Rule<Value> {
   return (value, name) => {
@@ -37,13 +37,13 @@ export function rule<Value>(expected: string, accepts: (value: Value) => unknown
 
 /** UTF-8 cannot hold a lone surrogate. */
 export const string: Rule<string> = rule("a well-formed string", (value) => typeof value === "string" && !/\p{Cs}/u.test(value));
-export const nonEmpty: Rule<string> = (value, name) => rule<string>("a non-empty string", Boolean)(string(value, name), name);
-export const boolean: Rule<boolean> = rule("true or false", (value) => typeof value === "boolean");
+export const nonEmpty: Rule<string> = (value, name) => rule<string>("non-empty", Boolean)(string(value, name), name);
+export const boolean: Rule<boolean> = rule("a boolean", (value) => typeof value === "boolean");
 export const callback: Rule<() => never> = rule("a function", (value) => typeof value === "function");
 export const abortSignal: Rule<never> = rule("an AbortSignal", (value) => Object(value).throwIfAborted);
-export const object: Rule<Record<string, unknown>> = rule("a plain object", (value) => typeOf(value) === "Object");
+export const object: Rule<Record<string, unknown>> = rule("an object", (value) => typeOf(value) === "Object");
 
-export function integer(min = 0, max: number = Number.MAX_SAFE_INTEGER): Rule<number> {
+export function integer(min = 0, max: number = 2 ** 53): Rule<number> {
   return rule(`an integer from ${min} to ${max}`, (value) => Number.isInteger(value) && value >= min && value <= max);
 }
 
@@ -53,7 +53,7 @@ export function oneOf<const Value>(...values: readonly Value[]): Rule<Value> {
 
 export function listOf<Item>(item: Rule<Item>): Rule<Item[]> {
   return (value, name) =>
-    Array.from(rule<unknown[]>("an array", Array.isArray)(value, name), (given, at) => item(given, `${name}[${at}]`));
+    [...rule<unknown[]>("an array", Array.isArray)(value, name)].map((given, at) => item(given, `${name}[${at}]`));
 }
 
 export function mapOf<Item>(item: Rule<Item>): Rule<Record<string, Item>> {
@@ -63,11 +63,11 @@ export function mapOf<Item>(item: Rule<Item>): Rule<Record<string, Item>> {
 
 /** Also takes digits, as an environment variable has them. */
 export const port: Rule<number> = (value, name) =>
-  integer(0, 65_535)(typeof value === "string" && /^\d+$/.test(value) ? Number(value) : value, name);
+  integer(0, 65_535)(typeof value === "string" && /^\d+$/.test(value) ? +value : value, name);
 
 /** For an option whose absence is dangerous: an unset variable does not count as leaving it out. */
 export function defined<Value>(inner: Rule<Value>): Rule<Value> {
-  return Object.assign(inner.bind(undefined), { rejectsUndefined: true });
+  return Object.assign((value: unknown, name: string) => inner(value, name), { rejectsUndefined: true });
 }
 
 const millisPerUnit = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
@@ -76,7 +76,7 @@ const millisPerUnit = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 export const duration: Rule<number> = (value, name) => {
   let sum = 0;
   const add = (_: string, amount: string, unit: keyof typeof millisPerUnit): string => {
-    sum += Number(amount) * millisPerUnit[unit];
+    sum += +amount * millisPerUnit[unit];
     return "";
   };
   if (value && typeof value === "string" && !value.replace(/(\d*\.?\d+)(ms|s|m|h)/gy, add)) return sum;
@@ -92,10 +92,7 @@ const periodMin = 100;
 /** A finite duration. A very short one needs its unit. */
 export const period: Rule<number> = (value, name) => {
   const isPlausible = (millis: number) => typeof value === "string" || (millis >= periodMin && millis < Infinity);
-  return rule(`finite and at least ${periodMin} milliseconds, or a string such as "10s"`, isPlausible)(
-    timeLimit(value, name),
-    name,
-  );
+  return rule(`finite, from ${periodMin} milliseconds, or a string such as "10s"`, isPlausible)(timeLimit(value, name), name);
 };
 
 /** Like `JSON.stringify`, but rejects a value that this would drop or empty, such as a Map. */
@@ -133,12 +130,12 @@ export function optionsOf<Options>(rules: Rules<Options>): Rule<Parsed<Options>>
 }
 
 /** The names that other clients of Consul use. */
-const synonyms: Readonly<Record<string, string>> = { dc: "datacenter", host: "address", port: "address", stale: "consistency" };
+const synonyms: Readonly<Record<string, string>> = { dc: "datacenter", host: "address" };
 
 /** The name with the fewest letters that only one of the two has. */
 export function nearestName(wrong: string, known: readonly string[]): string | undefined {
-  const word = `${synonyms[wrong] ?? wrong}`.toLowerCase();
+  const word = `${synonyms[wrong] ?? wrong}`.toUpperCase();
   const distance = (name: string): number =>
     [...word, ...name].filter((letter) => word.includes(letter) !== name.includes(letter)).length;
-  return known.toSorted((left, right) => distance(left.toLowerCase()) - distance(right.toLowerCase()))[0];
+  return [...known].sort((left, right) => distance(left.toUpperCase()) - distance(right.toUpperCase()))[0];
 }

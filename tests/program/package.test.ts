@@ -165,6 +165,32 @@ const unnamed: Plugin = { setup() {} };
     assert.equal(code, 0, stderr);
   });
 
+  it("the npm package exports the client's types from both entries, and a misspelt key of config does not compile", () => {
+    const types = `CallOptions, Caller, CheckOptions, Client, ClientOptions, ConnectOptions, DeleteOptions, Duration, Entry,
+FetchClient, FetchClientOptions, Handler, HttpServer, Instance, Kv, LockOptions, ReadOptions, Registration, RegistrationOptions,
+RequestOptions, ServeOptions, Server, ServerRegistrationOptions, Service, ServiceOptions, Upstream, Value, Watch, WatchOptions,
+Work, WriteOptions`;
+    for (const entry of ["client", "fetch"])
+      writeFileSync(join(app, `${entry}-types.ts`), `export type { ${types} } from "proconsul/${entry}";`);
+    const wrong = [
+      'createAgent({ config: { node_nmae: "a" } })',
+      'createAgent({ config: { server: "false" } })',
+      'createAgent({ config: { services: [{ name: "a", check: { tll: "1s" } }] } })',
+      'createAgent({ config: { kv_history: { prefixes: [{ prefx: "a" }] } } })',
+      'createCluster({ config: { tls: { defaults: { ca_fiel: "a" } } } })',
+      'createWebAgent({ config: { acl: { tokens: { agnet: "a" } } } })',
+      '({ CONSUL_LOCAL_CONFIG: { follow: { adress: "a" } } }) satisfies Partial<ConsulVariables>',
+    ];
+    const source = `import { createAgent, createCluster } from "proconsul";
+import type { ConsulVariables } from "proconsul/edge";
+import { createAgent as createWebAgent } from "proconsul/web";
+declare module "proconsul" { interface ConfigInput { racks?: object } }
+createAgent({ config: { racks: {}, ui_config: { enabled: true }, tls: { https: { ca_file: "a" } } } });
+${wrong.map((line) => `// @ts-expect-error\n${line};`).join("\n")}`;
+    writeFileSync(join(app, "config-types.ts"), source);
+    compile("--noEmit", "client-types.ts", "fetch-types.ts", "config-types.ts");
+  });
+
   for (const [location, guide] of Object.entries({
     "the client guide": examples("docs/guides/client.md").join("\n"),
     "the embedding guide": embedding.find((code) => code.includes("createClient")) as string,

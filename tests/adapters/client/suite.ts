@@ -67,6 +67,37 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     same([text, await kv.delete("count", { cas: index - 1 }), await kv.delete("count", { cas: index })], ["7", false, true]);
   },
 
+  async "proconsul/client KV stores a Blob, and keeps a value when the function of kv.update returns nothing"({ kv }) {
+    await kv.put("blob", new Blob(["hello"]));
+    same([await codeOf(kv.update("blob", () => undefined as never)), (await kv.get("blob"))?.text], ["invalid", "hello"]);
+  },
+
+  async "proconsul/client register() sends weights and check definitions, and updates a TTL check without an ID"(consul) {
+    const common = { interval: "1h", timeout: 1500, tls_skip_verify: true, successBeforePassing: 1, failuresBeforeCritical: 2 };
+    const checks = [
+      { ...common, id: "by-http", http: `http://${deadAddress}`, method: "POST", header: { a: ["b"] }, body: "c" },
+      { ...common, id: "by-tcp", tcp: deadAddress, deregisterCriticalServiceAfter: "2h" },
+      { ...common, id: "by-grpc", grpc: deadAddress, grpcUseTls: true },
+    ];
+    const options = { name: "checked", port: "80", weights: { passing: 5 }, check: { ttl: "1h" }, checks };
+    const { id, deregister } = await consul.register({ ...options, deregisterCriticalServiceAfter: "never" });
+    const listed = await consul.request<Record<string, { Type: string; Status: string }>>("/v1/agent/checks");
+    same([...checks.map(({ id }) => listed[id]?.Type), listed[`service:${id}`]?.Status], ["http", "tcp", "grpc", "passing"]);
+    const { Port, Weights } = await consul.request<Record<string, unknown>>(`/v1/agent/service/${id}`);
+    same([Port, Weights], [80, { Passing: 5, Warning: 1 }]);
+    await deregister();
+  },
+
+  async "proconsul/client register() counts a failed Response, an Error and null from its check as critical"(consul) {
+    const failures = [new Response(null, { status: 500 }), new Error("down"), null, "critical"];
+    for (const [status, results] of Object.entries({ critical: failures, passing: [new Response(), undefined, "PONG"] }))
+      for (const result of results) {
+        const { id, deregister } = await consul.register({ name: "result", ttl: "1h", check: () => result });
+        same((await consul.request<Record<string, { Status: string }>>("/v1/agent/checks"))[`service:${id}`]?.Status, status);
+        await deregister();
+      }
+  },
+
   async "proconsul/client reports invalid paths, unknown datacenters and missing instances by error code"(consul) {
     same(await codeOf(consul.kv.put("", "")), "invalid");
     for (const path of ["/v1/kv/a//b", "/v1/kv/../agent/self", "/v1/kv/a/%2E", "/v1/kv/a\\b", "/v1/kv/a#b"])

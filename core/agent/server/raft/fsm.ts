@@ -28,14 +28,16 @@ const bytesBetween = 256 * 1024;
 
 /** Encodes a command for the log. Throws `bad-request`. */
 export function encodeCommand(command: Command): Bytes {
-  if (command.kind === "kv") checkFlags(command.op);
-  else if (command.kind === "txn") for (const op of command.ops) if (op.on === "kv") checkFlags(op);
+  if (command.kind === "kv") checkKvOp(command.op);
+  else if (command.kind === "txn") for (const op of command.ops) if (op.on === "kv") checkKvOp(op);
   // The log keeps these bytes. As a view, they would keep a whole buffer of other messages alive.
   return encodeToScratch(command, commandDepthMax).slice();
 }
 
 /** Plugins and embedding programs write commands themselves, and the type allows -1 and 0.5. */
-function checkFlags(op: KvOp | Extract<TxnOp, { on: "kv" }>): void {
+function checkKvOp(op: KvOp | Extract<TxnOp, { on: "kv" }>): void {
+  if (typeof ("prefix" in op ? op.prefix : op.key) !== "string" || ("value" in op && !ArrayBuffer.isView(op.value)))
+    throw badRequest("A key must be a string, and its value a Uint8Array");
   if ("flags" in op && !isUint64(op.flags))
     throw badRequest(`The flags of ${goQuote(op.key)} must be a whole number from 0 to 2^64-1`);
 }
