@@ -3,6 +3,7 @@ import { isAscii } from "node:buffer";
 import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { build } from "esbuild";
+import { minify } from "terser";
 import { common } from "./build-options.mjs";
 import { root } from "./setup/process.mjs";
 
@@ -50,11 +51,17 @@ await build({
 });
 const portable = { ...common, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} };
 await build({ ...portable, entryPoints: { rendezvous: "plugins/auto-join/rendezvous/extension.ts" } });
-await build({
-  ...portable,
-  entryPoints: { client: "adapters/client/client.ts", fetch: "adapters/client/fetch/fetch.ts" },
-  minify: true,
-});
+await build({ ...portable, entryPoints: { fetch: "adapters/client/fetch/fetch.ts" }, minify: true });
+// The client must stay under 7 KB gzipped. Terser saves 350 bytes, and shorter names of properties
+// 130. List only names that no user, agent or platform sees.
+const internalNames = `rejectsUndefined sendTo failOver report addresses send trackWatch participants onChange closing isClosed
+  isContender lifecycle transport client clock monotonic after cancel create renew onExtended onEnded verify options server`;
+const mangleProps = new RegExp(`^(${internalNames.split(/\s+/).join("|")})$`);
+// Node, Bun and Deno load client-mesh.mjs, so this build needs none of their modules.
+const define = { "globalThis.process.getBuiltinModule": "undefined" };
+await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true, mangleProps, define });
+const minified = await minify(readFileSync("dist.new/client.mjs", "utf8"), { module: true, ecma: 2020, compress: { passes: 3 } });
+writeFileSync("dist.new/client.mjs", minified.code);
 const { metafile } = await build({
   ...common,
   metafile: true,

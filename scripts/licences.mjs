@@ -62,7 +62,9 @@ ${licences((path, entry) => path === library || isInDist(path, entry))}`;
   throw new Error("the executable has no runtime whose licence is known; scripts/executable builds one");
 }
 
-const isInDist = (path, { dev, optional }) => !dev && !optional && path !== "node_modules/esbuild";
+/** The two minifiers, and the dependencies of Terser. */
+const buildTools = /^node_modules\/(esbuild|terser|@jridgewell|acorn|buffer-from|source-map|source-map-support)(\/|$)/;
+const isInDist = (path, { dev, optional }) => !dev && !optional && !buildTools.test(path);
 
 /**
  * The text with the licences of libraries: by default, of all that dist/ contains. `isBundled` gets
