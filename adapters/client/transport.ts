@@ -75,7 +75,7 @@ export interface RequestOptions extends WatchOptions {
 }
 
 /** Text and bytes stay as they are, and everything else becomes JSON. */
-export const encodeBody: Rule<BodyInit> = (value, name) => {
+export const encodeBody: Rule<NonNullable<RequestInit["body"]>> = (value, name) => {
   if (ArrayBuffer.isView(value) || ["ArrayBuffer", "Blob", "File"].includes(typeOf(value))) return value as BodyInit;
   return (typeof value === "string" ? string : json)(value, name);
 };

@@ -153,7 +153,7 @@ const plugin: Plugin = { name: "wrong", setup: ({ extend }) => extend<Route>(htt
 const agent = await createAgent({ listen: "none", plugins: [plugin] });
 const status: number = (await agent.fetch("/v1/wrong")).status; // 404 when the agent knows the class; 500 for any other
 await agent.stop();
-const refused: unknown = await createAgent({ config: { ports: "none" } }).catch((error: unknown) => error);
+const refused: unknown = await createAgent({ config: { ports: "none" as never } }).catch((error: unknown) => error);
 console.log(status, refused instanceof AgentError && refused.code);
 // @ts-expect-error A plugin needs a name.
 const unnamed: Plugin = { setup() {} };

@@ -92,7 +92,7 @@ describe("the balancer of proconsul/fetch", () => {
   it("consul.fetch rejects options that it would not follow, and takes a Request in their place", async () => {
     using site = createSite(agent.url!);
     await site.start("echo", "echo", {}, (request, response) => request.pipe(response));
-    await assert.rejects(site.said("http://echo/", { timeout: 1 } as never), /Did you mean "requestTimeout"/);
+    await assert.rejects(site.said("http://echo/", { timeout: 1 } as never), /nearest is "requestTimeout"/);
     for (const init of [
       { json: {} },
       { method: "POST", body: { a: 1 } },

@@ -159,7 +159,11 @@ function fractionOf(text: string): number {
 let source: string | undefined;
 
 /** The values that the hash policies name. Undefined if the request has none of them. */
-export function hashKeyOf(balancer: LoadBalancer | undefined, url: URL, given: HeadersInit | undefined): string | undefined {
+export function hashKeyOf(
+  balancer: LoadBalancer | undefined,
+  url: URL,
+  given: RequestInit["headers"] | undefined,
+): string | undefined {
   if (!balancer?.HashPolicies) return undefined;
   const headers = new Headers(given);
   const values: string[] = [];
