@@ -60,7 +60,11 @@ const mangleProps = new RegExp(`^(${internalNames.split(/\s+/).join("|")})$`);
 // Node, Bun and Deno load client-mesh.mjs, so this build needs none of their modules.
 const define = { "globalThis.process.getBuiltinModule": "undefined" };
 await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true, mangleProps, define });
-const minified = await minify(readFileSync("dist.new/client.mjs", "utf8"), { module: true, ecma: 2020, compress: { passes: 3 } });
+const minified = await minify(readFileSync("dist.new/client.mjs", "utf8"), {
+  module: true,
+  ecma: 2020,
+  compress: { passes: 3, lhs_constants: false },
+});
 writeFileSync("dist.new/client.mjs", minified.code);
 const { metafile } = await build({
   ...common,

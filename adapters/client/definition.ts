@@ -127,19 +127,18 @@ interface Definition {
 /** Throws "invalid". Agents read the keys of a body in any letter case. */
 export function parseRegistration(given: RegistrationOptions): Definition {
   const options = parseOptions(registrationRules, given);
-  const { name, address, port, tags, meta, id = [name, address, port, processTag].filter(Boolean).join("-") } = options;
+  const { name, address, port, id = [name, address, port, processTag].filter(Boolean).join("-") } = options;
   parseArgument(nonEmpty, name, "options.name");
   const [check, checks] = splitChecks(options);
   const own = checks.find((each) => each.ttl && !each.id);
   const { ttl = ttlDefault, deregisterCriticalServiceAfter = deregisterAfterDefault } = { ...options, ...own };
-  const notes = `${own?.notes ?? ""} ${processTag}`.trim();
+  const notes = own?.notes ? `${own.notes} ${processTag}` : processTag;
   const body = (status: string) => ({
+    ...options,
     id,
-    name,
-    address,
-    port,
-    tags,
-    meta,
+    // These two belong to the check.
+    ttl: undefined,
+    deregisterCriticalServiceAfter: undefined,
     weights: { passing: 1, warning: 1, ...options.weights },
     check: checkBody({ ...own, id: `service:${id}`, notes, status, ttl, deregisterCriticalServiceAfter }),
     checks: checks.filter((each) => each !== own).map(checkBody),

@@ -1,6 +1,6 @@
 /** Requests: their time limit, their token, and the choice of an agent. */
 import { callback, type Duration, listOf, nonEmpty, type Parsed, type Rules, string, timeLimit } from "../../core/types/rules.ts";
-import { abortSignal, boolean, duration, json, mapOf, oneOf, type Rule, rule, typeOf } from "../../core/types/rules.ts";
+import { abortSignal, boolean, duration, json, mapOf, oneOf, type Rule, rule } from "../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import { abortable, abortAfter, backOff, linkedAbortController } from "./waiting.ts";
@@ -76,12 +76,12 @@ export interface RequestOptions extends WatchOptions {
 
 /** Text and bytes stay as they are, and everything else becomes JSON. */
 export const encodeBody: Rule<NonNullable<RequestInit["body"]>> = (value, name) => {
-  if (ArrayBuffer.isView(value) || ["ArrayBuffer", "Blob", "File"].includes(typeOf(value))) return value as BodyInit;
+  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer || value instanceof Blob) return value as BodyInit;
   return (typeof value === "string" ? string : json)(value, name);
 };
 
 const absolutePath = rule<string>('a string such as "/v1/status/leader"', (path) => string(path, "path")[0] === "/");
-const queryValue = rule<never>("a string, number or boolean", (value) =>
+const queryValue = rule<never>("a string or a number", (value) =>
   [value ?? []].flat().every((item) => Number.isFinite(item) || typeof item === "string" || typeof item === "boolean"),
 );
 
@@ -124,7 +124,7 @@ export function createTransport(options: Parsed<ClientOptions>): Transport {
     .flat()
     .map((address) => (address.includes("://") ? address : `${scheme}://${address}`).replace(/\/$/, ""));
   if (!addresses[0] || !addresses.every((address) => /^https?:\/\/[^\s?#@]+$/.test(address) && URL.canParse(address)))
-    throw new ConsulError("invalid", 'An address must look like "host:8500" or "https://host"');
+    throw new ConsulError("invalid", 'address must be a string such as "host:8500" or "https://host"');
   let current = 0;
 
   const sendTo: Transport["sendTo"] = async (address, path, request) => {
@@ -175,7 +175,7 @@ async function exchange<Body>(
   const subject = `${method} ${url.origin}${url.pathname}`;
   for (const [name, values] of Object.entries<unknown>({ dc: datacenter, ...(consistency && { [consistency]: "" }), ...query }))
     for (const value of [values ?? []].flat()) if (value !== false) url.searchParams.append(name, `${value}`);
-  if (body !== undefined && method === "GET") throw new ConsulError("invalid", "A body needs a method");
+  if (body && method === "GET") throw new ConsulError("invalid", "A body needs a method");
   const init: RequestInit = {
     method,
     body: body === undefined ? null : encodeBody(body, "body"),
@@ -216,7 +216,7 @@ async function headersOf(token: ClientOptions["token"] = ""): Promise<Record<str
   const secret = parseArgument(string, typeof token === "function" ? await token() : token, "token").trim();
   if (!secret) return {};
   // `fetch` would quote such a token in its error, and so put it into logs.
-  if (/[^ -~]/.test(secret)) throw new ConsulError("invalid", "A token must be one line of ASCII");
+  if (/[^ -~]/.test(secret)) throw new ConsulError("invalid", "token must be one line of ASCII");
   return { "X-Consul-Token": secret };
 }
 

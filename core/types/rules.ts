@@ -43,32 +43,29 @@ export const callback: Rule<() => never> = rule("a function", (value) => typeof 
 export const abortSignal: Rule<never> = rule("an AbortSignal", (value) => Object(value).throwIfAborted);
 export const object: Rule<Record<string, unknown>> = rule("an object", (value) => typeOf(value) === "Object");
 
-export function integer(min = 0, max: number = 2 ** 53): Rule<number> {
-  return rule(`an integer from ${min} to ${max}`, (value) => Number.isInteger(value) && value >= min && value <= max);
-}
+export const integer = (min = 0, max: number = Infinity): Rule<number> =>
+  rule(`an integer from ${min} to ${max}`, (value) => Number.isInteger(value) && value >= min && value <= max);
 
-export function oneOf<const Value>(...values: readonly Value[]): Rule<Value> {
-  return rule(`one of ${values.join(", ")}`, (value) => values.includes(value));
-}
+export const oneOf = <const Value>(...values: readonly Value[]): Rule<Value> =>
+  rule(`one of ${values.join(", ")}`, (value) => values.includes(value));
 
-export function listOf<Item>(item: Rule<Item>): Rule<Item[]> {
-  return (value, name) =>
+export const listOf =
+  <Item>(item: Rule<Item>): Rule<Item[]> =>
+  (value, name) =>
     [...rule<unknown[]>("an array", Array.isArray)(value, name)].map((given, at) => item(given, `${name}[${at}]`));
-}
 
-export function mapOf<Item>(item: Rule<Item>): Rule<Record<string, Item>> {
-  return (value, name) =>
+export const mapOf =
+  <Item>(item: Rule<Item>): Rule<Record<string, Item>> =>
+  (value, name) =>
     Object.fromEntries(Object.entries(object(value, name)).map(([key, given]) => [key, item(given, `${name}.${key}`)]));
-}
 
 /** Also takes digits, as an environment variable has them. */
 export const port: Rule<number> = (value, name) =>
   integer(0, 65_535)(typeof value === "string" && /^\d+$/.test(value) ? +value : value, name);
 
 /** For an option whose absence is dangerous: an unset variable does not count as leaving it out. */
-export function defined<Value>(inner: Rule<Value>): Rule<Value> {
-  return Object.assign((value: unknown, name: string) => inner(value, name), { rejectsUndefined: true });
-}
+export const defined = <Value>(inner: Rule<Value>): Rule<Value> =>
+  Object.assign((value: unknown, name: string) => inner(value, name), { rejectsUndefined: true });
 
 const millisPerUnit = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 
@@ -79,7 +76,7 @@ export const duration: Rule<number> = (value, name) => {
     sum += +amount * millisPerUnit[unit];
     return "";
   };
-  if (value && typeof value === "string" && !value.replace(/(\d*\.?\d+)(ms|s|m|h)/gy, add)) return sum;
+  if (value && typeof value === "string" && !value.replace(/(\d*\.?\d+)(ms|s|m|h)/g, add)) return sum;
   return rule<number>('milliseconds, or a string such as "10s"', (given) => typeof given === "number" && given >= 0)(value, name);
 };
 
