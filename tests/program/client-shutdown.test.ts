@@ -17,7 +17,7 @@ import { waitFor, waitLimit } from "../support/wait-limit.ts";
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 
 /** After `freezeCatalog()`, the catalog seems to list a removed instance until the key "go". */
-const prelude = `import { createServer } from "node:http";
+const commonSource = `import { createServer } from "node:http";
 import { createClient } from "${root}/dist/fetch-mesh.mjs";
 import * as plain from "${root}/dist/client-mesh.mjs";
 const name = process.env.NAME;
@@ -44,7 +44,7 @@ const children: ChildProcess[] = [];
 function start(source: string, name = `service${children.length}`) {
   const cwd = temporaryFolder();
   for (const file of ["node_modules", "package.json"]) symlinkSync(join(root, file), join(cwd, file));
-  writeFileSync(join(cwd, "main.mjs"), prelude + source);
+  writeFileSync(join(cwd, "main.mjs"), commonSource + source);
   const [command, ...flags] = runtimeCommand();
   const env = { ...process.env, NAME: name, NO_COLOR: "1", CONSUL_HTTP_ADDR: `127.0.0.1:${agent.ports.http}` };
   const child = spawn(command, [...flags, "main.mjs"], { cwd, env });

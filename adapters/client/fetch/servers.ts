@@ -72,7 +72,7 @@ export async function registerHttpServer(
   }
 }
 
-/** An Express app has no reference to its server. Only the runtime's list of handles leads to it. */
+/** An Express app has no reference to its server. Only the runtime's handles lead to it. */
 async function findServerOf(app: AnyServer): Promise<AnyServer | undefined> {
   // `listen` with an address binds in a later tick.
   await pause(0);
