@@ -39,7 +39,9 @@ const stopTraffic = sendTraffic(consul, {
 async function step(title, change) {
   console.log(`\n${title}`);
   await change();
-  await sleep(process.stdout.isTTY ? 3000 : 500);
+  // In a terminal, a step lasts long enough to be read.
+  const enough = results.length + (process.stdout.isTTY ? 600 : 100);
+  while (results.length < enough) await sleep(50);
   const all = results.splice(0);
   const served = all.filter(({ error }) => !error);
   for (const name of services) {
