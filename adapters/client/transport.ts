@@ -18,7 +18,7 @@ export interface ClientOptions {
   readonly address?: string | readonly string[] | undefined;
   /** A function is asked before each request, so that a token can be replaced. */
   readonly token?: string | (() => string | Promise<string>) | undefined;
-  /** Replaces the global `fetch`, for example with that of an embedded agent. */
+  /** Sends the requests to agents, for example the `fetch` of an embedded agent. */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /** The time that one agent has for one answer. Default: 10 s. */
   readonly timeout?: Duration;

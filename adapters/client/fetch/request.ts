@@ -67,7 +67,8 @@ function withHeaderModifiers(response: Response, { changes }: RoutePlan): Respon
   if (!changes.some(({ ResponseHeaders }) => ResponseHeaders)) return response;
   const { body, status, statusText } = response;
   const headers = applyHeaderModifiers(response.headers, changes, "ResponseHeaders");
-  return new Response([204, 205, 304].includes(status) ? null : body, { status, statusText, headers });
+  const changed = new Response([204, 205, 304].includes(status) ? null : body, { status, statusText, headers });
+  return Object.defineProperty(changed, "url", { value: response.url });
 }
 
 function isRetryableStatus({ destination }: RoutePlan, status: number): boolean {

@@ -1,6 +1,9 @@
 /**
  * Keeps connections between requests. `http.Agent` does not fit: it knows no HTTP/2, and the
  * runtimes attach their proxies and their silent repeats to it.
+ *
+ *   pool.ts ─► request.ts ─► exchange.ts ─► response.ts
+ *      └─────► dial.ts ─► http1.ts or http2.ts
  */
 import { setMaxListeners } from "node:events";
 import { clearInterval, setInterval } from "node:timers";
