@@ -22,6 +22,11 @@ const nodeStream = lazyBuiltin<typeof import("node:stream")>("node:stream");
 /** The same as Consul's `limits.https_handshake_timeout` and `rpc_handshake_timeout`. */
 const handshakeTimeoutDefault: Millis = 5_000;
 
+export interface ClientTlsOptions extends TlsOptions {
+  /** `serverName` is only sent, because `rejectReason` checks the names. */
+  readonly skipsNameCheck?: boolean;
+}
+
 export function handshakeTimeoutOf(options: TlsOptions): Millis {
   return options.timeout || handshakeTimeoutDefault;
 }
@@ -125,7 +130,11 @@ async function verifiedPeer(
   }
 }
 
-function clientHandshake(dependencies: Duplex, options: TlsOptions, trusted: TrustedCaLists | undefined): Promise<TLSSocket> {
+function clientHandshake(
+  dependencies: Duplex,
+  options: ClientTlsOptions,
+  trusted: TrustedCaLists | undefined,
+): Promise<TLSSocket> {
   const { serverName, verifyPeer } = options;
   return new Promise((resolve, reject) => {
     const socket = tls().connect({

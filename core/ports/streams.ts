@@ -74,8 +74,6 @@ export interface TlsOptions {
   readonly certificatePem?: string;
   readonly keyPem?: string;
   readonly serverName?: string;
-  /** `serverName` is only sent, because `rejectReason` checks the names. */
-  readonly skipsNameCheck?: boolean;
   /** The protocols that this side offers to speak (ALPN), most wanted first. May be empty. */
   readonly protocols?: readonly string[];
   /** Refuses a peer without a certificate signed by `caPem`. */

@@ -1,4 +1,4 @@
-/** `proconsul/fetch` on Node, Bun and Deno: adapters/client/fetch, over node:http and with mutual TLS. */
+/** `proconsul/fetch` on Node, Bun and Deno: calls over node:http and with mutual TLS. */
 import type { Agent } from "node:http";
 import { subscribe } from "node:diagnostics_channel";
 import { createFetchClient } from "../fetch/client.ts";

@@ -1,7 +1,7 @@
 /** Sends the attempts of `proconsul/fetch` on Node, Bun and Deno. They never take a proxy. */
 import type { Socket } from "node:net";
 import type { ConnectService } from "../../../core/connect/mesh/mesh.ts";
-import type { TlsOptions } from "../../../core/ports/mod.ts";
+import type { ClientTlsOptions } from "../../node-api/tls.ts";
 import { pickOptions } from "../arguments.ts";
 import { runDetached } from "../context.ts";
 import { unlessAborted } from "../fetch/call.ts";
@@ -63,7 +63,7 @@ function tlsRoute(destination: Destination, { ca = [], cert, key, servername }: 
   const names = servername
     ? [servername]
     : [address, service, `${service}.service.consul`, `${service}.service.${datacenter}.consul`];
-  const options: TlsOptions = {
+  const options: ClientTlsOptions = {
     caPem: [ca].flat(),
     ...(cert && key && { certificatePem: cert, keyPem: key }),
     serverName: servername ?? address,
