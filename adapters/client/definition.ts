@@ -9,8 +9,15 @@ import {
   listOf,
   mapOf,
   nonEmpty,
+  oneOf,
+  optionsOf,
+  period,
+  port,
+  type Rule,
+  type Rules,
+  rule,
+  string,
 } from "../../core/types/rules.ts";
-import { oneOf, optionsOf, period, port, type Rule, type Rules, rule, string } from "../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 
 const ttlDefault = 15_000;

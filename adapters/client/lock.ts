@@ -47,12 +47,10 @@ export async function lock<Result>(
   parseArgument(callback, work, "work");
   const options = parseOptions(lockRules, given);
   const stopping = linkedAbortController(options.signal);
-  const state = { isContender: false };
   if (lifecycle.isClosed) stopping.abort();
-  const running = runLocked(transport, key, work, { ...options, signal: stopping.signal }, state);
+  const running = runLocked(transport, key, work, { ...options, signal: stopping.signal });
   const remove = addParticipant(lifecycle, {
-    // Other calls go on for now, because a request that is being served may depend on them.
-    prepare: () => state.isContender && stopping.abort(),
+    // Waiting ends no earlier than work, because a request that is being served may depend on it.
     abort() {
       stopping.abort();
       return Promise.allSettled([running]);
@@ -70,13 +68,11 @@ export async function lock<Result>(
   }
 }
 
-/** Sets `isContender` while it waits for another holder without a limit. */
 async function runLocked<Result>(
   transport: Transport,
   key: string,
   work: Work<Result>,
   options: Parsed<LockOptions>,
-  state: { isContender: boolean },
 ): Promise<Result> {
   const { ttl = sessionTtlDefault, wait = Infinity, value } = options;
   parseArgument(integer(1, ttlMax), ttl, "options.ttl");
@@ -91,7 +87,6 @@ async function runLocked<Result>(
       await transport.send(path, { ...sessionWriteOptions, query: { acquire: session, flags }, body: value, signal });
       const entry = await kv.get(key, { consistency: "consistent", signal });
       const fence = fencingTokenOf(session, entry);
-      state.isContender = fence === undefined && wait === Infinity;
       if (fence !== undefined) return fence;
       if (!hasWaited && wait < Infinity)
         abortAfter(waiting, wait, () => new ConsulError("contended", `The lock "${key}" is taken`));

@@ -1,6 +1,22 @@
 /** Requests: their time limit, their token, and the choice of an agent. */
-import { callback, type Duration, listOf, nonEmpty, type Parsed, type Rules, string, timeLimit } from "../../core/types/rules.ts";
-import { abortSignal, boolean, duration, json, mapOf, oneOf, type Rule, rule } from "../../core/types/rules.ts";
+import {
+  callback,
+  type Duration,
+  listOf,
+  nonEmpty,
+  type Parsed,
+  type Rules,
+  string,
+  timeLimit,
+  abortSignal,
+  boolean,
+  duration,
+  json,
+  mapOf,
+  oneOf,
+  type Rule,
+  rule,
+} from "../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import { abortable, abortAfter, backOff, linkedAbortController } from "./waiting.ts";

@@ -162,20 +162,22 @@ describe("the graceful shutdown of the client", () => {
     assert.deepEqual([await program.ended(), await program.isLocked()], [[130, "leading", "aborted"], false]);
   });
 
-  it("a contender for a lock withdraws at SIGTERM, and a second signal exits at once", async () => {
-    await consul.lock("contended", async () => {
-      const program = start(`const client = plain.createClient({ ...options, shutdownDelay: "1h", fetch(url, init) {
-          if (/index=|destroy/.test(url)) console.log(url);
+  it("a lock that is awaited at SIGTERM can still be taken, and a second signal exits at once", async () => {
+    const program = await consul.lock("contended", async () => {
+      const waiter = start(`const client = plain.createClient({ ...options, shutdownDelay: "1h", fetch(url, init) {
+          if (/index=|deregister/.test(url)) console.log(url);
           return fetch(url, init);
         } });
         await client.register({ name, port: 80 });
         await client.lock("contended", lead);`);
-      await program.said("index=");
-      program.kill();
-      await program.said("session/destroy");
-      await waitFor(async () => !program.kill("SIGINT"), Boolean);
-      assert.equal((await program.ended())[0], 130);
+      await waiter.said("index=");
+      waiter.kill();
+      await waiter.said("deregister");
+      return waiter;
     });
+    await program.said("leading");
+    await waitFor(async () => !program.kill("SIGINT"), Boolean);
+    assert.equal((await program.ended())[0], 130);
   });
 
   it("close() inside the work of a lock ends at shutdownTimeout, and keeps the lock until the work ends", async () => {

@@ -1,4 +1,4 @@
-/** Calls by service name through axios, got, ws, undici, grpc-js and redis, as they are published. */
+/** Calls by service name through axios, got, ws, undici, grpc-js and redis. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";

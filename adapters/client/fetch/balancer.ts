@@ -1,6 +1,6 @@
 /**
- * Load balancing, outlier detection and the retry budget. The constants are Envoy's defaults, except
- * for the times of an ejection, which are shorter.
+ * Load balancing, outlier detection and the retry budget. The constants are Envoy's defaults,
+ * except for the times of an ejection, which are shorter.
  */
 import { crc32 } from "../../../core/codec/checksums.ts";
 import type { LoadBalancer } from "../../../core/connect/config-entries.ts";
@@ -54,7 +54,7 @@ export class Endpoint {
   }
 }
 
-/** `endpoints` are the healthy ones of a target. Returns the time of an ejection, if one begins. */
+/** `endpoints` are the healthy ones of a target. Returns the time of a new ejection. */
 export function recordOutcome(endpoints: readonly Endpoint[], endpoint: Endpoint, outcome: Outcome): number | undefined {
   if (outcome === "cancelled") return undefined;
   endpoint.isUnreachable = outcome === "connect-failure";
@@ -78,7 +78,7 @@ export function recordOutcome(endpoints: readonly Endpoint[], endpoint: Endpoint
   return duration;
 }
 
-/** The endpoints that may get the next attempt of a call which has failed at those in `tried`. */
+/** The endpoints that may get the next attempt of a call which has failed at `tried`. */
 export function availableEndpoints(endpoints: readonly Endpoint[], tried: readonly Endpoint[]): Endpoint[] {
   const now = performance.now();
   const remaining = endpoints.filter(({ ejectedUntil }) => ejectedUntil <= now);

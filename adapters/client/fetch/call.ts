@@ -10,7 +10,7 @@ import { AttemptError } from "./sending.ts";
 const retriesDefault = 3;
 /** Bounds `NumRetries`, and apart from that the instances which a call skips as unreachable. */
 const retriesMax = 10;
-/** The longest pause before an instance gets the same request again, or the budget is checked again. */
+/** The longest pause before a call tries the same instance, or the retry budget, again. */
 const retryPauseMax = 50;
 /** A call without a timeout waits this long for the retry budget. */
 const budgetWaitMax = 15_000;
@@ -156,7 +156,7 @@ export async function route({ discovery }: PickContext, request: CallRequest): P
   return (await unlessAborted(discovery.router(request.url.hostname), request.signal))(request);
 }
 
-/** For the clients of other packages, which build their own requests and have their own timeouts. */
+/** For the clients of other packages, which have their own requests and timeouts. */
 export async function startCall(context: PickContext, request: CallRequest): Promise<Call> {
   const plan = await route(context, request);
   if (plan.path === undefined && plan.changes.length === 0) return new Call(context, request, plan, 0);
@@ -170,7 +170,7 @@ export function isIdempotent(method: string): boolean {
   return idempotentMethods.has(method);
 }
 
-/** `path` is appended to the origin, and not resolved against it: "//other/" must stay a path. */
+/** `path` is appended, and not resolved: "//other/" must stay a path. */
 export function serviceUrlOf(input: string | URL, path?: string): URL {
   if (path !== undefined) return new URL(`${serviceUrlOf(input).origin}/${path.replace(/^\//, "")}`);
   try {

@@ -1,11 +1,11 @@
 /** The events that calls publish on `node:diagnostics_channel`, where the runtime has it. */
 import type { Outcome } from "./balancer.ts";
 
-/** The message of "proconsul:attempt", at the end of each, and of "proconsul:retry", before each. */
+/** The message of "proconsul:attempt". "proconsul:retry" repeats that of the failed attempt. */
 export interface AttemptEvent {
   /** The service to which the call was routed. */
   readonly service: string;
-  /** Address and port of the instance. For a retry, all fields describe the attempt that failed. */
+  /** Address and port of the instance. */
   readonly host: string;
   readonly method: string;
   /** Counts from 1. */
@@ -27,8 +27,10 @@ export interface EjectionEvent {
   readonly duration: number;
 }
 
+export const diagnostics = globalThis.process?.getBuiltinModule?.("node:diagnostics_channel");
+
 function channelOf<Message>(name: string): { publish(message: Message): void } | undefined {
-  return globalThis.process?.getBuiltinModule?.("node:diagnostics_channel")?.channel(`proconsul:${name}`);
+  return diagnostics?.channel(`proconsul:${name}`);
 }
 
 export const attemptChannel = channelOf<AttemptEvent>("attempt");

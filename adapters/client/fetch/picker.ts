@@ -1,4 +1,4 @@
-/** Picks an endpoint from the watched lists, and takes the outcome. Every kind of client uses it. */
+/** Picks an endpoint from the watched lists, and takes the outcome. All clients use it. */
 import { ConsulError, isTemporary } from "../errors.ts";
 import { availableEndpoints, type Endpoint, hashKeyOf, type Outcome, pickByPolicy, recordOutcome } from "./balancer.ts";
 import type { Discovery, TargetEndpoints } from "./discovery.ts";

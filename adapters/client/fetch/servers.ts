@@ -6,8 +6,9 @@ import { ConsulError } from "../errors.ts";
 import { register, type Registration } from "../register.ts";
 import { type Lifecycle, rejectAsClosed } from "../shutdown.ts";
 import type { Transport } from "../transport.ts";
-import { pause, waitAtMost } from "../waiting.ts";
+import { waitAtMost } from "../waiting.ts";
 import { manageServer, type StoppableServer } from "./drain.ts";
+import { diagnostics } from "./events.ts";
 import type { HttpServer, ServerRegistrationOptions } from "./types.ts";
 
 const serverRules: Rules<ServerRegistrationOptions> = { ...registrationRules, signals: boolean };
@@ -25,12 +26,32 @@ interface AnyServer extends StoppableServer {
   readonly url?: URL;
   readonly server?: AnyServer;
   once?(event: string, listener: (error?: unknown) => void): unknown;
-  listeners?(event: string): unknown[];
+  listeners?(event: string): object[];
   listen?(at: object, done: (error?: unknown) => void): AnyServer;
 }
 
-/** The Fastify app of a server, for programs that register `app.server`. */
-export const fastifyApps: WeakMap<object, object> = new WeakMap();
+/** An Express app does not know its server, nor a server its Fastify app. These channels tell. */
+const expressServers = new WeakMap<object, AnyServer>();
+const fastifyApps = new WeakMap<object, AnyServer>();
+diagnostics?.subscribe("tracing:net.server.listen:asyncStart", (message) => {
+  const { server } = message as { readonly server: AnyServer };
+  for (const app of server.listeners!("request")) expressServers.set(app, server);
+});
+diagnostics?.subscribe("fastify.initialization", (message) => {
+  const { fastify } = message as { readonly fastify: AnyServer };
+  fastifyApps.set(fastify.server!, fastify);
+});
+/** Bun does not publish its servers, and one may have started before this module was loaded. */
+const mayHaveMissedServers = !diagnostics || "Bun" in globalThis || hasTcpServer();
+
+function hasTcpServer(): boolean {
+  try {
+    return process.getActiveResourcesInfo().some((name) => name === "TCPServerWrap" || name === "GetAddrInfoReqWrap");
+  } catch {
+    // workerd does not implement it.
+    return true;
+  }
+}
 
 export async function registerHttpServer(
   transport: Transport,
@@ -47,7 +68,7 @@ export async function registerHttpServer(
       "register needs a server or an app of Express or Fastify, and { name }. For Hono, pass the server that runs the app",
     );
   if (signals === false) Object.assign(lifecycle.options, { signals });
-  const running = isExpress ? await findServerOf(app) : (app.server ?? app);
+  const running = isExpress ? expressServers.get(app) : (app.server ?? app);
   const server = running ?? (await listen(app, options));
   // The server may be told to stop while it is being registered.
   const managed = manageServer(server);
@@ -72,18 +93,10 @@ export async function registerHttpServer(
   }
 }
 
-/** An Express app has no reference to its server. Only the runtime's handles lead to it. */
-async function findServerOf(app: AnyServer): Promise<AnyServer | undefined> {
-  // `listen` with an address binds in a later tick.
-  await pause(0);
-  const handles = (process as { _getActiveHandles?(): AnyServer[] })._getActiveHandles?.();
-  return handles?.find((handle) => handle.listening && handle.listeners?.("request").includes(app));
-}
-
 function listen(app: AnyServer, { address: host, port }: ServerRegistrationOptions): Promise<AnyServer> {
-  // Bun lists no handles. A second listener could expose an app that listens only on loopback.
-  if ("Bun" in globalThis && port === undefined)
-    throw new ConsulError("invalid", "On Bun, register needs the result of app.listen(), or a port for the app to listen on");
+  // A second listener could expose an app that listens only on loopback.
+  if (mayHaveMissedServers && port === undefined)
+    throw new ConsulError("invalid", "register needs the result of app.listen(), or a port for the app to listen on");
   return new Promise((resolve, reject) => {
     const fail = (cause: unknown) =>
       reject(new ConsulError("invalid", `The app cannot listen (${cause}). Pass the result of app.listen()`, { cause }));

@@ -18,7 +18,7 @@ export interface FetchClientOptions extends ClientOptions {
   readonly tls?: InstanceTlsOptions;
   /** A watch ends when no call has used it for this long. Default: 10 s. */
   readonly idleTimeout?: Duration;
-  /** `fetch` waits this long for the head of a response, unless its route says otherwise. Default: 15 s. */
+  /** The wait for the head of a response, unless its route says otherwise. Default: 15 s. */
   readonly requestTimeout?: Duration;
 }
 
@@ -34,7 +34,7 @@ export interface InstanceTlsOptions {
 }
 
 export interface FetchInit extends RequestInit {
-  /** The standard demands it with a stream. Both directions stream whether or not it is given. */
+  /** The standard demands it with a stream. Both directions stream in any case. */
   readonly duplex?: "half";
   /** Replaces the client's `requestTimeout` and the route's `RequestTimeout`. */
   readonly requestTimeout?: Duration;
@@ -80,7 +80,7 @@ export interface FetchClient extends Client {
   readonly fetch: (input: string | URL | Request, init?: FetchInit) => Promise<Response>;
   /** Picks an instance as `fetch` would, and rejects with the same errors. */
   pickEndpoint(service: string, options?: EndpointOptions): Promise<ServiceEndpoint>;
-  /** Yields one instance, and another whenever the program should reconnect. Waits if none is left. */
+  /** Yields one instance, and another whenever the program should reconnect. */
   watchEndpoint(service: string, options?: EndpointOptions): Watch<ServiceEndpoint>;
   register(options: RegistrationOptions): Promise<Registration>;
   /** Registers a server, and makes it part of the graceful shutdown. */

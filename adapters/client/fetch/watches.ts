@@ -216,6 +216,6 @@ function abortIfAllowed(controller: AbortController | undefined): void {
   try {
     controller?.abort();
   } catch {
-    // workerd lets only the request that made a controller abort it. Its work ends with that request.
+    // workerd lets only the request that made a controller abort it. Its work ends with it.
   }
 }

@@ -7,7 +7,7 @@ import { type Call, serviceUrlOf, startCall } from "../fetch/call.ts";
 import type { PickContext } from "../fetch/picker.ts";
 import type { Destination } from "../fetch/sending.ts";
 
-/** Shorter than the keep-alive timeouts of servers, so that no request meets a closing connection. */
+/** Shorter than the keep-alive timeouts of servers, so that no request races with a close. */
 const idleTimeout = 1000;
 
 type Connect = (destination: Destination) => Promise<Duplex>;
@@ -65,7 +65,7 @@ export class ServiceAgent extends AgentBase {
   }
 }
 
-/** Node treats "response", "upgrade" and "error" differently if nobody listens, and that must stay. */
+/** Node treats "response", "upgrade" and "error" differently if nobody listens. */
 function reportEnd(request: ClientRequest, call: Call): void {
   if (request.destroyed) call.report("cancelled");
   request.prependOnceListener("response", (response) => {

@@ -39,7 +39,7 @@ async function dispatchByName(
   });
 }
 
-/** Passes everything on to `handler`, except for an error before the response, which may be retried. */
+/** Passes everything on to `handler`, except for an error that may be retried. */
 function attemptHandler(call: Call, handler: Handler, resolve: () => void, reject: (error: Error) => void): Handler {
   let stage: "connecting" | "sent" | "responded" = "connecting";
   const respond = (status: number): void => {

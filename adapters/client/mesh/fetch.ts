@@ -1,8 +1,6 @@
 /** `proconsul/fetch` on Node, Bun and Deno: calls over node:http and with mutual TLS. */
 import type { Agent } from "node:http";
-import { subscribe } from "node:diagnostics_channel";
 import { createFetchClient } from "../fetch/client.ts";
-import { fastifyApps } from "../fetch/servers.ts";
 import type { FetchClient, FetchClientOptions } from "../fetch/types.ts";
 import { registerGrpcResolver } from "../integrations/grpc.ts";
 import { ServiceAgent } from "../integrations/http-agent.ts";
@@ -19,16 +17,11 @@ export type * from "./types.ts";
 export interface NodeFetchClient extends FetchClient {
   /** An agent for axios, got, ws and `node:http` that takes each host for the name of a service. */
   httpAgent(): Agent;
-  /** Takes `new Agent()` of undici, and returns one that takes each host for the name of a service. */
+  /** Takes `new Agent()` of undici, and returns one that calls by service name. */
   dispatcher<Dispatcher extends { readonly compose: unknown }>(agent: Dispatcher): Dispatcher;
   /** Takes the module `@grpc/grpc-js`, and lets its channels use targets like "consul:///web". */
   registerGrpcResolver(grpc: { readonly experimental: object }): void;
 }
-
-subscribe("fastify.initialization", (message) => {
-  const { fastify } = message as { fastify: { server: object } };
-  fastifyApps.set(fastify.server, fastify);
-});
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: FetchClientOptions | string = {}): NodeFetchClient {
