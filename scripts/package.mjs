@@ -31,7 +31,7 @@ function copyTypes(file, seen = new Set()) {
   const library = /Symbol\.(?:asyncD|d)ispose|Disposable\b/.test(text) ? '/// <reference lib="esnext.disposable" />\n' : "";
   // Only authors of Hono middleware need Hono's types, and they have installed it. The same
   // holds for the users of an http.Agent.
-  const lenient = text.replace(/^import .* from "(?:hono|node:http)";$/gm, "// @ts-ignore\n$&");
+  const lenient = text.replace(/^import .* from "(?:hono|node:https)";$/gm, "// @ts-ignore\n$&");
   writeFileSync(join(out, "types", file), library + lenient);
 }
 

@@ -16,7 +16,7 @@ import { createKv, keyPath, type RawKvPair, type Value } from "./kv.ts";
 import { type ClientLease, createLease, sessionWriteOptions } from "./lease.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
 import { encodeBody, retryUntilAborted, type Transport } from "./transport.ts";
-import { abortable, abortAfter, pause, linkedAbortController } from "./waiting.ts";
+import { abortAfter, pause, linkedAbortController } from "./waiting.ts";
 
 /** Consul cuts a lock-delay to a minute, and the lease relies on one as long as the TTL. */
 const ttlMax = 60_000;
@@ -60,9 +60,7 @@ export async function lock<Result>(
     return await running.finally(remove);
   } catch (error) {
     if (!stopping.signal.aborted || options.signal?.aborted) throw error;
-    // The signal may be that of an outer lock, for whose work the shutdown waits.
-    const closed = rejectAsClosed(lifecycle, error);
-    return options.signal ? abortable(closed, options.signal) : closed;
+    return rejectAsClosed(lifecycle, error);
   } finally {
     stopping.abort();
   }

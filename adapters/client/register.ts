@@ -28,12 +28,15 @@ export async function register(
   server?: object,
 ): Promise<Registration> {
   const { name, id, address, ttl, check, body } = parseRegistration(options);
-  const removal = pathTo("service/deregister/", id);
   const reporting = new AbortController();
   const { signal } = reporting;
   const put = (agent: string, path: string, body?: object) =>
     transport.sendTo(agent, `/v1/agent/${path}`, { method: "PUT", body });
-  const remove = (agent: string) => put(agent, removal);
+  async function remove(agent: string): Promise<void> {
+    // A successor may have taken over the ID.
+    const { body: checks } = await transport.sendTo<Record<string, { Notes: string }>>(agent, "/v1/agent/checks", {});
+    if (checks[`service:${id}`]?.Notes.includes(processTag) !== false) await put(agent, pathTo("service/deregister/", id));
+  }
   let home = "";
   let leaving: Promise<void> | undefined;
   let inFlight: Promise<unknown> | undefined;

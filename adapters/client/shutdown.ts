@@ -10,9 +10,10 @@ const delayDefault = 1000;
 const timeoutDefault = 8000;
 /** Keeps a loop that ignores "closed" from starving the event loop. */
 const rejectionDelay = 100;
+const nestedLockWaitMax = 1000;
 
 /** The steps in their order, each with the share of `shutdownTimeout` by which it must be over. */
-const steps = { prepare: 0, deregister: 0.5, drain: 0.75, abort: 1, end: 1 };
+const steps = { prepare: 0.5, deregister: 0.5, drain: 0.75, abort: 1, end: 1 };
 type Step = keyof typeof steps;
 
 /** A registration, server, lock or watch. Shutdowns can overlap, so a step may be called twice. */
@@ -72,7 +73,8 @@ export async function shutDown(lifecycles: Iterable<Lifecycle>, server?: object)
 
 /** Rejects only after the shutdown, because an unhandled rejection would end the process. */
 export async function rejectAsClosed(lifecycle: Lifecycle, cause?: unknown): Promise<never> {
-  await lifecycle.closing;
+  // The caller may be the work of an outer lock, for which the shutdown waits.
+  await waitAtMost(Promise.resolve(lifecycle.closing), lifecycle.isClosed ? nestedLockWaitMax : Infinity);
   await pause(rejectionDelay);
   throw new ConsulError("closed", "The client is closed", { cause });
 }

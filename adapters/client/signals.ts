@@ -8,7 +8,10 @@ const duplicateWindow = 250;
 
 /** Signals belong to the process, so all clients share these. */
 const lifecycles = new Set<Lifecycle>();
-let current: { readonly began: number; readonly closing: Promise<void> } | undefined;
+let current: { readonly began: number; readonly closing: Promise<void>; isUnhandled: boolean } | undefined;
+/** A program can have several copies of this package. The last one to finish ends the process. */
+const ownListener = Symbol.for("proconsul.signalListener");
+Object.assign(onSignal, { [ownListener]: true });
 
 /** The `onChange` of a life cycle. */
 export function updateSignalListeners(lifecycle: Lifecycle): void {
@@ -28,12 +31,18 @@ export function updateSignalListeners(lifecycle: Lifecycle): void {
 /** A listener keeps the signal from ending the process. So if it is the only one, it does that. */
 async function onSignal(name: string): Promise<void> {
   const exit = () => process.exit(exitCodes[name as keyof typeof exitCodes]);
-  if (current) return performance.now() - current.began > duplicateWindow ? exit() : undefined;
-  const isOnlyListener = process.listenerCount(name) - countSignalExitListeners() <= 1;
-  current = { began: performance.now(), closing: shutDown(lifecycles) };
+  const countOwn = () => process.listeners(name as "SIGINT").filter((listener) => ownListener in listener).length;
+  const isUnhandled = process.listenerCount(name) - countSignalExitListeners() <= countOwn();
+  if (current) {
+    // The program's listener may have removed itself, and raised the signal again.
+    current.isUnhandled ||= isUnhandled;
+    return performance.now() - current.began > duplicateWindow ? exit() : undefined;
+  }
+  current = { began: performance.now(), closing: shutDown(lifecycles), isUnhandled };
   for (const lifecycle of lifecycles) lifecycle.closing = current.closing;
   await current.closing;
-  if (isOnlyListener) exit();
+  if (current.isUnhandled) process.off(name, onSignal);
+  if (current.isUnhandled && countOwn() === 0) exit();
   current = undefined;
   for (const lifecycle of lifecycles) {
     lifecycle.closing = undefined;

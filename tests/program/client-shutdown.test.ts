@@ -249,6 +249,29 @@ describe("the graceful shutdown of the client", () => {
     await first.listed(1);
   });
 
+  it("SIGTERM leaves the registration of a successor that has taken over the same id", async () => {
+    const sourceOf = (port: number) => `await consul.register({ name, id: name, port: ${port} }); console.log("registered");`;
+    const first = start(sourceOf(1), "fixed");
+    await first.said("registered");
+    await start(sourceOf(2), "fixed").said("registered");
+    first.kill();
+    await first.ended();
+    assert.equal((await consul.request<{ Port: number }>("/v1/agent/service/fixed")).Port, 2);
+  });
+
+  for (const [subject, source] of Object.entries({
+    "nested locks": `await consul.lock(name, () => consul.lock(name + "/inner", lead));`,
+    "a listener that raises it again": `process.once("SIGTERM", () => process.emit("SIGTERM", "SIGTERM")); await consul.lock(name, lead);`,
+    "two copies of the package": `await (await import("${root}/dist/fetch.mjs")).createClient(options).register({ name });
+      await consul.lock(name, lead).catch(() => {});`,
+  }))
+    it(`SIGTERM releases the lock and ends a process with ${subject}`, async () => {
+      const program = start(`setInterval(() => {}, 1000); ${source}`);
+      await program.said("leading");
+      program.kill();
+      assert.deepEqual([await program.ended(), await program.isLocked()], [[143, "leading", "aborted"], false]);
+    });
+
   // On Bun, disconnect() closes no server.
   if (runtime !== "bun")
     it("worker.disconnect() of node:cluster costs no POST on the shared port", async () => {

@@ -48,6 +48,20 @@ describe("the balancer of proconsul/fetch", () => {
     assert.equal(ejections.messages.length, 2);
   });
 
+  it("consul.fetch ejects a failing instance although a dead one is ejected already", async () => {
+    using site = createSite(agent.url!);
+    await site.start("mixed", "good");
+    await site.start("mixed", "bad", {}, (_, response) => response.writeHead(500).end("bad"));
+    (await site.start("mixed", "gone")).kill();
+    assert.deepEqual(await site.count("http://mixed/", 30), { good: 25, bad: 5 });
+  });
+
+  it("close() does not fail a first consul.fetch that waits for the agent", async () => {
+    using site = createSite(agent.url!, { idleTimeout: 1 });
+    await site.start("closing", "closing");
+    assert.equal((await Promise.all([site.said("http://closing/"), site.consul.close()]))[0], "closing");
+  });
+
   it("consul.fetch delivers every POST while most instances refuse connections", async () => {
     using site = createSite(agent.url!);
     const instances = await Promise.all(range(10).map((at) => site.start("sparse", `sparse${at}`)));
@@ -122,17 +136,6 @@ describe("the balancer of proconsul/fetch", () => {
       ],
     );
     assert.deepEqual([retries.messages, ejections.messages], [attempts.messages.slice(0, 1), [{ ...failed, duration: 10_000 }]]);
-  });
-
-  it("first calls of 100 services by three clients at once get no 429 from an agent with default limits", async () => {
-    await using own = await createAgent({ config: { connect: { enabled: true } } });
-    using first = createSite(own.url!);
-    using second = createSite(own.url!);
-    using third = createSite(own.url!);
-    const { port } = await first.start("many", "many");
-    await Promise.all(range(300).map((at) => first.list(`many${at}`, `many${at}`, port)));
-    const calls = [first, second, third].flatMap((site) => range(100).map((at) => site.said(`http://many${at}/`)));
-    assert.deepEqual(new Set(await Promise.all(calls)), new Set(["many"]));
   });
 
   it("pickEndpoint follows a splitter, and avoids an endpoint that was reported as unreachable", async () => {

@@ -63,14 +63,17 @@ export function recordOutcome(endpoints: readonly Endpoint[], endpoint: Endpoint
     return undefined;
   }
   endpoint.failures++;
+  // Unreachable instances are counted apart, so that a dead one does not protect one that fails.
+  const peers = endpoints.filter(({ isUnreachable }) => isUnreachable === endpoint.isUnreachable);
+  const total = (endpoint.isUnreachable ? endpoints : peers).length;
   // If most instances fail, the cause is a common one, and none of them is an outlier.
-  if (endpoints.filter(({ failures }) => failures === 0).length < endpoints.length * panicThreshold) {
-    for (const each of endpoints) each.ejections = each.ejectedUntil = 0;
+  if (total - peers.filter(({ failures }) => failures > 0).length < total * panicThreshold) {
+    for (const each of peers) each.ejections = each.ejectedUntil = 0;
     return undefined;
   }
   const now = performance.now();
   const isOutlier = endpoint.isUnreachable || endpoint.failures >= failuresMax;
-  const ejected = endpoints.filter(({ ejectedUntil }) => ejectedUntil > now);
+  const ejected = peers.filter(({ ejectedUntil }) => ejectedUntil > now);
   const hasRoom = ejected.length + 1 <= Math.max(endpoints.length * ejectedShareMax, 1);
   if (!isOutlier || !hasRoom || ejected.includes(endpoint)) return undefined;
   const duration = Math.min(ejectionTimeBase * ++endpoint.ejections, ejectionTimeMax);
@@ -78,12 +81,15 @@ export function recordOutcome(endpoints: readonly Endpoint[], endpoint: Endpoint
   return duration;
 }
 
+const countReachable = (endpoints: readonly Endpoint[]): number =>
+  endpoints.reduce((sum, each) => sum + (each.isUnreachable ? 0 : 1), 0);
+
 /** The endpoints that may get the next attempt of a call which has failed at `tried`. */
 export function availableEndpoints(endpoints: readonly Endpoint[], tried: readonly Endpoint[]): Endpoint[] {
   const now = performance.now();
   const remaining = endpoints.filter(({ ejectedUntil }) => ejectedUntil <= now);
   // The list may have shrunk since the ejections.
-  const admitted = remaining.length < endpoints.length * panicThreshold ? endpoints : remaining;
+  const admitted = countReachable(remaining) < countReachable(endpoints) * panicThreshold ? endpoints : remaining;
   // One first attempt at a time is enough to learn that an unreachable instance is back.
   return admitted.filter((each) => (each.isUnreachable ? each.active === 0 && tried.length === 0 : !tried.includes(each)));
 }

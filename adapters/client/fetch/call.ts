@@ -54,7 +54,10 @@ export class Call {
         const picked = await unlessAborted(pick(this.#context, this), signal);
         if (this.tried.includes(picked.endpoint)) await pause(Math.random() * retryPauseMax, signal);
         signal?.throwIfAborted();
-        return await send(picked, this.#begin(picked));
+        const result = await send(picked, this.#begin(picked));
+        // The outcome of a long stream comes too late for this.
+        picked.endpoint.isUnreachable = false;
+        return result;
       } catch (error) {
         if (signal?.aborted || !(error instanceof AttemptError)) {
           this.report(signal?.reason?.name === "TimeoutError" ? "timeout" : "cancelled");

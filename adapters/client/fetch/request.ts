@@ -12,7 +12,7 @@ const unchecked = (value: unknown) => value as never;
 const initRules: Rules<FetchInit> = {
   method: nonEmpty,
   headers: unchecked,
-  body: rule<BodyInit>("a string, bytes, a Blob, a form or a stream. Use JSON.stringify for an object", isBody),
+  body: rule<BodyInit>("a string, bytes, a Blob, the global FormData or a stream. Use JSON.stringify for an object", isBody),
   signal: (value, name) => (value === null ? null : abortSignal(value, name)),
   requestTimeout: timeLimit,
   redirect: rule('"manual", because a call by service name follows no redirect', (value) => value === "manual"),
@@ -56,10 +56,11 @@ export async function fetchService(context: FetchContext, input: string | URL | 
   }
 }
 
+/** The runtime would send the name of a form or a Blob that another package has made. */
 function isBody(body: unknown): boolean {
-  const isStream = Symbol.asyncIterator in Object(body) || body instanceof ReadableStream;
+  if (body === null || typeof body === "string" || ArrayBuffer.isView(body) || typeOf(body) === "ArrayBuffer") return true;
   return (
-    isStream || ArrayBuffer.isView(body) || /^(Null|String|ArrayBuffer|Blob|File|FormData|URLSearchParams)$/.test(typeOf(body))
+    Symbol.asyncIterator in Object(body) || [ReadableStream, Blob, FormData, URLSearchParams].some((type) => body instanceof type)
   );
 }
 

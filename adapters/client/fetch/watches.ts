@@ -5,12 +5,15 @@ import type { RequestOptions, Transport } from "../transport.ts";
 import { linkedAbortController, pause, waitAtMost } from "../waiting.ts";
 import { watch } from "../watch.ts";
 
-/** Each watch has a connection, and by default an agent accepts 200 from one address. */
-const runningMax = 150;
-/** A client keeps this many watches even if the agent has no connections left. */
-const runningMin = 6;
-/** A first call looks this often whether there is room for its watch. */
-const roomInterval = 50;
+/**
+ * Each blocking query has a connection, and by default an agent accepts 200 from all processes of
+ * a machine. Further entries are read when a call needs them, at most once per tick. Replacing a
+ * query would not help, because Consul 1.8 counts its connection until its wait is over.
+ */
+const blockingMax = 36;
+/** The limit for `throttleTime` after the agent has refused a connection. */
+const blockingMaxThrottled = 6;
+const throttleTime = 60_000;
 const keptMax = 1024;
 /** A watch looks this often whether it is idle, which also shows that it is alive. */
 const tickInterval = 500;
@@ -44,6 +47,8 @@ interface Entry {
   failure?: unknown;
   run?: Run | undefined;
   usedAt: number;
+  /** Calls that wait for a response. */
+  waiters: number;
 }
 
 const isAlive = (run: Run | undefined): boolean => run !== undefined && performance.now() - run.tickedAt < silenceMax;
@@ -54,9 +59,11 @@ export class BlockingQueryCache {
   readonly #waiting = new Set<AbortController>();
   readonly #entries = new Map<string, Entry>();
   readonly #running = new Set<Entry>();
+  readonly #blocking = new Set<Entry>();
   readonly #transport: Transport;
   readonly #idleTimeout: number;
   readonly #onIdle: () => void;
+  #throttledUntil = 0;
 
   constructor(transport: Transport, idleTimeout: number, onIdle: () => void) {
     this.#transport = transport;
@@ -72,23 +79,21 @@ export class BlockingQueryCache {
     const entry = this.#entries.get(key) ?? this.#add(key);
     entry.usedAt = performance.now();
     const isCurrent = entry.state !== undefined && entry.run?.hasHeard && entry.usedAt - entry.run.tickedAt < silenceMax;
-    return isCurrent ? (entry.state as State) : this.#refreshed(entry, source);
+    if (isCurrent) return entry.state as State;
+    entry.waiters++;
+    return this.#refreshed(entry, source).finally(() => entry.waiters--);
   }
 
   async #refreshed<Body, State>(entry: Entry, source: () => WatchSource<Body, State>): Promise<State> {
     const began = entry.usedAt;
-    // There may be no room for a run yet. One may fall silent, and workerd then rejects
-    // `firstResponse`.
+    // A run may fall silent, and workerd then rejects `firstResponse`.
     for (let run: Run | undefined; !run?.hasHeard; ) {
-      run = isAlive(entry.run) ? entry.run : this.#start(entry, source());
-      if (run?.hasHeard) break;
+      run = isAlive(entry.run) ? entry.run! : this.#start(entry, source());
       const { addresses, timeout } = this.#transport;
       const waitMax = entry.state === undefined ? timeout * addresses.length + tickInterval : refreshWaitMax;
-      const left = Math.min(began, run?.startedAt ?? began) + waitMax - performance.now();
-      if (left <= 0) break;
-      await (run
-        ? waitAtMost(run.firstResponse, Math.min(left, tickInterval)).catch(() => (run!.tickedAt = -Infinity))
-        : pause(roomInterval));
+      const left = Math.min(began, run.startedAt) + waitMax - performance.now();
+      if (run.hasHeard || left <= 0) break;
+      await waitAtMost(run.firstResponse, Math.min(left, tickInterval)).catch(() => (run!.tickedAt = -Infinity));
     }
     if (entry.state !== undefined) return entry.state as State;
     throw entry.failure ?? new ConsulError("unavailable", `The watch of ${source().path} ended without an answer`);
@@ -105,7 +110,11 @@ export class BlockingQueryCache {
   }
 
   stop(): void {
-    for (const entry of this.#running) this.#end(entry);
+    for (const entry of this.#running) {
+      // A watch for which a call waits ends as an idle one, after its first response.
+      entry.usedAt = -Infinity;
+      if (entry.waiters === 0) this.#end(entry);
+    }
     this.checkIdle();
   }
 
@@ -116,11 +125,10 @@ export class BlockingQueryCache {
   #add(key: string): Entry {
     if (this.#entries.size >= keptMax) {
       const [oldestKey, oldest] = [...this.#entries].reduce((a, b) => (b[1].usedAt < a[1].usedAt ? b : a));
-      // A call may be waiting for the first response. The watch then ends when it is idle.
-      if (oldest.run?.hasHeard) this.#end(oldest);
+      if (oldest.waiters === 0) this.#end(oldest);
       this.#entries.delete(oldestKey);
     }
-    const entry = { usedAt: 0 };
+    const entry = { usedAt: 0, waiters: 0 };
     this.#entries.set(key, entry);
     return entry;
   }
@@ -129,23 +137,18 @@ export class BlockingQueryCache {
     const { run } = entry;
     entry.run = undefined;
     this.#running.delete(entry);
+    this.#blocking.delete(entry);
     abortIfAllowed(run?.controller);
   }
 
-  /** Ends the less used half of the watches, because other processes share the agent's limit. */
-  #freeConnections(): void {
-    const byUse = [...this.#running].filter(({ run }) => run?.hasHeard).sort((a, b) => b.usedAt - a.usedAt);
-    for (const entry of byUse.slice(Math.max(byUse.length >> 1, runningMin))) this.#end(entry);
+  get #limit(): number {
+    return performance.now() < this.#throttledUntil ? blockingMaxThrottled : blockingMax;
   }
 
-  /** Starts nothing while all watches wait for their first answer, because calls wait for them. */
-  #start<Body, State>(entry: Entry, source: WatchSource<Body, State>): Run | undefined {
+  #start<Body, State>(entry: Entry, source: WatchSource<Body, State>): Run {
     this.#end(entry);
-    if (this.#running.size >= runningMax) {
-      const spare = [...this.#running].filter(({ run }) => run?.hasHeard || !isAlive(run));
-      if (spare.length === 0) return undefined;
-      this.#end(spare.reduce((a, b) => (b.usedAt < a.usedAt ? b : a)));
-    }
+    for (const other of this.#blocking) if (!isAlive(other.run) && other.waiters === 0) this.#end(other);
+    if (this.#blocking.size < this.#limit) this.#blocking.add(entry);
     this.#running.add(entry);
     let resolve!: () => void;
     const firstResponse = new Promise<void>((settle) => (resolve = settle));
@@ -170,7 +173,9 @@ export class BlockingQueryCache {
   async #tick(entry: Entry, run: Run): Promise<void> {
     while (entry.run === run) {
       run.tickedAt = performance.now();
-      if (run.hasHeard && run.tickedAt - entry.usedAt >= this.#idleTimeout) this.#end(entry);
+      const isIdle = run.tickedAt - entry.usedAt >= this.#idleTimeout;
+      const mayContinue = this.#blocking.has(entry) && this.#blocking.size <= this.#limit;
+      if (run.hasHeard ? isIdle || !mayContinue : entry.waiters === 0 && isIdle) this.#end(entry);
       else await pause(tickInterval, run.controller.signal);
     }
     this.checkIdle();
@@ -187,10 +192,11 @@ export class BlockingQueryCache {
       if (recovered !== undefined) entry.state = recovered;
       else if (entry.state !== undefined) this.#transport.report(error);
       entry.failure = error;
-      const isThrottled = (error as ConsulError).status === 429;
-      if (isThrottled && `${error}`.includes("connections")) this.#freeConnections();
+      // At its limit, Consul 1.8 closes a new connection without a response.
+      const isFull = !entry.run?.hasHeard && /concurrent connections|ECONNRESET|EPIPE|hang up|side closed/.test(`${error}`);
+      if (isFull) this.#throttledUntil = performance.now() + throttleTime;
       // A first call waits for the next attempt of a throttled watch.
-      if (!isThrottled || entry.state !== undefined) hear();
+      if (entry.state !== undefined || !(isFull || (error as ConsulError).status === 429)) hear();
     };
     const options = { signal, ...(source.query && { query: source.query }) };
     try {
@@ -200,6 +206,7 @@ export class BlockingQueryCache {
         this.revision++;
         this.#waiting.forEach(abortIfAllowed);
         this.#waiting.clear();
+        if (!this.#blocking.has(entry)) break;
       }
     } catch (error) {
       // A token that has lost its right also loses what it has learned.

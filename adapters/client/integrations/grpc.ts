@@ -28,7 +28,7 @@ interface Rpc {
   readonly path: string;
   isEnded?: boolean;
   call?: Call;
-  /** What the next pick returns. If it is undefined, that pick starts an attempt. */
+  /** The result of the next pick. If it is undefined, that pick starts an attempt. */
   result?: Grpc.experimental.PickResult | undefined;
 }
 

@@ -2,13 +2,17 @@
 import { errorMonitor } from "node:events";
 import { Agent, type ClientRequest } from "node:http";
 import type { Duplex } from "node:stream";
+import { checkServerIdentity, type ConnectionOptions } from "node:tls";
 import { Agent as AgentBase, type AgentConnectOpts } from "agent-base";
+import { ConsulError } from "../errors.ts";
 import { type Call, serviceUrlOf, startCall } from "../fetch/call.ts";
 import type { PickContext } from "../fetch/picker.ts";
 import type { Destination } from "../fetch/sending.ts";
 
 /** Shorter than the keep-alive timeouts of servers, so that no request races with a close. */
 const idleTimeout = 1000;
+/** Such as ECONNRESET, or a code of the parser. Clients cancel with errors of their own. */
+const networkErrorCode = /^E[A-Z]+$|^HPE_/;
 
 type Connect = (destination: Destination) => Promise<Duplex>;
 
@@ -27,7 +31,11 @@ export class ServiceAgent extends AgentBase {
     this.#connect = connect;
   }
 
-  async connect(request: ClientRequest, { secureEndpoint, host, port }: AgentConnectOpts): Promise<Agent> {
+  async connect(request: ClientRequest, options: AgentConnectOpts): Promise<Agent> {
+    const { secureEndpoint, host, port } = options;
+    const { ca, cert, pfx, checkServerIdentity: check = checkServerIdentity } = options as ConnectionOptions;
+    if (ca || cert || pfx || check !== checkServerIdentity)
+      throw new ConsulError("invalid", 'A request by service name takes no TLS options. Give createClient the option "tls"');
     const url = serviceUrlOf(`${secureEndpoint ? "https" : "http"}://${host}:${port}`, request.path);
     const headers = Object.entries(request.getHeaders()).map(([name, value]): [string, string] => [name, `${value}`]);
     const call = await startCall(this.#context, { url, method: request.method, headers });
@@ -73,6 +81,8 @@ function reportEnd(request: ClientRequest, call: Call): void {
     if (request.listenerCount("response") === 0) response.resume();
   });
   if (request.listenerCount("upgrade") > 0) request.once("upgrade", () => call.reportStatus(101));
-  request.once(errorMonitor, ({ name }: Error) => call.report(name === "AbortError" ? "cancelled" : "reset"));
+  request.once(errorMonitor, ({ code }: { code?: string }) =>
+    call.report(networkErrorCode.test(`${code}`) ? "reset" : "cancelled"),
+  );
   request.once("close", () => call.report("cancelled"));
 }

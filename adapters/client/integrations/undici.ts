@@ -24,12 +24,12 @@ async function dispatchByName(
   options: Options,
   handler: Handler,
 ): Promise<void> {
-  const { method, body } = options;
+  const { method, body, signal } = options as Dispatcher.RequestOptions;
   const url = serviceUrlOf(options.origin!, options.path);
   for (const [name, value] of Object.entries(options.query ?? {})) url.searchParams.append(name, value);
   const headers = headerPairsOf(options.headers);
   const isRepeatable = isIdempotent(method) && (!body || typeof body === "string" || ArrayBuffer.isView(body));
-  const call = await startCall(context, { url, method, headers, isRepeatable });
+  const call = await startCall(context, { url, method, headers, isRepeatable, ...(signal instanceof AbortSignal && { signal }) });
   await call.attempt((destination) => {
     refuseMutualTls(destination);
     const origin = `${destination.security === "tls" ? "https" : "http"}://${destination.endpoint.host}`;

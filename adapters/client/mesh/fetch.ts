@@ -1,5 +1,5 @@
 /** `proconsul/fetch` on Node, Bun and Deno: calls over node:http and with mutual TLS. */
-import type { Agent } from "node:http";
+import type { Agent } from "node:https";
 import { createFetchClient } from "../fetch/client.ts";
 import type { FetchClient, FetchClientOptions } from "../fetch/types.ts";
 import { registerGrpcResolver } from "../integrations/grpc.ts";
@@ -28,7 +28,7 @@ export function createClient(options: FetchClientOptions | string = {}): NodeFet
   const { client, context, sender } = createFetchClient(options, createSocketSender, { fetch: fetchFromAgent });
   return {
     ...client,
-    httpAgent: () => new ServiceAgent(context, sender.connect),
+    httpAgent: () => new ServiceAgent(context, sender.connect) as never,
     dispatcher: (agent) => composeDispatcher(context, agent) as never,
     registerGrpcResolver: (grpc) => registerGrpcResolver(context, grpc),
   };

@@ -212,4 +212,18 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     await closed;
     assert.equal(id in (await consul.request<object>("/v1/agent/services")), false);
   },
+
+  async "first calls of 60 services by two clients at once succeed within the agent's default limit of connections"(
+    first,
+    address,
+  ) {
+    using second = createSite(address);
+    const { port } = await first.start("burst", "burst");
+    const names = Array.from({ length: 250 }, (_, at) => `burst${at}`);
+    await Promise.all(names.map((name) => first.list(name, name, port)));
+    const calls = [first, second].flatMap((site) => names.slice(0, 60).map((name) => site.said(`http://${name}/`)));
+    assert.deepEqual(new Set(await Promise.all(calls)), new Set(["burst"]));
+    await first.list("burst59", "burst59", port, { Status: "critical" });
+    await first.reaches("http://burst59/", "no-instance");
+  },
 };
