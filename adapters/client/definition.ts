@@ -139,7 +139,7 @@ export function parseRegistration(given: RegistrationOptions): Definition {
   const [check, checks] = splitChecks(options);
   const own = checks.find((each) => each.ttl && !each.id);
   const { ttl = ttlDefault, deregisterCriticalServiceAfter = deregisterAfterDefault } = { ...options, ...own };
-  const notes = own?.notes ? `${own.notes} ${processTag}` : processTag;
+  const notes = [own?.notes, processTag].filter(Boolean).join(" ");
   const body = (status: string) => ({
     ...options,
     id,

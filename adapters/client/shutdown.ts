@@ -74,7 +74,7 @@ export async function shutDown(lifecycles: Iterable<Lifecycle>, server?: object)
 /** Rejects only after the shutdown, because an unhandled rejection would end the process. */
 export async function rejectAsClosed(lifecycle: Lifecycle, cause?: unknown): Promise<never> {
   // The caller may be the work of an outer lock, for which the shutdown waits.
-  await waitAtMost(Promise.resolve(lifecycle.closing), lifecycle.isClosed ? nestedLockWaitMax : Infinity);
+  await waitAtMost(lifecycle.closing, lifecycle.isClosed ? nestedLockWaitMax : Infinity);
   await pause(rejectionDelay);
   throw new ConsulError("closed", "The client is closed", { cause });
 }

@@ -40,16 +40,16 @@ export function abortAfter(controller: AbortController, millis: number, reason?:
 }
 
 /** Resolves after a time, or when `signal` aborts. */
-export function pause(millis: number, signal?: AbortSignal): Promise<void> {
+export function pause(millis: number, signal?: AbortSignal): Promise<undefined> {
   const over = linkedAbortController(signal);
   abortAfter(over, millis);
-  return new Promise((resolve) => whenAborted(over.signal, resolve));
+  return new Promise((resolve) => whenAborted(over.signal, () => resolve(undefined)));
 }
 
 /** Settles as `promise` does, or resolves to undefined after a time. */
-export function waitAtMost<Result>(promise: Promise<Result>, millis: number): Promise<Result | undefined> {
+export function waitAtMost<Result>(promise: Promise<Result> | undefined, millis: number): Promise<Result | undefined> {
   const waiting = new AbortController();
-  return Promise.race([promise, pause(millis, waiting.signal).then(() => undefined)]).finally(() => waiting.abort());
+  return Promise.race([promise, pause(millis, waiting.signal)]).finally(() => waiting.abort());
 }
 
 /** Pauses after a failure. The time is random, so that clients do not all return at once. */

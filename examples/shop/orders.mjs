@@ -3,11 +3,16 @@ import express from "express";
 import { createClient } from "proconsul/fetch";
 
 const version = process.env.VERSION ?? "v1";
+const host = process.env.BIND_ADDRESS ?? "127.0.0.1"; // An address that the callers can reach.
 const consul = createClient();
 const app = express();
 
-const priceOf = (entry) => Number(entry?.text ?? 10);
-let price = priceOf(await consul.kv.get("shop/price"));
+let price = 10;
+function updatePrice(entry) {
+  // A typing mistake in the configuration leaves the last good price in place.
+  if (Number(entry?.text) > 0) price = Number(entry.text);
+}
+updatePrice(await consul.kv.get("shop/price"));
 
 app.get("/orders/:id", async (request, response) => {
   response.json(await callPayments(request.params.id));
@@ -21,7 +26,7 @@ app.post("/orders/:id", async (request, response) => {
 app.use((error, _request, response, _next) => response.status(502).json({ error: error.message }));
 
 // A GET that fails is retried at another instance. A POST is retried only if it cannot have
-// arrived, so nobody pays twice.
+// arrived, so no call is delivered twice.
 async function callPayments(id, init) {
   const response = await consul.fetch(`http://payments/charges/${encodeURIComponent(id)}`, init);
   if (!response.ok) throw new Error(`The payment failed: ${await response.text()}`);
@@ -29,8 +34,10 @@ async function callPayments(id, init) {
   return { id, price, versions: { orders: version, payments: charge.version } };
 }
 
-const { id } = await consul.register(app.listen(0, "127.0.0.1"), { name: "orders", meta: { version } });
+// This also starts the app, on a free port.
+const { id } = await consul.register(app, { name: "orders", address: host, port: 0, meta: { version } });
 console.log(JSON.stringify({ event: "registered", id }));
+process.send?.("ready"); // PM2 stops the old process only after this.
 
 // The loop sees each new price, and ends with the shutdown.
-for await (const entry of consul.kv.watch("shop/price")) price = priceOf(entry);
+for await (const entry of consul.kv.watch("shop/price")) updatePrice(entry);

@@ -4,6 +4,7 @@ import Fastify from "fastify";
 import { createClient } from "proconsul/fetch";
 
 const version = process.env.VERSION ?? "v1";
+const host = process.env.BIND_ADDRESS ?? "127.0.0.1"; // An address that the callers can reach.
 const consul = createClient();
 const app = Fastify();
 
@@ -13,9 +14,10 @@ app.post("/charges/:id", async ({ params, body }) => {
   return { version };
 });
 
-await app.listen({ host: "127.0.0.1", port: 0 });
+await app.listen({ host, port: 0, exclusive: true });
 const { id } = await consul.register(app, { name: "payments", meta: { version } });
 console.log(JSON.stringify({ event: "registered", id }));
+process.send?.("ready"); // PM2 stops the old process only after this.
 
 // The signal aborts in a shutdown, or when the lock is lost. The fence is greater for each new
 // leader, so a database can refuse the writes of an old one.
@@ -32,6 +34,7 @@ while (true) {
     await consul.lock("shop/settlement/.lock", settle, { value: id });
   } catch (error) {
     if (error.code === "closed") break;
+    if (error.code === "refused" || error.code === "invalid") throw error;
     console.error(error.message);
     await sleep(1000);
   }

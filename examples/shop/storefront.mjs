@@ -1,9 +1,10 @@
-// The front of the shop, in Hono. It passes each request on to the service "orders".
-import { serve } from "@hono/node-server";
+// The front of the shop, in Hono. It places and looks up orders at the service "orders".
+import { createAdaptorServer } from "@hono/node-server";
 import { Hono } from "hono";
 import { createClient } from "proconsul/fetch";
 
 const version = process.env.VERSION ?? "v1";
+const host = process.env.BIND_ADDRESS ?? "127.0.0.1"; // An address that the callers can reach.
 const consul = createClient(); // CONSUL_HTTP_ADDR names the agent.
 const app = new Hono();
 
@@ -16,10 +17,13 @@ app.on(["GET", "POST"], "/orders/:id{[0-9]+}", async (c) => {
   const order = await response.json();
   return c.json({ ...order, versions: { storefront: version, ...order.versions } }, response.status);
 });
+// The demo prints these messages. They name internal addresses, so a real shop only logs them.
 app.onError((error, c) => c.json({ error: error.message }, 502));
 
-// Any free port will do, because callers look it up. From here on, SIGTERM and Ctrl-C start a
-// graceful shutdown, which loses no request.
-const server = serve({ fetch: app.fetch, hostname: "127.0.0.1", port: 0 });
+// Any free port will do, because callers look it up. Without `exclusive`, the cluster mode of PM2
+// would give all services the same one.
+const server = createAdaptorServer(app).listen({ host, port: 0, exclusive: true });
+// From here on, SIGTERM and Ctrl-C start a graceful shutdown, which loses no request.
 const { id } = await consul.register(server, { name: "storefront", meta: { version } });
 console.log(JSON.stringify({ event: "registered", id }));
+process.send?.("ready"); // PM2 stops the old process only after this.

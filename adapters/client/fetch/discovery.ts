@@ -95,11 +95,12 @@ export class Discovery {
       await get(pathTo("/v1/config/service-defaults/", name)).catch((error: ConsulError) => {
         if (error.status !== 404 && !lacksConnect(error)) throw error;
       });
-      return new ConsulError("unknown-service", `No service "${name}" is registered. For a host name, use the global fetch`);
+      const advice = name.includes(".") ? ". Leave out the domain, or use the global fetch for a host name" : "";
+      return new ConsulError("unknown-service", `No service "${name}" is registered${advice}`);
     }
     if ((await get<readonly Row[]>(pathTo("/v1/health/service/", name))).length === 0)
       return new ConsulError("refused", `The token may not see the instances of "${name}". Give it node:read for their nodes`);
-    const where = `${Subset?.Filter ? " in its subset" : ""}${list === "connect" ? " in the mesh" : ""}`;
+    const where = `${Subset?.Filter ? ` in the subset ${Subset.Filter}` : ""}${list === "connect" ? " in the mesh" : ""}`;
     const advice = list === "connect" ? '. The token needs service:read for sidecars. Without TLS, list it in "plaintext"' : "";
     return new ConsulError("no-instance", `The service "${name}" has no healthy instance${where}${advice}`);
   }

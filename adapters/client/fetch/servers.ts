@@ -100,7 +100,8 @@ function listen(app: AnyServer, { address: host, port }: ServerRegistrationOptio
   return new Promise((resolve, reject) => {
     const fail = (cause: unknown) =>
       reject(new ConsulError("invalid", `The app cannot listen (${cause}). Pass the result of app.listen()`, { cause }));
-    const server = app.listen!({ host, port: port ?? 0 }, (error) => (error ? fail(error) : resolve(server)));
+    // node:cluster gives all workers the same free port, even those of different apps under PM2.
+    const server = app.listen!({ host, port: port ?? 0, exclusive: !port }, (error) => (error ? fail(error) : resolve(server)));
     server.once?.("error", fail);
   });
 }
