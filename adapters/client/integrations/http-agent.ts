@@ -1,6 +1,6 @@
 /** An `http.Agent` that sends each request to an instance of the service that its host names. */
 import { errorMonitor } from "node:events";
-import { Agent, type ClientRequest } from "node:http";
+import type { Agent, ClientRequest } from "node:http";
 import type { Duplex } from "node:stream";
 import { checkServerIdentity, type ConnectionOptions } from "node:tls";
 import { Agent as AgentBase, type AgentConnectOpts } from "agent-base";
@@ -8,6 +8,7 @@ import { ConsulError } from "../errors.ts";
 import { type Call, serviceUrlOf, startCall } from "../fetch/call.ts";
 import type { PickContext } from "../fetch/picker.ts";
 import type { Destination } from "../fetch/sending.ts";
+import { createSocketAgent } from "../node-http/socket-agent.ts";
 
 /** Shorter than the keep-alive timeouts of servers, so that no request races with a close. */
 const idleTimeout = 1000;
@@ -58,17 +59,12 @@ export class ServiceAgent extends AgentBase {
       return idle.agent;
     }
     const socket = await this.#connect(destination);
-    const agent = new Agent({ keepAlive: true });
-    const { keepSocketAlive } = agent;
     const expiry = setTimeout(() => this.#idle.has(socket) && socket.destroy(), idleTimeout).unref();
     socket.once("close", () => this.#idle.delete(socket));
-    agent.getName = () => key;
-    agent.createConnection = () => socket;
-    agent.keepSocketAlive = () => {
+    const agent = createSocketAgent(socket, () => {
       this.#idle.set(socket, { key, agent });
       expiry.refresh();
-      return keepSocketAlive.call(agent, socket);
-    };
+    });
     return agent;
   }
 }

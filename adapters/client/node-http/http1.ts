@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import type { Connection, RequestStream } from "./exchange.ts";
 import type { EncodedRequest } from "./request.ts";
 import { headerBytesMax, type ResponseHead } from "./response.ts";
+import { createSocketAgent } from "./socket-agent.ts";
 
 /**
  * A POST fails if the server closes the connection at that moment. So a connection is used for half
@@ -16,15 +17,11 @@ export class Http1Connection implements Connection {
   requests = 1;
   expiresAt = 0;
   readonly #socket: Socket;
-  /** It gives every request this socket. */
   readonly #agent: http.Agent;
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    const addRequest = (request: http.ClientRequest): void => request.onSocket(socket);
-    // Without `proxyEnv`, Deno would add the credentials of HTTP_PROXY to each request.
-    this.#agent = Object.assign(new http.Agent({ keepAlive: true, proxyEnv: {} }), { addRequest });
-    socket.on("free", () => {
+    this.#agent = createSocketAgent(socket, () => {
       this.requests = 0;
       socket.resume().unref();
     });
