@@ -1,5 +1,6 @@
 /** `connect` and `serve` of `proconsul/client`, on the TLS of the runtime. */
 import { after, before } from "node:test";
+import { createClient as createFetchClient } from "../../adapters/client/mesh/fetch.ts";
 import { connect, createClient, type Handler, serve } from "../../adapters/client/mesh/mesh.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createTls } from "../../adapters/node-api/tls.ts";
@@ -44,6 +45,14 @@ describe("connect and serve", () => {
     assert.ok((await response.text()) === body);
     assert.equal((await echo.fetch(new Request("http://elsewhere.invalid", { method: "DELETE" }))).status, 204);
     assert.equal(await said(echo.fetch("/")), "Internal Server Error");
+  });
+
+  it("mesh serve() is called with HTTP/1.1 although its service is declared as http2", async () => {
+    const body = JSON.stringify({ Kind: "service-defaults", Name: "declared", Protocol: "http2" });
+    assert.equal((await said(fetch(`${mesh.agent.url}/v1/config`, { method: "PUT", body }))).trim(), "true");
+    await using _server = await offer("declared");
+    await using client = createFetchClient({ ...mesh.consul, as: "web" });
+    assert.equal(await said(client.fetch("http://declared/")), "web");
   });
 
   it("mesh serve() receives form data and non-ASCII headers intact, and returns 500 for Response.error()", async () => {

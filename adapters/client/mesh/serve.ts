@@ -41,7 +41,9 @@ export async function openServer(name: string, handler: Handler, given: ServeOpt
       limits: { ...limits, ...(bodyBytesMax !== undefined && { bodyBytesMax }) },
     });
     const { port } = listener.local as Address;
-    const instance = pickOptions(registrationRules, { ...options, name, port });
+    // This server speaks only HTTP/1.1, even if its service is declared as "http2".
+    const meta = { protocol: "http", ...options.meta };
+    const instance = pickOptions(registrationRules, { ...options, name, port, meta });
     const registration = await register(markingNative(joined.transport), joined.lifecycle, instance);
     const close = () => closeClient(joined.lifecycle);
     return { id: registration.id, port, close, [Symbol.asyncDispose]: close };
