@@ -91,7 +91,7 @@ function pickAmong(
   const endpoint = kept ?? pickByPolicy(endpoints, plan.balancer?.Policy, hashKeyOf(plan.balancer, url, headers));
   const { scheme, protocol } = endpoint.meta;
   const security = isMutual ? "mutual-tls" : url.protocol === "https:" || scheme === "https" ? "tls" : "none";
-  const isHttp2 = protocol === "http2" || (plan.isHttp2 && protocol !== "http");
+  const isHttp2 = plan.isHttp2 ? protocol !== "http" : protocol === "http2";
   return { service, endpoint, instances, security, isHttp2, connectTimeout: plan.connectTimeout };
 }
 
