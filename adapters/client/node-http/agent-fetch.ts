@@ -18,7 +18,7 @@ const pool = new Pool();
 /** With the 150 watches of a client, this stays below the 200 connections that an agent accepts. */
 const requestsMax = 32;
 /** Blocking queries would hold their place. Heartbeats and a shutdown must not wait. */
-const unqueued = /[?&](index|release)=|\/v1\/(session\/(renew|destroy)|agent\/(check\/update|service\/deregister))\//;
+const unqueued = /[?&](index|release)=|\/v1\/(session\/(renew|destroy)|agent\/(checks|check\/update|service\/deregister))/;
 /** The requests to each agent, in order. The first `requestsMax` run, and `timeout` ends the others. */
 const queues = new Map<string, Set<() => void>>();
 
