@@ -123,8 +123,7 @@ async function exchange(
   try {
     if (cancel.aborted) throw cancel.reason;
     const head = requestHead(request, route);
-    const headBytes = request.headersAreLatin1 ? Uint8Array.from(head, (character) => character.charCodeAt(0)) : utf8(head);
-    const whole = concat([headBytes, request.body ?? emptyBytes]);
+    const whole = concat([utf8(head), request.body ?? emptyBytes]);
     // A server may answer and close before it has read everything. Then its answer counts, and the
     // error of this write does not.
     stream.write(whole);
@@ -133,7 +132,7 @@ async function exchange(
         ? new AgentError("connection-closed", { message: "EOF" })
         : error;
     });
-    const isStreamed = responseHead.status < 300 || request.receivesAnyStatus === true;
+    const isStreamed = responseHead.status < 300;
     const body = await readResponseBody(reader, responseHead, {
       toHead: request.method === "HEAD",
       bytesMax: request.responseBytesMax ?? (isStreamed || request.receive === undefined ? Infinity : errorBodyBytesMax),

@@ -129,8 +129,6 @@ export interface HttpClientRequest {
   /** Ignore HTTP_PROXY and its like, as for the metadata service of a cloud. */
   readonly withoutProxy?: boolean;
   readonly headers?: Readonly<Record<string, string | readonly string[]>>;
-  /** Each character of a header is one byte, as in `fetch`. Default: UTF-8, as in Go. */
-  readonly headersAreLatin1?: boolean;
   readonly body?: Bytes;
   /** Timeout for the whole exchange. Undefined: no limit. */
   readonly timeout?: Millis;
@@ -151,8 +149,6 @@ export interface HttpClientRequest {
   readonly receive?: (piece: Bytes) => unknown;
   /** Called when the body of a successful answer begins, before `receive`. Must not throw. */
   readonly receiveHead?: (head: Pick<HttpClientResponse, "status" | "statusText" | "headers">) => void;
-  /** `receive` and `receiveHead` also get an answer that is not successful. */
-  readonly receivesAnyStatus?: boolean;
   /**
    * The maximum number of bytes of the body. A longer one is cut, `truncated` is set, and the rest
    * is not read. Default: no limit, but 64 KiB for a refusal of a request with `receive`.
