@@ -55,7 +55,7 @@ await build({ ...portable, entryPoints: { fetch: "adapters/client/fetch/fetch.ts
 // The client must stay under 7 KB gzipped. Terser saves 350 bytes, and shorter names of properties
 // 130. List only names that no user, agent or platform sees.
 const internalNames = `rejectsUndefined sendTo failOver report addresses send trackWatch participants onChange closing isClosed
-  lifecycle transport client clock monotonic after cancel create renew onExtended onEnded verify options server`;
+  timeLeft lifecycle transport client clock monotonic after cancel create renew onExtended onEnded verify options server`;
 const mangleProps = new RegExp(`^(${internalNames.split(/\s+/).join("|")})$`);
 // Node, Bun and Deno load client-mesh.mjs, so this build needs none of their modules.
 const define = { "globalThis.process.getBuiltinModule": "undefined" };

@@ -10,7 +10,6 @@ const delayDefault = 1000;
 const timeoutDefault = 8000;
 /** Keeps a loop that ignores "closed" from starving the event loop. */
 const rejectionDelay = 100;
-const nestedLockWaitMax = 1000;
 
 /** The steps in their order, each with the share of `shutdownTimeout` by which it must be over. */
 const steps = { prepare: 0.5, deregister: 0.5, drain: 0.75, abort: 1, end: 1 };
@@ -31,6 +30,8 @@ export interface Lifecycle {
   closing?: Promise<void> | undefined;
   /** No lock may be taken. */
   isClosed?: boolean;
+  /** The time that the running step had at its start. */
+  timeLeft?: number;
   /** Called when the participants have changed. */
   readonly onChange: ((lifecycle: Lifecycle) => void) | undefined;
 }
@@ -63,6 +64,7 @@ export async function shutDown(lifecycles: Iterable<Lifecycle>, server?: object)
     const isListed = step === "deregister" && participants.some((each) => each.deregister ?? each.drain);
     if (step === "abort" && !server) lifecycle.isClosed = true;
     const timeLeft = began + shutdownTimeout * steps[step] + (isListed ? 0 : shutdownDelay) - performance.now();
+    lifecycle.timeLeft = timeLeft;
     const results = participants.map(async (each) => each[step]?.(timeLeft)).map((result) => result.catch(lifecycle.report));
     if (!(await waitAtMost(Promise.all(results), timeLeft)))
       lifecycle.report(new ConsulError("unavailable", `The step "${step}" exceeded shutdownTimeout`));
@@ -73,8 +75,8 @@ export async function shutDown(lifecycles: Iterable<Lifecycle>, server?: object)
 
 /** Rejects only after the shutdown, because an unhandled rejection would end the process. */
 export async function rejectAsClosed(lifecycle: Lifecycle, cause?: unknown): Promise<never> {
-  // The caller may be the work of an outer lock, for which the shutdown waits.
-  await waitAtMost(lifecycle.closing, lifecycle.isClosed ? nestedLockWaitMax : Infinity);
+  // The caller may be the work of an outer lock, which then has the other half.
+  await waitAtMost(lifecycle.closing, lifecycle.isClosed ? lifecycle.timeLeft! / 2 : Infinity);
   await pause(rejectionDelay);
   throw new ConsulError("closed", "The client is closed", { cause });
 }

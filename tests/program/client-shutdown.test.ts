@@ -260,7 +260,12 @@ describe("the graceful shutdown of the client", () => {
   });
 
   for (const [subject, source] of Object.entries({
-    "nested locks": `await consul.lock(name, () => consul.lock(name + "/inner", lead));`,
+    "nested locks": `const client = createClient({ ...options, shutdownTimeout: "10s" });
+      await client.lock(name, () => client.lock(name + "/inner", lead));`,
+    "slow work, and a contender whose rejection is unhandled": `await consul.lock(name, (signal) => {
+        consul.lock(name, lead);
+        return lead(signal).catch(() => new Promise((done) => setTimeout(done, 1500)));
+      });`,
     "a listener that raises it again": `process.once("SIGTERM", () => process.emit("SIGTERM", "SIGTERM")); await consul.lock(name, lead);`,
     "two copies of the package": `await (await import("${root}/dist/fetch.mjs")).createClient(options).register({ name });
       await consul.lock(name, lead).catch(() => {});`,

@@ -167,13 +167,13 @@ describe("proconsul/fetch", () => {
     assert.equal(await codeOf(site.said("http://never-seen/")), "unavailable");
   });
 
-  it("proconsul/fetch keeps at most 36 blocking queries open", async () => {
+  it("proconsul/fetch keeps at most 30 blocking queries open", async () => {
     const requests = countRequests();
     using site = createSite(agent.url!, { idleTimeout: waitLimit, fetch: requests.fetch });
     for (let at = 0; at < 15; at++) assert.equal(await codeOf(site.said(`http://name${at}/`)), "unknown-service");
     await waitFor(
       async () => requests.open,
-      (open) => open === 36,
+      (open) => open === 30,
     );
   });
 

@@ -265,6 +265,21 @@ describe("the sender before unusual servers", () => {
     await until(() => site.sockets.every(({ destroyed }) => destroyed));
   });
 
+  it("A call opens a new connection of HTTP/2 after the old one was silent until a timeout", async () => {
+    using site = await protocols.h2(({ url }, response) => url === "/" && response.end("ok"));
+    await until(async () => {
+      await site.read();
+      await assert.rejects(site.send({}, "/silent", 20));
+      return site.sockets.length > 1;
+    });
+  });
+
+  it("A call reads an empty body that claims to be compressed", async () => {
+    const head = "HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 0\r\n\r\n";
+    using site = await listen(rawServer((socket) => socket.write(head)));
+    assert.equal(await site.read(), "");
+  });
+
   it("A call fails on a malformed, truncated or upgraded response", async () => {
     const chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n";
     for (const bytes of [

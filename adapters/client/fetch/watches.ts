@@ -10,7 +10,7 @@ import { watch } from "../watch.ts";
  * a machine. Further entries are read when a call needs them, at most once per tick. Replacing a
  * query would not help, because Consul 1.8 counts its connection until its wait is over.
  */
-const blockingMax = 36;
+const blockingMax = 30;
 /** The limit for `throttleTime` after the agent has refused a connection. */
 const blockingMaxThrottled = 6;
 const throttleTime = 60_000;

@@ -15,8 +15,8 @@ const connectTimeout = 30_000;
 /** All clients share it, because an agent limits the connections from one address. */
 const pool = new Pool();
 
-/** With the 150 watches of a client, this stays below the 200 connections that an agent accepts. */
-const requestsMax = 32;
+/** With their watches, four processes stay below the 200 connections that an agent accepts. */
+const requestsMax = 16;
 /** Blocking queries would hold their place. Heartbeats and a shutdown must not wait. */
 const unqueued = /[?&](index|release)=|\/v1\/(session\/(renew|destroy)|agent\/(checks|check\/update|service\/deregister))/;
 /** The requests to each agent, in order. The first `requestsMax` run, and `timeout` ends the others. */

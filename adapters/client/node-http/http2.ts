@@ -50,6 +50,7 @@ class Http2Connection implements Connection {
   /** After GOAWAY, the server processes no stream above this one. */
   #lastStreamId = Infinity;
   #hasFailed = false;
+  #isSuspect = false;
 
   constructor(socket: Socket, route: Route) {
     const session = http2.connect(route.origin, {
@@ -73,7 +74,7 @@ class Http2Connection implements Connection {
   }
 
   get hasCapacity(): boolean {
-    return this.#isOpen && this.requests < (this.session.remoteSettings.maxConcurrentStreams ?? Infinity);
+    return this.#isOpen && !this.#isSuspect && this.requests < (this.session.remoteSettings.maxConcurrentStreams ?? Infinity);
   }
 
   get isClosed(): boolean {
@@ -94,7 +95,12 @@ class Http2Connection implements Connection {
       throw error;
     }
     this.#socket.ref();
-    const cancel = (): void => reset.abort();
+    const { bytesRead } = this.#socket;
+    const cancel = (): void => {
+      // A connection that has been silent all the time may be dead, so it gets no more requests.
+      this.#isSuspect ||= this.#socket.bytesRead === bytesRead;
+      reset.abort();
+    };
     const { id = 0 } = stream;
     const response = new ResponseBody(stream);
     const isComplete = (): boolean => response.isComplete;

@@ -45,8 +45,9 @@ export function toResponse(head: ResponseHead): Response | Promise<Response> {
     body.resume();
     return createResponse(head, headers, null);
   }
-  // A range of a compressed body cannot be decoded.
-  const decoder = status === 206 ? undefined : decoders.get(encoding)?.();
+  // Neither a range of a compressed body nor an empty one can be decoded.
+  const isEmpty = encoding && headers.some(([name, value]) => name === "content-length" && value === "0");
+  const decoder = status === 206 || isEmpty ? undefined : decoders.get(encoding)?.();
   if (decoder) {
     const decoded = headers.filter(([name]) => name !== "content-encoding" && name !== "content-length");
     return createResponse(head, decoded, toWebStream(pipeBody(head, decoder)));
