@@ -32,10 +32,8 @@ const errorBodyBytesMax = 65_536;
  *
  * A deadline or the caller's cancel aborts the connection, which ends the exchange at any point.
  */
-export function createHttpClient(
-  dependencies: HttpClientDependencies,
-  pool = new ConnectionPool(dependencies.clock),
-): HttpClient {
+export function createHttpClient(dependencies: HttpClientDependencies): HttpClient {
+  const pool = new ConnectionPool(dependencies.clock);
   return { request: (request) => follow(dependencies, pool, request) };
 }
 
@@ -102,12 +100,12 @@ async function exchangeOrRetry(
     try {
       return await exchange(pool, request, route, kept, cancel);
     } catch (error) {
-      const repeatable = ["GET", "HEAD", "OPTIONS"].includes(request.method) && kept.reader.bytesRead === kept.bytesReadBefore;
+      const repeatable = ["GET", "HEAD", "OPTIONS"].includes(request.method) && kept.reader.bytesRead === 0;
       if (!repeatable || cancel.aborted) throw error;
     }
   }
   const opened = await connectAlongRoute(dependencies, route, request.tls, endsAt - dependencies.clock.monotonic(), cancel);
-  return exchange(pool, request, route, { stream: opened, reader: new ByteReader(opened), bytesReadBefore: 0 }, cancel);
+  return exchange(pool, request, route, { stream: opened, reader: new ByteReader(opened) }, cancel);
 }
 
 async function exchange(
@@ -128,7 +126,7 @@ async function exchange(
     // error of this write does not.
     stream.write(whole);
     const responseHead = await readResponseHead(reader).catch((error: unknown) => {
-      throw reader.bytesRead === connection.bytesReadBefore && messageOf(error) === "unexpected EOF"
+      throw reader.bytesRead === 0 && messageOf(error) === "unexpected EOF"
         ? new AgentError("connection-closed", { message: "EOF" })
         : error;
     });

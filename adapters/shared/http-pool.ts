@@ -9,14 +9,12 @@ import { ByteReader } from "../../core/codec/byte-reader.ts";
 export interface PooledConnection {
   readonly stream: ByteStream;
   readonly reader: ByteReader;
-  /** How many bytes the reader had read when this exchange began. */
-  readonly bytesReadBefore: number;
 }
 
 /**
  * The same as in Go's http.Transport: DefaultMaxIdleConnsPerHost, MaxIdleConns and IdleConnTimeout.
  */
-const idlePerKeyMaxDefault = 2;
+const idlePerKeyMax = 2;
 const idleMax = 100;
 const idleTimeout: Millis = 90_000;
 
@@ -27,11 +25,9 @@ const idleTimeout: Millis = 90_000;
 export class ConnectionPool {
   readonly #clock: Clock;
   readonly #idle: IdleConnection[] = [];
-  readonly #idlePerKeyMax: number;
 
-  constructor(clock: Clock, idlePerKeyMax = idlePerKeyMaxDefault) {
+  constructor(clock: Clock) {
     this.#clock = clock;
-    this.#idlePerKeyMax = idlePerKeyMax;
   }
 
   take(key: string): PooledConnection | undefined {
@@ -45,13 +41,8 @@ export class ConnectionPool {
     const connection = new IdleConnection(key, stream, this.#clock, () => this.#drop(connection));
     this.#idle.push(connection);
     const sameKey = this.#idle.filter((other) => other.key === key);
-    if (sameKey.length > this.#idlePerKeyMax) this.#drop(sameKey[0] as IdleConnection);
+    if (sameKey.length > idlePerKeyMax) this.#drop(sameKey[0] as IdleConnection);
     if (this.#idle.length > idleMax) this.#drop(this.#idle[0] as IdleConnection);
-  }
-
-  /** Closes the connections that wait. */
-  clear(): void {
-    for (const connection of this.#idle.splice(0)) connection.abort();
   }
 
   #drop(connection: IdleConnection): void {
@@ -93,7 +84,7 @@ class IdleConnection {
         return ahead ?? this.#stream.read();
       },
     });
-    return { stream: this.#stream, reader, bytesReadBefore: 0 };
+    return { stream: this.#stream, reader };
   }
 
   abort(): void {
