@@ -15,11 +15,11 @@ import { encodeRequest, type ReadBody, readResponse, readDecodedBody, type RpcRe
 import { firstByte } from "./first-byte.ts";
 import { YamuxSession, type YamuxStream } from "./yamux.ts";
 
+const dialTimeout: Millis = 10_000;
+
 export interface RpcClientOptions {
   readonly streams: Streams;
   readonly clock: Clock;
-  /** Default: 10 s. */
-  readonly dialTimeout?: Millis;
   /**
    * A session is closed after this time without calls. Consul uses 127 s in client agents and 120 s
    * in servers.
@@ -181,7 +181,7 @@ export class RpcClient {
   }
 
   async #dial(to: Address, gone: () => void): Promise<Session> {
-    const { streams, clock, dialTimeout = 10_000 } = this.#options;
+    const { streams, clock } = this.#options;
     try {
       const dependencies = await streams.connect(to, { timeout: dialTimeout });
       dependencies.write(Uint8Array.of(firstByte.multiplexV2));

@@ -99,7 +99,6 @@ interface RpcServerLimits {
 export interface RpcServer {
   /** Rejects with `address-in-use`. */
   start(): Promise<{ readonly port: number }>;
-  readonly local: Address;
   /** Closes all connections. */
   stop(): Promise<void>;
 }
@@ -154,10 +153,6 @@ class Server implements RpcServer {
     this.#requests = metrics.counter("rpc.request");
     this.#requestErrors = metrics.counter("rpc.request_error");
     this.#handedOver = metrics.counter("rpc.raft_handoff");
-  }
-
-  get local(): Address {
-    return this.#listener?.local ?? this.#options.at;
   }
 
   async start(): Promise<{ readonly port: number }> {

@@ -46,8 +46,9 @@ const sessionBytesMax = 8 * 1024 * 1024;
 /** The memory of a buffered frame besides its content, which may be a single byte. */
 const frameOverheadBytes = 256;
 const controlBytesMax = 64 * 1024;
-const keepAliveIntervalDefault: Millis = 30_000;
-const writeTimeoutDefault: Millis = 10_000;
+const keepAliveInterval: Millis = 30_000;
+/** The session ends if a ping stays unanswered, or a write stays blocked, for this long. */
+const writeTimeout: Millis = 10_000;
 
 export interface YamuxOptions {
   readonly side: "client" | "server";
@@ -58,9 +59,6 @@ export interface YamuxOptions {
   readonly accept?: (stream: YamuxStream) => void;
   /** The maximum number of open streams. Further streams are refused. */
   readonly streamsMax?: number;
-  readonly keepAliveInterval?: Millis;
-  /** The session ends if a ping stays unanswered, or a write stays blocked, for this long. */
-  readonly writeTimeout?: Millis;
 }
 
 /**
@@ -98,14 +96,6 @@ export class YamuxSession {
     this.#nextId = options.side === "client" ? 1 : 2;
     this.#armKeepAlive();
     void this.#run();
-  }
-
-  get local(): Address {
-    return this.#dependencies.local;
-  }
-
-  get remote(): Address {
-    return this.#dependencies.remote;
   }
 
   get streamCount(): number {
@@ -268,7 +258,7 @@ export class YamuxSession {
   }
 
   async #waitForTransport(): Promise<void> {
-    const timer = this.#options.clock.after(this.#options.writeTimeout ?? writeTimeoutDefault, () =>
+    const timer = this.#options.clock.after(writeTimeout, () =>
       this.close(new AgentError("timeout", { message: "connection write timeout" })),
     );
     try {
@@ -283,7 +273,7 @@ export class YamuxSession {
   }
 
   #armKeepAlive(): void {
-    const { clock, keepAliveInterval = keepAliveIntervalDefault, writeTimeout = writeTimeoutDefault } = this.#options;
+    const { clock } = this.#options;
     this.#keepAlive = clock.after(keepAliveInterval, () => {
       this.#pingValue = (this.#pingValue + 1) >>> 0;
       this.#control(frameType.ping, flag.syn, 0, this.#pingValue);
