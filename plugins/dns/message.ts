@@ -204,34 +204,16 @@ function plausibleSubnet(option: Bytes): boolean {
   return addressBytes > 0 && source <= addressBytes * 8 && option.length - 4 <= addressBytes;
 }
 
-export interface UpstreamReply {
-  readonly id: number;
-  readonly rcode: number;
-  /** The name in the question section, to compare with the question that was sent. */
-  readonly questionName: string;
-  readonly questionType: number;
-  /** Only A, AAAA, CNAME and TXT records. */
-  readonly answers: readonly DnsRecord[];
-}
-
 /**
- * Decodes the answer of a recursor. Returns undefined if the packet is malformed or not an answer.
+ * Decodes the A, AAAA, CNAME and TXT records in the answer of a recursor. Returns undefined if the
+ * packet is malformed or not an answer.
  */
-export function decodeUpstream(packet: Bytes): UpstreamReply | undefined {
+export function decodeUpstream(packet: Bytes): readonly DnsRecord[] | undefined {
   if (packet.length < headerBytes || ((packet[2] as number) & 0x80) === 0 || readUint16(packet, 4) !== 1) return undefined;
   try {
     const message = codec.decode(asBuffer(packet));
     const answers = message.answers.map(upstreamRecord).filter((record) => record !== undefined);
-    const nameEnd = readLabels(packet, []);
-    if (nameEnd < 0) return undefined;
-    const questionName = message.questions[0]?.name.toLowerCase() ?? "";
-    return {
-      id: readUint16(packet, 0),
-      rcode: (packet[3] as number) & 15,
-      questionName,
-      questionType: readUint16(packet, nameEnd),
-      answers,
-    };
+    return readLabels(packet, []) < 0 ? undefined : answers;
   } catch {
     return undefined;
   }
@@ -295,7 +277,7 @@ interface LooseRecord {
 
 /** The parts of dns-packet that are used here. Its published types do not include them. */
 interface Codec {
-  decode(bytes: Buffer): { readonly questions: readonly { readonly name: string }[]; readonly answers: readonly LooseRecord[] };
+  decode(bytes: Buffer): { readonly answers: readonly LooseRecord[] };
   readonly answer: { readonly decode: { (bytes: Buffer, at: number): LooseRecord; readonly bytes: number } };
   readonly txt: { encode(strings: readonly Buffer[]): Buffer };
 }

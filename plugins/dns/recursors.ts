@@ -90,7 +90,7 @@ export class Recursors {
       const request = { query, questionEnd: query.length, transport: "either" } as const;
       const reply = await this.#exchange(recursor, nobody, request, settings);
       const decoded = reply === undefined ? undefined : decodeUpstream(reply);
-      if (decoded !== undefined) return decoded.answers;
+      if (decoded !== undefined) return decoded;
     }
     this.#ports.logger.log("error", "all resolvers failed for FQDN", { name });
     return [];
