@@ -182,7 +182,7 @@ async function readSources(sources: ConfigSources, host: ConfigHost) {
   const files: Source[] = [];
   const skipped: string[] = [];
   for (const path of sources.files) {
-    for (const file of await filesOf(path, host)) {
+    for (const file of await configFilesAt(path, host)) {
       const format = sources.format === "" ? formatOf(file) : (sources.format as "hcl" | "json");
       if (format === undefined) skipped.push(file);
       else files.push({ name: file, format, content: await read(file, host) });
@@ -204,7 +204,7 @@ function warningsAbout(skipped: readonly string[], given: Settings): readonly st
  * Returns the path itself, or the files of that directory sorted by name. Does not descend into
  * subdirectories.
  */
-async function filesOf(path: string, host: ConfigHost): Promise<readonly string[]> {
+export async function configFilesAt(path: string, host: ConfigHost): Promise<readonly string[]> {
   const stat = await host.stat(path);
   if (stat === undefined) throw refuse(`config: Open failed on ${path}. open ${path}: no such file or directory`);
   if (stat.kind !== "directory") return [path];

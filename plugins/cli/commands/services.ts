@@ -6,7 +6,7 @@ import { allSharedFlags } from "../client-flags.ts";
 import { type Call, CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import type { ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
-import { loadServicesFromFile } from "../../../core/config/load.ts";
+import { configFilesAt, loadServicesFromFile } from "../../../core/config/load.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { CliContext } from "../context.ts";
 import { registrationBody } from "../service-registration.ts";
@@ -149,7 +149,7 @@ async function readServiceFiles(context: CliContext, paths: readonly string[]): 
   const services: ServiceDefinition[] = [];
   try {
     for (const path of paths)
-      for (const file of await filesOf(context, path))
+      for (const file of await configFilesAt(path, context.host))
         if (/\.(json|hcl)$/.test(file)) services.push(...(await servicesOf(context, file)));
         else printError(context, `skipping file ${file}, extension must be .hcl or .json, or config format must be set`);
   } catch (error) {
@@ -163,16 +163,4 @@ async function servicesOf(context: CliContext, file: string): Promise<readonly S
   const services = await loadServicesFromFile(file, context.host, warnings);
   for (const warning of warnings) printError(context, `${file}: ${warning}`);
   return services;
-}
-
-async function filesOf({ host }: CliContext, path: string): Promise<readonly string[]> {
-  const found = await host.stat(path);
-  if (found === undefined) throw new Error(`config: Open failed on ${path}. open ${path}: no such file or directory`);
-  if (found.kind !== "directory") return [path];
-  const files: string[] = [];
-  for (const name of await host.readDirectory(path)) {
-    const file = `${path.replace(/\/+$/, "")}/${name}`;
-    if ((await host.stat(file))?.kind !== "directory") files.push(file);
-  }
-  return files;
 }
