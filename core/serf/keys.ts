@@ -7,7 +7,8 @@ import { decode, Malformed } from "../codec/msgpack.ts";
 import type { Keyring } from "../swim/keyring.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
-import { messageDecodeLimits, serfMessageType, encodeWithType } from "./wire.ts";
+import { encodeWithType } from "../swim/wire.ts";
+import { messageDecodeLimits, serfMessageType } from "./wire.ts";
 
 export type KeyOperation = "install" | "use" | "remove" | "list";
 

@@ -15,6 +15,8 @@ import {
   decodeShortText,
   type Value,
 } from "../codec/msgpack.ts";
+import { nameBytesMax } from "../swim/messages.ts";
+import { encodeWithType, nameOf } from "../swim/wire.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import { isValid } from "./coordinates.ts";
@@ -43,7 +45,6 @@ export const messageDecodeLimits: DecodeLimits = { valuesMax: 4096 };
 const stateLimits: DecodeLimits = { valuesMax: 524_288 };
 const uint16Max = 0xffff;
 const uint32Max = 0xffffffff;
-const nameBytesMax = 1024;
 /** First byte of meta that contains tags. Other meta is the value of a single tag, "role". */
 const tagsMagic = 255;
 const coordinateVersion = 1;
@@ -218,10 +219,6 @@ export function encodeNameConflictResponse(member: Member | undefined, address: 
   });
 }
 
-export function encodeWithType(type: number, body: Encodable): Bytes {
-  return concat([Uint8Array.of(type), encode(body)]);
-}
-
 function queryFields(query: Query): Encodable {
   return {
     Addr: query.address,
@@ -319,11 +316,4 @@ function timeOf(fields: Fields, name: string): number {
 /** True when the name is short enough for a member. */
 function isName(name: string): boolean {
   return name.length <= nameBytesMax;
-}
-
-function nameOf(fields: Fields, field: string): string {
-  const bytes = fields.bytes(field);
-  if (bytes === undefined) return "";
-  if (bytes.length > nameBytesMax) throw new Malformed(`${field} is longer than ${nameBytesMax} bytes`);
-  return decodeShortText(bytes);
 }

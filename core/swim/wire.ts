@@ -47,9 +47,9 @@ const conditions: readonly MemberCondition[] = ["alive", "suspect", "dead", "lef
 export function encodeMessage(message: SwimMessage): Bytes {
   switch (message.kind) {
     case "ping":
-      return typed(messageType.ping, { Node: message.node, SeqNo: message.sequence, ...originFields(message.origin) });
+      return encodeWithType(messageType.ping, { Node: message.node, SeqNo: message.sequence, ...originFields(message.origin) });
     case "indirectPing":
-      return typed(messageType.indirectPing, {
+      return encodeWithType(messageType.indirectPing, {
         Nack: message.nack,
         Node: message.node,
         Port: message.port,
@@ -58,15 +58,15 @@ export function encodeMessage(message: SwimMessage): Bytes {
         ...originFields(message.origin),
       });
     case "ack":
-      return typed(messageType.ack, { Payload: message.payload ?? null, SeqNo: message.sequence });
+      return encodeWithType(messageType.ack, { Payload: message.payload ?? null, SeqNo: message.sequence });
     case "nack":
-      return typed(messageType.nack, { SeqNo: message.sequence });
+      return encodeWithType(messageType.nack, { SeqNo: message.sequence });
     case "suspect":
-      return typed(messageType.suspect, { From: message.from, Incarnation: message.incarnation, Node: message.node });
+      return encodeWithType(messageType.suspect, { From: message.from, Incarnation: message.incarnation, Node: message.node });
     case "dead":
-      return typed(messageType.dead, { From: message.from, Incarnation: message.incarnation, Node: message.node });
+      return encodeWithType(messageType.dead, { From: message.from, Incarnation: message.incarnation, Node: message.node });
     case "alive":
-      return typed(messageType.alive, {
+      return encodeWithType(messageType.alive, {
         Addr: message.address,
         Incarnation: message.incarnation,
         Meta: message.meta ?? null,
@@ -77,7 +77,7 @@ export function encodeMessage(message: SwimMessage): Bytes {
     case "user":
       return concat([Uint8Array.of(messageType.user), message.payload]);
     case "error":
-      return typed(messageType.error, { Error: message.reason });
+      return encodeWithType(messageType.error, { Error: message.reason });
     default:
       return unreachable(message);
   }
@@ -155,7 +155,7 @@ export function decodePushNodeState(value: Value): PushNodeState {
   };
 }
 
-function typed(type: number, body: Encodable): Bytes {
+export function encodeWithType(type: number, body: Encodable): Bytes {
   return concat([Uint8Array.of(type), encode(body)]);
 }
 
@@ -179,7 +179,7 @@ function decodeSuspectFields(fields: Fields): { readonly node: string; readonly 
   return { node: nameOf(fields, "Node"), incarnation: fields.unsigned("Incarnation", uint32Max), from: nameOf(fields, "From") };
 }
 
-function nameOf(fields: Fields, field: string): string {
+export function nameOf(fields: Fields, field: string): string {
   const bytes = fields.bytes(field);
   if (bytes === undefined) return "";
   if (bytes.length > nameBytesMax) throw new Malformed(`${field} is longer than ${nameBytesMax} bytes`);
