@@ -3,9 +3,9 @@
  * reasons: they refuse "http://[127.0.0.1]:8080/", which some clients of Consul register as a
  * check, and they rewrite paths with "//", "." and "..".
  */
-import { utf8 } from "../types/bytes.ts";
 import { badRequest } from "../types/errors.ts";
 import { parseIp } from "./ip.ts";
+import { percentEncode } from "./url.ts";
 
 export interface HttpUrl {
   readonly secure: boolean;
@@ -46,7 +46,7 @@ export function parseHttpUrl(text: string): HttpUrl {
     host: host || "127.0.0.1",
     port: port ?? (secure ? 443 : 80),
     authority,
-    target: escaped(path.startsWith("/") ? path : `/${path}`, unsafeInPath) + escaped(query, unsafeInQuery),
+    target: percentEncode(path.startsWith("/") ? path : `/${path}`, unsafeInPath) + percentEncode(query, unsafeInQuery),
     credentials: at < 0 ? undefined : credentialsIn(whole.slice(0, at)),
   };
 }
@@ -102,14 +102,6 @@ function asciiHost(host: string): string {
 const unsafeInPath = /[^\x21-\x7e]+|["<>\\^`{|}]/gu;
 /** Go sends a query as it is. These characters cannot stand in a request's first line. */
 const unsafeInQuery = /[^\x21-\x7e]+/gu;
-
-function escaped(text: string, unsafe: RegExp): string {
-  return text.replace(unsafe, (characters) => {
-    let hex = "";
-    for (const byte of utf8(characters)) hex += `%${byte.toString(16).toUpperCase().padStart(2, "0")}`;
-    return hex;
-  });
-}
 
 function credentialsIn(given: string): string {
   const decoded = given.includes(":") ? given : `${given}:`;

@@ -1,18 +1,18 @@
 /** URLs as Go's net/url writes them. They are shown in errors, and servers may compare them. */
 import { utf8 } from "../types/bytes.ts";
 
-function percentEncode(text: string, plain: RegExp): string {
-  let escaped = "";
-  for (const character of text) {
-    if (plain.test(character)) escaped += character;
-    else for (const byte of utf8(character)) escaped += `%${byte.toString(16).toUpperCase().padStart(2, "0")}`;
-  }
-  return escaped;
+/** Escapes each match of `unsafe`, which must have the flags `g` and `u`. */
+export function percentEncode(text: string, unsafe: RegExp): string {
+  return text.replace(unsafe, (characters) => {
+    let hex = "";
+    for (const byte of utf8(characters)) hex += `%${byte.toString(16).toUpperCase().padStart(2, "0")}`;
+    return hex;
+  });
 }
 
 /** A path, slashes kept: "/v1/kv/a b" is "/v1/kv/a%20b". */
 export function escapePath(path: string): string {
-  return percentEncode(path, /^[A-Za-z0-9\-_.~$&+,/:;=@]$/);
+  return percentEncode(path, /[^A-Za-z0-9\-_.~$&+,/:;=@]/gu);
 }
 
 /** Matches each slash that is followed by an empty segment, by "." or by "..". */
@@ -38,7 +38,7 @@ export function isChangedByUrlParser(target: string): boolean {
 
 /** The host part of a URL; for Unix sockets Consul puts the path there, slashes escaped. */
 export function escapeHost(host: string): string {
-  return percentEncode(host, /^[A-Za-z0-9\-_.~!$&'()*+,;=:[\]<>"]$/);
+  return percentEncode(host, /[^A-Za-z0-9\-_.~!$&'()*+,;=:[\]<>"]/gu);
 }
 
 export type QueryParameters = Readonly<Record<string, string | readonly string[]>>;
@@ -54,5 +54,5 @@ export function encodeQuery(parameters: QueryParameters): string {
 }
 
 function escapeQuery(text: string): string {
-  return percentEncode(text, /^[A-Za-z0-9\-_.~ ]$/).replaceAll(" ", "+");
+  return percentEncode(text, /[^A-Za-z0-9\-_.~ ]/gu).replaceAll(" ", "+");
 }
