@@ -11,7 +11,6 @@ export interface RootLogger extends Logger {
   /** Releases the lines that were held back, in order. They wait so that the banner comes first. */
   openGate(): void;
   setLevel(level: LogLevel): void;
-  level(): LogLevel;
   setJson(json: boolean): void;
   /** The message as a line in the format of the main destination, without logging it. */
   line(level: LogLevel, module: string, message: string, fields?: LogRecord["fields"]): string;
@@ -44,7 +43,6 @@ export function createLogger(options: LoggerOptions): RootLogger {
   const levers: Omit<RootLogger, keyof Logger> = {
     openGate: () => hub.openGate(),
     setLevel: (level) => hub.main.setLevel(level),
-    level: () => hub.main.level,
     setJson: (json) => {
       hub.main.json = json;
     },

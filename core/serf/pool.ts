@@ -112,7 +112,6 @@ export interface Pool {
   probeNow(name: string): void;
   /** Sends an event to all members; each receives it once. Rejects with `too-large`. */
   userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void>;
-  setTags(tags: Readonly<Record<string, string>>): void;
   /** Asks one member. Never rejects. */
   call(member: string, request: Bytes): Promise<CallOutcome>;
   /** Asks all members. Resolves to their answers when the time is up, or when all have answered. */
@@ -436,11 +435,6 @@ class GossipPool implements Pool {
 
   ownKeys(): readonly string[] {
     return this.#keyring.encoded();
-  }
-
-  setTags(tags: Readonly<Record<string, string>>): void {
-    checkTags(tags);
-    this.#feed({ kind: "tags", tags });
   }
 
   coordinate(): Coordinate {

@@ -133,11 +133,6 @@ export class OrderedMap<Value> {
     return this.#tree.getPairOrNextHigher(from)?.[0];
   }
 
-  /** The first key after `key`. */
-  keyAfter(key: string): string | undefined {
-    return this.#tree.nextHigherKey(key);
-  }
-
   keys(): IterableIterator<string> {
     return this.#tree.keys();
   }

@@ -78,10 +78,6 @@ export class Membership {
     this.#challenge = options.challenge;
   }
 
-  get leaving(): boolean {
-    return this.#leaving;
-  }
-
   /**
    * True if others have this member's name at another address, and nobody has probed it here since.
    * The holder of a name is probed about once in each interval, and a second claimant never.

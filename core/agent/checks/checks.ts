@@ -162,10 +162,6 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     return this.#waiting.length + this.#waitingScripts.length;
   }
 
-  get running(): number {
-    return this.#running.size;
-  }
-
   get hasAliases(): boolean {
     return this.#aliases > 0;
   }

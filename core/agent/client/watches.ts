@@ -75,11 +75,6 @@ export class CoalescedWatches {
     });
   }
 
-  /** For metrics, and for finding leaks. */
-  get counts(): { readonly entries: number; readonly waiters: number } {
-    return { entries: this.#entries.size, waiters: this.#waiters.size };
-  }
-
   /** Rejects with the error of the call, or with `cancelled`, `rate-limited` or `closed`. */
   wait(request: Request, { minIndex, wait, cancel }: BlockingOptions): Promise<CachedResult<object>> {
     const { clock, config, send } = this.#options;

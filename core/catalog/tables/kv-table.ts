@@ -187,16 +187,6 @@ export class KvTable {
     return rows > limits.rows || bytes > limits.bytes;
   }
 
-  /** The first key at or after `from`. */
-  keyFrom(from: string): string | undefined {
-    return this.#ids.keyFrom(from);
-  }
-
-  /** The first key after `key`. */
-  keyAfter(key: string): string | undefined {
-    return this.#ids.keyAfter(key);
-  }
-
   /** The first keys that a session has locked, in order. */
   heldBy(session: string, keysMax = Number.POSITIVE_INFINITY): string[] {
     const held = this.#bySession.get(session);

@@ -41,7 +41,6 @@ describe("ordered map", () => {
             map.hasPrefix(prefix),
             sorted.some(([key]) => key.startsWith(prefix)),
           );
-          assert.equal(map.keyAfter(prefix), sorted.find(([key]) => compareAsUtf8(key, prefix) > 0)?.[0]);
         },
       ),
     );
