@@ -27,6 +27,7 @@ export interface EjectionEvent {
   readonly duration: number;
 }
 
+/** @internal */
 export const diagnostics = globalThis.process?.getBuiltinModule?.("node:diagnostics_channel");
 
 function channelOf<Message>(name: string): { publish(message: Message): void } | undefined {

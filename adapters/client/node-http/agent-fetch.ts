@@ -19,7 +19,7 @@ const pool = new Pool();
 const requestsMax = 16;
 /** Blocking queries would hold their place. Heartbeats and a shutdown must not wait. */
 const unqueued = /[?&](index|release)=|\/v1\/(session\/(renew|destroy)|agent\/(checks|check\/update|service\/deregister))/;
-/** The requests to each agent, in order. The first `requestsMax` run, and `timeout` ends the others. */
+/** By agent, in order. The first `requestsMax` run, and `timeout` bounds the wait of the rest. */
 const queues = new Map<string, Set<() => void>>();
 
 /** The default of the option `fetch`. */

@@ -76,7 +76,7 @@ describe("the arguments of the client", () => {
     const sent: unknown[] = [];
     const fetch = async (_: string, { body }: RequestInit) => {
       if (body) sent.push(JSON.parse(body as string).check.deregisterCriticalServiceAfter);
-      return new Response();
+      return Response.json({});
     };
     for (const option of [{}, { deregisterCriticalServiceAfter: "1h" }, { deregisterCriticalServiceAfter: "never" }])
       await (await createClient({ fetch }).register({ name: "a", ttl: "1h", ...option })).deregister();
