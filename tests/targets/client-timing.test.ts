@@ -190,7 +190,8 @@ describe("client.lock", () => {
 describe("client.register", () => {
   it("deregister() of client.register rejects on failure, can be retried, and is a no-op after success", async () => {
     const responses = [respond(null), status(500), respond(null)];
-    const { deregister } = await stage(() => responses.shift() ?? status(400)).consul.register({ name: "web" });
+    const script: Script = ({ pathname }) => (pathname === "/v1/agent/checks" ? respond({}) : (responses.shift() ?? status(400)));
+    const { deregister } = await stage(script).consul.register({ name: "web" });
     await Promise.all([assert.rejects(deregister), assert.rejects(deregister)]);
     await deregister();
     await deregister();
@@ -200,6 +201,7 @@ describe("client.register", () => {
   it("client.register stays with one agent and deregisters only after a pending re-registration", async () => {
     const arrived: string[] = [];
     const script: Script = async ({ host, pathname }) => {
+      if (pathname === "/v1/agent/checks") return respond({});
       const act = pathname.split("/")[4];
       const isLate = act === "register" && arrived.length > 0;
       if (isLate) await new Promise<void>((resolve) => clock.after(1000, resolve));
