@@ -38,7 +38,7 @@ export interface CallOptions {
    * long.
    */
   readonly timeout?: Millis;
-  readonly cancel?: Cancel;
+  readonly cancel?: Cancel | undefined;
 }
 
 /** The maximum number of open sessions. No federation has this many servers. */

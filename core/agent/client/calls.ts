@@ -45,6 +45,8 @@ export interface ServerCall {
   readonly args: Encodable;
   /** True if the call changes nothing, so that it may happen twice. */
   readonly isRead: boolean;
+  /** True for a write that a follower would only pass on to its leader. */
+  readonly prefersLeader?: boolean;
   readonly timeout: Millis;
   readonly cancel?: Cancel | undefined;
 }
@@ -81,7 +83,8 @@ export class ServerCalls {
    * Like {@link call}, for replies that are too long to be decoded in one go. `readBody` restarts
    * at each server.
    */
-  async receive<Reply>({ method, args, isRead, timeout, cancel }: ServerCall, readBody: ReadBody<Reply>): Promise<Reply> {
+  async receive<Reply>(call: ServerCall, readBody: ReadBody<Reply>): Promise<Reply> {
+    const { method, args, isRead, timeout, cancel } = call;
     const { client, servers, clock, random, logger, holdTimeout, rejectReason } = this.#options;
     const begun = clock.monotonic();
     // The time runs from the first failure. Before that, a blocking call may have waited for
@@ -91,15 +94,14 @@ export class ServerCalls {
     let rejections = 0;
     for (let attempt = 1; ; attempt++) {
       const sentAt = clock.monotonic();
-      const server = servers.first();
+      const server = call.prefersLeader && attempt === 1 ? servers.chooseForWrite() : servers.first();
       const refused = rejectReason?.();
       if (refused !== undefined) throw refused;
       if (server === undefined) throw noServersError();
       if (!isConsulMethod(method) && servers.runsConsul(server))
         throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}: ${server.name} runs Consul` });
       try {
-        const options = { timeout, ...(cancel === undefined ? {} : { cancel }) };
-        const reply = await client.receive(server.address, method, args, readBody, options);
+        const reply = await client.receive(server.address, method, args, readBody, call);
         servers.markResponsive(server);
         return reply;
       } catch (error) {

@@ -9,6 +9,9 @@
  *
  * Gossip can be forged, so it only proposes. Calls leave a server that answers only for another one
  * that answers.
+ *
+ * An agent that writes often sends its writes to the leader, which saves a follower's hop. The
+ * others do not, because the leader would need a connection to every agent.
  */
 import { pause } from "../../ports/clock.ts";
 import { type Address, type Clock, formatAddress, type Logger, type Random, type Timer } from "../../ports/mod.ts";
@@ -29,8 +32,8 @@ export interface ServerListOptions {
   readonly logger: Logger;
   /** Resolves with true if the server answers. Never rejects. */
   readonly ping: (server: KnownServer) => Promise<boolean>;
-  /** Never rejects. */
-  readonly knowsLeader: (server: KnownServer) => Promise<boolean>;
+  /** Asks the server for the "ip:port" of its leader. Resolves with "" if that fails. */
+  readonly leaderOf: (server: KnownServer) => Promise<string>;
   /** Returns the number of members in the pool, including this one. */
   readonly clusterSize: () => number;
   /** Called after a server was removed, because gossip does not name it and it does not answer. */
@@ -49,6 +52,11 @@ const verifyInterval: Millis = 1000;
 const connectionsPerSecondPerServer = 64;
 /** The maximum number of servers. No datacenter has that many. */
 const serversMax = 1024;
+/** An agent looks up the leader once in each window in which it makes this many writes. */
+const lookupWrites = 10;
+const lookupWindow: Millis = 10_000;
+/** A leader gets no writes after this time without a response, because it may hang. */
+const leaderSilenceMax: Millis = 2000;
 
 export class ServerList {
   readonly #options: ServerListOptions;
@@ -66,6 +74,8 @@ export class ServerList {
    */
   #arrivals = 0;
   #looking: Promise<void> | undefined;
+  #leader: { readonly server: KnownServer; respondedAt: Millis } | undefined;
+  #window = { endsAt: Number.NEGATIVE_INFINITY, writes: 0 };
 
   constructor(options: ServerListOptions) {
     this.#options = options;
@@ -83,6 +93,25 @@ export class ServerList {
   /** Returns undefined if no server is known. */
   first(): KnownServer | undefined {
     return this.#servers[0];
+  }
+
+  /** Like {@link first}, but prefers the leader. Counts one write. */
+  chooseForWrite(): KnownServer | undefined {
+    const now = this.#options.clock.monotonic();
+    if (this.#leader !== undefined && now - this.#leader.respondedAt > leaderSilenceMax) this.#leader = undefined;
+    const server = this.#leader?.server ?? this.first();
+    if (now >= this.#window.endsAt) this.#window = { endsAt: now + lookupWindow, writes: 0 };
+    if (++this.#window.writes === lookupWrites && server !== undefined) void this.#lookUpLeader(server);
+    return server;
+  }
+
+  /** The leader must name itself, which also proves that this agent can reach it. */
+  async #lookUpLeader(asked: KnownServer): Promise<void> {
+    const { clock, leaderOf } = this.#options;
+    const address = await leaderOf(asked);
+    const server = this.#servers.find((known) => formatAddress(known.address) === address);
+    const leads = server !== undefined && (server === asked || (await leaderOf(server)) === address);
+    this.#leader = leads && this.#named.has(keyOf(server)) ? { server, respondedAt: clock.monotonic() } : undefined;
   }
 
   /**
@@ -112,11 +141,13 @@ export class ServerList {
   /** Called when a server has answered a call. */
   markResponsive(server: KnownServer): void {
     this.#responsive.add(server);
+    if (this.#leader?.server === server) this.#leader.respondedAt = this.#options.clock.monotonic();
   }
 
   /** Removes a server that gossip no longer names, as soon as it fails to answer a ping. */
   async #verifyGone(server: KnownServer): Promise<void> {
     const { clock, ping } = this.#options;
+    if (this.#leader?.server === server) this.#leader = undefined;
     if (this.#verifying.has(server)) return;
     this.#verifying.add(server);
     // The server probably stops soon, so calls should move to one that answers.
@@ -140,6 +171,7 @@ export class ServerList {
   failed(server: KnownServer): void {
     const key = keyOf(server);
     this.#responsive.delete(server);
+    if (this.#leader?.server === server) this.#leader = undefined;
     // Moves only the first server. The call may have failed at one that was moved already.
     if (this.#servers.length < 2 || keyOf(this.#servers[0] as KnownServer) !== key) return;
     this.#servers.push(this.#servers.shift() as KnownServer);
@@ -203,14 +235,14 @@ export class ServerList {
    * cluster has rejected answers pings, but can serve nothing.
    */
   async #choose(servers: readonly KnownServer[]): Promise<KnownServer | undefined> {
-    const { ping, knowsLeader } = this.#options;
+    const { ping, leaderOf } = this.#options;
     const responsive: KnownServer[] = [];
     for (const server of servers) {
       if (!(await ping(server))) continue;
       this.#offline = false;
       responsive.push(server);
       // A server may be removed while it is asked.
-      if ((await knowsLeader(server)) && this.#servers.includes(server)) return server;
+      if ((await leaderOf(server)) !== "" && this.#servers.includes(server)) return server;
     }
     return responsive.find((server) => this.#servers.includes(server));
   }

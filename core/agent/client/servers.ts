@@ -55,11 +55,11 @@ export class ClientRpcStack {
         return false;
       }
     };
-    const knowsLeader = ({ address }: KnownServer): Promise<boolean> =>
+    const leaderOf = ({ address }: KnownServer): Promise<string> =>
       client
         .call(address, leaderCall.method, {}, { timeout: pingTimeout })
-        .then((reply) => leaderCall.result(reply) !== "")
-        .catch(() => false);
+        .then(leaderCall.result)
+        .catch(() => "");
     const onRemoved = ({ address }: KnownServer): void => {
       if (servers.size === 0) onEmpty?.();
       // Blocking queries at a server that hangs would wait until the connection times out.
@@ -70,7 +70,7 @@ export class ClientRpcStack {
       random: random.fork("servers"),
       logger,
       ping,
-      knowsLeader,
+      leaderOf,
       clusterSize,
       onRemoved,
     });

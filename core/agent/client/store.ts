@@ -254,14 +254,16 @@ export class ClientStore implements StoreApi {
 
   /** Makes one call to a server. */
   call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}): Promise<Reply> {
-    const { calls, clock } = this.#options;
-    const args = argsOf(call, { ...options, ...this.#target(options) });
+    const { calls, clock, config } = this.#options;
+    const { datacenter, token } = this.#target(options);
+    const args = argsOf(call, { datacenter, token, consistency: options.consistency ?? "default" });
     const { method, repeatable: isRead, result } = call;
     return calls.call(
       {
         method,
         args,
         isRead,
+        prefersLeader: !isRead && datacenter === config().datacenter,
         timeout: blockingCallTimeout(call.blocking?.wait ?? 0),
         cancel: delayedCancel(clock, options.cancel),
       },

@@ -174,7 +174,7 @@ export async function clientOf({ world }: ServedCatalog, hosts: readonly string[
         () => true,
         () => false,
       ),
-    knowsLeader: async () => true,
+    leaderOf: async () => `${hosts[0]}:8300`,
     clusterSize: () => 3,
   });
   servers.set(hosts.map((host) => ({ name: host, address: { host, port: 8300 } })));
