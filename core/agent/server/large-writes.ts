@@ -14,7 +14,7 @@ import { Assembler, commandBytesMax, splitIntoPieces, unsplitBytesMax } from "..
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError, badRequest, noLeader } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
-import { isDecodableCommand, type PeerRequests, type ServerRequest } from "./peer-requests.ts";
+import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
 
 type WritePiece = Extract<ServerRequest, { readonly kind: "writePiece" }>;
 
@@ -61,7 +61,7 @@ interface Open {
 
 export interface WriteReceiverOptions {
   readonly clock: Clock;
-  /** Writes the whole command. */
+  /** Checks and writes the whole command. */
   readonly write: (command: Bytes) => Promise<unknown>;
 }
 
@@ -99,7 +99,7 @@ export class WriteReceiver {
       return more;
     }
     this.#forget(key);
-    if (entry === undefined || entry.type === entryPiece || !isDecodableCommand(entry.data))
+    if (entry === undefined || entry.type === entryPiece)
       throw badRequest("the chunks of a large write do not form a valid command");
     return write(entry.data);
   }

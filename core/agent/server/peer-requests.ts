@@ -52,7 +52,7 @@ export function encodeRequest(request: ServerRequest): Bytes {
   return encode(request);
 }
 
-/** Returns undefined if the bytes are no request. */
+/** Returns undefined if the bytes are no request. A command in it is not decoded yet. */
 export function decodeRequest(bytes: Bytes): ServerRequest | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;
@@ -60,7 +60,7 @@ export function decodeRequest(bytes: Bytes): ServerRequest | undefined {
   const { kind, command, consistent, id, number, piece, message } = fields;
   switch (kind) {
     case "write":
-      return command instanceof Uint8Array && isDecodableCommand(command) ? { kind, command } : undefined;
+      return command instanceof Uint8Array ? { kind, command } : undefined;
     case "writePiece": {
       const [numbered, ordered] = [asNonNegativeInteger(id), asNonNegativeInteger(number)];
       if (numbered === undefined || ordered === undefined || !(piece instanceof Uint8Array) || piece.length > pieceBytesMax)
@@ -82,14 +82,6 @@ export function decodeRequest(bytes: Bytes): ServerRequest | undefined {
     default:
       return undefined;
   }
-}
-
-/**
- * Returns true if the bytes can be read as a command. Every server must be able to read the log.
- */
-export function isDecodableCommand(bytes: Bytes): boolean {
-  const value = tryDecode(bytes)?.value;
-  return typeof value === "object" && value !== null && typeof (value as { readonly kind?: unknown }).kind === "string";
 }
 
 /** Asks the other servers of the cluster. */

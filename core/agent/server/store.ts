@@ -31,12 +31,13 @@ import {
   type QueryKind,
   type QueryOf,
 } from "../../catalog/model/queries.ts";
+import { tryDecodeZeroCopy } from "../../codec/cbor.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
 import type { Clock, Random } from "../../ports/mod.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, noLeader, unreachable } from "../../types/errors.ts";
+import { AgentError, badRequest, noLeader, unreachable } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import type { SessionExpiry } from "../leader/sessions.ts";
 import { ReadBarrier, readTimeout } from "./read-barrier.ts";
@@ -46,7 +47,7 @@ import { type CancelMode, forwardedErrorPrefix, LeaderForwarder, mayTryAgain } f
 import type { MemoryBudget } from "./memory-budget.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
 import { QueryCache } from "./blocking-queries.ts";
-import { decodeCommand, encodeCommand } from "./raft/fsm.ts";
+import { encodeCommand } from "./raft/fsm.ts";
 import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 import type { QueryPrerequisite } from "../../plugin/server.ts";
 
@@ -302,10 +303,10 @@ export class ServerStore implements StoreApi {
    * times in records come from a single clock.
    */
   #proposeStamped(data: Bytes): Promise<unknown> {
-    const given = decodeCommand(data);
-    if (!("now" in given)) return this.#propose(given, data);
-    const command = { ...given, now: this.now() };
-    return this.#propose(command, encodeCommand(command));
+    const command = tryDecodeZeroCopy(data)?.value as Command | null | undefined;
+    // Every server must be able to read the log.
+    if (typeof command?.kind !== "string") throw badRequest("malformed command from another server");
+    return this.#propose(command, "now" in command ? encodeCommand(Object.assign(command, { now: this.now() })) : data);
   }
 
   /** `data` is the encoded command. */

@@ -172,14 +172,6 @@ describe("forwarding of large writes to the leader", () => {
     assert.deepEqual([clock.pending, written], [0, []]);
   });
 
-  it("the leader rejects forwarded chunks that do not form a valid command", async () => {
-    const { receiver } = pair();
-    const [piece] = splitIntoPieces(utf8("not a command"));
-    await assert.rejects(receiver.take("x", { kind: "writePiece", id: 1, number: 0, piece: piece as Uint8Array }), {
-      code: "bad-request",
-    });
-  });
-
   it("a follower rejects a write beyond commandBytesMax with too-large instead of forwarding it", async () => {
     const { sender } = pair();
     await assert.rejects(sender.send("leader", new Uint8Array(commandBytesMax + 1), 1000), { code: "too-large" });

@@ -46,7 +46,7 @@ class Follower {
 
   constructor() {
     const raft = {
-      isLeader: () => false,
+      isLeader: () => this.leader === "self",
       leaseValid: () => false,
       isSoleVoter: () => false,
       propose: () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" })),
@@ -561,6 +561,16 @@ describe("cancellation of a request that waits for a leader", () => {
 });
 
 describe("requests between servers", () => {
+  it("the leader rejects a forwarded write that is not a command, whole or in chunks", async () => {
+    const server = new Follower();
+    server.leader = "self";
+    for (const command of [utf8("\x1f"), encode({ no: "kind" }), encode(null), encode("kind")]) {
+      const piece = splitIntoPieces(command)[0] as Uint8Array;
+      await assert.rejects(server.store.serve({ kind: "write", command }, "a"), { code: "bad-request" });
+      await assert.rejects(server.store.serve({ kind: "writePiece", id: 1, number: 0, piece }, "a"), { code: "bad-request" });
+    }
+  });
+
   it("decodeRequest round-trips server-to-server requests and rejects malformed ones", () => {
     const attempt = { number: 1, by: "a", servers: [{ id: "a", address: "10.0.0.1:8300", voter: true }] };
     const requests: ServerRequest[] = [
@@ -573,8 +583,7 @@ describe("requests between servers", () => {
     ];
     for (const request of requests) assert.deepEqual(decodeRequest(encodeRequest(request)), request);
     for (const bad of [
-      { kind: "write", command: utf8("\x1f") },
-      { kind: "write", command: encode({ no: "kind" }) },
+      { kind: "write", command: "text" },
       { kind: "writePiece", id: 3, number: -1, piece: utf8("part") },
       { kind: "writePiece", id: 3, number: 0, piece: new Uint8Array(pieceBytesMax + 1) },
       { kind: "readIndex" },
