@@ -109,7 +109,7 @@ export class RaftMetrics {
       peer.heartbeatSentAt ??= now;
       return;
     }
-    peer.appendSentAt ??= now;
+    if (message.isCommitOnly !== true) peer.appendSentAt ??= now;
     if (message.entries.length > 0) peer.logs.add(message.entries.length);
   }
 
