@@ -154,6 +154,7 @@ export class RaftDriver {
   #timer: Timer | undefined;
   #timerAt: Millis = Number.POSITIVE_INFINITY;
   #writing: Promise<void> | undefined;
+  #lastWriteEntries = 0;
   /** True while the state machine is being replaced. Nothing is applied meanwhile. */
   #replacing = false;
   /** Set while a backlog waits for its next slice. Other inputs must not bring that forward. */
@@ -392,10 +393,12 @@ export class RaftDriver {
   #queueTurn(): void {
     if (this.#turnQueued) return;
     this.#turnQueued = true;
-    // In a cluster each message costs a system call, so the turn waits until more inputs have
-    // arrived. A single server need not wait: its write in flight already gives inputs time to
-    // gather.
-    if (this.#machine.configuration.servers.length > 1) runSoon(this.#clock, this.#turn);
+    // In a cluster each message costs a system call, so under load the turn waits until more inputs
+    // have arrived. A single request would wait in vain. A single server need not wait either: its
+    // write in flight already gives inputs time to gather.
+    const { configuration, lastIndex, appliedIndex } = this.#machine;
+    const isBusy = this.#lastWriteEntries > 1 || lastIndex - appliedIndex > 1 || this.#requests.reads > 1;
+    if (isBusy && configuration.servers.length > 1) runSoon(this.#clock, this.#turn);
     else runInMicrotask(this.#turn);
   }
 
@@ -473,6 +476,7 @@ export class RaftDriver {
     if (next === undefined) return;
     const { store } = this.#options;
     const { write, compactTo, ticket } = next;
+    this.#lastWriteEntries = write.entries.length;
     const onProgress = (): void => this.feed({ kind: "writing", ticket });
     const written = store.write(write, onProgress);
     const compact = (index: LogIndex): Promise<void> => {
