@@ -176,6 +176,7 @@ class Connections implements SharedServerContext {
       socket.destroy();
       return;
     }
+    this.batches.onAccepted();
     socket.setKeepAlive(true, keepAliveDelay);
     const client = this.#resources.clients.admit(from, this.#options.limits.connectionsPerClientMax());
     const { tls } = this.#options;

@@ -1,7 +1,10 @@
 import { type Clock, runSoon } from "../../core/ports/clock.ts";
+import type { Millis } from "../../core/types/ids.ts";
 
 /** Most members of a batch. The first answer waits until the last one is made. */
 const membersMax = 32;
+/** A batch waits at most this long while new connections keep coming. */
+const acceptWaitMax: Millis = 20;
 
 export interface BatchedSocket {
   /** Handles the requests that have arrived, and holds the answers back. */
@@ -19,6 +22,8 @@ export class SocketIoBatcher {
   readonly #clock: Clock;
   #members: BatchedSocket[] = [];
   #isGathering = false;
+  #hasAccepted = false;
+  #acceptUntil: Millis | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -26,14 +31,35 @@ export class SocketIoBatcher {
 
   add(member: BatchedSocket): void {
     this.#members.push(member);
-    if (!this.#isGathering) {
-      this.#isGathering = true;
-      runSoon(this.#clock, this.#endTurn);
-      this.#serve();
-    } else if (this.#members.length === membersMax) this.#serve();
+    if (this.#gather() || this.#members.length === membersMax) this.#serve();
+  }
+
+  /**
+   * Node accepts one connection in each turn of its event loop. So the turns stay short until one
+   * brings no connection. Otherwise the last of 64 new clients would wait for 64 batches.
+   */
+  onAccepted(): void {
+    this.#hasAccepted = true;
+    this.#acceptUntil ??= this.#clock.monotonic() + acceptWaitMax;
+    this.#gather();
+  }
+
+  /** Returns true if it has begun a batch. */
+  #gather(): boolean {
+    if (this.#isGathering) return false;
+    this.#isGathering = true;
+    runSoon(this.#clock, this.#endTurn);
+    return true;
   }
 
   readonly #endTurn = (): void => {
+    const waits = this.#hasAccepted && this.#clock.monotonic() < (this.#acceptUntil ?? 0);
+    this.#hasAccepted = false;
+    if (waits) {
+      runSoon(this.#clock, this.#endTurn);
+      return;
+    }
+    this.#acceptUntil = undefined;
     this.#isGathering = false;
     this.#serve();
   };

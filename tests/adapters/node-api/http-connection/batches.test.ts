@@ -49,7 +49,7 @@ function busyServer(clock = createClock()) {
   };
   arrive(get("/first"));
   assert.deepEqual(events.splice(0), ["asked /first", "sent /first"]);
-  return { events, arrive };
+  return { events, arrive, batches: owner.batches };
 }
 
 describe("requests that arrive in one turn", () => {
@@ -76,6 +76,27 @@ describe("requests that arrive in one turn", () => {
       assert.deepEqual(events, ["asked /a", "sent /a"]);
     });
   }
+});
+
+describe("requests that arrive while connections are accepted", () => {
+  async function turnsUntilResponse(connections: number): Promise<number> {
+    let turns = 0;
+    const { events, arrive, batches } = busyServer({ ...createClock(), monotonic: () => turns });
+    arrive(get("/a"));
+    for (; events.length === 0; turns++) {
+      if (turns < connections) batches.onAccepted();
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    return turns;
+  }
+
+  it("the HTTP server accepts all waiting connections before it handles a batch of requests", async () => {
+    assert.deepEqual([await turnsUntilResponse(0), await turnsUntilResponse(5)], [1, 6]);
+  });
+
+  it("an endless stream of new HTTP connections delays a request by at most 20 ms", async () => {
+    assert.equal(await turnsUntilResponse(1000), 21);
+  });
 });
 
 describe("blocking requests whose clients leave at the same time", () => {
