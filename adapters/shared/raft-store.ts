@@ -52,6 +52,8 @@ export class WalRaftStore implements RaftStore {
   #log: WalLog;
   /** The segment that is being written. */
   #file: OpenFile | undefined;
+  /** It stays open, because opening and closing it takes four trips to another thread. */
+  #markFile: OpenFile | undefined;
   #loaded = false;
   #closed = false;
   /**
@@ -127,6 +129,7 @@ export class WalRaftStore implements RaftStore {
     const file = this.#file;
     this.#file = undefined;
     await this.#noting;
+    await this.#closeMark();
     await file?.close();
   }
 
@@ -179,6 +182,7 @@ export class WalRaftStore implements RaftStore {
     const { segments } = WalLog.sort(names);
     // A mark that is being written could be newer than the list of segments.
     await this.#noting;
+    await this.#closeMark();
     if (names.includes(durableMarkFileName)) this.#log.readMark(await this.#bytesOf(durableMarkFileName));
     for (const [at, name] of segments.entries()) this.#log.read(name, await this.#bytesOf(name), at === segments.length - 1);
     return this.#log.open(this.#failed !== undefined);
@@ -247,7 +251,7 @@ export class WalRaftStore implements RaftStore {
   #note(): void {
     if (this.#durable === undefined) return;
     const bytes = encodeDurableMark({ ...this.#durable, committed: this.#committed });
-    this.#noting = this.#noting.then(() => this.#overwrite(durableMarkFileName, bytes)).catch(() => undefined);
+    this.#noting = this.#noting.then(() => this.#writeMark(bytes)).catch(() => this.#closeMark());
   }
 
   async #perform(steps: readonly StoreStep[], onProgress?: () => void): Promise<void> {
@@ -293,14 +297,18 @@ export class WalRaftStore implements RaftStore {
     return this.#file;
   }
 
-  async #overwrite(name: string, bytes: Bytes): Promise<void> {
-    const isThere = (await this.#directory.list()).includes(name);
-    const file = await this.#directory.open(name, isThere ? "change" : "create");
-    try {
-      await file.write(0, bytes);
-    } finally {
-      await file.close();
+  async #writeMark(bytes: Bytes): Promise<void> {
+    if (this.#markFile === undefined) {
+      const isThere = (await this.#directory.list()).includes(durableMarkFileName);
+      this.#markFile = await this.#directory.open(durableMarkFileName, isThere ? "change" : "create");
     }
+    await this.#markFile.write(0, bytes);
+  }
+
+  async #closeMark(): Promise<void> {
+    const file = this.#markFile;
+    this.#markFile = undefined;
+    await file?.close().catch(() => undefined);
   }
 
   async #bytesOf(name: string): Promise<Bytes> {
