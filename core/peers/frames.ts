@@ -8,7 +8,7 @@
  */
 import { type Clock, runInMicrotask, runSoon } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
-import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
+import { type Bytes, concat, emptyBytes, readUint32, writeUint32 } from "../types/bytes.ts";
 import { AgentError, badRequest } from "../types/errors.ts";
 
 export const frameType = {
@@ -44,19 +44,16 @@ export interface Frame {
 export function encodeFrame(type: number, body: Bytes, prefix?: number): Bytes {
   const prefixBytes = prefix === undefined ? 0 : 4;
   const frame = new Uint8Array(headBytes + prefixBytes + body.length);
-  const view = new DataView(frame.buffer);
-  view.setUint32(0, prefixBytes + body.length);
+  writeUint32(frame, 0, prefixBytes + body.length);
   frame[4] = type;
-  if (prefix !== undefined) view.setUint32(headBytes, prefix);
+  if (prefix !== undefined) writeUint32(frame, headBytes, prefix);
   frame.set(body, headBytes + prefixBytes);
   return frame;
 }
 
 /** Takes the number off a request, an answer or a failure. Undefined if the body is too short. */
 export function splitRequestId(body: Bytes): { readonly id: number; readonly rest: Bytes } | undefined {
-  if (body.length < 4) return undefined;
-  const id = new DataView(body.buffer, body.byteOffset, 4).getUint32(0);
-  return { id, rest: body.subarray(4) };
+  return body.length < 4 ? undefined : { id: readUint32(body, 0), rest: body.subarray(4) };
 }
 
 /** Cuts a stream into frames. */
@@ -75,7 +72,7 @@ export class FrameReader {
   async read(bytesMax: number = frameBytesMax): Promise<Frame | undefined> {
     if (!(await this.#fill(headBytes))) return undefined;
     const head = this.#bytes;
-    const length = new DataView(head.buffer, head.byteOffset, 4).getUint32(0);
+    const length = readUint32(head, 0);
     const type = head[4] as number;
     if (length > bytesMax) throw badRequest(`a frame of ${length} bytes exceeds the limit of ${bytesMax}`);
     if (!(await this.#fill(headBytes + length))) throw badRequest("the server connection ended in the middle of a frame");

@@ -62,9 +62,9 @@ export function takeWrite(raft: RaftState, now: Millis): TakenWrite | undefined 
     compactTo,
   };
   const write: RaftWrite = {
+    entries,
     ...(hardStateDue ? { hardState: { term: raft.term, votedFor: raft.votedFor } } : undefined),
     ...(truncateFrom === undefined ? undefined : { truncateFrom }),
-    entries,
   };
   return { write, compactTo, ticket: raft.ticketLast };
 }

@@ -143,7 +143,7 @@ function sendAppend(raft: RaftState, to: NodeId, progress: Progress): void {
   const { id: from, term } = raft;
   const append: Append = { kind: "append", from, to, term, previousIndex, previousTerm, commit: log.committed, entries };
   if (progress.state === "probe") raft.send(withPreviousEntryChecksum(log, append));
-  else raft.send(entries.length === 0 ? { ...append, isCommitOnly: true } : append);
+  else raft.send(entries.length === 0 ? { isCommitOnly: true, ...append } : append);
   progress.commitSent = log.committed;
   if (progress.state === "probe") {
     progress.waiting = true;

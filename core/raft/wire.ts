@@ -81,28 +81,28 @@ export function decodeMessage(bytes: Bytes): RaftMessage | undefined {
   if (!Array.isArray(value)) return undefined;
   const fields = new Fields(value);
   const kind = kinds[fields.integer()];
-  const envelope = { from: fields.id(), to: fields.id(), term: fields.integer() };
-  const message = kind === undefined ? undefined : decodeFields(kind, envelope, fields);
+  const message = kind === undefined ? undefined : decodeFields(kind, fields);
   return fields.broken ? undefined : message;
 }
 
-function decodeFields(
-  kind: RaftMessage["kind"],
-  envelope: { from: string; to: string; term: number },
-  fields: Fields,
-): RaftMessage {
+function decodeFields(kind: RaftMessage["kind"], fields: Fields): RaftMessage {
+  const from = fields.id();
+  const to = fields.id();
+  const term = fields.integer();
   switch (kind) {
     case "preVote":
-      return { kind, ...envelope, lastIndex: fields.integer(), lastTerm: fields.integer() };
+      return { kind, from, to, term, lastIndex: fields.integer(), lastTerm: fields.integer() };
     case "vote":
-      return { kind, ...envelope, lastIndex: fields.integer(), lastTerm: fields.integer(), transfer: fields.boolean() };
+      return { kind, from, to, term, lastIndex: fields.integer(), lastTerm: fields.integer(), transfer: fields.boolean() };
     case "preVoteReply":
     case "voteReply":
-      return { kind, ...envelope, granted: fields.boolean() };
+      return { kind, from, to, term, granted: fields.boolean() };
     case "append":
       return {
         kind,
-        ...envelope,
+        from,
+        to,
+        term,
         previousIndex: fields.integer(),
         previousTerm: fields.integer(),
         commit: fields.integer(),
@@ -113,7 +113,9 @@ function decodeFields(
     case "appendReply":
       return {
         kind,
-        ...envelope,
+        from,
+        to,
+        term,
         accepted: fields.boolean(),
         index: fields.integer(),
         hintIndex: fields.integer(),
@@ -121,11 +123,11 @@ function decodeFields(
         ...(fields.addedFlag() && { cannotWrite: true }),
       };
     case "heartbeat":
-      return { kind, ...envelope, commit: fields.integer(), round: fields.integer() };
+      return { kind, from, to, term, commit: fields.integer(), round: fields.integer() };
     case "heartbeatReply":
-      return { kind, ...envelope, round: fields.integer(), ...(fields.addedFlag() && { cannotWrite: true }) };
+      return { kind, from, to, term, round: fields.integer(), ...(fields.addedFlag() && { cannotWrite: true }) };
     case "timeoutNow":
-      return { kind, ...envelope };
+      return { kind, from, to, term };
     case "snapshotChunk": {
       const point: SnapshotPoint = {
         index: fields.integer(),
@@ -135,7 +137,9 @@ function decodeFields(
       };
       return {
         kind,
-        ...envelope,
+        from,
+        to,
+        term,
         point,
         attempt: fields.integer(),
         offset: fields.integer(),
@@ -144,7 +148,7 @@ function decodeFields(
       };
     }
     case "snapshotChunkReply":
-      return { kind, ...envelope, attempt: fields.integer(), offset: fields.integer(), status: fields.oneOf(statuses) };
+      return { kind, from, to, term, attempt: fields.integer(), offset: fields.integer(), status: fields.oneOf(statuses) };
     default:
       return unreachable(kind);
   }

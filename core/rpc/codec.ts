@@ -75,13 +75,14 @@ export async function readRequest(reader: ValueReader, charge?: ValueLimits["cha
   const header = await reader.value(requestHeaderBytesMax);
   if (header === undefined) return undefined;
   const fields = new Fields(header);
-  const request = { sequence: fields.uint64("Seq"), method: fields.text("ServiceMethod") };
+  const sequence = fields.uint64("Seq");
+  const method = fields.text("ServiceMethod");
   try {
     const args = await reader.value(requestBytesMax, { valuesMax: requestValuesMax, ...(charge && { charge }) });
     if (args === undefined) throw new Malformed("connection ended after a request's header");
-    return { ...request, args: fromWireArgs(request.method, args) };
+    return { sequence, method, args: fromWireArgs(method, args) };
   } catch (error) {
-    if (error instanceof Malformed) return { ...request, args: null, decodeError: error };
+    if (error instanceof Malformed) return { sequence, method, args: null, decodeError: error };
     throw error;
   }
 }

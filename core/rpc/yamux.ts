@@ -19,7 +19,7 @@ import { ValueReader } from "../codec/value-stream.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Address } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
-import type { Bytes } from "../types/bytes.ts";
+import { type Bytes, readUint32, writeUint32 } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, assert } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
@@ -474,25 +474,17 @@ interface Head {
   readonly length: number;
 }
 
-/** Reads the head of a frame after its version. A `DataView` would cost more than all of this. */
+/** Reads the head of a frame after its version. All known flags are in their second byte. */
 function headOf(bytes: Bytes): Head {
-  return { type: bytes[0] as number, flags: numberIn(bytes, 1, 3), id: numberIn(bytes, 3, 7), length: numberIn(bytes, 7, 11) };
-}
-
-function numberIn(bytes: Bytes, start: number, end: number): number {
-  let number = 0;
-  for (let at = start; at < end; at++) number = number * 256 + (bytes[at] as number);
-  return number;
+  return { type: bytes[0] as number, flags: bytes[2] as number, id: readUint32(bytes, 3), length: readUint32(bytes, 7) };
 }
 
 function frame(type: number, flags: number, id: number, length: number, content?: Bytes): Bytes {
   const bytes = new Uint8Array(headLength + (content?.length ?? 0));
   bytes[1] = type;
   bytes[3] = flags;
-  for (let at = 0; at < 4; at++) {
-    bytes[7 - at] = id >>> (8 * at);
-    bytes[11 - at] = length >>> (8 * at);
-  }
+  writeUint32(bytes, 4, id);
+  writeUint32(bytes, 8, length);
   if (content !== undefined) bytes.set(content, headLength);
   return bytes;
 }

@@ -48,6 +48,18 @@ export function concat(parts: readonly Bytes[]): Bytes {
   return whole;
 }
 
+/** Reads a big-endian number. Creating a `DataView` would cost many times as much. */
+export function readUint32(bytes: Bytes, at: number): number {
+  let value = 0;
+  for (let byte = 0; byte < 4; byte++) value = value * 256 + (bytes[at + byte] as number);
+  return value;
+}
+
+/** The reverse of {@link readUint32}. */
+export function writeUint32(bytes: Bytes, at: number, value: number): void {
+  for (let byte = 0; byte < 4; byte++) bytes[at + byte] = value >>> (24 - 8 * byte);
+}
+
 export function equalBytes(left: Bytes, right: Bytes): boolean {
   if (left.length !== right.length) return false;
   for (let at = 0; at < left.length; at++) if (left[at] !== right[at]) return false;
