@@ -55,6 +55,8 @@ const serversMax = 1024;
 /** An agent looks up the leader once in each window in which it makes this many writes. */
 const lookupWrites = 10;
 const lookupWindow: Millis = 10_000;
+/** The time between further lookups. A server that has given up leadership may stop soon. */
+const leaderCheckInterval: Millis = 1000;
 /** A leader gets no writes after this time without a response, because it may hang. */
 const leaderSilenceMax: Millis = 2000;
 
@@ -75,6 +77,7 @@ export class ServerList {
   #arrivals = 0;
   #looking: Promise<void> | undefined;
   #leader: { readonly server: KnownServer; respondedAt: Millis } | undefined;
+  #lookedUpAt: Millis = 0;
   #window = { endsAt: Number.NEGATIVE_INFINITY, writes: 0 };
 
   constructor(options: ServerListOptions) {
@@ -101,13 +104,15 @@ export class ServerList {
     if (this.#leader !== undefined && now - this.#leader.respondedAt > leaderSilenceMax) this.#leader = undefined;
     const server = this.#leader?.server ?? this.first();
     if (now >= this.#window.endsAt) this.#window = { endsAt: now + lookupWindow, writes: 0 };
-    if (++this.#window.writes === lookupWrites && server !== undefined) void this.#lookUpLeader(server);
+    const isCheckDue = this.#leader !== undefined && now - this.#lookedUpAt >= leaderCheckInterval;
+    if ((++this.#window.writes === lookupWrites || isCheckDue) && server !== undefined) void this.#lookUpLeader(server);
     return server;
   }
 
   /** The leader must name itself, which also proves that this agent can reach it. */
   async #lookUpLeader(asked: KnownServer): Promise<void> {
     const { clock, leaderOf } = this.#options;
+    this.#lookedUpAt = clock.monotonic();
     const address = await leaderOf(asked);
     const server = this.#servers.find((known) => formatAddress(known.address) === address);
     const leads = server !== undefined && (server === asked || (await leaderOf(server)) === address);

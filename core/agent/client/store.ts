@@ -134,10 +134,12 @@ export class ClientStore implements StoreApi {
     const calls = rpcCallsForCommand(command);
     if (calls.length === 0)
       throw new AgentError("not-supported", { message: `Only a server may propose this Raft command: ${command.kind}` });
+    // Only commands: a follower serves other calls itself, or repeats them at the next leader.
+    const prefersLeader = this.#target(options).datacenter === this.#options.config().datacenter;
     let result: CommandResult = { kind: "done" };
     for (const call of calls) {
       try {
-        result = await this.call(call, options);
+        result = await this.call(call, options, prefersLeader);
       } catch (error) {
         if (error instanceof AgentError && error.code === "rejected") return { kind: "rejected", message: error.message };
         throw error;
@@ -253,8 +255,8 @@ export class ClientStore implements StoreApi {
   }
 
   /** Makes one call to a server. */
-  call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}): Promise<Reply> {
-    const { calls, clock, config } = this.#options;
+  call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}, prefersLeader = false): Promise<Reply> {
+    const { calls, clock } = this.#options;
     const { datacenter, token } = this.#target(options);
     const args = argsOf(call, { datacenter, token, consistency: options.consistency ?? "default" });
     const { method, repeatable: isRead, result } = call;
@@ -263,7 +265,7 @@ export class ClientStore implements StoreApi {
         method,
         args,
         isRead,
-        prefersLeader: !isRead && datacenter === config().datacenter,
+        prefersLeader,
         timeout: blockingCallTimeout(call.blocking?.wait ?? 0),
         cancel: delayedCancel(clock, options.cancel),
       },

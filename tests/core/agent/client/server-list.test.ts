@@ -9,7 +9,7 @@ const [follower, leader, successor] = [named("follower"), named("leader"), named
 /** A client agent that is connected to a follower. */
 function createClient() {
   const clock = new VirtualClock();
-  const cluster = { leader: "leader", unreachable: "", asked: [] as string[] };
+  const cluster = { leader: "leader", unreachable: "", hangs: "", asked: [] as string[] };
   const servers = new ServerList({
     clock,
     random: constantRandom(),
@@ -18,6 +18,7 @@ function createClient() {
     ping: async () => true,
     async leaderOf({ name }) {
       cluster.asked.push(name);
+      if (name === cluster.hangs) await new Promise(() => {});
       return name === cluster.unreachable ? "" : `${cluster.leader}:8300`;
     },
   });
@@ -25,11 +26,11 @@ function createClient() {
   servers.markResponsive(follower);
   servers.set([follower, leader, successor]);
   /** Returns the name of the server that got the last write. */
-  async function write(count: number, { interval = 100, isAnswered = true } = {}): Promise<string | undefined> {
+  async function write(count: number, { interval = 100 } = {}): Promise<string | undefined> {
     let server: KnownServer | undefined;
     for (let done = 0; done < count; done++) {
       server = servers.chooseForWrite();
-      if (isAnswered) servers.markResponsive(server as KnownServer);
+      if (server?.name !== cluster.hangs) servers.markResponsive(server as KnownServer);
       await settle();
       await clock.advance(interval);
     }
@@ -55,17 +56,18 @@ describe("the server that gets a client agent's writes", () => {
     assert.deepEqual([await write(90), cluster.asked], ["follower", ["follower", "leader"]]);
   });
 
-  it("a client agent that writes often finds a new leader within ten seconds", async () => {
+  it("a client agent that writes to the leader finds its successor after a second", async () => {
     const { cluster, write } = createClient();
     await write(11);
     cluster.leader = "successor";
-    assert.equal(await write(100), "successor");
+    assert.equal(await write(11), "successor");
   });
 
   it("a client agent stops writing to a leader that has not responded for two seconds", async () => {
-    const { write } = createClient();
+    const { cluster, write } = createClient();
     await write(11);
-    assert.deepEqual([await write(20, { isAnswered: false }), await write(1)], ["leader", "follower"]);
+    cluster.hangs = "leader";
+    assert.deepEqual([await write(20), await write(1)], ["leader", "follower"]);
   });
 
   it("a client agent stops writing to a leader at which a call has failed", async () => {
