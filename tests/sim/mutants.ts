@@ -165,7 +165,7 @@ export const mutations: readonly Mutation[] = [
     "core/catalog/query/changes.ts",
     "after.position === undefined ? after.index : after.index - 1",
     "after.index",
-    { profile: "mixed" },
+    { profile: "turbulent" },
   ),
   one("resume after half a state", "core/catalog/query/changes.ts", 'id: "state", index, time', "id: String(index), index, time"),
   one("tell changes kind by kind", "core/catalog/query/changes.ts", "isBefore(other.item[0], first.item[0])", "false"),
