@@ -56,7 +56,7 @@ scenario("a busy client agent's writes go straight to the leader, and survive it
 
 scenario("a busy client agent renews a session while the leader hangs", async ({ leader, client }) => {
   const session = { id: "", name: "", node: "c1", lockDelay: 0, behavior: "release", ttl: "30s" } as const;
-  const checks = { checks: undefined, nodeChecks: undefined, serviceChecks: undefined };
+  const checks = { checks: undefined, nodeChecks: [], serviceChecks: undefined };
   const created = await client.agent.store.write({ kind: "sessionCreate", session: { ...session, ...checks }, now: 0 });
   leader.host.pause();
   assert.equal(created.kind === "session" && (await client.agent.store.renewSession(created.id)), true);

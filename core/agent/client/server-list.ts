@@ -110,12 +110,12 @@ export class ServerList {
   }
 
   /** The leader must name itself, which also proves that this agent can reach it. */
-  async #lookUpLeader(asked: KnownServer): Promise<void> {
+  async #lookUpLeader(source: KnownServer): Promise<void> {
     const { clock, leaderOf } = this.#options;
     this.#lookedUpAt = clock.monotonic();
-    const address = await leaderOf(asked);
+    const address = await leaderOf(source);
     const server = this.#servers.find((known) => formatAddress(known.address) === address);
-    const leads = server !== undefined && (server === asked || (await leaderOf(server)) === address);
+    const leads = server !== undefined && (server === source || (await leaderOf(server)) === address);
     this.#leader = leads && this.#named.has(keyOf(server)) ? { server, respondedAt: clock.monotonic() } : undefined;
   }
 
