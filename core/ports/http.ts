@@ -1,4 +1,4 @@
-import type { Bytes } from "../types/bytes.ts";
+import { type Bytes, utf8 } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Address } from "./net.ts";
@@ -90,6 +90,16 @@ export interface DirectResponse {
   /** Replaces the body. It is read as fast as the client reads, and cancelled if that is gone. */
   readonly stream?: BodyStream;
 }
+
+/**
+ * The response to a request that has ended only because its client disconnected. A server may close
+ * the connection instead of sending it.
+ */
+export const cancelledResponse: Omit<DirectResponse, "stream"> = {
+  status: 500,
+  headers: ["Content-Type", "text/plain; charset=utf-8"],
+  body: utf8("The client disconnected"),
+};
 
 /** The part of a web-standard ReadableStream that a server uses. */
 export interface BodyStream {

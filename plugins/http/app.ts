@@ -13,9 +13,10 @@
 import { METHOD_NAME_ALL } from "hono/router";
 import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { AgentConfig } from "../../core/config/config.ts";
-import type { DirectRequest } from "../../core/ports/http.ts";
+import { cancelledResponse, type DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { utf8BinaryString, utf8 } from "../../core/types/bytes.ts";
+import { hasErrorCode } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { escapePath } from "../../core/go/url.ts";
 import { streamWhileAuthorized, callerOf, isEndpointBlocked, isWriteAllowedFrom, permissionFor } from "./access.ts";
@@ -139,7 +140,7 @@ export class HttpApp {
       return this.#finish("api", replyWithCurrentIndex(found), request);
     } catch (error) {
       logError(this.#context, request, error);
-      const reply = read.onError(error);
+      const reply = isCancelled(request, error) ? cancelledResponse : read.onError(error);
       this.#record(request, read, reply.status, begun);
       return this.#finish("api", reply, request);
     }
@@ -254,7 +255,7 @@ export class HttpApp {
       return { ...reply, stream: streamWhileAuthorized(agent, request, permission, reply.stream) };
     } catch (error) {
       logError(this.#context, request, error);
-      return errorReply(error);
+      return isCancelled(arrived, error) ? cancelledResponse : errorReply(error);
     } finally {
       // A stream has only begun at this point, so its duration is unknown.
       if (!streams) logFinished(this.#context, request, clock.monotonic() - begun);
@@ -263,6 +264,7 @@ export class HttpApp {
 
   /** Adds the headers that every reply has, and compresses the body if the client accepts that. */
   #finish(kind: "api" | "page", reply: HttpReply, request: DirectRequest): HttpReply | Promise<HttpReply> {
+    if (reply === cancelledResponse) return reply;
     const extra = this.#extra[kind];
     if (kind === "page") return extra.length === 0 ? reply : { ...reply, headers: [...reply.headers, ...extra] };
     const rendered = (reply as Partial<SharedReply>).rendered;
@@ -271,6 +273,10 @@ export class HttpApp {
     if (reply.stream !== undefined) return { ...reply, headers };
     return gzipIfAccepted(reply, headers, request, this.#context.compression);
   }
+}
+
+function isCancelled(request: DirectRequest, error: unknown): boolean {
+  return hasErrorCode(error, "cancelled") && request.cancel.aborted;
 }
 
 /**

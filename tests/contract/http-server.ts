@@ -1,8 +1,15 @@
 import { fc } from "../support/property.ts";
-import type { DirectRequest, DirectResponse, HttpListener, HttpServeOptions } from "../../core/ports/http.ts";
+import {
+  cancelledResponse,
+  type DirectRequest,
+  type DirectResponse,
+  type HttpListener,
+  type HttpServeOptions,
+} from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
+import { unlessCancelled } from "../../core/types/cancel.ts";
 import { assert, describe } from "../support/harness.ts";
 import { tlsOptions } from "./certificates.ts";
 import { requests } from "./requests.ts";
@@ -21,6 +28,8 @@ function echo(request: DirectRequest): DirectResponse | Promise<DirectResponse> 
   if (request.target.startsWith("/fetch")) return undefined;
   if (request.target === "/throw") throw new Error("a mistake");
   if (request.target === "/reject") return Promise.reject(new Error("a mistake"));
+  if (request.target === "/block")
+    return unlessCancelled(new Promise<never>(() => {}), request.cancel).catch(() => cancelledResponse);
   if (request.target === "/split") return { status: 200, headers: ["X-Bad", "a\r\nX-Forged: b"], body: utf8("") };
   if (request.target === "/nothing") return { status: 204, headers: [], body: new Uint8Array(0) };
   if (request.target === "/stream") return { status: 200, headers: [], body: utf8(""), stream: new Blob(["piece"]).stream() };
@@ -345,6 +354,19 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
         stream.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
         await stream.closeWrite();
         assert.match(text(await readAll(stream)), /GET \/a - $/);
+      }),
+    );
+
+    claim(subject, "HttpServer responds to a request that a half-close has cancelled only if another one follows", () =>
+      withServer(async (listener) => {
+        const statusesOf = async (...paths: string[]) => {
+          const stream = await dial(listener);
+          stream.write(utf8(paths.map((path) => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`).join("")));
+          await stream.closeWrite();
+          return text(await readAll(stream)).match(/(?<=HTTP\/1\.1 )\d+/g);
+        };
+        assert.deepEqual(await statusesOf("/a", "/block"), ["200"]);
+        assert.deepEqual(await statusesOf("/block", "/a"), ["500", "200"]);
       }),
     );
 

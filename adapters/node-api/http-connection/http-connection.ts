@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { ByteAllowance } from "../../../core/codec/byte-budget.ts";
-import type { DirectRequest, DirectResponse } from "../../../core/ports/http.ts";
+import { cancelledResponse, type DirectRequest, type DirectResponse } from "../../../core/ports/http.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -305,7 +305,9 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   async #respondLater(request: IncomingRequest, result: DirectResponse | Promise<DirectResponse>): Promise<void> {
     try {
       const response = await result;
-      if (response.stream === undefined) this.#respond(request, response);
+      // The responses to earlier and later requests must still be sent.
+      if (response === cancelledResponse && this.#unread.length === 0 && this.#socket.writableLength === 0) this.destroy();
+      else if (response.stream === undefined) this.#respond(request, response);
       else await this.#respondStreaming(request, response, response.stream.getReader());
     } catch (error) {
       this.#fail(request, error);

@@ -9,6 +9,8 @@ import { headerIn, type RequestHead, trimmedSlice } from "./head.ts";
 
 /** Most bytes that a body may keep in memory besides itself. That is enough for a usual head. */
 const keptAlongMax = 1024;
+/** Shared, because thousands of clients may leave at once, and a stack trace takes time. */
+const clientGoneError = new AgentError("connection-closed", { message: "The client disconnected" });
 
 /** A request. It is small, because thousands of them may wait at the same time. */
 export class IncomingRequest implements DirectRequest {
@@ -37,7 +39,7 @@ export class IncomingRequest implements DirectRequest {
   get cancel(): Cancel {
     if (this.#cancel === undefined) {
       this.#cancel = new CancelSource();
-      if (this.#gone) this.#cancel.abort(clientGone());
+      if (this.#gone) this.#cancel.abort(clientGoneError);
     }
     return this.#cancel;
   }
@@ -67,8 +69,8 @@ export class IncomingRequest implements DirectRequest {
 
   clientGone(): void {
     this.#gone = true;
-    if (!(this.#body instanceof Uint8Array)) this.#body.clientGone(clientGone());
-    this.#cancel?.abort(clientGone());
+    if (!(this.#body instanceof Uint8Array)) this.#body.clientGone(clientGoneError);
+    this.#cancel?.abort(clientGoneError);
   }
 }
 
@@ -77,8 +79,4 @@ export class IncomingRequest implements DirectRequest {
  */
 function alone(body: Bytes): Bytes {
   return body.buffer.byteLength - body.length <= keptAlongMax ? body : body.slice();
-}
-
-function clientGone(): AgentError {
-  return new AgentError("connection-closed", { message: "The client disconnected" });
 }

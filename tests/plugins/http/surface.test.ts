@@ -3,6 +3,7 @@
  * reloads.
  */
 import { consulVersion } from "../../../core/version.ts";
+import { cancelledResponse } from "../../../core/ports/http.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -229,6 +230,20 @@ for (const way of ["fetch", "handle"] as const) {
     });
   });
 }
+
+describe("cancelled requests", () => {
+  it("a blocking read whose client disconnects ends with cancelledResponse, for a known and a new target", async () => {
+    const agent = await createAgentUnderTest();
+    await send(agent, { target: "/v1/kv/known" });
+    for (const key of ["known", "new"]) {
+      const client = new AbortController();
+      const waiting = sendDirectly(agent, { target: `/v1/kv/${key}?index=1000`, signal: client.signal });
+      await settle();
+      client.abort();
+      assert.ok((await waiting) === cancelledResponse, key);
+    }
+  });
+});
 
 describe("/v1/internal/ui/services", () => {
   it("a blocking GET /v1/internal/ui/services returns when a node check changes and leaves no waiter", async () => {
