@@ -21,7 +21,7 @@ const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 export function createCrypto(aes192?: Pick<Crypto, "seal" | "open">): Crypto {
   return {
     randomBytes: (length) => plain(crypto().randomBytes(length)),
-    md5: (content) => plain(crypto().createHash("md5").update(content).digest()),
+    md5: (content) => plain(crypto().hash("md5", content, "buffer")),
     sha256: () => new NodeSha256(),
     web: () => globalThis.crypto as WebCrypto,
     seal(key, nonce, content, extra) {

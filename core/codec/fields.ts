@@ -24,7 +24,7 @@ export class Fields {
   /** If true, all fields are nil, zero, false or empty text, like those of an unused struct. */
   get isZero(): boolean {
     const map = this.#map;
-    return map instanceof LazyDecodedMap ? map.isZero : map.size === 0;
+    return map instanceof LazyDecodedMap ? map.isZero : ![...map.values()].some(Boolean);
   }
 
   has(name: string): boolean {

@@ -4,7 +4,7 @@
  */
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import { Fields } from "../../codec/fields.ts";
-import { decode, type Encodable, encode, Malformed } from "../../codec/msgpack.ts";
+import { decode, type Encodable, encode, Malformed, type TextOrValue, type Value } from "../../codec/msgpack.ts";
 import type { ServiceConfig } from "../../connect/service-config.ts";
 import { checkDefinition, serviceDefinition } from "../../config/definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
@@ -31,8 +31,20 @@ export interface PersistedItem<Item> {
 }
 
 /** Consul has the same structs in these files and on the wire, so the wire's codecs serve both. */
-const asFields = (json: Json | undefined): Fields => new Fields(decode(encode(json ?? null)));
+const asFields = (json: Json | undefined): Fields => new Fields(asValue(json ?? null, structDepthMax) as Value);
 const asJson = (struct: Encodable): Json => msgpackValueToJson(decode(encode(struct)));
+
+/** Deeper data is free-form, and the codec limits its depth. */
+const structDepthMax = 3;
+
+/** `Fields` also reads strings in a map, so a start need not encode and decode each struct. */
+function asValue(json: Json, depthLeft: number): TextOrValue {
+  if (typeof json !== "object" || json === null) return json;
+  if (!isObject(json) || depthLeft === 0) return decode(encode(json));
+  const map = new Map<string, TextOrValue>();
+  for (const name in json) map.set(name, asValue(json[name] ?? null, depthLeft - 1));
+  return map as Value;
+}
 
 function localFields(json: Json | undefined): Fields {
   const fields = requireNoPeer(asFields(json));

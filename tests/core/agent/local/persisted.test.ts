@@ -62,6 +62,8 @@ describe("persisted registrations", () => {
     ['{"Token":"secret","Service":{"Service":"web","Port":"80"}}', /Port is not a whole number/],
     ['{"Service":{"Service":"web","PeerName":"east"}}', /peerings/],
     ['{"Service":{"Service":"web","Namespace":"team"}}', /Enterprise/],
+    ['{"Service":{"Service":"web","Tags":["a",1]}}', /Tags is not text/],
+    ['{"Service":{"Service":"web","Meta":{"a":1}}}', /Meta is not text/],
     ["{}", /no name/],
   ] as const)
     it(`an invalid service file is logged and kept: ${content}`, async () => {
