@@ -9,6 +9,12 @@ import { root } from "./setup/process.mjs";
 
 process.chdir(root);
 
+/** An agent loads about 150 chunks, and few of them need a `require` of their own. */
+function defineRequireIfUsed(file) {
+  const code = readFileSync(file, "utf8");
+  if (/\brequire\b/.test(code)) writeFileSync(file, `${common.banner.js}\n${code}`);
+}
+
 /** Spares Bun the time and memory to transpile a file again. Bun then reads the file as Latin-1. */
 function markAsBuilt(file) {
   const code = readFileSync(file);
@@ -69,6 +75,7 @@ writeFileSync("dist.new/client.mjs", minified.code);
 const { metafile } = await build({
   ...common,
   metafile: true,
+  banner: {},
   // Where there are sockets, the client also has `connect` and `serve`, and `fetch` has mutual TLS.
   entryPoints: { ...sharing, "client-mesh": client, "fetch-mesh": fetch, "rendezvous-disk": rendezvous },
   outdir: "dist.new",
@@ -78,7 +85,10 @@ const { metafile } = await build({
   // Node prints the whole line that threw an uncaught error, above its message.
   lineLimit: 200,
 });
-for (const file of Object.keys(metafile.outputs)) markAsBuilt(file);
+for (const file of Object.keys(metafile.outputs)) {
+  defineRequireIfUsed(file);
+  markAsBuilt(file);
+}
 const shell = readFileSync("adapters/node/launcher/launcher.sh", "utf8");
 await build({
   entryPoints: ["adapters/node/launcher/launcher.ts"],
