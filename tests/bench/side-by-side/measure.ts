@@ -9,6 +9,7 @@ import { acl } from "./acl.ts";
 import { agent } from "./agent.ts";
 import { catalog } from "./catalog.ts";
 import { changes } from "./changes.ts";
+import { churn } from "./churn.ts";
 import { client } from "./client.ts";
 import { cluster } from "./cluster.ts";
 import { dns } from "./dns.ts";
@@ -50,6 +51,7 @@ const families: Readonly<Record<FamilyName, (options: BenchOptions) => AsyncGene
   watch,
   startup,
   memory,
+  churn,
   changes,
   follow,
   acl,

@@ -37,6 +37,7 @@ const families = [
   "watch",
   "startup",
   "memory",
+  "churn",
   "changes",
   "follow",
   "acl",
@@ -104,7 +105,7 @@ function measure(
     current = child;
     let said = "";
     let late = false;
-    const secondsMax = family.startsWith("production")
+    const secondsMax = family.startsWith("production") || family === "churn"
       ? productionSecondsMax + options.warmUpSeconds
       : besidesMax + loadsMax * options.seconds;
     const timer = setTimeout(() => {

@@ -1,0 +1,48 @@
+/** Measures whether the memory of a server and a client agent levels off under ever new names. */
+import { once } from "node:events";
+import { WebSocket } from "undici";
+import { churnRound, requestsPerChurnRound } from "../../support/churn.ts";
+import type { RunningAgent } from "../../support/program.ts";
+import type { Figure } from "./figures.ts";
+import type { BenchOptions } from "./options.ts";
+import { memoryOf } from "./process.ts";
+import { managementToken, must } from "./production/http.ts";
+import { evenly } from "./production/pace.ts";
+import { Site } from "./production/site.ts";
+
+const requestsPerSecond = 290;
+
+export async function* churn(options: BenchOptions): AsyncGenerator<Figure> {
+  if (process.env["CONSUL_RUNTIME"] === "node") process.env["NODE_OPTIONS"] = "--inspect=127.0.0.1:0";
+  const { server, client } = await new Site(options.command).pair({ log_level: "warn" });
+  for (const agent of [server, client]) {
+    await must(agent, "PUT", "/v1/agent/token/default", { Token: managementToken });
+    await churnRound(agent, managementToken);
+  }
+  const seconds = (options.warmUpSeconds || options.seconds) / 4;
+  const count = (seconds * requestsPerSecond) / requestsPerChurnRound;
+  for (const moment of ["start", "1/4", "half", "3/4", "end"]) {
+    if (moment !== "start") await evenly({ count, seconds }, (at) => churnRound(at % 2 === 0 ? server : client, managementToken));
+    for (const [role, agent] of Object.entries({ server, "client agent": client })) {
+      yield { name: `churn, ${moment}: resident memory of the ${role}`, unit: "MiB", value: memoryOf(agent.pid) / 1024 };
+      const heap = await heapAfterCollection(agent);
+      if (heap !== undefined) yield { name: `churn, ${moment}: heap of the ${role}`, unit: "MiB", value: heap / 2 ** 20 };
+    }
+  }
+}
+
+/** In bytes. Undefined if the agent has no inspector. */
+async function heapAfterCollection(agent: RunningAgent): Promise<number | undefined> {
+  const url = agent.output.match(/(?<=Debugger listening on )\S+/g)?.at(-1);
+  if (url === undefined) return undefined;
+  const socket = new WebSocket(url);
+  await once(socket, "open");
+  const call = async (method: string) => {
+    socket.send(JSON.stringify({ id: 1, method }));
+    return JSON.parse((await once(socket, "message"))[0].data).result;
+  };
+  await call("HeapProfiler.collectGarbage");
+  const { usedSize } = await call("Runtime.getHeapUsage");
+  socket.close();
+  return usedSize;
+}

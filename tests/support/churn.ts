@@ -1,0 +1,68 @@
+/**
+ * A workload that leaves a cluster as empty as it found it. Each round creates, reads, watches and
+ * deletes a policy, a token, a service, a session and a key, under a name that is never used again.
+ * Each request has a connection of its own.
+ */
+import { randomUUID } from "node:crypto";
+import { Resolver } from "node:dns/promises";
+import type { Response, RunningAgent } from "./program.ts";
+
+/** Includes the DNS queries. */
+export const requestsPerChurnRound = 25;
+
+/**
+ * Runs one round at an agent with ACLs, whose default token may read all services and nodes.
+ * Rejects if a request fails.
+ */
+export async function churnRound(agent: RunningAgent, managementSecret: string): Promise<void> {
+  const name = `churn-${randomUUID()}`;
+  const admin = sender(agent, managementSecret);
+  const own = ["service", "key"].map((resource) => `${resource} "${name}" { policy = "write" }`).join("\n");
+  const rules = `${own}\nnode_prefix "" { policy = "read" }\nsession_prefix "" { policy = "write" }`;
+  const policy = JSON.parse((await admin("PUT", "acl/policy", { Name: name, Rules: rules })).body);
+  const token = JSON.parse((await admin("PUT", "acl/token", { Policies: [{ ID: policy.ID }] })).body);
+  const send = sender(agent, token.SecretID);
+  const instance = { Node: "churn", Address: "10.0.0.1", Service: { Service: name, Port: 80 } };
+  await admin("PUT", "catalog/register", instance);
+  await send("PUT", "agent/service/register", { Name: name, Port: 80, Check: { TTL: "10m", Status: "passing" } });
+  const session = JSON.parse((await send("PUT", "session/create", { Name: name, TTL: "60s", LockDelay: "1ms" })).body);
+  await send("PUT", `kv/${name}?acquire=${session.ID}`, name);
+
+  const watch = async (path: string, change: () => Promise<unknown>): Promise<void> => {
+    const index = (await send("GET", path)).headers["x-consul-index"];
+    await Promise.all([send("GET", `${path}?index=${index}&wait=10s`), change()]);
+  };
+  await watch(`kv/${name}`, () => send("PUT", `kv/${name}`, "changed"));
+  await watch(`health/service/${name}`, () => admin("PUT", "catalog/deregister", { Node: "churn", ServiceID: name }));
+  await send("GET", `health/service/${name}?cached`);
+  await admin("GET", `catalog/service/${name}?cached`);
+  await send("GET", "catalog/services");
+  await send("GET", `session/info/${session.ID}`);
+  await send("GET", "acl/token/self");
+  await lookUp(agent, name);
+
+  await send("PUT", `session/destroy/${session.ID}`);
+  await send("DELETE", `kv/${name}`);
+  await admin("PUT", `agent/service/deregister/${name}`);
+  await admin("GET", `catalog/service/${name}`);
+  await lookUp(agent, `missing-${name}`);
+  await admin("DELETE", `acl/token/${token.AccessorID}`);
+  await admin("DELETE", `acl/policy/${policy.ID}`);
+}
+
+function sender(agent: RunningAgent, secret: string): (method: string, path: string, body?: unknown) => Promise<Response> {
+  return async (method, path, body) => {
+    const response = await agent.request(method, `/v1/${path}`, JSON.stringify(body), { "X-Consul-Token": secret });
+    if (response.status !== 200) throw new Error(`${method} ${path}: ${response.status} ${response.body}`);
+    return response;
+  };
+}
+
+/** Accepts a missing name, because Consul's agent registers a service in the background. */
+async function lookUp({ address, ports }: RunningAgent, service: string): Promise<void> {
+  const resolver = new Resolver();
+  resolver.setServers([`${address}:${ports.dns}`]);
+  await resolver.resolveSrv(`${service}.service.consul`).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "ENOTFOUND") throw error;
+  });
+}
