@@ -15,8 +15,11 @@ declare const Bun: { shrink?(): void; gc(isSynchronous: boolean): void };
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
   const runtime = createNodeApiRuntime({ name: "bun", createDatagrams }, options);
-  return { ...runtime, memory: createMemory(runtime.host), releaseMemory: () => Bun.shrink?.() };
+  memory ??= createMemory(runtime.host);
+  return { ...runtime, memory, releaseMemory: () => Bun.shrink?.() };
 }
+
+let memory: Memory | undefined;
 
 /** JavaScriptCore has no limit for its heap, and counts buffers as a part of it. */
 function createMemory(host: Host): Memory {

@@ -10,25 +10,24 @@ const vm = lazyBuiltin<typeof import("node:vm")>("node:vm");
 
 const mebibyte = 1024 * 1024;
 
-export function createV8Memory(): Memory {
-  let gc: ((options?: { readonly type: "minor" }) => void) | undefined;
-  return {
-    limits: () => ({ heap: heapLimit(), total: processMemoryLimit() }),
-    used() {
-      const { used_heap_size: heap, external_memory: external } = v8().getHeapStatistics();
-      return { heap, total: heap + external };
-    },
-    collect() {
-      if (gc === undefined) {
-        v8().setFlagsFromString("--expose-gc");
-        gc = vm().runInNewContext("gc");
-      }
-      gc?.();
-      // V8 frees buffers in the background, and counts them until the next collection of any kind.
-      gc?.({ type: "minor" });
-    },
-  };
-}
+let gc: ((options?: { readonly type: "minor" }) => void) | undefined;
+
+export const v8Memory: Memory = {
+  limits: () => ({ heap: heapLimit(), total: processMemoryLimit() }),
+  used() {
+    const { used_heap_size: heap, external_memory: external } = v8().getHeapStatistics();
+    return { heap, total: heap + external };
+  },
+  collect() {
+    if (gc === undefined) {
+      v8().setFlagsFromString("--expose-gc");
+      gc = vm().runInNewContext("gc");
+    }
+    gc?.();
+    // V8 frees buffers in the background, and counts them until the next collection of any kind.
+    gc?.({ type: "minor" });
+  },
+};
 
 /** V8's own figure includes the young generation, which is much beside a small old one. */
 function heapLimit(): number {

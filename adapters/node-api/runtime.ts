@@ -35,7 +35,7 @@ import { createFileWatchOfDisk } from "./file-watch.ts";
 import { createHttpServer } from "./http-server.ts";
 import { createHttp2 } from "./http2.ts";
 import { createHost } from "./host.ts";
-import { createV8Memory } from "./memory.ts";
+import { v8Memory } from "./memory.ts";
 import { createDnsResolver } from "./names.ts";
 import type { OutputSinkOptions } from "./output-sink.ts";
 import type { OpenListener } from "./listener.ts";
@@ -133,7 +133,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
     random: new LateRandom(crypto),
     crypto,
     host,
-    memory: createV8Memory(),
+    memory: v8Memory,
     fileWatch: createFileWatchOfDisk(clock, resourceExhaustion),
     logger,
     logFollow: { follow: (options, take) => logger.addSink(take, options) },

@@ -9,7 +9,7 @@
  */
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
-import { BoundedMap } from "../../core/types/bounded-map.ts";
+import { LruCache } from "../../core/types/lru-cache.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { certificateExpiredText, unknownAuthorityText } from "./go-errors.ts";
@@ -23,7 +23,7 @@ export const runtimeNeedsPeerReverify = "Deno" in globalThis;
 const certificateBytesMax = 32 * 1024;
 const provenMax = 16_384;
 /** Hashes of certificates that passed a full handshake. Deno's sessions span the process too. */
-const proven = new BoundedMap<string, true>(provenMax);
+const proven = new LruCache<string, true>(provenMax);
 
 /** For a peer that the runtime has accepted. Rejects with the reason why it is not believed. */
 export async function reverifyPeer(socket: TLSSocket, authorities: readonly string[], now: EpochMillis): Promise<void> {

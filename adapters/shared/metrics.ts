@@ -8,7 +8,7 @@
  *
  * There is no timer. An interval ends at the first call after its time is over, and each series
  * notices that when it is next used. The number of series is limited. When half of that is reached,
- * series with labels that have not been used for a while are removed.
+ * or without Prometheus, series with labels that have not been used for a while are removed.
  */
 import type { Clock } from "../../core/ports/clock.ts";
 import type {
@@ -216,7 +216,8 @@ class MemoryMetrics implements MetricsReader {
 
   /** If there is no room, the series stays detached and counts nothing. */
   #attach<Kept extends CounterOrSampleSeries | GaugeCell>(table: Map<string, Kept>, series: Kept): Kept {
-    if (this.#size >= seriesCrowded) this.#sweep();
+    // Only Prometheus shows a series that has been silent.
+    if (this.#size >= seriesCrowded || !this.#showsPrometheus) this.#sweep();
     if (this.#size >= seriesMax) {
       this.#seriesDropped++;
       return series;

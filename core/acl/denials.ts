@@ -1,6 +1,6 @@
 /** Remembers the permissions that this agent lately denied, for `consul acl suggest`. */
 import type { Clock } from "../ports/clock.ts";
-import { BoundedMap } from "../types/bounded-map.ts";
+import { LruCache } from "../types/lru-cache.ts";
 import type { Millis } from "../types/ids.ts";
 import { isNamedResource, type Permission } from "./authorizer.ts";
 
@@ -13,7 +13,7 @@ const denialAgeMax: Millis = 60 * 60_000;
 export class DenialLog {
   readonly #clock: Pick<Clock, "monotonic">;
   /** Permissions are kept as JSON, because a name may be a slice that pins a whole request. */
-  readonly #byAccessor = new BoundedMap<string, BoundedMap<string, { readonly json: string; readonly at: Millis }>>(tokensMax);
+  readonly #byAccessor = new LruCache<string, LruCache<string, { readonly json: string; readonly at: Millis }>>(tokensMax);
 
   constructor(clock: Pick<Clock, "monotonic">) {
     this.#clock = clock;
@@ -22,8 +22,9 @@ export class DenialLog {
   /** The token's holder can read this back, so pass only a name that the denial itself shows. */
   note(accessor: string, { resource, action, name }: Permission): void {
     if (name === undefined ? isNamedResource(resource) : name.length > nameCharactersMax) return;
-    const denied = this.#byAccessor.get(accessor) ?? new BoundedMap(denialsPerTokenMax);
+    const denied = this.#byAccessor.get(accessor) ?? new LruCache(denialsPerTokenMax);
     const json = JSON.stringify({ resource, action, name });
+    denied.delete(json);
     denied.set(json, { json, at: this.#clock.monotonic() });
     this.#byAccessor.set(accessor, denied);
   }
@@ -31,8 +32,6 @@ export class DenialLog {
   /** The denials of the last hour, each once, the oldest first. */
   of(accessor: string): readonly Permission[] {
     const since = this.#clock.monotonic() - denialAgeMax;
-    return [...(this.#byAccessor.get(accessor)?.values() ?? [])]
-      .filter(({ at }) => at > since)
-      .map(({ json }) => JSON.parse(json));
+    return (this.#byAccessor.get(accessor)?.values() ?? []).filter(({ at }) => at > since).map(({ json }) => JSON.parse(json));
   }
 }

@@ -68,6 +68,7 @@ import { Server } from "./server/server.ts";
 import { AgentTokens } from "./tokens.ts";
 import { effectiveNodeMeta } from "../config/config.ts";
 import { proconsulVersion } from "../version.ts";
+import { CacheBudget } from "../types/cache-budget.ts";
 
 export interface AgentDependencies {
   readonly runtime: Runtime;
@@ -109,6 +110,7 @@ export class Agent implements AgentApi {
   readonly tokens: AgentTokens;
   readonly store: AgentStore;
   readonly cache: AgentCache;
+  readonly cacheBudget: CacheBudget;
   readonly local: LocalApi;
   readonly tls: AgentTls;
   readonly cluster: InternalClusterApi;
@@ -150,6 +152,7 @@ export class Agent implements AgentApi {
     this.#localState = state;
     this.#configureMetrics([]);
     this.nodeId = nodeId;
+    this.cacheBudget = new CacheBudget(runtime);
     this.tls = new AgentTls(runtime, config, logger);
     this.version = config.reportedVersion;
     this.hooks = createHooks((hook, error) => logger.log("error", "a hook listener failed", { hook, error: messageOf(error) }));
@@ -167,7 +170,8 @@ export class Agent implements AgentApi {
       : disabledAclApi;
     this.store = store;
     this.acl = acl;
-    this.cache = new AgentCache({ clock, random: random.fork("cache"), metrics, store, acl, tokens, config: () => this.#config });
+    const cacheOptions = { clock, random: random.fork("cache"), metrics, store, acl, tokens, config: () => this.#config };
+    this.cache = new AgentCache(cacheOptions, this.cacheBudget);
     this.cluster = cluster;
     this.events = events;
     this.autopilot = autopilot;
@@ -227,6 +231,7 @@ export class Agent implements AgentApi {
   async start(): Promise<void> {
     for (const warning of this.#config.warnings) this.#logger.log("warn", warning);
     try {
+      this.cacheBudget.start();
       await this.tokens.load();
       if (this.#dependencies.network) this.#warnAboutSecurity();
       await this.tls.start();
@@ -412,6 +417,7 @@ export class Agent implements AgentApi {
     const written = this.#registrations.stop();
     this.#central?.stop();
     this.cache.stop();
+    this.cacheBudget.stop();
     this.#role.quiesce();
     await this.#plugins.stop(pluginStopDeadline);
     const { clock } = this.#dependencies.runtime;
@@ -467,6 +473,7 @@ export class Agent implements AgentApi {
       tls: this.tls,
       currentConfig: () => this.#config,
       tokens: this.tokens,
+      cacheBudget: this.cacheBudget,
       denials: new DenialLog(this.#dependencies.runtime.clock),
       logger: this.#logger,
       onMember: (member) => this.#onMember(member),

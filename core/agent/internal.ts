@@ -231,7 +231,7 @@ export {
 } from "../ports/mod.ts";
 export { type SharedTurns, Turns } from "../time/turns.ts";
 export { type TimeBudgetCharge, TimeBudget, unauthenticatedCpuShare } from "../time/unauthenticated.ts";
-export { BoundedMap } from "../types/bounded-map.ts";
+export { LruCache } from "../types/lru-cache.ts";
 export { filterBudget } from "../types/budget.ts";
 export { compareAsUtf8 } from "../types/bytes.ts";
 export { rejected } from "../types/errors.ts";

@@ -19,6 +19,7 @@ import type { ClientContext, Rpc, ServerContext } from "../plugin/rpc.ts";
 import type { MembersOptions } from "./members/members.ts";
 import { permissionsTo } from "../acl/operations.ts";
 import { authorizeRequest, type AuthorizationContext } from "../api/admit.ts";
+import type { CacheBudget } from "../types/cache-budget.ts";
 
 export interface Role {
   /** Here and in `store`, a caller without a secret is anonymous. The agent adds its own tokens. */
@@ -80,6 +81,7 @@ export interface RoleOptions {
   readonly nodeId: string;
   readonly tokens: AgentTokensApi;
   readonly denials: DenialLog;
+  readonly cacheBudget: CacheBudget;
   /** Undefined for an agent without a network. */
   readonly createPool: MembersOptions["createPool"];
   readonly logger: Logger;

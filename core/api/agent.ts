@@ -27,6 +27,7 @@ import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
 import type { StoreApi } from "./store.ts";
+import type { CacheBudget } from "../types/cache-budget.ts";
 
 /**
  * The running agent. A server serves these calls from its own catalog, and a client agent sends
@@ -52,6 +53,8 @@ export interface AgentApi {
   };
   /** @unstable */
   readonly cache: CacheApi;
+  /** @unstable */
+  readonly cacheBudget?: CacheBudget;
   readonly local: LocalApi;
   readonly cluster: ClusterApi;
   readonly events: EventsApi;

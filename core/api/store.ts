@@ -138,10 +138,10 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
    */
   readonly servesStale?: true;
   /**
-   * Whether a result says that a name does not exist. A server caches only a few of these, so that
+   * Whether a result says that a name does not exist. An agent caches only a few of these, so that
    * invented names do not evict other results.
    */
-  readonly isNegative?: (rendered: object) => boolean;
+  readonly isNegative?: ((rendered: object) => boolean) | undefined;
   /** Only the ACL store sets this. */
   readonly view?: FilteredCatalog | undefined;
   readonly render: (result: QueryResults[Kind], meta: ReadMeta) => Rendered;

@@ -4,7 +4,7 @@ export interface MemorySizes {
   readonly total: number;
 }
 
-/** The memory of the calling thread, and its limits. */
+/** The calling thread's memory and limits. Agents with the same one share a cache budget. */
 export interface Memory {
   /**
    * `heap` is the size at which the engine ends the process, and `total` the memory of the

@@ -3,11 +3,7 @@
  * same series, as in Consul.
  */
 import { type Counter, type Metrics, noMetrics, type Sample } from "../ports/telemetry.ts";
-import { BoundedSeriesByName } from "../structures/bounded-series.ts";
 import type { MemberEventKind } from "./members.ts";
-
-/** The maximum number of names of user events that are counted separately. */
-const eventNamesMax = 128;
 
 /**
  * The machine's measurements:
@@ -26,7 +22,7 @@ export class SerfMetrics {
   readonly #flaps: Counter;
   readonly #members: Readonly<Record<MemberEventKind, Counter>>;
   readonly #events: Counter;
-  readonly #eventsByName: BoundedSeriesByName<Counter>;
+  readonly #eventCounter: (name: string) => Counter;
   readonly #queries: Counter;
   readonly #queues: { readonly event: Sample; readonly intent: Sample; readonly query: Sample };
 
@@ -48,7 +44,7 @@ export class SerfMetrics {
       reap: metrics.counter("serf.member.reap"),
     };
     this.#events = metrics.counter("serf.events");
-    this.#eventsByName = new BoundedSeriesByName(eventNamesMax, (name) => metrics.counter(`serf.events.${name}`));
+    this.#eventCounter = (name) => metrics.counter(`serf.events.${name}`);
     this.#queries = metrics.counter("serf.queries");
     this.#queues = {
       event: metrics.sample("serf.queue.Event"),
@@ -69,7 +65,7 @@ export class SerfMetrics {
 
   onUserEvent(name: string): void {
     this.#events.add(1);
-    this.#eventsByName.of(name).add(1);
+    this.#eventCounter(name).add(1);
   }
 
   onQuery(): void {

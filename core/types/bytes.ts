@@ -218,3 +218,8 @@ export function utf8BinaryString(value: string): string {
     if (value.charCodeAt(at) > 127) return Array.from(utf8(value), (byte) => String.fromCharCode(byte)).join("");
   return value;
 }
+
+/** For text that is kept: a slice of a request would keep all of that request in memory. */
+export function copyOfText(slice: string): string {
+  return JSON.parse(JSON.stringify(slice));
+}

@@ -10,7 +10,7 @@
  */
 import {
   type BlockingOptions,
-  BoundedMap,
+  LruCache,
   type CacheMeta,
   FairSemaphore,
   type ServiceId,
@@ -59,9 +59,9 @@ export class LeafCertificates {
   readonly #agent: Agent;
   readonly #runtime: Runtime;
   readonly #ca: Pick<CaApi, "sign">;
-  readonly #holders = new BoundedMap<string, LeafRenewer>(leavesMax);
+  readonly #holders = new LruCache<string, LeafRenewer>(leavesMax);
   /** Holders without a certificate yet. Requests that fail must not push out those with one. */
-  readonly #pending = new BoundedMap<string, LeafRenewer>(signingMax);
+  readonly #pending = new LruCache<string, LeafRenewer>(signingMax);
   readonly #signing = new FairSemaphore(signingMax);
   /** Keys are made one after another. Made together, they would all be encoded in one turn. */
   #made: Promise<unknown> = Promise.resolve();

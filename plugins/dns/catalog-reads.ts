@@ -236,7 +236,7 @@ export class CatalogReads {
     // A node's records do not contain its services, so they never take long.
     if (hasCatalog && query.kind !== "nodeServices") request.renderLong = (items) => fromItems(read, items);
     const pending: Promise<CachedResult<Records>> = usesCache
-      ? cache.readShared({ key, query, options, ...sizedEncoders(read) })
+      ? cache.readShared({ key, query, options, isNegative: request.isNegative, ...sizedEncoders(read) })
       : store.readShared(request);
     return pending.then((found) =>
       this.#tooStale(stalenessOf(found), settings) || isPastMaxAge(found, settings)

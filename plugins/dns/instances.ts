@@ -8,7 +8,7 @@
 import type { CheckServiceNode, NodeRecord, ServiceFields } from "../../core/catalog/model/records.ts";
 import type { Clock } from "../../core/ports/mod.ts";
 import { inTurns } from "../../core/time/turns.ts";
-import { BoundedMap } from "../../core/types/bounded-map.ts";
+import { LruCache } from "../../core/types/lru-cache.ts";
 import { type Bytes, toHex } from "../../core/types/bytes.ts";
 import { finish, rowsBetweenPauses, type Steps, visitAll } from "../../core/types/steps.ts";
 import { singleTurnRowsMax } from "../../core/types/work-limits.ts";
@@ -189,11 +189,11 @@ export function* buildAnswerPools(
 
 type Encoder = (instance: CheckServiceNode) => InstanceAnswer | undefined;
 /** By all else on which an entry depends: the settings, and its type, TTL and datacenter. */
-const encoders = new WeakMap<Settings, BoundedMap<string, Encoder>>();
+const encoders = new WeakMap<Settings, LruCache<string, Encoder>>();
 const variantsMax = 64;
 
 function encoderFor(type: number, view: RecordContext): Encoder {
-  const variants = encoders.get(view.settings) ?? new BoundedMap(variantsMax);
+  const variants = encoders.get(view.settings) ?? new LruCache(variantsMax);
   const key = `${type} ${view.ttl} ${view.datacenter}`;
   const encode = variants.get(key) ?? memoizeByRow((instance: CheckServiceNode) => entryOf(instance, type, view));
   variants.set(key, encode);

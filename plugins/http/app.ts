@@ -24,7 +24,7 @@ import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./route.ts";
 import { FetchRequest, fromResponse, toResponse } from "./fetch-request.ts";
 import { gzipIfAccepted } from "./gzip.ts";
-import { UrlToQueryCache, splitBlockingParameters } from "./hot-reads.ts";
+import { createUrlToQueryCache, type UrlToQueryCache, splitBlockingParameters } from "./hot-reads.ts";
 import { logError, logFinished, redactUrlTokens } from "./log.ts";
 import { headerToken, parseWait } from "./query.ts";
 import { ParsedRequest } from "./request.ts";
@@ -33,6 +33,7 @@ import { parseQueryString, type QueryValues } from "./query-string.ts";
 import { endpointBlockedReply, emptyReply, errorReply, checkAllowedMethod, textReply, type SharedReply } from "./reply.ts";
 import { type SharedReplyRead, replyWithCurrentIndex } from "./shared.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
+import { copyOfText } from "../../core/types/bytes.ts";
 
 interface Routed {
   readonly kind: "route";
@@ -58,7 +59,7 @@ const noQuery = parseQueryString("") as QueryValues;
 export class HttpApp {
   /** The paths of all routes. */
   readonly paths: readonly string[];
-  readonly hot: UrlToQueryCache = new UrlToQueryCache();
+  readonly hot: UrlToQueryCache;
   readonly #context: ApiContext;
   readonly #router = new RegExpRouter<Route>();
   /** Routes of other kinds than "api" have no metrics. */
@@ -71,6 +72,7 @@ export class HttpApp {
     this.#context = context;
     this.paths = routes.map((route) => route.path);
     const { metrics, agent } = context;
+    this.hot = createUrlToQueryCache(agent.cacheBudget);
     const counted = routes.filter((route) => route.kind !== "page");
     this.#metrics = new Map(counted.map((route) => [route, new RouteMetrics(metrics, route.path, agent.config.nodeName)]));
     for (const route of inOrder(routes))
@@ -171,7 +173,8 @@ export class HttpApp {
   }
 
   #findTarget(method: string, target: string, request: Pick<HttpRequest, "header">): Found {
-    const parsed = parseTarget(target);
+    // Caches keep the names in the target of a read.
+    const parsed = parseTarget(method === "GET" ? copyOfText(target) : target);
     switch (parsed.kind) {
       case "malformed":
         return { kind: "reply", reply: textReply(400, "400 Bad Request", ["Connection", "close"]) };

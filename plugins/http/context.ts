@@ -160,13 +160,14 @@ function sharedRead<Kind extends QueryKind>(
 ): SharedReplyRead {
   const pretty = isPretty(request, context.agent);
   const shown = options.showConsistency ? effectiveConsistency(said) : undefined;
-  // `cancel` and `token` are left out, because this read is kept for later requests.
+  // `cancel` and `token` are left out, because this read is kept for later requests. For the same
+  // reason, no closure here may refer to `options` or `request`.
   const { cancel: _, token: _token, ...where } = options.parameters.options;
   const { maxStale } = options.parameters;
   const readOptions: ReadOptions = { ...where, consistency, ...(maxStale > 0 && !isCached && { maxStale }) };
-  const { query, layout = "", render, list, parts, renderLong } = options;
+  const { query, layout = "", render, list, parts, renderLong, errorsCarryIndex } = options;
   const route = request.path.slice(0, request.path.length - request.rest.length);
-  const onError = (error: unknown): HttpReply => errorReply(error, options.errorsCarryIndex ? errorMetaHeaders : []);
+  const onError = (error: unknown): HttpReply => errorReply(error, errorsCarryIndex ? errorMetaHeaders : []);
   return createSharedReplyRead<Kind>(
     context.agent,
     { onError, isCached },
@@ -174,6 +175,7 @@ function sharedRead<Kind extends QueryKind>(
       key: readCacheKey(query, readOptions, ["http", route, layout, shown ?? "", pretty]),
       query,
       options: readOptions,
+      ...(isCached && { isNegative: (reply) => (reply as RenderedReply).body.length <= "null\n".length }),
       render: (result, meta) =>
         render?.(result, meta, pretty, shown) ??
         buildRenderedReply(

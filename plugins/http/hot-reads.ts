@@ -2,29 +2,20 @@
  * Remembers which shared read answers a request target. After the router has answered a target
  * once, the next such request needs one lookup instead of parsing and routing.
  */
-import { BoundedMap } from "../../core/types/bounded-map.ts";
+import { LruCache } from "../../core/types/lru-cache.ts";
 import type { SharedReplyRead } from "./shared.ts";
+import type { CacheBudget } from "../../core/types/cache-budget.ts";
 
-/** The maximum number of remembered targets. Beyond that, the oldest one is forgotten. */
+/** The maximum number of remembered targets. */
 const hotTargetsMax = 8192;
 /** Longer targets are not remembered, which also limits the memory. */
-const hotTargetBytesMax = 512;
+export const hotTargetBytesMax = 512;
 
-export class UrlToQueryCache {
-  readonly #reads = new BoundedMap<string, SharedReplyRead>(hotTargetsMax);
+/** By the target without `index` and `wait`. */
+export type UrlToQueryCache = LruCache<string, SharedReplyRead>;
 
-  get(target: string): SharedReplyRead | undefined {
-    return this.#reads.get(target);
-  }
-
-  /** `target` must not contain `index` and `wait`. */
-  remember(target: string, read: SharedReplyRead): void {
-    if (target.length <= hotTargetBytesMax) this.#reads.set(target, read);
-  }
-
-  clear(): void {
-    this.#reads.clear();
-  }
+export function createUrlToQueryCache(budget?: CacheBudget): UrlToQueryCache {
+  return new LruCache(hotTargetsMax, { budget, entryBytes: 1536, probationMax: 512 });
 }
 
 export interface UrlWithIndexAndWait {

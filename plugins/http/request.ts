@@ -1,11 +1,11 @@
 import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
+import { type Bytes, copyOfText } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { HttpRequest } from "./route.ts";
 import type { QueryValues } from "./query-string.ts";
-import { type UrlToQueryCache, splitBlockingParameters } from "./hot-reads.ts";
+import { hotTargetBytesMax, type UrlToQueryCache, splitBlockingParameters } from "./hot-reads.ts";
 import type { SharedReplyRead } from "./shared.ts";
 
 /** The request that a route gets: the one that arrived, with its target parsed. */
@@ -47,7 +47,8 @@ export class ParsedRequest implements HttpRequest {
   remember(read: SharedReplyRead): void {
     const split = splitBlockingParameters(this.target);
     // The target alone does not say what a request with a body has asked.
-    if (split !== undefined && this.method === "GET") this.#hot.remember(split.target, read);
+    if (split !== undefined && this.method === "GET" && split.target.length <= hotTargetBytesMax)
+      this.#hot.set(copyOfText(split.target), read);
   }
 
   header(name: string): string | undefined {

@@ -7,7 +7,7 @@ import type { TokenWithRolesAndPolicies, PolicyRecord, TokenRecord } from "../..
 import type { AclConfig } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
-import { BoundedMap } from "../../types/bounded-map.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import { SerialQueue } from "../../time/turns.ts";
 import { AgentError } from "../../types/errors.ts";
 import { finish, type Steps } from "../../types/steps.ts";
@@ -17,10 +17,13 @@ import {
   singleTurnAclRulesLengthMax,
   tokenRulesCharactersMax,
 } from "../../types/work-limits.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 
 const compiledMax = 4096;
+const compiledBytesPerCharacter = 8;
 
 export interface CallerFactoryOptions {
+  readonly cacheBudget?: CacheBudget | undefined;
   readonly clock: Clock;
   readonly crypto: Crypto;
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
@@ -28,7 +31,7 @@ export interface CallerFactoryOptions {
 
 export class CallerFactory {
   readonly #options: CallerFactoryOptions;
-  readonly #compiled = new BoundedMap<string, Authorizer>(compiledMax);
+  readonly #compiled: LruCache<string, Authorizer>;
   readonly #compiling = new Map<string, Promise<Authorizer>>();
   /** One compilation at a time, so that a policy of many tokens is parsed once. */
   readonly #lane: SerialQueue;
@@ -38,6 +41,7 @@ export class CallerFactory {
 
   constructor(options: CallerFactoryOptions) {
     this.#options = options;
+    this.#compiled = new LruCache(compiledMax, { budget: options.cacheBudget, entryBytes: 4096, probationMax: 256 });
     this.#lane = new SerialQueue(options.clock, pendingAclCompilationsMax);
   }
 
@@ -89,7 +93,8 @@ export class CallerFactory {
   }
 
   #remember(key: string, grants: TokenWithRolesAndPolicies, authorizer: Authorizer): Caller {
-    this.#compiled.set(key, authorizer);
+    const characters = charactersOf(grants);
+    this.#compiled.set(key, authorizer, characters * compiledBytesPerCharacter, characters > singleTurnAclRulesLengthMax);
     return { accessor: grants.token.id, authorizer, grants };
   }
 

@@ -12,7 +12,7 @@ import { unknownTokenError } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { TokenWithRolesAndPolicies, PolicyRecord } from "../../catalog/model/acl-records.ts";
 import type { Timer } from "../../ports/clock.ts";
-import { BoundedMap } from "../../types/bounded-map.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
@@ -52,15 +52,18 @@ export class RemoteResolver implements Resolver {
   readonly #watches: PermissionWatches;
   readonly #known: TokenSecretCache<Entry | undefined>;
   /** The time until which a secret counts as unknown. This map and the next are keyed by hash. */
-  readonly #unknown = new BoundedMap<string, Millis>(unknownMax);
+  readonly #unknown = new LruCache<string, Millis>(unknownMax);
   readonly #lookups = new Map<string, Promise<Caller>>();
-  readonly #policies = new BoundedMap<string, PolicyRecord>(policiesMax);
+  readonly #policies: LruCache<string, PolicyRecord>;
   #nextCheck: Timer | undefined;
 
   constructor(options: RemoteResolverOptions) {
     this.#options = options;
     this.#callers = new CallerFactory(options);
-    this.#known = new TokenSecretCache(options.crypto, knownMax);
+    // An idle token must outlast an outage of the servers. Consul keeps 1,024 in all.
+    const retention = { budget: options.cacheBudget, probationMax: 1024, idleMax: Number.POSITIVE_INFINITY };
+    this.#known = new TokenSecretCache(options.crypto, knownMax, { ...retention, entryBytes: 4096 });
+    this.#policies = new LruCache(policiesMax, { ...retention, entryBytes: 1024 });
     this.#watches = new PermissionWatches({ clock: options.clock, holds: (caller) => this.#holds(caller) });
   }
 
@@ -186,8 +189,7 @@ export class RemoteResolver implements Resolver {
   #intern(policy: PolicyRecord): PolicyRecord {
     const known = this.#policies.get(policy.id);
     const interned = known !== undefined && deepEqual(known, policy) ? known : policy;
-    this.#policies.set(policy.id, interned);
-    return interned;
+    return this.#policies.set(policy.id, interned, policy.rules.length);
   }
 
   #entryOf(secret: string): Entry | undefined {

@@ -3,7 +3,7 @@
  * time taken depends on a fingerprint with a random seed, and not on how much of a guess is right.
  */
 import type { Crypto } from "../../ports/crypto.ts";
-import { BoundedMap } from "../../types/bounded-map.ts";
+import { LruCache, type LruCacheOptions } from "../../types/lru-cache.ts";
 
 /** Secrets are UUIDs. A much longer one is not remembered. */
 export const secretCharactersMax = 1024;
@@ -22,11 +22,11 @@ interface Entry<Value> {
 
 /** A cache: secrets with the same fingerprint replace each other. */
 export class TokenSecretCache<Value> {
-  readonly #entries: BoundedMap<number, Entry<Value>>;
+  readonly #entries: LruCache<number, Entry<Value>>;
   readonly #seed: number;
 
-  constructor(crypto: Pick<Crypto, "randomBytes">, sizeMax: number) {
-    this.#entries = new BoundedMap(sizeMax);
+  constructor(crypto: Pick<Crypto, "randomBytes">, sizeMax: number, options?: LruCacheOptions<unknown>) {
+    this.#entries = new LruCache<number, Entry<Value>>(sizeMax, options);
     this.#seed = crypto.randomBytes(4).reduce((seed, byte) => (seed << 8) | byte, 0);
   }
 

@@ -7,8 +7,9 @@
  */
 import type { ReadMeta, SharedRead } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
-import { BoundedMap } from "../../types/bounded-map.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import { collectInSteps } from "../../types/steps.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 
 /** Two evaluations of these lists hold the same objects. Other answers are made for each reader. */
 const sharedKinds: ReadonlySet<QueryKind> = new Set<QueryKind>([
@@ -31,7 +32,11 @@ interface EncodedResponse {
 
 export class SharedResponses {
   /** By the key that the read has without permissions. */
-  readonly #latest = new BoundedMap<string, EncodedResponse>(encodedResponsesMax);
+  readonly #latest: LruCache<string, EncodedResponse>;
+
+  constructor(budget: CacheBudget | undefined) {
+    this.#latest = new LruCache(encodedResponsesMax, { budget });
+  }
 
   /** Returns the request with functions that render only what was not rendered just before. */
   around<Kind extends QueryKind, Rendered extends object>(request: SharedRead<Kind, Rendered>): SharedRead<Kind, Rendered> {
@@ -40,7 +45,7 @@ export class SharedResponses {
     const find = (rows: readonly unknown[], meta: ReadMeta) => this.#find(key, rows, meta) as Rendered | undefined;
     const keep = (rows: readonly unknown[], meta: ReadMeta, rendered: Rendered): Rendered => {
       const { bytes = 0 } = rendered as { readonly bytes?: number };
-      if (bytes <= responseBytesMax) this.#latest.set(key, { rows, meta, rendered });
+      if (bytes <= responseBytesMax) this.#latest.set(key, { rows, meta, rendered }, bytes);
       return rendered;
     };
     return {

@@ -49,7 +49,7 @@ import { reauthorizeAttemptsMax, type Resolver, unstablePermissionsError, secret
 import { SharedResponses } from "./shared-responses.ts";
 import { FilteredCatalogs, type FilteredCatalogsOptions } from "./view.ts";
 import { AclWrites, type AclWritesOptions } from "./writes.ts";
-import { BoundedMap } from "../../types/bounded-map.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 
 const authorizedReadsMax = 16_384;
 /** A read with a longer key is checked each time. This also limits the memory. */
@@ -77,8 +77,12 @@ export class AclStore implements StoreApi {
   readonly #store: UnauthenticatedStore;
   readonly #resolver: Resolver;
   readonly #views: FilteredCatalogs;
-  readonly #authorizedReads = new AuthorizedReads();
-  readonly #sharedResponses = new SharedResponses();
+  /**
+   * The store's key for each shared read that was allowed, by the view's prefix and the read's key.
+   * That depends only on permissions and query, so the next such read needs no check.
+   */
+  readonly #authorizedReads: LruCache<string, string>;
+  readonly #sharedResponses: SharedResponses;
   readonly #writes: AclWrites;
 
   constructor(options: AclStoreOptions) {
@@ -86,6 +90,12 @@ export class AclStore implements StoreApi {
     this.#store = options.store;
     this.#resolver = options.resolver;
     this.#views = new FilteredCatalogs(options);
+    this.#authorizedReads = new LruCache(authorizedReadsMax, {
+      budget: options.cacheBudget,
+      entryBytes: 256,
+      probationMax: 512,
+    });
+    this.#sharedResponses = new SharedResponses(options.cacheBudget);
     this.#writes = new AclWrites({ ...options, views: this.#views });
   }
 
@@ -113,7 +123,9 @@ export class AclStore implements StoreApi {
       const denied = this.#deniedTxn<Kind>(caller, query);
       if (denied !== undefined)
         return Promise.resolve({ meta: denied.meta, rendered: request.render(denied.result, denied.meta) });
-      const key = this.#authorizedReads.add(this.#views.of(caller), request.key, view === undefined);
+      const key = this.#views.of(caller).keyPrefix + request.key;
+      // A whole answer is shared with all who may see all of it.
+      if (request.key.length <= keyLengthMax) this.#authorizedReads.set(key, view === undefined ? request.key : key);
       const filteredRequest = view === undefined ? request : { ...this.#sharedResponses.around(request), key, view };
       if (blocking === undefined || blocking.minIndex <= 0) return this.#store.readShared(filteredRequest, blocking);
       return isFirst
@@ -125,7 +137,7 @@ export class AclStore implements StoreApi {
   sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): CachedResult<Rendered> | undefined {
     // The store answers only if its catalog has the consistency, which then holds for the token.
     const caller = this.#resolver.resolveNow(secretOrAnonymous(token), "stale");
-    const storeKey = caller && this.#authorizedReads.storeKey(this.#views.of(caller), key);
+    const storeKey = caller && this.#authorizedReads.get(this.#views.of(caller).keyPrefix + key);
     return storeKey === undefined ? undefined : this.#store.sharedNow<Rendered>(storeKey, consistency);
   }
 
@@ -260,26 +272,4 @@ export class AclStore implements StoreApi {
 function withAccessor(error: unknown, { accessor }: Caller, { rows: [resource] }: RequiredPermissions): unknown {
   if (!(error instanceof AgentError) || error.cause !== "hidden" || resource === undefined || resource === "secret") return error;
   return permissionDeniedError(accessor, { resource: resource === "jwt-provider" ? "mesh" : resource, action: "read" });
-}
-
-/**
- * Remembers the shared reads that each view's readers were allowed, and the store's key for each.
- * That depends only on permissions and query, so the next such read needs neither a check nor a new
- * key.
- */
-class AuthorizedReads {
-  /** By the view's prefix and the key of the read. */
-  readonly #storeKeys = new BoundedMap<string, string>(authorizedReadsMax);
-
-  storeKey(view: FilteredCatalog, key: string): string | undefined {
-    return this.#storeKeys.get(view.keyPrefix + key);
-  }
-
-  /** Returns the store's key. A whole answer is shared with all who may see all of it. */
-  add(view: FilteredCatalog, key: string, isWhole: boolean): string {
-    const viewKey = view.keyPrefix + key;
-    const storeKey = isWhole ? key : viewKey;
-    if (key.length <= keyLengthMax) this.#storeKeys.set(viewKey, storeKey);
-    return storeKey;
-  }
 }

@@ -13,9 +13,8 @@ import type { TxnOp, TxnResult } from "../../catalog/model/commands.ts";
 import type { QueryResults, Evaluation, StreamedEvaluation, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
 import { ResultFilter, type FilteredResource, type AclVisibility } from "../../catalog/model/result-filter.ts";
 import { isTreeRead } from "../../catalog/apply/txn.ts";
-import type { AgentConfig } from "../../config/config.ts";
-import type { Clock, Crypto } from "../../ports/mod.ts";
-import { BoundedMap } from "../../types/bounded-map.ts";
+import type { Clock } from "../../ports/mod.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { hiddenSecret } from "../../acl/secrets.ts";
@@ -23,7 +22,7 @@ import { lastRemovalIndex } from "./last-removal.ts";
 import { isOmittedFromReadTxn, markTxnGetIfHidden } from "./gets.ts";
 import { mayReadJwtProviders, requiredPermissions } from "./queries.ts";
 import type { AuthMethodRecord, TokenWithRolesAndPolicies, TokenRecord } from "../../catalog/model/acl-records.ts";
-import { hasExpired } from "./callers.ts";
+import { type CallerFactoryOptions, hasExpired } from "./callers.ts";
 
 const viewsMax = 4096;
 /** The answers of all views whose index is remembered. */
@@ -33,19 +32,16 @@ const keyLengthMax = 256;
 
 const blind: AclVisibility = { shows: () => false, showsKeysBelow: () => false, secretMask: hiddenSecret };
 
-export interface FilteredCatalogsOptions {
+export interface FilteredCatalogsOptions extends CallerFactoryOptions {
   readonly catalog: Catalog;
-  readonly clock: Clock;
-  readonly crypto: Crypto;
-  readonly config: Pick<AgentConfig, "acl" | "datacenter">;
 }
 
 /** The memory of all views, by permissions and query. */
 interface Shown {
   /** The index of the last answer, the catalog's index at that time, and the answer's digest. */
-  readonly results: BoundedMap<string, readonly number[]>;
+  readonly results: LruCache<string, readonly number[]>;
   /** An answer's index is not held below these, until the answer has been made again. */
-  readonly floors: BoundedMap<string, LogIndex>;
+  readonly floors: LruCache<string, LogIndex>;
 }
 
 /** The state in which an evaluation was made. */
@@ -56,14 +52,16 @@ interface Moment {
 
 export class FilteredCatalogs {
   readonly #options: FilteredCatalogsOptions;
-  readonly #views = new BoundedMap<string, AclFilteredCatalog>(viewsMax);
+  readonly #views: LruCache<string, AclFilteredCatalog>;
   readonly #ofCaller = new WeakMap<Caller, AclFilteredCatalog>();
   readonly #shown: Shown;
   #serial = 0;
 
   constructor(options: FilteredCatalogsOptions) {
     this.#options = options;
-    this.#shown = { results: new BoundedMap(shownMax), floors: new BoundedMap(shownMax) };
+    this.#views = new LruCache(viewsMax, { budget: options.cacheBudget, entryBytes: 1024, probationMax: 256 });
+    const retention = { budget: options.cacheBudget, entryBytes: 256, probationMax: 2048 };
+    this.#shown = { results: new LruCache(shownMax, retention), floors: new LruCache(shownMax, retention) };
   }
 
   of(caller: Caller): AclFilteredCatalog {
@@ -81,8 +79,8 @@ export class FilteredCatalogs {
 export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
   readonly keyPrefix: string;
   readonly secretMask: string | undefined;
-  /** Any one of the view's readers. */
-  readonly #caller: Caller;
+  readonly #permissionsKey: string;
+  readonly #isAnonymous: boolean;
   readonly #authorizer: Authorizer;
   readonly #shown: Shown;
   readonly #options: FilteredCatalogsOptions;
@@ -90,7 +88,8 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
   constructor(keyPrefix: string, caller: Caller, shown: Shown, options: FilteredCatalogsOptions) {
     this.keyPrefix = keyPrefix;
     this.secretMask = caller.authorizer.allows("acl", "write") ? undefined : hiddenSecret;
-    this.#caller = caller;
+    this.#permissionsKey = permissionsKey(caller);
+    this.#isAnonymous = caller.accessor === anonymousToken.accessor;
     this.#authorizer = caller.authorizer;
     this.#shown = shown;
     this.#options = options;
@@ -238,7 +237,7 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
    * their names with ever longer prefixes. Anonymous readers are never told.
    */
   #isFiltered(query: Query, resultFilter: ResultFilter): boolean {
-    if (this.#caller.accessor === anonymousToken.accessor || query.kind === "changes") return false;
+    if (this.#isAnonymous || query.kind === "changes") return false;
     const hidesBelow = (prefix: string) => !this.#authorizer.allowsAll("key", "read", prefix);
     const { prefix } = requiredPermissions(query, false);
     if (prefix !== undefined) return hidesBelow(prefix);
@@ -253,7 +252,7 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
   }
 
   #keyOf(query: Query): string {
-    const key = readCacheKey(query, { consistency: "stale" }, [permissionsKey(this.#caller)]);
+    const key = readCacheKey(query, { consistency: "stale" }, [this.#permissionsKey]);
     return key.length <= keyLengthMax ? key : toHex(this.#options.crypto.sha256().update(utf8(key)).digest());
   }
 }

@@ -24,6 +24,8 @@ import { secretOrAnonymous } from "../acl/resolver.ts";
 import { MaxAgeCache } from "./fetched.ts";
 import { watch } from "./watch.ts";
 import { type SharedReadWithSize, type BackgroundRefreshOptions, BackgroundRefreshCache } from "./watched.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
+import { copyOfText } from "../../types/bytes.ts";
 
 export interface AgentCacheOptions extends BackgroundRefreshOptions {
   readonly tokens: Pick<AgentTokensApi, "get">;
@@ -38,10 +40,10 @@ export class AgentCache implements CacheApi {
   readonly #hits: Counter;
   readonly #misses: Counter;
 
-  constructor(options: AgentCacheOptions) {
+  constructor(options: AgentCacheOptions, budget?: CacheBudget) {
     this.#options = options;
-    this.#watched = new BackgroundRefreshCache(options);
-    this.#fetched = new MaxAgeCache(options.clock);
+    this.#watched = new BackgroundRefreshCache(options, budget);
+    this.#fetched = new MaxAgeCache(options.clock, budget);
     this.#hits = options.metrics.counter("cache.hit");
     this.#misses = options.metrics.counter("cache.miss");
   }
@@ -71,7 +73,7 @@ export class AgentCache implements CacheApi {
     const isWatched = !isStale && key.length + secret.length <= cacheKeyLengthMax;
     const effectiveRequest = isStale ? { ...request, options: { ...options, consistency: "stale" as const } } : request;
     const cached = await (isWatched
-      ? this.#watched.wait(secret, request as unknown as SharedReadWithSize, blocking)
+      ? this.#watched.wait(copyOfText(secret), request as unknown as SharedReadWithSize, blocking)
       : this.#options.store.readShared(effectiveRequest, blocking));
     return this.#counted({ meta: cached.meta, rendered: cached.rendered as Rendered, isHit: false, age: 0 });
   }
@@ -105,7 +107,8 @@ export class AgentCache implements CacheApi {
   ): Promise<{ readonly value: Value } & CacheMeta> {
     // No watch tells that the token has lost a permission, so each request looks.
     const { authorizer } = await this.#options.acl.resolve(options.token);
-    return this.#counted(await this.#fetched.fetch(this.#secretOf(options.token), `${authorizer.id}\n${key}`, options, load));
+    const secret = copyOfText(this.#secretOf(options.token));
+    return this.#counted(await this.#fetched.fetch(secret, `${authorizer.id}\n${key}`, options, load));
   }
 
   /** Ends all watches, and rejects waiting reads with `closed`. */

@@ -2,7 +2,9 @@
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Millis } from "../../types/ids.ts";
 import { cacheBytesMax, cacheEntriesMax } from "../../types/work-limits.ts";
-import { LruCache } from "../../structures/lru-cache.ts";
+import { LruCache } from "../../types/lru-cache.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
+import { tokenScopedCacheKey } from "../../api/read-key.ts";
 
 const sweepInterval: Millis = 3_600_000;
 /** An entry goes after three days without use, as in Consul. */
@@ -14,6 +16,7 @@ export interface CacheKey {
 }
 
 interface Slot<Entry> {
+  readonly id: string;
   readonly entry: Entry;
   idleSweeps: number;
 }
@@ -24,19 +27,21 @@ export class CacheEntries<Entry extends CacheKey> {
   /** Two levels, so that a hit need not join and hash a new string. */
   readonly #bySecret = new Map<string, Map<string, Slot<Entry>>>();
   /** The slots that have been weighed. */
-  readonly #filled = new LruCache<Slot<Entry>>((slot) => this.#evict(slot));
+  readonly #filled: LruCache<string, Slot<Entry>>;
   #sweep: Timer | undefined;
 
-  constructor(clock: Clock, onEvicted: (entry: Entry) => void = () => {}) {
+  constructor(clock: Clock, budget: CacheBudget | undefined, onEvicted: (entry: Entry) => void = () => {}) {
     this.#clock = clock;
     this.#onEvicted = onEvicted;
+    const retention = { budget, bytesMax: cacheBytesMax, entryBytes: 8192, probationMax: 128, idleMax: Number.POSITIVE_INFINITY };
+    this.#filled = new LruCache(cacheEntriesMax, { ...retention, onEvicted: (slot) => this.#evict(slot) });
   }
 
   /** Counts as a use of the entry. */
   get(secret: string, key: string): Entry | undefined {
     const slot = this.#bySecret.get(secret)?.get(key);
     if (slot === undefined) return undefined;
-    this.#filled.touch(slot);
+    this.#filled.get(slot.id);
     slot.idleSweeps = 0;
     return slot.entry;
   }
@@ -44,19 +49,18 @@ export class CacheEntries<Entry extends CacheKey> {
   /** The entry takes no room until it is weighed, so requests that fail evict nothing. */
   add(entry: Entry): Entry {
     const slots = this.#bySecret.get(entry.secret) ?? new Map<string, Slot<Entry>>();
-    this.#bySecret.set(entry.secret, slots.set(entry.key, { entry, idleSweeps: 0 }));
+    const id = tokenScopedCacheKey(entry.key, entry.secret);
+    this.#bySecret.set(entry.secret, slots.set(entry.key, { id, entry, idleSweeps: 0 }));
     return entry;
   }
 
   /** Notes the size of an entry's value, and makes room. That may evict the entry itself. */
-  weigh(entry: Entry, valueBytes: number): void {
+  weigh(entry: Entry, valueBytes: number, isProtected: boolean): void {
     const slot = this.#slotOf(entry);
     if (slot === undefined) return;
-    const bytes = valueBytes + entry.secret.length + entry.key.length;
-    this.#filled.set(slot, bytes);
     this.#sweepLater();
-    if (bytes > cacheBytesMax) this.#evict(slot);
-    this.#filled.evictWhile(() => this.#filled.size > cacheEntriesMax || this.#filled.bytes > cacheBytesMax);
+    if (valueBytes + slot.id.length > cacheBytesMax) this.#evict(slot);
+    else this.#filled.set(slot.id, slot, valueBytes, isProtected);
   }
 
   delete(entry: Entry): void {
@@ -65,7 +69,7 @@ export class CacheEntries<Entry extends CacheKey> {
     const slots = this.#bySecret.get(entry.secret);
     slots?.delete(entry.key);
     if (slots?.size === 0) this.#bySecret.delete(entry.secret);
-    this.#filled.delete(slot);
+    this.#filled.delete(slot.id);
     if (this.#filled.size > 0) return;
     this.#sweep?.cancel();
     this.#sweep = undefined;

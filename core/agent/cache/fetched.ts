@@ -6,6 +6,7 @@ import { withTimeout } from "../../time/with-timeout.ts";
 import { hasErrorCode } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { type CacheKey, CacheEntries } from "./entries.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 
 interface Entry extends CacheKey {
   loaded: { readonly value: unknown; readonly at: Millis } | undefined;
@@ -21,9 +22,9 @@ export class MaxAgeCache {
   readonly #entries: CacheEntries<Entry>;
   #isStopped = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, budget?: CacheBudget) {
     this.#clock = clock;
-    this.#entries = new CacheEntries(clock);
+    this.#entries = new CacheEntries(clock, budget);
   }
 
   async fetch<Value>(
@@ -72,7 +73,7 @@ export class MaxAgeCache {
       const value = await load();
       entry.loaded = { value, at: this.#clock.monotonic() };
       entry.wantedAt = undefined;
-      this.#entries.weigh(entry, sizeOf(value));
+      this.#entries.weigh(entry, sizeOf(value), false);
       return value;
     } catch (error) {
       // These two are answers and no outages, so the old value must not stand in for them.

@@ -15,6 +15,7 @@ import { hasErrorCode, shuttingDown } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { type CacheKey, CacheEntries } from "./entries.ts";
 import { watch, type CacheWatchOptions } from "./watch.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 
 type Sized = { readonly bytes: number };
 export type SharedReadWithSize = SharedRead<QueryKind, Sized>;
@@ -37,9 +38,9 @@ export class BackgroundRefreshCache {
   readonly #entries: CacheEntries<Entry>;
   readonly #waiters: Waiters<Entry, WaitOptions, CachedResult<Sized>>;
 
-  constructor(options: BackgroundRefreshOptions) {
+  constructor(options: BackgroundRefreshOptions, budget: CacheBudget | undefined) {
     this.#options = options;
-    this.#entries = new CacheEntries(options.clock, (entry) => this.#onEvicted(entry));
+    this.#entries = new CacheEntries(options.clock, budget, (entry) => this.#onEvicted(entry));
     this.#waiters = new Waiters({
       clock: options.clock,
       onDue: (waiter, now) => this.#onDue(waiter, now),
@@ -103,7 +104,7 @@ export class BackgroundRefreshCache {
     entry.hit = { meta, rendered, isHit: true, age: 0 };
     entry.failedAt = undefined;
     for (const waiter of this.#waiters.wokenBy(entry, meta.index, wentBack)) this.#waiters.resolve(waiter, cached);
-    this.#entries.weigh(entry, rendered.bytes);
+    this.#entries.weigh(entry, rendered.bytes, !entry.request.isNegative?.(rendered));
   }
 
   #onDue(waiter: Waiter<Entry, WaitOptions, CachedResult<Sized>>, now: Millis): void {

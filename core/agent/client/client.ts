@@ -51,7 +51,7 @@ export class Client implements Role {
   readonly #cluster: ClientCluster;
 
   constructor(options: RoleOptions) {
-    const { runtime, config, currentConfig } = options;
+    const { runtime, config, currentConfig, cacheBudget } = options;
     const { clock, random, streams, metrics } = runtime;
     if (streams === undefined)
       throw new AgentError("config-invalid", { message: `The runtime "${runtime.name}" has no sockets for a client agent` });
@@ -73,6 +73,7 @@ export class Client implements Role {
       metrics,
       config: currentConfig,
       clusterSize: () => members.members("lan").length,
+      cacheBudget,
       usesViews: () => config.useStreamingBackend && this.#cluster.hasOnlyProconsulServers,
       hasAcls: () => this.#cluster.mayHaveAcls,
     });
@@ -83,7 +84,7 @@ export class Client implements Role {
     this.#servers = servers;
     const fetch = (secret: string) => store.grantsOf(secret);
     this.acl = config.acl.isEnabled
-      ? aclFromResolver(new RemoteResolver({ ...runtime, config, fetch }), options.denials)
+      ? aclFromResolver(new RemoteResolver({ ...runtime, config, fetch, cacheBudget }), options.denials)
       : disabledAclApi;
     this.store = store;
     this.client = { ...clientContext(options, plain, members), connect: () => servers.connect() };

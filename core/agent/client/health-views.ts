@@ -49,17 +49,20 @@ import type { Steps } from "../../types/steps.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import { isServerOutageError, type ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
-import { MaterializedView, estimatedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
+import { MaterializedView, estimatedBytesPerInstance } from "./materialized-view.ts";
 import { StaleViews, type StaleViewsOptions } from "./stale-views.ts";
 import { SharedResponses } from "../acl/shared-responses.ts";
 import { tokenScopedCacheKey } from "../../api/read-key.ts";
-import { LruCache } from "../../structures/lru-cache.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import { isViewQuery, mayServeFromView, maySkipIndexConfirmation } from "./view-policy.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
+import { copyOfText } from "../../types/bytes.ts";
 
 type Request = SharedRead<QueryKind, object>;
 type HealthRequest = SharedRead<"checkedInstances", object>;
 
 export interface HealthViewsOptions extends Pick<StaleViewsOptions, "probe" | "grantsOf"> {
+  readonly cacheBudget?: CacheBudget | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly config: () => Pick<AgentConfig, "acl" | "datacenter" | "dns" | "defaultQueryTime" | "maxQueryTime">;
@@ -135,29 +138,34 @@ export class HealthViews {
   readonly stale: StaleViews;
   readonly #options: HealthViewsOptions;
   readonly #entries = new Map<string, Entry>();
-  readonly #lru = new LruCache<Entry>((entry) => this.#end(entry, "cancelled"));
+  readonly #lru = new LruCache<string, Entry>(Number.POSITIVE_INFINITY, { onEvicted: (entry) => this.#end(entry, "cancelled") });
+  readonly #bytesMax: number;
   readonly #groups = new Map<string, ViewGroup>();
   /** By the token and the key of the request. They end with the next change of their view. */
   readonly #encodedResponses = new Map<string, EncodedResponse>();
   /** The last encoding in progress, by the key of its request alone. */
   readonly #pending = new Map<string, Promise<unknown>>();
-  readonly #sharedResponses = new SharedResponses();
+  readonly #sharedResponses: SharedResponses;
   readonly #waiters: Waiters<Entry, WaitOptions, void>;
   readonly #indexes: CoalescedReads<ServiceIndexReply>;
   readonly #turns: SharedTurns;
-  readonly #memory: ViewMemory = { bytes: 0 };
+  readonly #memory = { bytes: 0, evict: (): boolean => this.stale.evict() || this.#evict() };
   /** The encoded responses whose memory a view has counted. Other views of its group skip them. */
   readonly #counted = new WeakSet<object>();
   #retryAt: Millis = 0;
   #sweep: Timer | undefined;
 
   constructor(options: HealthViewsOptions) {
-    const { clock } = options;
+    const { clock, cacheBudget, limits = limitsDefault } = options;
     this.#options = options;
+    // Views with waiters cannot be evicted, so they must leave room for the other caches.
+    this.#bytesMax = Math.min(limits.bytesMax, 0.75 * (cacheBudget?.bytesMax ?? Number.POSITIVE_INFINITY));
+    cacheBudget?.caches.push(this.#memory);
+    this.#sharedResponses = new SharedResponses(cacheBudget);
     this.stale = new StaleViews({
       ...options,
       memory: this.#memory,
-      bytesMax: (options.limits ?? limitsDefault).bytesMax,
+      bytesMax: this.#bytesMax,
       liveViewsOf: (token) => [...this.#entries.values()].flatMap((entry) => (entry.token === token ? [entry.view] : [])),
       onOutage: () => {
         for (const entry of this.#entries.values()) this.#end(entry, "cancelled");
@@ -195,7 +203,8 @@ export class HealthViews {
     const key = tokenScopedCacheKey(keyOf(subject), token);
     const startsView = blocking.minIndex > 0 || request.keepsView === true;
     const entry =
-      this.#entries.get(key) ?? (startsView ? this.#start(key, subject, token) : this.#groups.get(keyOf(subject))?.complete);
+      this.#entries.get(key) ??
+      (startsView ? this.#start(subject, copyOfText(token)) : this.#groups.get(keyOf(subject))?.complete);
     if (entry === undefined || (!startsView && entry.view.index === 0)) return undefined;
     return this.#serve(entry, request as unknown as HealthRequest, blocking).finally(() => this.#release(entry));
   }
@@ -334,7 +343,8 @@ export class HealthViews {
     }
   }
 
-  #start(key: string, subject: SubscriptionKey, token: string): Entry | undefined {
+  #start(subject: SubscriptionKey, token: string): Entry | undefined {
+    const key = tokenScopedCacheKey(keyOf(subject), token);
     const { clock, random, config, calls, isEnabled } = this.#options;
     const now = clock.monotonic();
     if (now < this.#retryAt || key.length > cacheKeyLengthMax || !isEnabled() || !this.#makeRoom(1)) return undefined;
@@ -364,7 +374,7 @@ export class HealthViews {
     entry.server = stream.server;
     stream.ended.catch((error: unknown) => this.#onFailure(entry, error));
     this.#entries.set(key, entry);
-    this.#lru.set(entry);
+    this.#lru.set(key, entry);
     this.#groups.set(group.key, group);
     group.count++;
     this.#sweepLater();
@@ -393,6 +403,7 @@ export class HealthViews {
     if (view.permissions === readAllPermissionsKey) group.complete = entry;
     if (events.index > 0) this.#dropEncodedResponses(entry);
     this.#keepWithinLimits(entry);
+    if (events.index > 0 && view.size === 0) this.#release(entry);
     if (events.index > 0) for (const waiter of this.#waiters.wokenBy(entry, view.index)) this.#waiters.resolve(waiter);
     return true;
   }
@@ -412,6 +423,7 @@ export class HealthViews {
 
   /** Called after a view has taken memory. If there is no room for it, the view ends. */
   #keepWithinLimits(entry: Entry): void {
+    this.#options.cacheBudget?.trim();
     if (this.#makeRoom(0)) return;
     this.#pause(sweepInterval);
     this.#end(entry, "cancelled");
@@ -419,18 +431,22 @@ export class HealthViews {
 
   /** Ends views without waiters, the least recently used first, until `more` further ones fit. */
   #makeRoom(more: number): boolean {
-    const { viewsMax, bytesMax } = this.#options.limits ?? limitsDefault;
+    const { viewsMax } = this.#options.limits ?? limitsDefault;
     this.stale.makeRoom();
-    const isFull = () => this.#entries.size + more > viewsMax || this.#memory.bytes > bytesMax;
-    return this.#lru.evictWhile(isFull, (entry) => entry.waiters.size > 0);
+    while (this.#entries.size + more > viewsMax || this.#memory.bytes > this.#bytesMax) if (!this.#evict()) return false;
+    return true;
+  }
+
+  #evict(): boolean {
+    return this.#lru.evict((entry) => entry.waiters.size > 0);
   }
 
   #touch(entry: Entry): void {
     entry.usedAt = this.#options.clock.monotonic();
-    this.#lru.touch(entry);
+    this.#lru.get(entry.key);
   }
 
-  /** Called when a reader has left. An empty view ends, because anyone can invent names. */
+  /** Called when a reader or an instance has left. An empty view ends: anyone can invent names. */
   #release(entry: Entry): void {
     this.#touch(entry);
     if (entry.view.size === 0 && entry.waiters.size === 0) this.#end(entry, "cancelled");
@@ -440,7 +456,7 @@ export class HealthViews {
     if (entry.ended.aborted) return;
     entry.ended.abort(reason);
     this.#entries.delete(entry.key);
-    this.#lru.delete(entry);
+    this.#lru.delete(entry.key);
     const { group } = entry;
     if (group.latest === entry.view) group.latest = undefined;
     if (group.complete === entry) group.complete = undefined;

@@ -10,11 +10,11 @@ import type { ByteStream, Clock, Logger, Metrics, Random, Streams } from "../../
 import { RpcClient } from "../../rpc/client.ts";
 import type { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { ClientStore } from "./store.ts";
+import { ClientStore, type ClientStoreOptions } from "./store.ts";
 import { isServerOutageError, noServersError, ServerCalls } from "./calls.ts";
 import { type KnownServer, ServerList } from "./server-list.ts";
 
-export interface ClientRpcStackOptions {
+export interface ClientRpcStackOptions extends Pick<ClientStoreOptions, "usesViews" | "hasAcls" | "cacheBudget"> {
   readonly streams: Streams;
   readonly clock: Clock;
   readonly random: Random;
@@ -27,9 +27,6 @@ export interface ClientRpcStackOptions {
   readonly connections?: { readonly idleTimeout: Millis; readonly idleStreamsMax: number };
   /** See {@link ServerCalls}. */
   readonly rejectReason?: () => AgentError | undefined;
-  /** See {@link ClientStore}. */
-  readonly usesViews?: () => boolean;
-  readonly hasAcls?: () => boolean;
   /** Called when the last server was removed. */
   readonly onEmpty?: () => void;
 }
@@ -92,6 +89,7 @@ export class ClientRpcStack {
       clock,
       random: random.fork("views"),
       config,
+      cacheBudget: options.cacheBudget,
       usesViews: options.usesViews,
       hasAcls: options.hasAcls,
       probe: () => this.#probe(config()),

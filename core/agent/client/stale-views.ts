@@ -216,10 +216,14 @@ export class StaleViews {
   /** Ends views until all of them fit, the least recently renewed first. */
   makeRoom(): void {
     const { memory, bytesMax } = this.#options;
-    for (const stale of this.#views) {
-      if (this.#views.size <= viewsMax && memory.bytes <= bytesMax) return;
-      this.#end(stale);
-    }
+    while (this.#views.size > viewsMax || memory.bytes > bytesMax) if (!this.evict()) return;
+  }
+
+  /** Returns false if there is no view to end. */
+  evict(): boolean {
+    const [oldest] = this.#views;
+    if (oldest !== undefined) this.#end(oldest);
+    return oldest !== undefined;
   }
 
   stop(): void {

@@ -44,11 +44,11 @@ import { ResponseDecoder } from "./response-decoder.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
 import { CoalescedWatches } from "./watches.ts";
-import { HealthViews } from "./health-views.ts";
+import { HealthViews, type HealthViewsOptions } from "./health-views.ts";
 import type { Random } from "../../ports/random.ts";
 import { jitterMax } from "../../time/waiters.ts";
 
-export interface ClientStoreOptions {
+export interface ClientStoreOptions extends Pick<HealthViewsOptions, "cacheBudget"> {
   readonly calls: ServerCalls;
   readonly clock: Clock;
   readonly random: Random;

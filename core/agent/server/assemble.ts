@@ -59,7 +59,7 @@ export function assembleServer(options: RoleOptions, logger: Logger, network: Se
 
 /** Gossip, the connections to other servers, Raft and its state machine. */
 function createConsensus(options: RoleOptions, logger: Logger, network: ServerNetwork | undefined) {
-  const { runtime, storage, tls, config, currentConfig, nodeId, createPool, onCall } = options;
+  const { runtime, storage, tls, config, currentConfig, nodeId, createPool, onCall, cacheBudget } = options;
   const { clock, crypto, metrics, random, memory } = runtime;
   const { datacenter } = config;
   const sockets = createPool !== undefined;
@@ -92,10 +92,10 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
   const requests = new PeerRequests(peers);
 
   const catalog = new Catalog();
-  const storeMetrics = new RequestAndApplyMetrics(metrics);
+  const storeMetrics = new RequestAndApplyMetrics(metrics, cacheBudget);
   const state = new StateMachine({ catalog, clock, metrics: storeMetrics });
   // The budget limits the Raft log, and leaves that log out of its figures.
-  const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, logBytes: () => raft.logBytes });
+  const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, cacheBudget, logBytes: () => raft.logBytes });
   const { logBytesMax } = budget;
   const raft: RaftNode = new RaftNode({ runtime, storage, config, nodeId, sockets, logger, peers, state, logBytesMax });
   const identities = new NodeIdentityGuard({ clock, nodeId, config, catalog, raft, members, peers });
@@ -116,10 +116,14 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
 }
 
 /** Reads and writes of the catalog: `store` checks no ACLs, `aclStore` in front of it does. */
-function createStores({ runtime, config, currentConfig, denials }: RoleOptions, logger: Logger, consensus: Consensus) {
+function createStores(
+  { runtime, config, currentConfig, denials, cacheBudget }: RoleOptions,
+  logger: Logger,
+  consensus: Consensus,
+) {
   const { clock, crypto, metrics, random, alarms } = runtime;
   const { catalog, raft, budget, requests, datacenters, storeMetrics } = consensus;
-  const queryCache = createQueryCache({ config, catalog, clock, random, raft, metrics: storeMetrics });
+  const queryCache = createQueryCache({ config, catalog, clock, random, raft, cacheBudget, metrics: storeMetrics });
   const sessions = new SessionExpiry({ clock: pauseAwareClock(clock), logger, metrics, alarms, catalog, raft });
   const store = new ServerStore({
     clock,
@@ -137,9 +141,11 @@ function createStores({ runtime, config, currentConfig, denials }: RoleOptions, 
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>
     fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
-  const resolver = config.acl.isEnabled ? serverResolver({ clock, crypto, config, catalog, store, fetch }) : undefined;
+  const resolver = config.acl.isEnabled
+    ? serverResolver({ clock, crypto, config, catalog, store, fetch, cacheBudget })
+    : undefined;
   const acl = resolver === undefined ? disabledAclApi : aclFromResolver(resolver, denials);
-  const aclStore = resolver && new AclStore({ clock, crypto, config, catalog, store, resolver, acl });
+  const aclStore = resolver && new AclStore({ clock, crypto, config, catalog, store, resolver, acl, cacheBudget });
   return { queryCache, sessions, store, resolver, acl, aclStore };
 }
 

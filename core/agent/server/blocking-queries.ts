@@ -26,7 +26,8 @@ import { shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
 import { LargeReadQueue, type RenderedResult } from "./long-reads.ts";
-import { LruCache } from "../../structures/lru-cache.ts";
+import { LruCache } from "../../types/lru-cache.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 
 /** How many encoded responses are kept, and how many bytes they may have together. */
 const renderedMaxDefault = 20_000;
@@ -42,6 +43,7 @@ const wokenAtOnceMax = 128;
 const defaultResponseBytes = 1024;
 
 export interface QueryCacheOptions {
+  readonly cacheBudget?: CacheBudget | undefined;
   readonly catalog: Pick<Catalog, "evaluate" | "evaluateLong" | "isLong" | "watches">;
   readonly clock: Clock;
   readonly random: Random;
@@ -78,13 +80,11 @@ interface Entry {
 
 export class QueryCache {
   readonly #options: QueryCacheOptions;
-  readonly #renderedMax: number;
-  readonly #renderedBytesMax: number;
   readonly #entries = new Map<string, Entry>();
   /** The entries with an encoded response. */
-  readonly #rendered = new LruCache<Entry>((entry) => this.#evict(entry));
+  readonly #rendered: LruCache<string, Entry>;
   /** The negative ones among them, in the order of their creation. */
-  readonly #negative = new LruCache<Entry>((entry) => this.#evict(entry));
+  readonly #negative = new LruCache<string, Entry>(negativeMax, { onEvicted: (entry) => this.#evict(entry) });
   readonly #waiters: Waiters<Entry, WaitOptions, CachedResult<object>>;
   readonly #long: LargeReadQueue;
 
@@ -97,8 +97,9 @@ export class QueryCache {
       onDue: ({ entry }, now) => this.#onDue(entry, now),
       onCancelled: (entry) => this.#dropIfUnused(entry),
     });
-    this.#renderedMax = options.limits.renderedMax ?? renderedMaxDefault;
-    this.#renderedBytesMax = options.limits.renderedBytesMax ?? renderedBytesMaxDefault;
+    const { renderedMax = renderedMaxDefault, renderedBytesMax: bytesMax = renderedBytesMaxDefault } = options.limits;
+    const retention = { budget: options.cacheBudget, bytesMax, entryBytes: 1024, probationMax: 512 };
+    this.#rendered = new LruCache(renderedMax, { ...retention, onEvicted: (entry) => this.#evict(entry) });
   }
 
   /** For metrics, and for finding leaks. */
@@ -123,7 +124,7 @@ export class QueryCache {
   now<Rendered extends object>(key: string, blocks?: (query: Query) => boolean): CachedResult<Rendered> | undefined {
     const entry = this.#entries.get(key);
     if (entry?.cached === undefined || entry.follower?.changed !== false || blocks?.(entry.request.query)) return undefined;
-    this.#rendered.touch(entry);
+    this.#rendered.get(entry.request.key);
     this.#options.onQuery?.(entry.request.query, entry.found);
     return this.#withMeta(entry, entry.cached) as CachedResult<Rendered>;
   }
@@ -320,7 +321,7 @@ export class QueryCache {
 
   /** Returns the encoded response, and makes it if there is none. */
   #cachedResult(entry: Entry, result: { readonly value: unknown } | undefined): CachedResult<object> {
-    this.#rendered.touch(entry);
+    this.#rendered.get(entry.request.key);
     if (entry.cached !== undefined) return this.#withMeta(entry, entry.cached);
     const { value } = result ?? this.#evaluate(entry);
     const meta = withFilteredFlag(entry.isFiltered, this.#options.meta(entry.index));
@@ -337,11 +338,11 @@ export class QueryCache {
   #store(entry: Entry, cached: CachedResult<object & { readonly bytes?: unknown }>): CachedResult<object> {
     const { rendered } = cached;
     entry.cached = cached;
-    this.#rendered.set(entry, typeof rendered.bytes === "number" ? rendered.bytes : defaultResponseBytes);
-    if (entry.request.isNegative?.(rendered)) this.#negative.set(entry);
-    this.#negative.evictWhile(() => this.#negative.size > negativeMax);
-    const isFull = () => this.#rendered.size > this.#renderedMax || this.#rendered.bytes > this.#renderedBytesMax;
-    this.#rendered.evictWhile(isFull, (other) => other === entry);
+    const { key, view, isNegative } = entry.request;
+    const bytes = typeof rendered.bytes === "number" ? rendered.bytes : defaultResponseBytes;
+    if (isNegative?.(rendered)) this.#negative.set(key, entry);
+    // No change of a row ends the entry of a deleted name or of deleted permissions.
+    this.#rendered.set(key, entry, bytes, entry.found && view === undefined);
     return cached;
   }
 
@@ -387,8 +388,8 @@ export class QueryCache {
   #discard(entry: Entry): void {
     if (entry.cached === undefined) return;
     entry.cached = undefined;
-    this.#rendered.delete(entry);
-    this.#negative.delete(entry);
+    this.#rendered.delete(entry.request.key);
+    this.#negative.delete(entry.request.key);
   }
 
   #dropIfUnused(entry: Entry): void {
@@ -407,7 +408,8 @@ export class QueryCache {
 
 function newEntry(request: SharedRead<QueryKind, object>): Entry {
   return {
-    request,
+    // The entry outlives the token and the connection of its first reader.
+    request: { ...request, options: { consistency: request.options.consistency } },
     waiters: new Set(),
     index: 0,
     found: false,

@@ -17,6 +17,7 @@ import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { memoryUsageThresholds } from "../../types/thresholds.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 
 const { warning: warningShare, full: fullShare } = memoryUsageThresholds;
 /** V8 gives up before its heap is full, when collections free too little. */
@@ -56,6 +57,7 @@ export interface MemoryBudgetOptions {
   readonly clock: Pick<Clock, "monotonic">;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  readonly cacheBudget: Pick<CacheBudget, "bytes" | "trim">;
   readonly catalog: Pick<Catalog, "isGrownBy" | "unsharedBytes">;
   /** The size of Raft's log in memory. It does not count, because no deletion makes it smaller. */
   readonly logBytes: () => number;
@@ -220,9 +222,14 @@ export class MemoryBudget {
   }
 
   #collect(): void {
-    const { memory, clock } = this.#options;
+    const { memory, clock, cacheBudget } = this.#options;
     const begun = clock.monotonic();
     memory?.collect();
+    // Caches give way before a write is refused, if they are worth a second collection.
+    if (cacheBudget.bytes > this.#least * stepShare && shareOf(this.#used(), this.#budget) >= fullShare) {
+      cacheBudget.trim((this.#least * stepShare) / 2);
+      memory?.collect();
+    }
     this.#collectedAt = clock.monotonic();
     this.#collectionTook = this.#collectedAt - begun;
     this.#knownAt = this.#collectedAt;

@@ -34,7 +34,7 @@ import {
 import { tryDecodeZeroCopy } from "../../codec/cbor.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
-import type { Clock, Random } from "../../ports/mod.ts";
+import type { Clock } from "../../ports/mod.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, badRequest, noLeader, unreachable } from "../../types/errors.ts";
@@ -46,7 +46,7 @@ import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import { type CancelMode, forwardedErrorPrefix, LeaderForwarder, mayTryAgain } from "./forward.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
-import { QueryCache } from "./blocking-queries.ts";
+import { QueryCache, type QueryCacheOptions } from "./blocking-queries.ts";
 import { encodeCommand } from "./raft/fsm.ts";
 import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 import type { QueryPrerequisite } from "../../plugin/server.ts";
@@ -359,16 +359,16 @@ export class ServerStore implements StoreApi {
   }
 }
 
-interface SharingOptions extends Pick<ServerStoreOptions, "catalog" | "clock" | "raft" | "metrics"> {
+interface SharingOptions
+  extends Pick<ServerStoreOptions, "catalog" | "clock" | "raft" | "metrics">,
+    Pick<QueryCacheOptions, "random" | "cacheBudget"> {
   readonly config: AgentConfig;
-  readonly random: Random;
 }
 
 /** Makes the `queryCache` of {@link ServerStoreOptions}. */
-export function createQueryCache({ catalog, clock, raft, metrics, config, random }: SharingOptions): QueryCache {
+export function createQueryCache({ raft, metrics, config, random, ...options }: SharingOptions): QueryCache {
   return new QueryCache({
-    catalog,
-    clock,
+    ...options,
     random: random.fork("shared-reads"),
     limits: { defaultWait: config.defaultQueryTime, maxWait: config.maxQueryTime },
     meta: (index) => metaOf(raft, index),

@@ -1,5 +1,5 @@
 /** The authors of packed rows of keys. Without ACLs there are none, and they take no memory. */
-import { BoundedMap } from "../../types/bounded-map.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import type { RowId } from "../../structures/packed-rows.ts";
 import type { KvRecord } from "../model/records.ts";
 
@@ -8,7 +8,7 @@ const sharedMax = 1024;
 export class KvAuthorColumn {
   readonly #byRow: (string | undefined)[] = [];
   /** Each decoded command brings its own string, and a million rows should share one. */
-  readonly #interned = new BoundedMap<string, string>(sharedMax);
+  readonly #interned = new LruCache<string, string>(sharedMax);
 
   of(id: RowId): string | undefined {
     return id < this.#byRow.length ? this.#byRow[id] : undefined;
@@ -18,8 +18,7 @@ export class KvAuthorColumn {
   set(id: RowId, author: string | undefined): void {
     if (author === this.of(id)) return;
     while (this.#byRow.length < id) this.#byRow.push(undefined);
-    if (author !== undefined && this.#interned.get(author) === undefined) this.#interned.set(author, author);
-    this.#byRow[id] = author === undefined ? undefined : this.#interned.get(author);
+    this.#byRow[id] = author === undefined ? undefined : (this.#interned.get(author) ?? this.#interned.set(author, author));
   }
 }
 

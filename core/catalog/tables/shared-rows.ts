@@ -3,7 +3,7 @@
  * watchers of all tokens. The first of them evaluates the list, and the others only filter it.
  * So they hold the same objects, by which core/agent/acl/shared-responses.ts finds equal results.
  */
-import { BoundedMap } from "../../types/bounded-map.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
 
@@ -13,7 +13,7 @@ const listsMax = 16;
 export class UnfilteredListCache {
   /** How many lists were evaluated. */
   evaluations = 0;
-  readonly #lists = new BoundedMap<string, { readonly index: LogIndex; readonly rows: readonly unknown[] }>(listsMax);
+  readonly #lists = new LruCache<string, { readonly index: LogIndex; readonly rows: readonly unknown[] }>(listsMax);
 
   /** `index` must change whenever the rows of `key` do. `evaluate` must not depend on a reader. */
   *of<Row>(key: string, index: LogIndex, evaluate: () => Steps<readonly Row[]>): Steps<readonly Row[]> {

@@ -1,6 +1,6 @@
 /** The bounds of a rendezvous server. docs/guides/rendezvous.md explains each. */
 import { parseUnmappedIp } from "../../../core/go/ip.ts";
-import { BoundedMap } from "../../../core/types/bounded-map.ts";
+import { LruCache } from "../../../core/types/lru-cache.ts";
 import { RateLimit } from "../../../core/time/rate-limit.ts";
 import { toHex } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -24,7 +24,7 @@ const ipv6NetworkBytes = 8;
 
 /** Returns a function that counts a client's request, and throws 429 beyond the rate. */
 export function rateLimiter(limits: Limits, monotonic: () => Millis): (from: string) => void {
-  const clients = new BoundedMap<string, RateLimit>(clientsMax);
+  const clients = new LruCache<string, RateLimit>(clientsMax);
   return (from) => {
     const elapsed = monotonic();
     // One machine commonly owns a whole /64.

@@ -8,6 +8,7 @@ import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
 import { cacheBytesMax, cacheEntriesMax, cacheKeyLengthMax } from "../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
+import { CacheBudget } from "../../../core/types/cache-budget.ts";
 
 interface Call {
   readonly token: string | undefined;
@@ -56,20 +57,29 @@ function setUp({ fetchRate = Number.POSITIVE_INFINITY, server = false } = {}) {
     if (checks.failure !== undefined) throw failure(checks.failure);
     return disabledAclApi.resolve(secret);
   };
-  const cache = new AgentCache({
-    store,
-    clock,
-    tokens,
-    random: constantRandom(),
-    acl: { resolve },
-    metrics: noMetrics,
-    config: () => config,
-  });
+  const cache = new AgentCache(
+    {
+      store,
+      clock,
+      tokens,
+      random: constantRandom(),
+      acl: { resolve },
+      metrics: noMetrics,
+      config: () => config,
+    },
+    new CacheBudget({ clock }),
+  );
   /** Resolves with "HIT index age", "MISS index", or the code of the error. */
   const read = ({ key = "a", token = "", bytes = 1, datacenter = "" } = {}, blocking?: BlockingOptions): Promise<string> =>
     cache
       .readShared(
-        { key, query: { kind: "nodes" }, options: { consistency: "stale", token, datacenter }, render: () => ({ bytes }) },
+        {
+          key,
+          query: { kind: "nodes" },
+          options: { consistency: "stale", token, datacenter },
+          render: () => ({ bytes }),
+          isNegative: () => bytes === 0,
+        },
         blocking,
       )
       .then(
@@ -220,6 +230,17 @@ describe("AgentCache limits", () => {
       assert.ok(cache.sharedNow("a"));
     }
     assert.equal(calls.size, cacheEntriesMax);
+  });
+
+  it("AgentCache keeps 128 idle watches of empty results, and all of other results", async () => {
+    const { cache, fill, calls, clock } = setUp();
+    await fill();
+    for (let name = 0; name < 200; name++) {
+      await fill({ key: String(name), bytes: 0 });
+      await clock.advance(10_000);
+    }
+    assert.ok(cache.sharedNow("a"));
+    assert.equal(calls.size, 1 + 128);
   });
 
   it("AgentCache starts no watch for an oversized key or token", async () => {

@@ -5,7 +5,7 @@ import { emptyBytes } from "../../../core/types/bytes.ts";
 import { type ApiContext, serveShared, type ServeSharedOptions } from "../../../plugins/http/context.ts";
 import type { DirectRequest } from "../../../core/ports/http.ts";
 import { ParsedRequest } from "../../../plugins/http/request.ts";
-import { UrlToQueryCache } from "../../../plugins/http/hot-reads.ts";
+import { createUrlToQueryCache } from "../../../plugins/http/hot-reads.ts";
 import type { ReadParameters } from "../../../plugins/http/query.ts";
 import { parseQueryString, type QueryValues } from "../../../plugins/http/query-string.ts";
 import { buildRenderedReply } from "../../../plugins/http/shared.ts";
@@ -15,7 +15,7 @@ const meta: ReadMeta = { index: 7, knownLeader: false, lastContact: 0 };
 const path = "/v1/nodes";
 
 function send(readShared: (read: SharedRead<"nodes", object>) => Promise<object>, options: Partial<ServeSharedOptions<"nodes">>) {
-  const hot = new UrlToQueryCache();
+  const hot = createUrlToQueryCache();
   const context = { agent: { config: {}, store: { readShared } } } as unknown as ApiContext;
   const arrived = { method: "GET", target: `${path}?index=7` } as DirectRequest;
   const request = new ParsedRequest(

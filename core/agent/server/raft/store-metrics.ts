@@ -6,8 +6,9 @@ import type { Command, KvOp } from "../../../catalog/model/commands.ts";
 import type { QueryKind, QueryOf } from "../../../catalog/model/queries.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Counter, Metrics, Sample } from "../../../ports/telemetry.ts";
-import { BoundedSeriesByName } from "../../../structures/bounded-series.ts";
+import { LruCache } from "../../../types/lru-cache.ts";
 import type { Millis } from "../../../types/ids.ts";
+import type { CacheBudget } from "../../../types/cache-budget.ts";
 
 /** How many services, with their tags, have their own counters. */
 const servicesMax = 512;
@@ -16,11 +17,7 @@ const nameLengthMax = 256;
 
 type CommandKind = Command["kind"];
 
-interface ServiceCounters {
-  readonly query: Counter;
-  readonly notFound: Counter;
-  readonly tags: BoundedSeriesByName<Counter>;
-}
+type CountServiceQuery = (service: string, tag: string | undefined, found: boolean | undefined) => void;
 
 export class RequestAndApplyMetrics {
   readonly consistentRead: Sample;
@@ -30,19 +27,23 @@ export class RequestAndApplyMetrics {
   readonly #requests: Partial<Record<CommandKind, Sample>>;
   readonly #applied: Partial<Record<CommandKind, Sample>>;
   readonly #kv: Readonly<Record<KvOp["op"], Sample>>;
-  readonly #services: Readonly<
-    Record<"catalog" | "catalogConnect" | "health" | "healthConnect", BoundedSeriesByName<ServiceCounters>>
-  >;
+  readonly #services: Readonly<Record<"catalog" | "health", Record<"service" | "connect", CountServiceQuery>>>;
 
-  constructor(metrics: Metrics) {
+  constructor(metrics: Metrics, budget?: CacheBudget) {
     const sample = (name: string): Sample => metrics.sample(name);
     const fsm = (name: string, op: string): Sample => metrics.sample(`fsm.${name}`, { op });
-    const services = (raft: string): BoundedSeriesByName<ServiceCounters> =>
-      new BoundedSeriesByName(servicesMax, (service) => ({
-        query: metrics.counter(`${raft}.query`, { service }),
-        notFound: metrics.counter(`${raft}.not-found`, { service }),
-        tags: new BoundedSeriesByName(servicesMax, (tag) => metrics.counter(`${raft}.query-tags`, { service, tag })),
-      }));
+    const counters = () => new LruCache<string, Counter>(servicesMax, { budget, entryBytes: 1024, probationMax: 128 });
+    const services = (prefix: string): CountServiceQuery => {
+      const [all, missing, tagged] = [counters(), counters(), counters()];
+      return (service, tag, found) => {
+        (all.get(service) ?? all.set(service, metrics.counter(`${prefix}.query`, { service }))).add(1);
+        if (found === false)
+          (missing.get(service) ?? missing.set(service, metrics.counter(`${prefix}.not-found`, { service }))).add(1);
+        if (tag === undefined || tag.length > nameLengthMax) return;
+        const key = `${tag.length} ${tag}${service}`;
+        (tagged.get(key) ?? tagged.set(key, metrics.counter(`${prefix}.query-tags`, { service, tag }))).add(1);
+      };
+    };
     this.consistentRead = sample("rpc.consistentRead");
     this.renew = sample("session.renew");
     this.#query = metrics.counter("rpc.query");
@@ -76,10 +77,8 @@ export class RequestAndApplyMetrics {
       deleteTree: fsm("kvs", "delete-tree"),
     };
     this.#services = {
-      catalog: services("catalog.service"),
-      catalogConnect: services("catalog.connect"),
-      health: services("health.service"),
-      healthConnect: services("health.connect"),
+      catalog: { service: services("catalog.service"), connect: services("catalog.connect") },
+      health: { service: services("health.service"), connect: services("health.connect") },
     };
   }
 
@@ -99,14 +98,8 @@ export class RequestAndApplyMetrics {
     if (query.kind !== "serviceInstances" && query.kind !== "checkedInstances") return;
     const { service, tags, through } = query;
     if (through === "ingress" || service.length > nameLengthMax) return;
-    const raft = query.kind === "serviceInstances" ? "catalog" : "health";
-    const counters = this.#services[through === "connect" ? (`${raft}Connect` as const) : raft].of(service);
-    counters.query.add(1);
-    if (tags !== undefined && tags.length > 0) {
-      const tag = tags.join(",");
-      if (tag.length <= nameLengthMax) counters.tags.of(tag).add(1);
-    }
-    if (found === false) counters.notFound.add(1);
+    const count = this.#services[query.kind === "serviceInstances" ? "catalog" : "health"][through ?? "service"];
+    count(service, tags?.length ? tags.join(",") : undefined, found);
   }
 
   /** Measures how long `reading` takes if it is a transaction. */

@@ -20,18 +20,19 @@ import { fc } from "../../../support/property.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { anyCommand, anyGatewayCommand, register } from "../../catalog/random-commands.ts";
 import { parseEntry } from "../../../../core/connect/entry-rules.ts";
+import { CacheBudget } from "../../../../core/types/cache-budget.ts";
 
 type Query = Partial<QueryOf<"checkedInstances">>;
 type Result = CachedResult<{ readonly instances: readonly CheckServiceNode[] }>;
 
-interface ClientOptions extends Pick<HealthViewsOptions, "limits"> {
+interface ClientOptions extends Pick<HealthViewsOptions, "limits" | "cacheBudget"> {
   readonly error?: AgentError;
   readonly hasLeader?: boolean;
   /** Runs while the reply to a call is on its way. */
   readonly meanwhile?: () => Promise<void>;
 }
 
-function clientWith({ limits, error, meanwhile, hasLeader = true }: ClientOptions = {}) {
+function clientWith({ limits, cacheBudget, error, meanwhile, hasLeader = true }: ClientOptions = {}) {
   const catalog = new Catalog();
   const clock = new VirtualClock();
   const meta = (index: number) => ({ index, knownLeader: true, lastContact: 7 });
@@ -59,6 +60,7 @@ function clientWith({ limits, error, meanwhile, hasLeader = true }: ClientOption
     probe: async () => true,
     grantsOf: async () => "acls-disabled",
     isEnabled: () => true,
+    cacheBudget,
     ...(limits && { limits }),
     async call(call, options) {
       const reply = await serve(call.method, argsOf(call, { ...options, datacenter: "dc1" }), {});
@@ -330,6 +332,26 @@ describe("HealthViews", () => {
       void client.start({ service }, "stale", { minIndex: client.catalog.instances.indexOf({ service }) });
     await client.settled();
     assert.equal(await client.lookUp({ service: "b" }), undefined);
+  });
+
+  it("HealthViews counts towards the cache budget, which ends views without a blocking query", async () => {
+    const cacheBudget = new CacheBudget({ clock: new VirtualClock() });
+    cacheBudget.start();
+    const client = clientWith({ cacheBudget });
+    await client.apply(...instancesOf("web", 1), ...instancesOf("db", 1));
+    await client.lookUp({ service: "db" });
+    void client.start({}, "stale", { minIndex: client.catalog.instances.indexOf({ service: "web" }) });
+    await client.settled();
+    cacheBudget.trim(0);
+    assert.deepEqual([client.views.counts.views, client.views.counts.waiters], [1, 1]);
+  });
+
+  it("HealthViews ends a view without readers when its last instance leaves", async () => {
+    const client = clientWith();
+    await client.apply(...instancesOf("web", 1));
+    await client.lookUp();
+    await client.apply(register("n1000", { id: "web", service: "renamed" }));
+    assert.deepEqual(client.views.counts, { views: 0, bytes: 0, waiters: 0 });
   });
 
   it("HealthViews falls back to the servers for a service that exceeds its memory limit", async () => {

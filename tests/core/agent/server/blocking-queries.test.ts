@@ -246,16 +246,16 @@ describe("QueryCache", () => {
   });
 
   it("QueryCache keeps cached responses within its count and byte limits", async () => {
-    const world = new World({ renderedMax: 3, renderedBytesMax: 1000 });
+    const world = new World({ renderedMax: 3, renderedBytesMax: 10_000 });
     for (const key of ["a", "b", "c", "d"]) await world.queryCache.read(world.key(key));
     assert.equal(world.queryCache.counts.rendered, 3);
     world.queryCache.now("kv/b");
     await world.queryCache.read(world.key("e"));
     await world.queryCache.read(world.key("f"));
     assert.ok(world.queryCache.counts.entries <= 3);
-    await world.queryCache.read(world.key("large", 950));
-    assert.ok(world.queryCache.counts.renderedBytes <= 1000);
-    await world.queryCache.read(world.key("larger than all", 5000));
+    await world.queryCache.read(world.key("large", 8500));
+    assert.ok(world.queryCache.counts.renderedBytes <= 10_000);
+    await world.queryCache.read(world.key("larger than all", 50_000));
     assert.equal(world.queryCache.counts.rendered, 1);
   });
 

@@ -6,6 +6,8 @@ import { type Logger, noMetrics } from "../../../../core/ports/mod.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
+import { CacheBudget } from "../../../../core/types/cache-budget.ts";
+import { LruCache } from "../../../../core/types/lru-cache.ts";
 
 const mebibyte = 2 ** 20;
 const rejection = { code: "insufficient-memory", message: /takes 90 MiB of the 100 MiB .* Delete keys/ };
@@ -23,23 +25,27 @@ function server() {
   const state = { live: 10, garbage: 0, log: 0, now: 0, collections: 0 };
   const levels: string[] = [];
   const catalog = new Catalog();
+  const cacheBudget = new CacheBudget({ clock: { monotonic: () => state.now } });
+  cacheBudget.start();
+  const cache = new LruCache<number, string>(1000, { budget: cacheBudget, onEvicted: () => state.garbage++ });
   const budget = new MemoryBudget({
     memory: {
       limits: () => ({ heap: Number.POSITIVE_INFINITY, total: 300 * mebibyte }),
-      used: () => ({ heap: 0, total: (state.live + state.garbage + state.log) * mebibyte }),
+      used: () => ({ heap: 0, total: (state.live + state.garbage + state.log) * mebibyte + cache.bytes }),
       collect: () => Object.assign(state, { garbage: 0, collections: state.collections + 1 }),
     },
     clock: { monotonic: () => state.now },
     logger: { log: (level: string) => void levels.push(level) } as unknown as Logger,
     metrics: noMetrics,
     catalog,
+    cacheBudget,
     logBytes: () => state.log * mebibyte,
   });
   const tickAfter = (millis: number) => {
     state.now += millis;
     budget.emitMetrics();
   };
-  return { state, levels, catalog, budget, tickAfter };
+  return { cache, state, levels, catalog, budget, tickAfter };
 }
 
 describe("MemoryBudget", () => {
@@ -52,6 +58,17 @@ describe("MemoryBudget", () => {
       tickAfter(1000);
     }
     assert.deepEqual(levels, []);
+  });
+
+  it("MemoryBudget evicts cached entries instead of rejecting a write, and keeps them while there is room", () => {
+    const { cache, state, budget, tickAfter } = server();
+    for (let key = 0; key < 30; key++) cache.set(key, "", mebibyte);
+    state.live = 50;
+    tickAfter(2000);
+    assert.equal(cache.size, 30);
+    state.live = 65;
+    budget.admit(put("a", ""), mebibyte);
+    assert.equal(cache.size, 1);
   });
 
   it("MemoryBudget forces no garbage collection while memory use is low", () => {

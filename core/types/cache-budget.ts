@@ -1,0 +1,54 @@
+/** One limit for the memory of all caches of an agent, and of the other agents on its heap. */
+import type { Millis } from "./ids.ts";
+
+type Clock = { monotonic(): Millis };
+type Memory = { limits(): { readonly heap: number; readonly total: number } };
+
+const [shareOfHeap, shareOfTotal] = [1 / 4, 1 / 8];
+const running = new WeakMap<Memory, Set<CacheBudget>>();
+
+export class CacheBudget {
+  /** `evict` drops one entry, and returns false if none can go. */
+  readonly caches: { readonly bytes: number; evict(): boolean }[] = [];
+  readonly bytesMax: number;
+  /** The time of the last insertion into any cache, so that a hit need not read the clock. */
+  now: Millis = 0;
+  readonly #clock: Clock;
+  readonly #group: Set<CacheBudget>;
+
+  /** Without `memory`, there is no limit. Throws `config-invalid`. */
+  constructor({ clock, memory }: { readonly clock: Clock; readonly memory?: Memory | undefined }) {
+    const limits = memory?.limits();
+    this.bytesMax = limits ? Math.min(limits.heap * shareOfHeap, limits.total * shareOfTotal) : Number.POSITIVE_INFINITY;
+    this.#clock = clock;
+    this.#group = (memory && running.get(memory)) ?? new Set();
+    if (memory !== undefined) running.set(memory, this.#group);
+  }
+
+  /** The approximate memory of the caches of all running agents. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const { caches } of this.#group) for (const cache of caches) bytes += cache.bytes;
+    return bytes;
+  }
+
+  start(): void {
+    this.#group.add(this);
+  }
+
+  stop(): void {
+    this.#group.delete(this);
+  }
+
+  readClock(): void {
+    this.now = this.#clock.monotonic();
+  }
+
+  /** Evicts from the largest cache, so that a flood of one kind of entries spares the others. */
+  trim(bytesMax = this.bytesMax): void {
+    if (this.bytes <= bytesMax) return;
+    const caches = [...this.#group].flatMap((budget) => budget.caches);
+    while (caches.length > 0 && this.bytes > bytesMax)
+      if (!caches.sort((left, right) => right.bytes - left.bytes)[0]?.evict()) caches.shift();
+  }
+}
