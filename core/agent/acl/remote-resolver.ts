@@ -60,8 +60,8 @@ export class RemoteResolver implements Resolver {
   constructor(options: RemoteResolverOptions) {
     this.#options = options;
     this.#callers = new CallerFactory(options);
-    // An idle token must outlast an outage of the servers. Consul keeps 1,024 in all.
-    const retention = { budget: options.cacheBudget, probationMax: 1024, idleMax: Number.POSITIVE_INFINITY };
+    // An idle token must outlast an outage of the servers.
+    const retention = { budget: options.cacheBudget, probationMax: 512, idleMax: Number.POSITIVE_INFINITY };
     this.#known = new TokenSecretCache(options.crypto, knownMax, { ...retention, entryBytes: 4096 });
     this.#policies = new LruCache(policiesMax, { ...retention, entryBytes: 1024 });
     this.#watches = new PermissionWatches({ clock: options.clock, holds: (caller) => this.#holds(caller) });

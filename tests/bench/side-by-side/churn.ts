@@ -21,14 +21,17 @@ export async function* churn(options: BenchOptions): AsyncGenerator<Figure> {
   }
   const seconds = (options.warmUpSeconds || options.seconds) / 4;
   const count = (seconds * requestsPerSecond) / requestsPerChurnRound;
+  let failures = 0;
+  const round = (at: number) => churnRound(at % 2 === 0 ? server : client, managementToken).catch(() => failures++);
   for (const moment of ["start", "1/4", "half", "3/4", "end"]) {
-    if (moment !== "start") await evenly({ count, seconds }, (at) => churnRound(at % 2 === 0 ? server : client, managementToken));
+    if (moment !== "start") await evenly({ count, seconds }, round);
     for (const [role, agent] of Object.entries({ server, "client agent": client })) {
       yield { name: `churn, ${moment}: resident memory of the ${role}`, unit: "MiB", value: memoryOf(agent.pid) / 1024 };
       const heap = await heapAfterCollection(agent);
       if (heap !== undefined) yield { name: `churn, ${moment}: heap of the ${role}`, unit: "MiB", value: heap / 2 ** 20 };
     }
   }
+  yield { name: "churn: failed rounds", unit: "count", value: failures };
 }
 
 /** In bytes. Undefined if the agent has no inspector. */
