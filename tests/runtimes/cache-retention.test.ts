@@ -1,4 +1,5 @@
 /** The objects that entries of caches keep alive, as the runtime's garbage collector sees it. */
+import { setImmediate } from "node:timers/promises";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { Query } from "../../core/catalog/model/queries.ts";
 import { createAgent } from "../support/embedded.ts";
@@ -12,6 +13,8 @@ const names = Array.from({ length: 20 }, (_, at) => `name${at}`);
 async function waitUntilCollected(references: readonly WeakRef<object>[]): Promise<void> {
   const { memory } = createRuntime();
   const countAlive = async (): Promise<number> => {
+    // A WeakRef keeps its target until the end of the task that has used it.
+    await setImmediate();
     memory?.collect();
     return references.filter((reference) => reference.deref() !== undefined).length;
   };
