@@ -5,13 +5,15 @@ type Clock = { monotonic(): Millis };
 type Memory = { limits(): { readonly heap: number; readonly total: number } };
 
 const [shareOfHeap, shareOfTotal] = [1 / 4, 1 / 8];
+/** Pinned entries cannot take this share, so that one large response does not evict all tokens. */
+const reservedShare = 1 / 4;
 const running = new WeakMap<Memory, Set<CacheBudget>>();
 
 export class CacheBudget {
   /** `evict` drops one entry, and returns false if none can go. */
-  readonly caches: { readonly bytes: number; evict(): boolean }[] = [];
+  readonly caches: { readonly bytes: number; evict(isPinned?: () => boolean): boolean }[] = [];
   readonly bytesMax: number;
-  /** The time of the last insertion into any cache, so that a hit need not read the clock. */
+  /** The time of the last `readClock`, so that most hits need not read the clock. */
   now: Millis = 0;
   readonly #clock: Clock;
   readonly #group: Set<CacheBudget>;
@@ -45,10 +47,11 @@ export class CacheBudget {
   }
 
   /** Evicts from the largest cache, so that a flood of one kind of entries spares the others. */
-  trim(bytesMax = this.bytesMax): void {
+  trim(bytesMax = this.bytesMax, isPinned?: () => boolean): void {
     if (this.bytes <= bytesMax) return;
     const caches = [...this.#group].flatMap((budget) => budget.caches);
-    while (caches.length > 0 && this.bytes > bytesMax)
-      if (!caches.sort((left, right) => right.bytes - left.bytes)[0]?.evict()) caches.shift();
+    let pinned = 0;
+    while (caches.length > 0 && this.bytes > Math.max(bytesMax, pinned + bytesMax * reservedShare))
+      if (!caches.sort((left, right) => right.bytes - left.bytes)[0]?.evict(isPinned)) pinned += caches.shift()?.bytes ?? 0;
   }
 }

@@ -26,7 +26,7 @@ export interface LruCacheOptions<Value> {
   readonly probationMax?: number;
   /** Protected entries expire after this time without use, while those on probation expire. */
   readonly idleMax?: Millis;
-  readonly onEvicted?: (value: Value) => void;
+  readonly onEvicted?: (value: Value, key: string | number) => void;
 }
 
 interface Link<Key, Value> {
@@ -71,6 +71,8 @@ export class LruCache<Key extends string | number, Value> {
   /** Counts as a use. */
   get(key: Key): Value | undefined {
     const link = this.#links.get(key);
+    // Without insertions the budget's time stands still, and an entry in use would look idle.
+    if (link?.queue === this.#probation && link.queue.size > (this.#options.probationMax ?? this.size)) this.#budget?.readClock();
     if (link !== undefined) this.#append(this.#unlink(link), link.queue);
     return link?.value;
   }
@@ -146,7 +148,7 @@ export class LruCache<Key extends string | number, Value> {
 
   #evict({ key, value }: Link<Key, Value>): void {
     this.delete(key);
-    this.#options.onEvicted?.(value);
+    this.#options.onEvicted?.(value, key);
   }
 
   #append(link: Link<Key, Value>, queue: Queue<Key, Value>): void {

@@ -227,7 +227,7 @@ export class MemoryBudget {
     memory?.collect();
     // Caches give way before a write is refused, if they are worth a second collection.
     if (cacheBudget.bytes > this.#least * stepShare && shareOf(this.#used(), this.#budget) >= fullShare) {
-      cacheBudget.trim((this.#least * stepShare) / 2);
+      cacheBudget.trim((this.#least * stepShare) / 2, () => false);
       memory?.collect();
     }
     this.#collectedAt = clock.monotonic();

@@ -29,7 +29,7 @@ function withProbation() {
     clock.skip(millis);
     return keysOf(fill(cache, keys));
   };
-  return { cache, fillAfter };
+  return { cache, clock, fillAfter };
 }
 
 describe("LruCache", () => {
@@ -50,6 +50,14 @@ describe("LruCache", () => {
   it("LruCache keeps a burst of new keys for ten seconds, and then shrinks to its probation limit", () => {
     const { fillAfter } = withProbation();
     assert.deepEqual([fillAfter(0, "abcd"), fillAfter(9999, "e"), fillAfter(1, "f")], ["abcd", "abcde", "ef"]);
+  });
+
+  it("LruCache keeps entries on probation that were read during a long time without insertions", () => {
+    const { cache, clock, fillAfter } = withProbation();
+    fillAfter(0, "abcd");
+    clock.skip(30_000);
+    for (const key of "abc") cache.get(key);
+    assert.equal(fillAfter(1000, "e"), "abce");
   });
 
   it("LruCache protects a key that returns after probation, until it has been idle for 15 minutes", () => {
@@ -76,6 +84,13 @@ describe("CacheBudget", () => {
     const small = fill(new LruCache(100, { budget }), "a");
     const large = fill(new LruCache(100, { budget }), "bcdefgh");
     assert.deepEqual([keysOf(fill(small, "i")), keysOf(large)], ["ai", "efgh"]);
+  });
+
+  it("CacheBudget leaves a quarter to the other caches beside an entry that exceeds it", () => {
+    const budget = startedBudget(memoryOf(8 * 1200));
+    const tokens = fill(new LruCache(100, { budget }), "abcd");
+    new LruCache(100, { budget }).set("large", "", 2000);
+    assert.deepEqual([keysOf(tokens), keysOf(fill(tokens, "e"))], ["bcd", "cde"]);
   });
 
   it("CacheBudget is shared by the agents with the same memory, until they stop", () => {

@@ -68,7 +68,16 @@ describe("MemoryBudget", () => {
     assert.equal(cache.size, 30);
     state.live = 65;
     budget.admit(put("a", ""), mebibyte);
-    assert.equal(cache.size, 1);
+    assert.equal(cache.size, 0);
+  });
+
+  it("MemoryBudget evicts a large response that was cached last instead of rejecting a write", () => {
+    const { cache, state, budget, tickAfter } = server();
+    cache.set(0, "", 30 * mebibyte);
+    state.live = 65;
+    tickAfter(2000);
+    budget.admit(put("a", ""), mebibyte);
+    assert.equal(cache.size, 0);
   });
 
   it("MemoryBudget forces no garbage collection while memory use is low", () => {
