@@ -98,8 +98,8 @@ export class BackgroundRefreshCache {
 
   #onResult(entry: Entry, cached: CachedResult<Sized>): void {
     const { meta, rendered } = cached;
-    // The agent can prolong only a token that it has checked before the outage.
-    if (entry.hit === undefined) this.#options.acl.resolve(entry.secret).catch(() => {});
+    // The agent can prolong only a token that it still knows, and hits do not use the token.
+    this.#options.acl.resolve(entry.secret).catch(() => {});
     const wentBack = entry.hit !== undefined && meta.index < entry.hit.meta.index;
     entry.hit = { meta, rendered, isHit: true, age: 0 };
     entry.failedAt = undefined;

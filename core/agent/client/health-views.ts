@@ -149,7 +149,8 @@ export class HealthViews {
   readonly #waiters: Waiters<Entry, WaitOptions, void>;
   readonly #indexes: CoalescedReads<ServiceIndexReply>;
   readonly #turns: SharedTurns;
-  readonly #memory = { bytes: 0, evict: (): boolean => this.stale.evict() || this.#evict() };
+  /** During an outage no view could be fetched again, and anyone can fill the other caches. */
+  readonly #memory = { bytes: 0, evict: (): boolean => !this.stale.isServing && (this.stale.evict() || this.#evict()) };
   /** The encoded responses whose memory a view has counted. Other views of its group skip them. */
   readonly #counted = new WeakSet<object>();
   #retryAt: Millis = 0;

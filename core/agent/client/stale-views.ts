@@ -108,6 +108,10 @@ export class StaleViews {
     this.#options = options;
   }
 
+  get isServing(): boolean {
+    return this.#servers !== "responding";
+  }
+
   /** Settles as `send` does, but answers from a stale view if that finds no server in time. */
   read(request: Request, send: () => Promise<CachedResult<object>>): Promise<CachedResult<object>> {
     if (this.#ageMax <= 0 || this.#stopping.aborted) return send();

@@ -145,7 +145,7 @@ describe("AgentCache.readShared", () => {
     const { cache, fill, reply, checks, clock, calls } = setUp();
     await fill({ token: "team" });
     await reply(8);
-    assert.deepEqual(checks.secrets, ["team"], "extend-cache needs a token that was checked before the outage");
+    assert.deepEqual(checks.secrets, ["team", "team"], "extend-cache needs a token that stayed in use until the outage");
     for (const outcome of [undefined, "rate-limited", "permission-denied"] as const) {
       assert.ok(cache.sharedNow("a", "team"));
       checks.failure = outcome;

@@ -53,11 +53,13 @@ function clientWith({ limits, cacheBudget, error, meanwhile, hasLeader = true }:
     const handler = handlers.get(method) ?? assert.fail(method);
     return overWire(await handler(new Fields(overWire(args)), { method, from, cancel: new CancelSource(), ...call }));
   };
+  const servers = { areUp: true };
+  const dns = { allowStale: true, serveStaleMaxAge: 60_000, maxStale: 60_000 };
   const views = new HealthViews({
     clock,
     random: constantRandom(),
-    config: () => ({ datacenter: "dc1", defaultQueryTime: 600_000, maxQueryTime: 600_000 }) as AgentConfig,
-    probe: async () => true,
+    config: () => ({ datacenter: "dc1", acl: {}, dns, defaultQueryTime: 600_000, maxQueryTime: 600_000 }) as AgentConfig,
+    probe: async () => servers.areUp,
     grantsOf: async () => "acls-disabled",
     isEnabled: () => true,
     cacheBudget,
@@ -106,6 +108,7 @@ function clientWith({ limits, cacheBudget, error, meanwhile, hasLeader = true }:
     views,
     sent,
     avoided,
+    servers,
     serve,
     start,
     settled,
@@ -344,6 +347,22 @@ describe("HealthViews", () => {
     await client.settled();
     cacheBudget.trim(0);
     assert.deepEqual([client.views.counts.views, client.views.counts.waiters], [1, 1]);
+  });
+
+  it("HealthViews keeps its stale views through an outage, however full the cache budget is", async () => {
+    const cacheBudget = new CacheBudget({ clock: new VirtualClock() });
+    cacheBudget.start();
+    const client = clientWith({ cacheBudget });
+    await client.apply(...instancesOf("web", 1));
+    const query = { kind: "checkedInstances", service: "web", passingOnly: false } as const;
+    const request = { key: "web", query, options: { consistency: "stale" }, render: () => ({}) } as const;
+    const lookUp = () => client.views.stale.read(request, async () => (await client.lookUp()) ?? assert.fail("no view"));
+    await lookUp();
+    client.servers.areUp = false;
+    client.views.serverFailed("s1");
+    await client.settled();
+    cacheBudget.trim(0);
+    assert.equal((await lookUp()).meta.isStale, true);
   });
 
   it("HealthViews ends a view without readers when its last instance leaves", async () => {
