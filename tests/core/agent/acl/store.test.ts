@@ -1,12 +1,15 @@
 import type { Command, TxnOp } from "../../../../core/catalog/model/commands.ts";
 import { removalsMax } from "../../../../core/catalog/tables/removal-log.ts";
 import type { Query } from "../../../../core/catalog/model/queries.ts";
+import { FilteredCatalogs } from "../../../../core/agent/acl/view.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
+import { CacheBudget } from "../../../../core/types/cache-budget.ts";
 import { messageOf } from "../../../../core/types/errors.ts";
 import { putPolicy } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
 import { settle } from "../../../support/virtual-clock.ts";
-import { kvOp, Fixture, set } from "./fixture.ts";
+import { crypto, kvOp, Fixture, set } from "./fixture.ts";
 
 const id = "10de0000-0000-0000-0000-000000000000";
 const asT = { token: "t", consistency: "default" } as const;
@@ -448,6 +451,20 @@ describe("blocking queries under ACLs", () => {
     fixture.apply(set("a/2"), deleteTree("a/2"));
     await fixture.read("t", list);
     assert.equal((await fixture.read("t", list, fixture.catalog.lastIndex - 1)).meta.index, fixture.catalog.lastIndex);
+  });
+
+  it("an ACL-filtered index passes that of a reader from another server, even if caches are evicted meanwhile", async () => {
+    const fixture = fixtureWith("key_prefix:a/:read");
+    const { catalog, clock } = fixture;
+    const cacheBudget = new CacheBudget({ clock });
+    cacheBudget.start();
+    const config = { datacenter: "dc1", acl: {} as AclConfig };
+    const view = new FilteredCatalogs({ catalog, clock, crypto, config, cacheBudget }).of(await fixture.acl.resolve("t"));
+    view.evaluate(list);
+    fixture.apply(set("a/2"), deleteTree("a/2"));
+    for (const query of [list, { kind: "nodes" } as const]) view.forgetBelow(query, catalog.lastIndex - 1);
+    cacheBudget.trim(0);
+    assert.equal(view.evaluate(list).index, catalog.lastIndex);
   });
 
   it("an ACL-filtered blocking query detects the deletion of a key it saw at a server that was ahead", async () => {
