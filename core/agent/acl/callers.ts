@@ -45,13 +45,18 @@ export class CallerFactory {
     this.#lane = new SerialQueue(options.clock, pendingAclCompilationsMax);
   }
 
-  /** Undefined if the rules are long and not compiled yet. Use `of` then. */
-  now(grants: TokenWithRolesAndPolicies): Caller | undefined {
+  /**
+   * Undefined if the rules are long and not compiled yet. Use `of` then. The authorizer of
+   * `previous` is reused for the same rules, so that an eviction does not look like a change.
+   */
+  now(grants: TokenWithRolesAndPolicies, previous?: Caller): Caller | undefined {
     const characters = charactersOf(grants);
     if (characters > tokenRulesCharactersMax) return undefined;
     const key = this.#keyOf(grants);
     const authorizer =
-      this.#compiled.get(key) ?? (characters <= singleTurnAclRulesLengthMax ? finish(this.#compile(grants)) : undefined);
+      this.#compiled.get(key) ??
+      (previous?.grants && this.#keyOf(previous.grants) === key ? previous.authorizer : undefined) ??
+      (characters <= singleTurnAclRulesLengthMax ? finish(this.#compile(grants)) : undefined);
     return authorizer && this.#remember(key, grants, authorizer);
   }
 

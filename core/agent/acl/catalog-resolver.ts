@@ -87,9 +87,9 @@ export class CatalogResolver implements Resolver {
     return this.#require(secret);
   }
 
-  #holds({ accessor, authorizer, grants }: Caller): boolean {
-    const current = this.#find(grants?.token.secret ?? anonymousToken.secret);
-    return current?.accessor === accessor && current.authorizer.id === authorizer.id;
+  #holds(caller: Caller): boolean {
+    const current = this.#find(caller.grants?.token.secret ?? anonymousToken.secret, caller);
+    return current?.accessor === caller.accessor && current.authorizer.id === caller.authorizer.id;
   }
 
   /** Reads the catalog again after compiling, because the token may have been revoked meanwhile. */
@@ -111,13 +111,13 @@ export class CatalogResolver implements Resolver {
   }
 
   /** Also undefined while long rules are not compiled. */
-  #find(secret: string): Caller | undefined {
+  #find(secret: string, previous?: Caller): Caller | undefined {
     if (this.#subscription.changed) {
       this.#subscription.close();
       this.#subscription = this.#options.catalog.watches.follow(grantTopics);
       this.#known.clear();
     }
-    const caller = this.#known.get(secret) ?? this.#load(secret);
+    const caller = this.#known.get(secret) ?? this.#load(secret, previous);
     return hasExpired(caller?.grants?.token, this.#options.clock) ? undefined : caller;
   }
 
@@ -127,12 +127,13 @@ export class CatalogResolver implements Resolver {
     return catalog.evaluate({ kind: "aclGrants", by: "secretHash", value: hashSecret(crypto, secret) }).result;
   }
 
-  #load(secret: string): Caller | undefined {
+  #load(secret: string, previous: Caller | undefined): Caller | undefined {
     const { config } = this.#options;
     const grants = this.#grantsOf(secret);
     // The anonymous token is missing until the first leader has made it.
     if (grants === undefined && secret !== anonymousToken.secret) return undefined;
-    const caller = grants === undefined ? this.#callers.withoutRules(config.acl.defaultPolicy) : this.#callers.now(grants);
+    const caller =
+      grants === undefined ? this.#callers.withoutRules(config.acl.defaultPolicy) : this.#callers.now(grants, previous);
     if (caller !== undefined) this.#known.set(secret, caller);
     return caller;
   }

@@ -139,7 +139,7 @@ export class RemoteResolver implements Resolver {
     }
     const { token, roles, policies } = grants;
     const interned = { token, roles, policies: policies.map((policy) => this.#intern(policy)) };
-    const compiled = this.#callers.now(interned);
+    const compiled = this.#callers.now(interned, this.#known.get(secret)?.caller);
     // The old permissions must not go on while the new ones are compiled, or if that fails.
     if (compiled === undefined) this.#forget(secret);
     const caller = compiled ?? (await this.#callers.of(interned));

@@ -2,6 +2,7 @@ import { webCrypto } from "../../../adapters/web/crypto.ts";
 import { RemoteResolver } from "../../../core/agent/acl/remote-resolver.ts";
 import type { TokenWithRolesAndPolicies } from "../../../core/catalog/model/acl-records.ts";
 import type { AclConfig } from "../../../core/config/acl.ts";
+import { CacheBudget } from "../../../core/types/cache-budget.ts";
 import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
 import { grantsWith } from "../../support/acl-grants.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -31,14 +32,16 @@ function resolving(more: Partial<AclConfig> = {}) {
     if (servers.failure !== undefined) throw new AgentError(servers.failure, { message: "down" });
     return given === secret ? structuredClone(servers.grants) : undefined;
   };
-  const resolver = new RemoteResolver({ clock, crypto: webCrypto, config: { acl, datacenter: "dc1" }, fetch });
+  const cacheBudget = new CacheBudget({ clock });
+  cacheBudget.start();
+  const resolver = new RemoteResolver({ clock, crypto: webCrypto, config: { acl, datacenter: "dc1" }, fetch, cacheBudget });
   /** The caller's level for "operator", or the code of the error. */
   const level = (given = secret) =>
     resolver.resolve(given).then(
       ({ authorizer }) => (["write", "read"] as const).find((action) => authorizer.allows("operator", action)),
       (error: AgentError) => error.code,
     );
-  return { clock, servers, resolver, level };
+  return { cacheBudget, clock, servers, resolver, level };
 }
 
 describe("RemoteResolver", () => {
@@ -55,6 +58,13 @@ describe("RemoteResolver", () => {
   it("RemoteResolver reuses the authorizer when a refetched token's policies are unchanged", async () => {
     const { resolver } = resolving({ tokenTtl: 0 });
     assert.equal((await resolver.resolve(secret)).authorizer, (await resolver.resolve(secret)).authorizer);
+  });
+
+  it("RemoteResolver reuses a known token's authorizer after the compiled rules were evicted", async () => {
+    const { resolver, cacheBudget } = resolving({ tokenTtl: 0 });
+    const { authorizer } = await resolver.resolve(secret);
+    cacheBudget.trim(cacheBudget.bytes - 1, () => false);
+    assert.equal((await resolver.resolve(secret)).authorizer, authorizer);
   });
 
   it("RemoteResolver with async-cache serves an expired cache entry once while it refreshes", async () => {

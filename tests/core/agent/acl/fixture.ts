@@ -21,6 +21,7 @@ import { resultFromItems, type Query, type QueryKind } from "../../../../core/ca
 import type { AclConfig } from "../../../../core/config/acl.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
+import { CacheBudget } from "../../../../core/types/cache-budget.ts";
 import { linksTo, putPolicy, putToken } from "../../../support/acl-records.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
 
@@ -47,6 +48,7 @@ export const hcl = (short: string): string => short.replace(/(\w+):(\S*):(\w+)/g
 export class Fixture {
   readonly clock = new VirtualClock();
   readonly catalog = new Catalog();
+  readonly cacheBudget = new CacheBudget({ clock: this.clock });
   readonly shared: QueryCache;
   readonly store: ServerStore;
   readonly aclStore: AclStore;
@@ -82,7 +84,8 @@ export class Fixture {
       datacenters: { store: () => ({ write: (_: Command, { token }: WriteOptions) => this.sent.push(token) }) },
     } as unknown as ServerStoreOptions);
     this.store = store;
-    const parts = { clock, crypto, catalog, config, store };
+    this.cacheBudget.start();
+    const parts = { clock, crypto, catalog, config, store, cacheBudget: this.cacheBudget };
     const resolver = new CatalogResolver(parts);
     this.acl = aclFromResolver(resolver, new DenialLog(clock));
     this.aclStore = new AclStore({ ...parts, resolver, acl: this.acl });

@@ -3,7 +3,7 @@ import { removalsMax } from "../../../../core/catalog/tables/removal-log.ts";
 import type { Query } from "../../../../core/catalog/model/queries.ts";
 import { FilteredCatalogs } from "../../../../core/agent/acl/view.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
-import { CacheBudget } from "../../../../core/types/cache-budget.ts";
+import { singleTurnAclRulesLengthMax } from "../../../../core/types/work-limits.ts";
 import { messageOf } from "../../../../core/types/errors.ts";
 import { putPolicy } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -436,6 +436,20 @@ describe("blocking queries under ACLs", () => {
   ];
   for (const [title, act, outcome] of cases) it(title, async () => assert.deepEqual(await outcomeOf(act), outcome));
 
+  it("a token's watch reports no change when its long compiled rules were only evicted", async () => {
+    const fixture = fixtureWith(`key_prefix:a/:read${" ".repeat(singleTurnAclRulesLengthMax)}`);
+    const resolving = fixture.acl.resolve("t");
+    await fixture.clock.advance(1);
+    let changes = 0;
+    fixture.acl.watch(await resolving, () => changes++);
+    for (const [expected, secret] of ["u", "t"].entries()) {
+      fixture.cacheBudget.trim(0, () => false);
+      fixture.grant(secret, "");
+      await fixture.clock.advance(1);
+      assert.equal(changes, expected);
+    }
+  });
+
   it("an ACL-filtered blocking query detects a deletion that has left the removal log", async () => {
     const fixture = fixtureWith("key_prefix:a/:read");
     const { meta } = await fixture.read("t", list);
@@ -455,9 +469,7 @@ describe("blocking queries under ACLs", () => {
 
   it("an ACL-filtered index passes that of a reader from another server, even if caches are evicted meanwhile", async () => {
     const fixture = fixtureWith("key_prefix:a/:read");
-    const { catalog, clock } = fixture;
-    const cacheBudget = new CacheBudget({ clock });
-    cacheBudget.start();
+    const { catalog, clock, cacheBudget } = fixture;
     const config = { datacenter: "dc1", acl: {} as AclConfig };
     const view = new FilteredCatalogs({ catalog, clock, crypto, config, cacheBudget }).of(await fixture.acl.resolve("t"));
     view.evaluate(list);
