@@ -61,7 +61,8 @@ export class FilteredCatalogs {
     this.#options = options;
     this.#views = new LruCache(viewsMax, { budget: options.cacheBudget, entryBytes: 1024, probationMax: 256 });
     const retention = { budget: options.cacheBudget, entryBytes: 256, probationMax: 2048 };
-    const results: Shown["results"] = new LruCache(shownMax, retention);
+    // No probation: a waiting reader looks idle, and a hidden change could move a forgotten index.
+    const results: Shown["results"] = new LruCache(shownMax, { ...retention, probationMax: shownMax });
     // Without its floor, an index would stay below that of a reader who waits for it.
     this.#shown = { results, floors: new LruCache(shownMax, { ...retention, onEvicted: (_, key) => results.delete(`${key}`) }) };
   }

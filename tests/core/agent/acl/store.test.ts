@@ -467,6 +467,17 @@ describe("blocking queries under ACLs", () => {
     assert.equal((await fixture.read("t", list, fixture.catalog.lastIndex - 1)).meta.index, fixture.catalog.lastIndex);
   });
 
+  it("a hidden change does not move the ACL-filtered index of an idle query among 2,100 others", async () => {
+    const fixture = fixtureWith("key_prefix:a/:read");
+    const { index } = (await fixture.read("t", list)).meta;
+    fixture.apply(set("a/2"), deleteTree("a/2"));
+    assert.equal((await fixture.read("t", list)).meta.index, index);
+    await fixture.clock.advance(10_000);
+    for (let name = 0; name < 2100; name++) await fixture.read("t", { ...list, prefix: `b/${name}` } as Query);
+    fixture.apply(set("b/hidden"));
+    assert.equal((await fixture.read("t", list)).meta.index, index);
+  });
+
   it("an ACL-filtered index passes that of a reader from another server, even if caches are evicted meanwhile", async () => {
     const fixture = fixtureWith("key_prefix:a/:read");
     const { catalog, clock, cacheBudget } = fixture;
