@@ -42,7 +42,7 @@ export class MaxAgeCache {
     const now = this.#clock.monotonic();
     entry.wantedAt ??= now;
     const left = waitMax === undefined ? undefined : Math.max(0, entry.wantedAt + waitMax - now);
-    entry.loading ??= this.#load(entry, load).finally(() => {
+    entry.loading ??= this.#load(entry, load, staleIfError > 0).finally(() => {
       entry.loading = undefined;
     });
     const { loading } = entry;
@@ -68,12 +68,12 @@ export class MaxAgeCache {
     return age < limit ? { value: loaded.value as Value, isHit: true, age } : undefined;
   }
 
-  async #load(entry: Entry, load: () => Promise<unknown>): Promise<unknown> {
+  async #load(entry: Entry, load: () => Promise<unknown>, isProtected: boolean): Promise<unknown> {
     try {
       const value = await load();
       entry.loaded = { value, at: this.#clock.monotonic() };
       entry.wantedAt = undefined;
-      this.#entries.weigh(entry, sizeOf(value), false);
+      this.#entries.weigh(entry, sizeOf(value), isProtected);
       return value;
     } catch (error) {
       // These two are answers and no outages, so the old value must not stand in for them.

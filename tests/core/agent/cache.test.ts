@@ -319,6 +319,15 @@ describe("AgentCache.fetch", () => {
     await assert.rejects(failing("no-leader", 3000), /no-leader/);
   });
 
+  it("AgentCache.fetch keeps an idle value that was loaded with staleIfError among 200 others", async () => {
+    const { cache, clock } = setUp();
+    const options = { maxAge: 0, staleIfError: hour };
+    await cache.fetch("a", options, async () => "old");
+    await clock.advance(10_000);
+    for (let name = 0; name < 200; name++) await cache.fetch(String(name), {}, async () => "other");
+    assert.equal((await cache.fetch("a", options, () => Promise.reject(failure("no-leader")))).value, "old");
+  });
+
   it("AgentCache.fetch returns a stale value after waitMax, then immediately until a load succeeds", async () => {
     const { cache, clock } = setUp();
     const loads: ((outcome: string | Promise<string>) => void)[] = [];
