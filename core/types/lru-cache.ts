@@ -26,6 +26,8 @@ export interface LruCacheOptions<Value> {
   readonly probationMax?: number;
   /** Protected entries expire after this time without use, while those on probation expire. */
   readonly idleMax?: Millis;
+  /** An idle entry for which this returns false counts as used. Bounds still evict it. */
+  readonly mayExpire?: (value: Value) => boolean;
   readonly onEvicted?: (value: Value, key: string | number) => void;
 }
 
@@ -139,6 +141,10 @@ export class LruCache<Key extends string | number, Value> {
     for (const { oldest } of [this.#probation, this.#protected]) {
       const idleMax = oldest?.queue === this.#probation ? probationIdleMax : (this.#options.idleMax ?? idleMaxDefault);
       if (oldest === undefined || (this.#budget?.now ?? 0) - oldest.usedAt < idleMax) return;
+      if (this.#options.mayExpire?.(oldest.value) === false) {
+        this.get(oldest.key);
+        return;
+      }
       const hash = hashOf(oldest.key);
       this.#expiredHashes ??= new Uint32Array(hashSlotsPerEntry * this.#sizeMax);
       this.#expiredHashes[hash % this.#expiredHashes.length] = hash;

@@ -38,8 +38,8 @@ export interface FilteredCatalogsOptions extends CallerFactoryOptions {
 
 /** The memory of all views, by permissions and query. */
 interface Shown {
-  /** The index of the last answer, the catalog's index at that time, and the answer's digest. */
-  readonly results: LruCache<string, readonly number[]>;
+  /** `last` has the last answer's index, the catalog's index then, and the answer's digest. */
+  readonly results: LruCache<string, { readonly last: readonly number[]; readonly policyIds: readonly string[] }>;
   /** An answer's index is not held below these, until the answer has been made again. */
   readonly floors: LruCache<string, LogIndex>;
 }
@@ -61,8 +61,9 @@ export class FilteredCatalogs {
     this.#options = options;
     this.#views = new LruCache(viewsMax, { budget: options.cacheBudget, entryBytes: 1024, probationMax: 256 });
     const retention = { budget: options.cacheBudget, entryBytes: 256, probationMax: 2048 };
-    // No probation: a waiting reader looks idle, and a hidden change could move a forgotten index.
-    const results: Shown["results"] = new LruCache(shownMax, { ...retention, probationMax: shownMax });
+    const isDeleted = (value: string) => options.catalog.evaluate({ kind: "aclPolicy", by: "id", value }).result === undefined;
+    // A waiting reader looks idle, and a hidden change could move a forgotten index.
+    const results: Shown["results"] = new LruCache(shownMax, { ...retention, mayExpire: (one) => one.policyIds.some(isDeleted) });
     // Without its floor, an index would stay below that of a reader who waits for it.
     this.#shown = { results, floors: new LruCache(shownMax, { ...retention, onEvicted: (_, key) => results.delete(`${key}`) }) };
   }
@@ -83,6 +84,7 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
   readonly keyPrefix: string;
   readonly secretMask: string | undefined;
   readonly #permissionsKey: string;
+  readonly #policyIds: readonly string[];
   readonly #isAnonymous: boolean;
   readonly #authorizer: Authorizer;
   readonly #shown: Shown;
@@ -92,6 +94,7 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
     this.keyPrefix = keyPrefix;
     this.secretMask = caller.authorizer.allows("acl", "write") ? undefined : hiddenSecret;
     this.#permissionsKey = permissionsKey(caller);
+    this.#policyIds = caller.grants?.policies.map(({ id }) => id) ?? [];
     this.#isAnonymous = caller.accessor === anonymousToken.accessor;
     this.#authorizer = caller.authorizer;
     this.#shown = shown;
@@ -216,7 +219,7 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
     const { digest } = resultFilter;
     const floor = floors.get(key) ?? 0;
     if (floor <= lastIndex) floors.delete(key);
-    const [held = -1, heldAt = 0, ...heldDigest] = results.get(key) ?? [];
+    const [held = -1, heldAt = 0, ...heldDigest] = results.get(key)?.last ?? [];
     const isHeld = held >= floor;
     if (isHeld && digest.every((number, at) => Object.is(number, heldDigest[at]))) return held;
     const own = Math.max(resultFilter.latest, resultFilter.indexMin, departed() ?? whole);
@@ -224,7 +227,7 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
     if (heldAt > lastIndex) return own;
     // A hidden node can change an answer, by making the beginning of a visible ID ambiguous.
     const index = isHeld && own <= held ? Math.max(held, whole) : own;
-    results.set(key, [index, lastIndex, ...digest]);
+    results.set(key, { last: [index, lastIndex, ...digest], policyIds: this.#policyIds });
     return index;
   }
 

@@ -478,6 +478,21 @@ describe("blocking queries under ACLs", () => {
     assert.equal((await fixture.read("t", list)).meta.index, index);
   });
 
+  it("the ACL caches stop growing while ever new policies are used and deleted", async () => {
+    const fixture = fixtureWith("");
+    const bytesAfter = async (from: number, to: number): Promise<number> => {
+      for (let name = from; name < to; name++) {
+        fixture.grant(`t${name}`, `key_prefix:${name}/:read`);
+        for (let key = 0; key < 8; key++) await fixture.read(`t${name}`, { ...list, prefix: `${key}` } as Query);
+        fixture.apply({ kind: "aclDelete", table: "policies", id: `t${name}` });
+        fixture.clock.skip(1000);
+      }
+      return fixture.cacheBudget.bytes;
+    };
+    const [before, after] = [await bytesAfter(100, 400), await bytesAfter(400, 700)];
+    assert.ok(after < 1.01 * before, `${before} bytes, then ${after}`);
+  });
+
   it("an ACL-filtered index passes that of a reader from another server, even if caches are evicted meanwhile", async () => {
     const fixture = fixtureWith("key_prefix:a/:read");
     const { catalog, clock, cacheBudget } = fixture;
