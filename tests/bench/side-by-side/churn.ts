@@ -21,8 +21,9 @@ export async function* churn(options: BenchOptions): AsyncGenerator<Figure> {
   }
   const seconds = (options.warmUpSeconds || options.seconds) / 4;
   const count = (seconds * requestsPerSecond) / requestsPerChurnRound;
-  let failures = 0;
-  const round = (at: number) => churnRound(at % 2 === 0 ? server : client, managementToken).catch(() => failures++);
+  const failures: unknown[] = [];
+  const round = (at: number) =>
+    churnRound(at % 2 === 0 ? server : client, managementToken).catch((error) => failures.push(error));
   for (const moment of ["start", "1/4", "half", "3/4", "end"]) {
     if (moment !== "start") await evenly({ count, seconds }, round);
     for (const [role, agent] of Object.entries({ server, "client agent": client })) {
@@ -31,7 +32,8 @@ export async function* churn(options: BenchOptions): AsyncGenerator<Figure> {
       if (heap !== undefined) yield { name: `churn, ${moment}: heap of the ${role}`, unit: "MiB", value: heap / 2 ** 20 };
     }
   }
-  yield { name: "churn: failed rounds", unit: "count", value: failures };
+  yield { name: "churn: failed rounds", unit: "count", value: failures.length };
+  if (failures.length > 0) throw failures[0];
 }
 
 /** In bytes. Undefined if the agent has no inspector. */

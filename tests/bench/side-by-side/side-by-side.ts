@@ -105,9 +105,10 @@ function measure(
     current = child;
     let said = "";
     let late = false;
-    const secondsMax = family.startsWith("production") || family === "churn"
-      ? productionSecondsMax + options.warmUpSeconds
-      : besidesMax + loadsMax * options.seconds;
+    const secondsMax =
+      family.startsWith("production") || family === "churn"
+        ? productionSecondsMax + options.warmUpSeconds
+        : besidesMax + loadsMax * options.seconds;
     const timer = setTimeout(() => {
       late = true;
       end(child);
