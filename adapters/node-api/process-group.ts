@@ -36,12 +36,14 @@ exec "$@" 3>&-`;
  * Each line of input allows the group $1 some seconds. It is killed when all of them have run out,
  * or $2 seconds after the input has ended. POSIX has no `read` with a time limit, so each line
  * starts a `sleep`, and the second half counts them. `jobs` makes the shell forget finished ones.
+ * It is ready only after the first line, which a stopped parent might otherwise never deliver.
  */
 const watchdogScript = `
 trap '' HUP INT QUIT TERM
+read -r seconds || exit
 echo ready
 {
-  while read -r seconds; do echo 1; { sleep "$seconds"; echo -1; } & jobs >/dev/null; done
+  while :; do echo 1; { sleep "$seconds"; echo -1; } & jobs >/dev/null; read -r seconds || break; done
   kill -TERM "-$1" && sleep "$2"
   echo end
 } | {
