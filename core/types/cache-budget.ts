@@ -34,6 +34,11 @@ export class CacheBudget {
     return bytes;
   }
 
+  /** The most that entries which cannot be evicted should take. */
+  get pinnedBytesMax(): number {
+    return this.bytesMax * (1 - reservedShare);
+  }
+
   start(): void {
     this.#group.add(this);
   }

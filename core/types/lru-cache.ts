@@ -74,14 +74,14 @@ export class LruCache<Key extends string | number, Value> {
   get(key: Key): Value | undefined {
     const link = this.#links.get(key);
     // Without insertions the budget's time stands still, and an entry in use would look idle.
-    if (link?.queue === this.#probation && link.queue.size > (this.#options.probationMax ?? this.size)) this.#budget?.readClock();
+    if (link?.queue === this.#probation && this.#exceedsProbationMax()) this.#budget?.readClock();
     if (link !== undefined) this.#append(this.#unlink(link), link.queue);
     return link?.value;
   }
 
   /** Returns `value`. A replacement does not count as a use. `isProtected` skips probation. */
   set(key: Key, value: Value, valueBytes = 0, isProtected = false): Value {
-    const { entryBytes = 0, bytesMax = Number.POSITIVE_INFINITY, probationMax } = this.#options;
+    const { entryBytes = 0, bytesMax = Number.POSITIVE_INFINITY } = this.#options;
     this.#budget?.readClock();
     const link = this.#links.get(key) ?? this.#add(key, value);
     const queue = isProtected || link.hasReturned ? this.#protected : this.#probation;
@@ -91,7 +91,7 @@ export class LruCache<Key extends string | number, Value> {
     link.bytes = bytes;
     link.value = value;
     this.#lastSet = key;
-    for (let left = expiredAtOnceMax; left > 0 && this.#probation.size > (probationMax ?? this.size); left--) this.#expire();
+    for (let left = expiredAtOnceMax; left > 0 && this.#exceedsProbationMax(); left--) this.#expire();
     while (this.size > this.#sizeMax || this.#bytes > bytesMax) if (!this.evict()) break;
     this.#budget?.trim();
     return value;
@@ -125,6 +125,10 @@ export class LruCache<Key extends string | number, Value> {
     const link = first === undefined || (second !== undefined && second.usedAt < first.usedAt) ? second : first;
     if (link !== undefined) this.#evict(link);
     return link !== undefined;
+  }
+
+  #exceedsProbationMax(): boolean {
+    return this.#probation.size > (this.#options.probationMax ?? Number.POSITIVE_INFINITY);
   }
 
   #add(key: Key, value: Value): Link<Key, Value> {

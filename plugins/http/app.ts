@@ -15,7 +15,7 @@ import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { AgentConfig } from "../../core/config/config.ts";
 import { cancelledResponse, type DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { utf8BinaryString, utf8 } from "../../core/types/bytes.ts";
+import { copyOfText, utf8BinaryString, utf8 } from "../../core/types/bytes.ts";
 import { hasErrorCode } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { escapePath } from "../../core/go/url.ts";
@@ -33,7 +33,6 @@ import { parseQueryString, type QueryValues } from "./query-string.ts";
 import { endpointBlockedReply, emptyReply, errorReply, checkAllowedMethod, textReply, type SharedReply } from "./reply.ts";
 import { type SharedReplyRead, replyWithCurrentIndex } from "./shared.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
-import { copyOfText } from "../../core/types/bytes.ts";
 
 interface Routed {
   readonly kind: "route";

@@ -160,7 +160,7 @@ export class HealthViews {
     const { clock, cacheBudget, limits = limitsDefault } = options;
     this.#options = options;
     // Views with waiters cannot be evicted, so they must leave room for the other caches.
-    this.#bytesMax = Math.min(limits.bytesMax, 0.75 * (cacheBudget?.bytesMax ?? Number.POSITIVE_INFINITY));
+    this.#bytesMax = Math.min(limits.bytesMax, cacheBudget?.pinnedBytesMax ?? Number.POSITIVE_INFINITY);
     cacheBudget?.caches.push(this.#memory);
     this.#sharedResponses = new SharedResponses(cacheBudget);
     this.stale = new StaleViews({
