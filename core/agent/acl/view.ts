@@ -36,10 +36,13 @@ export interface FilteredCatalogsOptions extends CallerFactoryOptions {
   readonly catalog: Catalog;
 }
 
+/** The records from which a reader has the permissions of a view. It holds none of them. */
+type Origin = { queries: readonly QueryOf<"aclToken" | "aclPolicy">[]; version: string };
+
 /** The memory of all views, by permissions and query. */
 interface Shown {
   /** `last` has the last answer's index, the catalog's index then, and the answer's digest. */
-  readonly results: LruCache<string, { readonly last: readonly number[]; readonly policyIds: readonly string[] }>;
+  readonly results: LruCache<string, { readonly last: readonly number[]; readonly origin: Origin }>;
   /** An answer's index is not held below these, until the answer has been made again. */
   readonly floors: LruCache<string, LogIndex>;
 }
@@ -61,9 +64,8 @@ export class FilteredCatalogs {
     this.#options = options;
     this.#views = new LruCache(viewsMax, { budget: options.cacheBudget, entryBytes: 1024, probationMax: 256 });
     const retention = { budget: options.cacheBudget, entryBytes: 256, probationMax: 2048 };
-    const isDeleted = (value: string) => options.catalog.evaluate({ kind: "aclPolicy", by: "id", value }).result === undefined;
     // A waiting reader looks idle, and a hidden change could move a forgotten index.
-    const results: Shown["results"] = new LruCache(shownMax, { ...retention, mayExpire: (one) => one.policyIds.some(isDeleted) });
+    const results: Shown["results"] = new LruCache(shownMax, { ...retention, mayExpire: (one) => this.#hasChanged(one.origin) });
     // Without its floor, an index would stay below that of a reader who waits for it.
     this.#shown = { results, floors: new LruCache(shownMax, { ...retention, onEvicted: (_, key) => results.delete(`${key}`) }) };
   }
@@ -74,17 +76,29 @@ export class FilteredCatalogs {
     const permissions = permissionsKey(caller);
     const view =
       this.#views.get(permissions) ?? new AclFilteredCatalog(`#${++this.#serial}:`, caller, this.#shown, this.#options);
-    this.#views.set(permissions, view);
+    if (this.#hasChanged(view.origin)) {
+      const policies = caller.grants?.policies.map(({ id }) => ({ kind: "aclPolicy", by: "id", value: id }) as const) ?? [];
+      view.origin.queries = [{ kind: "aclToken", id: caller.accessor }, ...policies];
+      view.origin.version = this.#versionOf(view.origin);
+    }
     this.#ofCaller.set(caller, view);
-    return view;
+    return this.#views.set(permissions, view);
+  }
+
+  #hasChanged(origin: Origin): boolean {
+    return this.#versionOf(origin) !== origin.version;
+  }
+
+  #versionOf({ queries }: Origin): string {
+    return queries.map((query) => this.#options.catalog.evaluate(query).result?.modifyIndex).join();
   }
 }
 
 export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
   readonly keyPrefix: string;
   readonly secretMask: string | undefined;
+  readonly origin: Origin = { queries: [], version: "none" };
   readonly #permissionsKey: string;
-  readonly #policyIds: readonly string[];
   readonly #isAnonymous: boolean;
   readonly #authorizer: Authorizer;
   readonly #shown: Shown;
@@ -94,7 +108,6 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
     this.keyPrefix = keyPrefix;
     this.secretMask = caller.authorizer.allows("acl", "write") ? undefined : hiddenSecret;
     this.#permissionsKey = permissionsKey(caller);
-    this.#policyIds = caller.grants?.policies.map(({ id }) => id) ?? [];
     this.#isAnonymous = caller.accessor === anonymousToken.accessor;
     this.#authorizer = caller.authorizer;
     this.#shown = shown;
@@ -227,7 +240,7 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
     if (heldAt > lastIndex) return own;
     // A hidden node can change an answer, by making the beginning of a visible ID ambiguous.
     const index = isHeld && own <= held ? Math.max(held, whole) : own;
-    results.set(key, { last: [index, lastIndex, ...digest], policyIds: this.#policyIds });
+    results.set(key, { last: [index, lastIndex, ...digest], origin: this.origin });
     return index;
   }
 

@@ -13,6 +13,7 @@ interface Entry extends CacheKey {
   loading: Promise<unknown> | undefined;
   /** When the first load began that has not succeeded since. */
   wantedAt: Millis | undefined;
+  isProtected?: boolean;
 }
 
 type Fetched<Value> = { readonly value: Value } & CacheMeta;
@@ -37,12 +38,16 @@ export class MaxAgeCache {
     const entry =
       this.#entries.get(secret, key) ??
       this.#entries.add({ secret, key, loaded: undefined, loading: undefined, wantedAt: undefined });
+    if (staleIfError > 0 && !entry.isProtected) {
+      entry.isProtected = true;
+      if (entry.loaded?.value !== undefined) this.#entries.weigh(entry, sizeOf(entry.loaded.value), true);
+    }
     const young = this.#youngerThan<Value>(maxAge, entry);
     if (young !== undefined) return young;
     const now = this.#clock.monotonic();
     entry.wantedAt ??= now;
     const left = waitMax === undefined ? undefined : Math.max(0, entry.wantedAt + waitMax - now);
-    entry.loading ??= this.#load(entry, load, staleIfError > 0).finally(() => {
+    entry.loading ??= this.#load(entry, load).finally(() => {
       entry.loading = undefined;
     });
     const { loading } = entry;
@@ -68,12 +73,12 @@ export class MaxAgeCache {
     return age < limit ? { value: loaded.value as Value, isHit: true, age } : undefined;
   }
 
-  async #load(entry: Entry, load: () => Promise<unknown>, isProtected: boolean): Promise<unknown> {
+  async #load(entry: Entry, load: () => Promise<unknown>): Promise<unknown> {
     try {
       const value = await load();
       entry.loaded = { value, at: this.#clock.monotonic() };
       entry.wantedAt = undefined;
-      this.#entries.weigh(entry, sizeOf(value), isProtected);
+      this.#entries.weigh(entry, sizeOf(value), entry.isProtected === true && value !== undefined);
       return value;
     } catch (error) {
       // These two are answers and no outages, so the old value must not stand in for them.

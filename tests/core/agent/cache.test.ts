@@ -328,6 +328,26 @@ describe("AgentCache.fetch", () => {
     assert.equal((await cache.fetch("a", options, () => Promise.reject(failure("no-leader")))).value, "old");
   });
 
+  it("AgentCache.fetch keeps a value for staleIfError, also if another caller loaded it", async () => {
+    const { cache, clock } = setUp();
+    await cache.fetch("a", {}, async () => "old");
+    await cache.fetch("a", { staleIfError: hour }, async () => "unused");
+    await cache.fetch("a", { maxAge: 0 }, async () => "old");
+    await clock.advance(10_000);
+    for (let name = 0; name < 200; name++) await cache.fetch(String(name), {}, async () => "other");
+    const failing = () => Promise.reject(failure("no-leader"));
+    assert.equal((await cache.fetch("a", { maxAge: 0, staleIfError: hour }, failing)).value, "old");
+  });
+
+  it("AgentCache.fetch forgets idle missing values, even with staleIfError", async () => {
+    const { cache, clock } = setUp();
+    const fetchMissing = (key: string) => cache.fetch(key, { staleIfError: hour }, async () => undefined);
+    await fetchMissing("a");
+    await clock.advance(10_000);
+    for (let name = 0; name < 200; name++) await fetchMissing(String(name));
+    assert.equal((await fetchMissing("a")).isHit, false);
+  });
+
   it("AgentCache.fetch returns a stale value after waitMax, then immediately until a load succeeds", async () => {
     const { cache, clock } = setUp();
     const loads: ((outcome: string | Promise<string>) => void)[] = [];

@@ -493,6 +493,36 @@ describe("blocking queries under ACLs", () => {
     assert.ok(after < 1.01 * before, `${before} bytes, then ${after}`);
   });
 
+  for (const churn of ["tokens with service identities", "rules of one policy"])
+    it(`the ACL caches stop growing under ever new ${churn}`, async () => {
+      const fixture = fixtureWith("");
+      const bytesAfter = async (from: number, to: number): Promise<number> => {
+        for (let name = from; name < to; name++) {
+          const secret = churn.startsWith("tokens") ? `t${name}` : "t";
+          const identity = { policies: [], serviceIdentities: [{ service: `s${name}`, datacenters: [] }] };
+          fixture.grant(secret, `key_prefix:${name}/:read`, churn.startsWith("tokens") ? identity : {});
+          for (let key = 0; key < 8; key++) await fixture.read(secret, { ...list, prefix: `${key}` } as Query);
+          if (churn.startsWith("tokens")) fixture.apply({ ...revoke, id: `id-${secret}` } as Command);
+          fixture.clock.skip(1000);
+        }
+        return fixture.cacheBudget.bytes;
+      };
+      const [before, after] = [await bytesAfter(100, 400), await bytesAfter(400, 700)];
+      assert.ok(after < 1.01 * before, `${before} bytes, then ${after}`);
+    });
+
+  it("a hidden change does not move an idle ACL-filtered index after a policy with equal rules was deleted", async () => {
+    const fixture = fixtureWith("key_prefix:a/:read");
+    fixture.grant("old", "key_prefix:a/:read");
+    const { index } = (await fixture.read("old", list)).meta;
+    fixture.apply({ kind: "aclDelete", table: "policies", id: "old" }, set("a/2"), deleteTree("a/2"));
+    assert.equal((await fixture.read("t", list)).meta.index, index);
+    await fixture.clock.advance(10_000);
+    for (let name = 0; name < 2100; name++) await fixture.read("t", { ...list, prefix: `b/${name}` } as Query);
+    fixture.apply(set("b/hidden"));
+    assert.equal((await fixture.read("t", list)).meta.index, index);
+  });
+
   it("an ACL-filtered index passes that of a reader from another server, even if caches are evicted meanwhile", async () => {
     const fixture = fixtureWith("key_prefix:a/:read");
     const { catalog, clock, cacheBudget } = fixture;
