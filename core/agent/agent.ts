@@ -68,6 +68,7 @@ import { Server } from "./server/server.ts";
 import { AgentTokens } from "./tokens.ts";
 import { effectiveNodeMeta } from "../config/config.ts";
 import { proconsulVersion } from "../version.ts";
+import { decodedServiceTags } from "../endpoints/wire/service-list.ts";
 import { CacheBudget } from "../types/cache-budget.ts";
 
 export interface AgentDependencies {
@@ -231,6 +232,7 @@ export class Agent implements AgentApi {
   async start(): Promise<void> {
     for (const warning of this.#config.warnings) this.#logger.log("warn", warning);
     try {
+      this.cacheBudget.caches.push(decodedServiceTags);
       this.cacheBudget.start();
       await this.tokens.load();
       if (this.#dependencies.network) this.#warnAboutSecurity();

@@ -149,9 +149,9 @@ export class Catalog {
     return this.#tables.changes.removalLog;
   }
 
-  /** How many lists were evaluated for readers of any permissions, since the last restore. */
-  get sharedEvaluations(): number {
-    return this.#tables.sharedRows.evaluations;
+  /** The lists that were evaluated for readers of any permissions. A restore replaces them. */
+  get sharedRows(): Tables["sharedRows"] {
+    return this.#tables.sharedRows;
   }
 
   /** The lock-delays that have not ended. A snapshot or a restore replaces this object. */

@@ -2,6 +2,7 @@
 import { setImmediate } from "node:timers/promises";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { Query } from "../../core/catalog/model/queries.ts";
+import { decodedServiceTags } from "../../core/endpoints/wire/service-list.ts";
 import { createAgent } from "../support/embedded.ts";
 import { Fixture } from "../core/agent/acl/fixture.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -69,5 +70,20 @@ describe("entries of caches", () => {
     assert.deepEqual([await read("web"), await read("web"), await read("db")], ["MISS", "HIT", "MISS"]);
     budget?.trim(0);
     assert.equal(await read("web"), "MISS");
+  });
+
+  it("the cache budget counts the decoded list of services, and evicts it", async () => {
+    let budget: AgentApi["cacheBudget"];
+    const setup = ({ agent }: { readonly agent: AgentApi }): void => {
+      budget = agent.cacheBudget;
+    };
+    await using server = await createAgent({ config: { node_name: "a" }, plugins: [{ name: "budget", setup }] });
+    await using client = await createAgent({ config: { node_name: "b", server: false, retry_join: [server.joinAddress] } });
+    const body = JSON.stringify({ Node: "n", Address: "10.0.0.1", Service: { Service: "web" } });
+    await server.fetch("/v1/catalog/register", { method: "PUT", body });
+    await (await client.fetch("/v1/catalog/services")).text();
+    assert.notEqual(decodedServiceTags.get("web"), undefined);
+    budget?.trim(0, () => false);
+    assert.equal(decodedServiceTags.size, 0);
   });
 });

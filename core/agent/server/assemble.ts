@@ -92,6 +92,12 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
   const requests = new PeerRequests(peers);
 
   const catalog = new Catalog();
+  cacheBudget.caches.push({
+    get bytes() {
+      return catalog.sharedRows.lists.bytes;
+    },
+    evict: (isPinned) => catalog.sharedRows.lists.evict(isPinned),
+  });
   const storeMetrics = new RequestAndApplyMetrics(metrics, cacheBudget);
   const state = new StateMachine({ catalog, clock, metrics: storeMetrics });
   // The budget limits the Raft log, and leaves that log out of its figures.

@@ -9,19 +9,21 @@ import type { Steps } from "../../types/steps.ts";
 
 /** The watchers of a list are answered one after the other, so few lists are needed at a time. */
 const listsMax = 16;
+/** A joined row only refers to records, which the catalog counts. */
+const bytesPerRow = 128;
 
 export class UnfilteredListCache {
   /** How many lists were evaluated. */
   evaluations = 0;
-  readonly #lists = new LruCache<string, { readonly index: LogIndex; readonly rows: readonly unknown[] }>(listsMax);
+  readonly lists = new LruCache<string, { readonly index: LogIndex; readonly rows: readonly unknown[] }>(listsMax);
 
   /** `index` must change whenever the rows of `key` do. `evaluate` must not depend on a reader. */
   *of<Row>(key: string, index: LogIndex, evaluate: () => Steps<readonly Row[]>): Steps<readonly Row[]> {
-    const known = this.#lists.get(key);
+    const known = this.lists.get(key);
     if (known?.index === index) return known.rows as readonly Row[];
     this.evaluations++;
     const rows = yield* evaluate();
-    this.#lists.set(key, { index, rows });
+    this.lists.set(key, { index, rows }, rows.length * bytesPerRow);
     return rows;
   }
 }

@@ -7,6 +7,7 @@ import type { ResultItemOf } from "../../catalog/model/queries.ts";
 import { Fields, textsOf } from "../../codec/fields.ts";
 import { LazyDecodedMap, decode, type Encodable, Encoded, encode, encodeAll, type Value } from "../../codec/msgpack.ts";
 import { type Bytes, compareAsUtf8, equalBytes } from "../../types/bytes.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import { markMemoizable, memoizeByRow } from "../../catalog/model/memoize-by-row.ts";
 
 type Entry = ResultItemOf<"services">;
@@ -16,19 +17,17 @@ export const encodeServiceTagsEntry: (entry: Entry) => readonly Encodable[] = me
   new Encoded([encodeAll(service, tags)]),
 ]);
 
+const servicesMax = 16_384;
+const limits = { bytesMax: 16 * 1024 * 1024, entryBytes: 512 };
 /** An entry is used only for the same bytes, so it does not matter whose reply it came from. */
-const decoded = new Map<string, { readonly bytes: Bytes; readonly entry: Entry }>();
-let decodedBytes = 0;
-/** All entries are forgotten beyond this. That is enough for about 100,000 instances. */
-const decodedBytesMax = 4 * 1024 * 1024;
-const overheadBytes = 64;
+export const decodedServiceTags = new LruCache<string, { readonly bytes: Bytes; readonly entry: Entry }>(servicesMax, limits);
 
 /** Returns the entries in the order of the wire, with sorted tags. Throws `Malformed`. */
 export function decodeServiceTagsMap(value: Value): readonly Entry[] {
   const { map } = new Fields(value);
   const entries: Entry[] = [];
   (map instanceof LazyDecodedMap ? map : (decode(encode(map)) as LazyDecodedMap)).forEachEncoded((bytes, service) => {
-    const known = decoded.get(service);
+    const known = decodedServiceTags.get(service);
     entries.push(known !== undefined && equalBytes(known.bytes, bytes) ? known.entry : decodeEntry(service, bytes));
   });
   return entries;
@@ -36,12 +35,7 @@ export function decodeServiceTagsMap(value: Value): readonly Entry[] {
 
 function decodeEntry(service: string, bytes: Bytes): Entry {
   const entry = { service, tags: [...textsOf(decode(bytes), "Services")].sort(compareAsUtf8) };
-  const replaced = decoded.get(service);
-  decodedBytes += bytes.length + (replaced === undefined ? service.length + overheadBytes : -replaced.bytes.length);
-  if (decodedBytes <= decodedBytesMax) decoded.set(service, { bytes: new Uint8Array(bytes), entry: markMemoizable(entry) });
-  else {
-    decoded.clear();
-    decodedBytes = 0;
-  }
+  // The tags are kept three times: as bytes, as strings and as JSON.
+  decodedServiceTags.set(service, { bytes: new Uint8Array(bytes), entry: markMemoizable(entry) }, 3 * bytes.length);
   return entry;
 }

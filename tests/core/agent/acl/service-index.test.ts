@@ -58,11 +58,11 @@ describe("Health.ServiceIndex with an ACL-filtered subscription", () => {
   for (const isStuck of [false, true])
     it(`Health.ServiceIndex gives a ${isStuck ? "stalled" : "reading"} subscriber its last visible index without a query`, async () => {
       const { fixture, indexAfter } = await subscribed({ isStuck });
-      const evaluations = fixture.catalog.sharedEvaluations;
+      const evaluations = fixture.catalog.sharedRows.evaluations;
       assert.equal(await indexAfter(register("open", { port: 81 })), fixture.catalog.lastIndex);
       const removal: Command = { kind: "deregister", node: "open", serviceId: "web", checkId: "", now: 0 };
       assert.equal(await indexAfter(removal), fixture.catalog.lastIndex);
-      assert.equal(fixture.catalog.sharedEvaluations, evaluations);
+      assert.equal(fixture.catalog.sharedRows.evaluations, evaluations);
     });
 
   it("Health.ServiceIndex is unchanged when an instance hidden by ACLs changes", async () => {

@@ -68,10 +68,10 @@ for (const [size, instances] of [
         const { index } = await watchers.until(watchers.read("t0", query));
         const waiting = Promise.all(tokens.map((token) => watchers.read(token, query, index)));
         while (fixture.shared.counts.waiters < tokens.length) await watchers.until(settle());
-        const before = { evaluations: fixture.catalog.sharedEvaluations, renderCount: watchers.renderCount };
+        const before = { evaluations: fixture.catalog.sharedRows.evaluations, renderCount: watchers.renderCount };
         fixture.apply(instance("open", "web", "new", ["news"]));
         for (const { text } of await watchers.until(waiting)) assert.ok(text.includes("news") && !/hidden|"db"/.test(text));
-        assert.equal(fixture.catalog.sharedEvaluations - before.evaluations, 1);
+        assert.equal(fixture.catalog.sharedRows.evaluations - before.evaluations, 1);
         assert.equal(watchers.renderCount - before.renderCount, 1);
       });
 
