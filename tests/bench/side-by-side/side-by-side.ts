@@ -9,6 +9,7 @@
  * error.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
+import { on } from "node:events";
 import { writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -65,12 +66,12 @@ interface Subject {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-let current: ChildProcess | undefined;
+const running = new Set<ChildProcess>();
 let interrupted = false;
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
   process.once(signal, () => {
     interrupted = true;
-    if (current !== undefined) end(current);
+    for (const measurement of running) end(measurement);
   });
 }
 
@@ -86,43 +87,51 @@ function end(measurement: ChildProcess): void {
   }
 }
 
-/** Resolves with the reason if the measurement failed, otherwise with undefined. */
-function measure(
+/**
+ * Yields before and after the warm-up of a family that has one, and the measurement then waits for
+ * the next call. Returns the reason if the measurement failed.
+ */
+async function* measure(
   family: FamilyName,
   subject: Subject,
   options: Omit<BenchOptions, "command">,
   take: (figure: Figure) => void,
-): Promise<string | undefined> {
+): AsyncGenerator<void, string | undefined> {
   const program = join(dirname(fileURLToPath(import.meta.url)), "measure.mjs");
-  return new Promise((resolve) => {
-    const child = spawn(process.execPath, [program, family, JSON.stringify({ ...options, command: subject.command })], {
-      stdio: ["ignore", "ignore", "pipe", "ipc"],
-      env: { ...process.env, ...subject.environment, CONSUL_AS_BUILT: "1" },
-      // The measurement gets its own process group. So its load generator ends together with it,
-      // and Ctrl-C reaches it only through this process.
-      detached: true,
-    });
-    current = child;
-    let said = "";
-    let late = false;
-    const secondsMax =
-      family.startsWith("production") || family === "churn"
-        ? productionSecondsMax + options.warmUpSeconds
-        : besidesMax + loadsMax * options.seconds;
-    const timer = setTimeout(() => {
-      late = true;
-      end(child);
-    }, secondsMax * 1000);
-    child.on("message", (figure) => take(figure as Figure));
-    child.stderr?.on("data", (chunk) => (said += chunk));
-    child.once("error", (error) => (said += error.message));
-    child.once("close", (code) => {
-      clearTimeout(timer);
-      current = undefined;
-      if (late) resolve(`it did not end within ${secondsMax} s`);
-      else resolve(code === 0 ? undefined : said.trim() || `it ended with code ${code}`);
-    });
+  const child = spawn(process.execPath, [program, family, JSON.stringify({ ...options, command: subject.command })], {
+    stdio: ["ignore", "ignore", "pipe", "ipc"],
+    env: { ...process.env, ...subject.environment, CONSUL_AS_BUILT: "1" },
+    // The measurement gets its own process group. So its load generator ends together with it,
+    // and Ctrl-C reaches it only through this process.
+    detached: true,
   });
+  running.add(child);
+  let said = "";
+  let late = false;
+  const secondsMax =
+    family.startsWith("production") || family === "churn"
+      ? productionSecondsMax + options.warmUpSeconds
+      : besidesMax + loadsMax * options.seconds;
+  const timer = setTimeout(() => {
+    late = true;
+    end(child);
+  }, secondsMax * 1000);
+  child.stderr?.on("data", (chunk) => (said += chunk));
+  child.once("error", (error) => (said += error.message));
+  const closed = new Promise<number | null>((resolve) => child.once("close", resolve));
+  for await (const [message] of on(child, "message", { close: ["close"] })) {
+    if (message !== "waiting") take(message as Figure);
+    else {
+      yield;
+      // If the process has ended meanwhile, its exit code reports that.
+      child.send("continue", () => {});
+    }
+  }
+  const code = await closed;
+  clearTimeout(timer);
+  running.delete(child);
+  if (late) return `it did not end within ${secondsMax} s`;
+  return code === 0 ? undefined : said.trim() || `it ended with code ${code}`;
 }
 
 function refuse(reason: string): never {
@@ -143,6 +152,7 @@ function options() {
       plot: text,
       consul: text,
       "warm-up": text,
+      "warm-up-together": { type: "boolean" } as const,
     };
     return parseArgs({ options }).values;
   } catch (error) {
@@ -201,8 +211,14 @@ function consulSubject(path: string | undefined): Subject {
   return { name: peerName, command, environment: { CONSUL_RUNTIME: "", ...(hasGrpcTls && { TEST_GRPC_TLS_PORT: "1" }) } };
 }
 
-/** `prefix` begins the names of the figures. */
-function measurementsOf(family: FamilyName): { family: FamilyName; scale: number; prefix: string }[] {
+interface Measurement {
+  readonly family: FamilyName;
+  readonly scale: number;
+  /** Begins the names of the figures. */
+  readonly prefix: string;
+}
+
+function measurementsOf(family: FamilyName): Measurement[] {
   if (![...scaled, "scale"].includes(family)) return [{ family, scale: 1, prefix: "" }];
   return (family === "scale" ? (scales ?? [1]) : productionScales).map((scale) => ({
     family,
@@ -213,18 +229,28 @@ function measurementsOf(family: FamilyName): { family: FamilyName; scale: number
 
 const figures = new Figures();
 let failures = 0;
+
+async function* measureAndReport(round: number, { family, scale, prefix }: Measurement, subject: Subject): AsyncGenerator<void> {
+  if (interrupted || (family === "scale" && subject.name === peerName)) return;
+  console.error(`round ${round} of ${rounds}: ${family}, ${prefix}${subject.name}`);
+  const take = (figure: Figure): void => figures.add(subject.name, { ...figure, name: prefix + figure.name });
+  const failure = yield* measure(family, subject, { seconds, scale, seed, warmUpSeconds }, take);
+  if (failure === undefined || interrupted) return;
+  failures++;
+  console.error(`FAILED ${family}, ${prefix}${subject.name}: ${failure}`);
+}
+
 for (let round = 1; round <= rounds; round++) {
-  for (const { family, scale, prefix } of measured.flatMap(measurementsOf)) {
-    for (const subject of subjects) {
-      if (interrupted) break;
-      if (family === "scale" && subject.name === peerName) continue;
-      console.error(`round ${round} of ${rounds}: ${family}, ${prefix}${subject.name}`);
-      const take = (figure: Figure): void => figures.add(subject.name, { ...figure, name: prefix + figure.name });
-      const failure = await measure(family, subject, { seconds, scale, seed, warmUpSeconds }, take);
-      if (failure === undefined || interrupted) continue;
-      failures++;
-      console.error(`FAILED ${family}, ${prefix}${subject.name}: ${failure}`);
+  // Each round begins with another subject, so that none always has idle clusters beside it.
+  const first = (round - 1) % subjects.length;
+  const order = [...subjects.slice(first), ...subjects.slice(0, first)];
+  for (const measurement of measured.flatMap(measurementsOf)) {
+    const all = order.map((subject) => measureAndReport(round, measurement, subject));
+    if (given["warm-up-together"]) {
+      for (const one of all) await one.next();
+      await Promise.all(all.map((one) => one.next()));
     }
+    for (const one of all) while (!(await one.next()).done);
   }
 }
 const names = subjects.map(({ name }) => name);

@@ -13,7 +13,7 @@ import { type Catalog, inventCatalog, type Service, seeded } from "./catalog.ts"
 import { type Deployment, deploy, fill, raftOf, type Variant } from "./deployment.ts";
 import { call, must } from "./http.ts";
 import { figure, Meter, peakOf, probeStalls, spread, sum } from "./meters.ts";
-import { becomes, evenly, inParallel } from "./pace.ts";
+import { becomes, evenly, inParallel, waitForTurn } from "./pace.ts";
 import { recovery } from "./recovery.ts";
 import { Traffic } from "./traffic.ts";
 import { Watchers } from "./watchers.ts";
@@ -31,6 +31,7 @@ export async function* productionCluster({ command, scale, seed, warmUpSeconds }
   let traffic = new Traffic(deployment, catalog, random);
   yield* underLoad(deployment, catalog, traffic, scale);
   if (warmUpSeconds > 0) {
+    await waitForTurn();
     const watchers = new Watchers(traffic);
     await watchers.start(deployment, catalog.services, watchersAt(scale));
     await sendMixedLoad(traffic, warmUpSeconds);
@@ -40,6 +41,7 @@ export async function* productionCluster({ command, scale, seed, warmUpSeconds }
     await inParallel({ width: 8, count: nodes.length }, (at) =>
       must(servers[0], "PUT", "/v1/catalog/deregister", { Node: nodes[at]?.Node }),
     );
+    await waitForTurn();
     // The same seed gives the same sizes and popularity, so the two states can be compared.
     const again = seeded(seed);
     catalog = inventCatalog(again, scale, "w");

@@ -1,4 +1,5 @@
 /** The ways in which the workload spreads its jobs over time. */
+import { once } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 
 type Job = (at: number) => Promise<unknown>;
@@ -36,4 +37,10 @@ export async function becomes(holds: () => boolean | Promise<boolean>, secondsMa
 
 export async function waitFor(what: string, holds: () => Promise<boolean>, secondsMax = 180): Promise<void> {
   if (!(await becomes(holds, secondsMax))) throw new Error(`waited ${secondsMax} s for ${what}`);
+}
+
+/** Resolves when side-by-side.ts lets this measurement continue. Others may run until then. */
+export async function waitForTurn(): Promise<void> {
+  process.send?.("waiting");
+  await once(process, "message");
 }
