@@ -19,18 +19,10 @@ export interface BoundPorts {
 /** The tags of a server, in the LAN or the WAN pool. Other agents find servers by them. */
 export function serverTags(config: AgentConfig, nodeId: string, pool: "lan" | "wan", ports: BoundPorts): StringMap {
   return {
+    ...clientTags(config, nodeId),
     role: "consul",
-    dc: config.datacenter,
-    segment: "",
-    id: nodeId,
-    vsn: String(config.protocol),
-    vsn_min: "2",
-    vsn_max: "3",
     raft_vsn: "3",
-    build: `${config.reportedVersion}:`,
-    proconsul: proconsulVersion,
     port: String(ports.server),
-    acls: config.acl.isEnabled ? "1" : "0",
     ft_fs: "1",
     ft_si: "1",
     ...(pool === "lan" ? { wan_join_port: String(ports.serfWan) } : {}),
