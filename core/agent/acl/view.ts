@@ -65,7 +65,10 @@ export class FilteredCatalogs {
     this.#views = new LruCache(viewsMax, { budget: options.cacheBudget, entryBytes: 1024, probationMax: 256 });
     const retention = { budget: options.cacheBudget, entryBytes: 256, probationMax: 2048 };
     // A waiting reader looks idle, and a hidden change could move a forgotten index.
-    const results: Shown["results"] = new LruCache(shownMax, { ...retention, mayExpire: (one) => this.#hasChanged(one.origin) });
+    const results: Shown["results"] = new LruCache(shownMax, {
+      ...retention,
+      mayExpire: ({ origin }) => this.#versionOf(origin) !== origin.version,
+    });
     // Without its floor, an index would stay below that of a reader who waits for it.
     this.#shown = { results, floors: new LruCache(shownMax, { ...retention, onEvicted: (_, key) => results.delete(`${key}`) }) };
   }
@@ -76,17 +79,13 @@ export class FilteredCatalogs {
     const permissions = permissionsKey(caller);
     const view =
       this.#views.get(permissions) ?? new AclFilteredCatalog(`#${++this.#serial}:`, caller, this.#shown, this.#options);
-    if (this.#hasChanged(view.origin)) {
+    if (this.#versionOf(view.origin) !== view.origin.version) {
       const policies = caller.grants?.policies.map(({ id }) => ({ kind: "aclPolicy", by: "id", value: id }) as const) ?? [];
       view.origin.queries = [{ kind: "aclToken", id: caller.accessor }, ...policies];
       view.origin.version = this.#versionOf(view.origin);
     }
     this.#ofCaller.set(caller, view);
     return this.#views.set(permissions, view);
-  }
-
-  #hasChanged(origin: Origin): boolean {
-    return this.#versionOf(origin) !== origin.version;
   }
 
   #versionOf({ queries }: Origin): string {

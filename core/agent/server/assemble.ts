@@ -122,11 +122,8 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
 }
 
 /** Reads and writes of the catalog: `store` checks no ACLs, `aclStore` in front of it does. */
-function createStores(
-  { runtime, config, currentConfig, denials, cacheBudget }: RoleOptions,
-  logger: Logger,
-  consensus: Consensus,
-) {
+function createStores(options: RoleOptions, logger: Logger, consensus: Consensus) {
+  const { runtime, config, currentConfig, denials, cacheBudget } = options;
   const { clock, crypto, metrics, random, alarms } = runtime;
   const { catalog, raft, budget, requests, datacenters, storeMetrics } = consensus;
   const queryCache = createQueryCache({ config, catalog, clock, random, raft, cacheBudget, metrics: storeMetrics });
