@@ -61,15 +61,8 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
 }
 
 /** The node as a registration describes it. */
-export function nodeFromRegistration({
-  id,
-  node,
-  address,
-  datacenter,
-  taggedAddresses,
-  nodeMeta,
-  locality,
-}: RegisterCommand): NodeFields {
+export function nodeFromRegistration(command: RegisterCommand): NodeFields {
+  const { id, node, address, datacenter, taggedAddresses, nodeMeta, locality } = command;
   return { id, node, address, datacenter, taggedAddresses, meta: nodeMeta, ...(locality && { locality }) };
 }
 
