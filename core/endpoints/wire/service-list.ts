@@ -17,8 +17,8 @@ export const encodeServiceTagsEntry: (entry: Entry) => readonly Encodable[] = me
   new Encoded([encodeAll(service, tags)]),
 ]);
 
-const servicesMax = 16_384;
-const limits = { bytesMax: 16 * 1024 * 1024, entryBytes: 512 };
+const servicesMax = 32_768;
+const limits = { bytesMax: 24 * 1024 * 1024, entryBytes: 512 };
 /** An entry is used only for the same bytes, so it does not matter whose reply it came from. */
 export const decodedServiceTags = new LruCache<string, { readonly bytes: Bytes; readonly entry: Entry }>(servicesMax, limits);
 

@@ -26,7 +26,7 @@ describe("a received list of services", () => {
 
   it("decodeServiceTagsMap evicts cached entries beyond its size limit", () => {
     const [before] = entriesOf({ db: ["v1"] });
-    for (let at = 0; at < 6; at++) entriesOf({ [`large-${at}`]: ["x".repeat(1024 * 1024)] });
+    for (let at = 0; at < 9; at++) entriesOf({ [`large-${at}`]: ["x".repeat(1024 * 1024)] });
     assert.notEqual(entriesOf({ db: ["v1"] })[0], before);
   });
 });
