@@ -219,12 +219,15 @@ export class AclStore implements StoreApi {
     const cancel = new CancelSource();
     const end = abortWith(given, cancel);
     const unwatch = this.#resolver.watch(caller, end);
+    const { origin } = this.#views.of(caller);
+    origin.waiters++;
     try {
       return await this.#store.readShared(request, { minIndex, wait, cancel });
     } catch (error) {
       if (cancel.aborted && given?.aborted !== true) return undefined;
       throw error;
     } finally {
+      origin.waiters--;
       unwatch();
       end();
     }

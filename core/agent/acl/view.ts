@@ -36,13 +36,13 @@ export interface FilteredCatalogsOptions extends CallerFactoryOptions {
   readonly catalog: Catalog;
 }
 
-/** The records from which a reader has the permissions of a view. It holds none of them. */
-type Origin = { queries: readonly QueryOf<"aclToken" | "aclPolicy">[]; version: string };
+/** The records that give one reader a view's permissions, and how many of its readers wait. */
+type Origin = { queries: readonly QueryOf<"aclToken" | "aclPolicy" | "aclRole">[]; version: string; waiters: number };
 
 /** The memory of all views, by permissions and query. */
 interface Shown {
   /** `last` has the last answer's index, the catalog's index then, and the answer's digest. */
-  readonly results: LruCache<string, { readonly last: readonly number[]; readonly origin: Origin }>;
+  readonly results: LruCache<string, { readonly last: readonly number[]; origin: Origin }>;
   /** An answer's index is not held below these, until the answer has been made again. */
   readonly floors: LruCache<string, LogIndex>;
 }
@@ -67,7 +67,7 @@ export class FilteredCatalogs {
     // A waiting reader looks idle, and a hidden change could move a forgotten index.
     const results: Shown["results"] = new LruCache(shownMax, {
       ...retention,
-      mayExpire: ({ origin }) => this.#versionOf(origin) !== origin.version,
+      mayExpire: ({ origin }) => origin.waiters === 0 && this.#versionOf(origin) !== origin.version,
     });
     // Without its floor, an index would stay below that of a reader who waits for it.
     this.#shown = { results, floors: new LruCache(shownMax, { ...retention, onEvicted: (_, key) => results.delete(`${key}`) }) };
@@ -81,7 +81,8 @@ export class FilteredCatalogs {
       this.#views.get(permissions) ?? new AclFilteredCatalog(`#${++this.#serial}:`, caller, this.#shown, this.#options);
     if (this.#versionOf(view.origin) !== view.origin.version) {
       const policies = caller.grants?.policies.map(({ id }) => ({ kind: "aclPolicy", by: "id", value: id }) as const) ?? [];
-      view.origin.queries = [{ kind: "aclToken", id: caller.accessor }, ...policies];
+      const roles = caller.grants?.roles.map(({ id }) => ({ kind: "aclRole", by: "id", value: id }) as const) ?? [];
+      view.origin.queries = [{ kind: "aclToken", id: caller.accessor }, ...policies, ...roles];
       view.origin.version = this.#versionOf(view.origin);
     }
     this.#ofCaller.set(caller, view);
@@ -96,7 +97,7 @@ export class FilteredCatalogs {
 export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
   readonly keyPrefix: string;
   readonly secretMask: string | undefined;
-  readonly origin: Origin = { queries: [], version: "none" };
+  readonly origin: Origin = { queries: [], version: "none", waiters: 0 };
   readonly #permissionsKey: string;
   readonly #isAnonymous: boolean;
   readonly #authorizer: Authorizer;
@@ -231,7 +232,9 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
     const { digest } = resultFilter;
     const floor = floors.get(key) ?? 0;
     if (floor <= lastIndex) floors.delete(key);
-    const [held = -1, heldAt = 0, ...heldDigest] = results.get(key)?.last ?? [];
+    const shown = results.get(key);
+    if (shown !== undefined) shown.origin = this.origin;
+    const [held = -1, heldAt = 0, ...heldDigest] = shown?.last ?? [];
     const isHeld = held >= floor;
     if (isHeld && digest.every((number, at) => Object.is(number, heldDigest[at]))) return held;
     const own = Math.max(resultFilter.latest, resultFilter.indexMin, departed() ?? whole);
