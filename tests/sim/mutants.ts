@@ -329,13 +329,6 @@ export const diskMutations: readonly Mutation[] = [
     { profile: "brittle" },
   ),
   one(
-    "look for later records only behind the damaged place",
-    "adapters/shared/wal.ts",
-    "for (let later = at; later",
-    "for (let later = at + alignment; later",
-    { profile: "brittle", rare: 500 },
-  ),
-  one(
     "believe a record without its checksum",
     "adapters/shared/wal.ts",
     "if (crc32(written) !== payloadCheck) return undefined;",

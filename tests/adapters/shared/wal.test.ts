@@ -60,6 +60,13 @@ describe("the WAL format", () => {
     assert.deepEqual([scanned.kind, scanned.kind === "corrupt" && scanned.at], ["corrupt", begin]);
   });
 
+  it("WAL scanSegment reports a later record in the place of the next one as corrupt, even if it is torn", () => {
+    const later = encodeRecord(encodeBatch({ entries: [] }), header.firstSequence + 1, begin, header);
+    const recordHeaderBytes = 32;
+    for (const written of [later, later.subarray(0, recordHeaderBytes)])
+      assert.equal(scanSegment(concat([encodeSegmentHeader(header), written, new Uint8Array(200)]), header).kind, "corrupt");
+  });
+
   it("WAL scanSegment reports a torn record as torn even if its payload looks like records", () => {
     const decoy = encodeRecord(encodeBatch({ entries: [] }), header.firstSequence + 5, begin, {
       ...header,
