@@ -15,7 +15,7 @@ const bytesPerRow = 128;
 export class UnfilteredListCache {
   /** How many lists were evaluated. */
   evaluations = 0;
-  readonly lists = new LruCache<string, { readonly index: LogIndex; readonly rows: readonly unknown[] }>(listsMax);
+  readonly lists: LruCache<string, { readonly index: LogIndex; readonly rows: readonly unknown[] }> = new LruCache(listsMax);
 
   /** `index` must change whenever the rows of `key` do. `evaluate` must not depend on a reader. */
   *of<Row>(key: string, index: LogIndex, evaluate: () => Steps<readonly Row[]>): Steps<readonly Row[]> {
