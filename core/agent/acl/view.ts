@@ -233,7 +233,7 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
     const floor = floors.get(key) ?? 0;
     if (floor <= lastIndex) floors.delete(key);
     const shown = results.get(key);
-    if (shown !== undefined) shown.origin = this.origin;
+    if (shown?.origin.waiters === 0) shown.origin = this.origin;
     const [held = -1, heldAt = 0, ...heldDigest] = shown?.last ?? [];
     const isHeld = held >= floor;
     if (isHeld && digest.every((number, at) => Object.is(number, heldDigest[at]))) return held;

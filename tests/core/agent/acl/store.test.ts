@@ -540,6 +540,29 @@ describe("blocking queries under ACLs", () => {
     assert.equal((await waiting).meta.index, index);
   });
 
+  it("a hidden change does not wake a blocking query after its view was evicted and a deleted token made it again", async () => {
+    const fixture = fixtureWith("key_prefix:a/:read");
+    fixture.grant("other", "key_prefix:b/:read");
+    await fixture.read("t", list);
+    fixture.apply(set("a/2"), deleteTree("a/2"));
+    const { index } = (await fixture.read("t", list)).meta;
+    const waiting = fixture.read("t", list, index);
+    await fixture.clock.advance(1);
+    fixture.clock.skip(10_000);
+    for (let name = 0; name < 300; name++) {
+      fixture.grant(`t${name}`, `key_prefix:${name}/:read`);
+      await fixture.read(`t${name}`, list);
+    }
+    fixture.grant("twin", "key_prefix:a/:read");
+    await fixture.read("twin", list);
+    fixture.apply({ ...revoke, id: "id-twin" } as Command);
+    fixture.clock.skip(10_000);
+    for (let name = 0; name < 2400; name++) await fixture.read("other", { ...list, prefix: `c/${name}` } as Query);
+    fixture.apply(set("b/hidden"));
+    await fixture.clock.advance(1);
+    assert.equal((await waiting).meta.index, index);
+  });
+
   it("an ACL-filtered index passes that of a reader from another server, even if caches are evicted meanwhile", async () => {
     const fixture = fixtureWith("key_prefix:a/:read");
     const { catalog, clock, cacheBudget } = fixture;
