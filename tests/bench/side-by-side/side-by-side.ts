@@ -9,11 +9,12 @@
  * error.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
-import { on } from "node:events";
+import { on, once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { messageOf } from "../../../core/types/errors.ts";
 import { findPeer } from "../../support/peer.ts";
 import { type Figure, Figures } from "./figures.ts";
 import type { BenchOptions } from "./options.ts";
@@ -105,6 +106,8 @@ async function* measure(
     // and Ctrl-C reaches it only through this process.
     detached: true,
   });
+  const error = await once(child, "spawn").then(() => undefined, messageOf);
+  if (error !== undefined) return error;
   running.add(child);
   let said = "";
   let late = false;
@@ -112,17 +115,20 @@ async function* measure(
     family.startsWith("production") || family === "churn"
       ? productionSecondsMax + options.warmUpSeconds
       : besidesMax + loadsMax * options.seconds;
-  const timer = setTimeout(() => {
+  const endLate = (): void => {
     late = true;
     end(child);
-  }, secondsMax * 1000);
+  };
+  let timer = setTimeout(endLate, secondsMax * 1000);
   child.stderr?.on("data", (chunk) => (said += chunk));
-  child.once("error", (error) => (said += error.message));
   const closed = new Promise<number | null>((resolve) => child.once("close", resolve));
   for await (const [message] of on(child, "message", { close: ["close"] })) {
     if (message !== "waiting") take(message as Figure);
     else {
+      // Another subject's time must not count against this one.
+      clearTimeout(timer);
       yield;
+      timer = setTimeout(endLate, secondsMax * 1000);
       // If the process has ended meanwhile, its exit code reports that.
       child.send("continue", () => {});
     }
