@@ -1,5 +1,5 @@
 /**
- * Answers that an agent keeps in memory, for callers that accept an old one (docs/guides/cache.md).
+ * Answers that an agent caches, for callers that accept an old one (docs/reference/cache.md).
  */
 import type { QueryResults, QueryKind, QueryOf } from "../catalog/model/queries.ts";
 import type { Millis } from "../types/ids.ts";

@@ -129,7 +129,7 @@ export const itemizedTreeDeleteMax: KvTreeLimits = { rows: 1000, bytes: 2 * 1024
 /** Old changes, and old versions, that one entry forgets after their limit was lowered. */
 export const historyPrunedPerLogEntryMax = 10_000;
 /**
- * The agent's cache keeps so many watched answers, and as many fetched ones (docs/guides/cache.md).
+ * The cache keeps so many watched answers, and as many fetched ones (docs/reference/cache.md).
  */
 export const cacheEntriesMax = 2048;
 export const cacheBytesMax = 64 * 1024 * 1024;

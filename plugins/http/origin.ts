@@ -6,7 +6,7 @@
  *   it sends a write to the agent's address, without seeing the answer      ─► the rule for Origin
  *
  * Both rules rest on headers that a page can neither forge nor remove. Other programs can say any
- * Host and Origin, so refusing them would protect nothing. docs/guides/origins.md has the whole
+ * Host and Origin, so refusing them would protect nothing. docs/reference/trust.md has the whole
  * table.
  */
 import type { AgentConfig } from "../../core/config/config.ts";

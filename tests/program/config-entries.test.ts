@@ -1,11 +1,12 @@
 /** Types the examples of docs/guides/config-entries.md. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { RunningAgent, root, temporaryFolder } from "../support/program.ts";
+import { Page } from "../support/listings.ts";
+import { RunningAgent, temporaryFolder } from "../support/program.ts";
 
-const guide = readFileSync(join(root, "docs/guides/config-entries.md"), "utf8");
-const [entry = "", bootstrap = ""] = [...guide.matchAll(/```hcl\n(.*?)```/gs)].map((match) => match[1]);
+const guide = new Page("docs/guides/config-entries.md");
+const [entry, bootstrap] = [guide.take("web.hcl"), guide.take("config_entries")];
 
 describe("the guide to config entries", () => {
   it("the config entry guide's examples work with `consul config`, and reach a sidecar after a reload", async () => {

@@ -1,4 +1,4 @@
-/** Profiles of the agent's process, under Go's names but as JSON (docs/guides/debugging.md). */
+/** Profiles of the agent's process, under Go's names but as JSON (docs/guides/doctor.md). */
 import { pause } from "../../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Profiler } from "../../../core/ports/profiler.ts";
