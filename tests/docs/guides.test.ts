@@ -3,8 +3,31 @@ import { assert, describe, it } from "../support/harness.ts";
 import { listingsOf } from "../support/listings.ts";
 import { missingTerminal, openTerminal } from "../support/terminal.ts";
 
+const guides = [
+  "acl",
+  "auto-join",
+  "changes",
+  "config-entries",
+  "connect",
+  "dns",
+  "doctor",
+  "health-checks",
+  "join-codes",
+  "kv",
+  "monitoring",
+  "prepared-queries",
+  "recovery",
+  "rendezvous",
+  "secure-cluster",
+  "services",
+  "sessions",
+  "sizing",
+  "snapshot-schedule",
+  "tls",
+];
+
 describe("the shell sessions in the guides", { skip: missingTerminal() }, () => {
-  for (const guide of ["services", "health-checks", "dns", "kv", "sessions", "secure-cluster"])
+  for (const guide of guides)
     it(`the commands in docs/guides/${guide}.md print the documented output`, async (test) => {
       const listings = listingsOf(`docs/guides/${guide}.md`).filter(({ language, file }) => language === "console" || file);
       assert.notEqual(listings.length, 0);
