@@ -10,18 +10,33 @@ export function filesEndingWith(suffix) {
 }
 
 /**
- * Bundles the tests with these names into `outdir`. Resolves with a map from each name to
+ * Bundles the test files of each job into `outdir`. Resolves with a map from the job's name to
  * `{ file, imports }`: the path of its bundle, and the set of all files and packages that it
  * imports, directly or not.
  */
-export async function bundleTests(names, outdir) {
+export async function bundleTests(jobs, outdir) {
+  const testsByName = new Map(jobs.map(({ name, tests }) => [name, tests]));
+  const names = [...testsByName.keys()];
+  const entries = {
+    name: "jobs",
+    setup({ onResolve, onLoad }) {
+      onResolve({ filter: /^job:/ }, ({ path }) => ({ path: path.slice("job:".length), namespace: "job" }));
+      onLoad({ filter: /./, namespace: "job" }, ({ path }) => ({
+        contents: testsByName
+          .get(path)
+          .map((test) => `import "./${test}.test.ts";`)
+          .join("\n"),
+        resolveDir: join(root, "tests"),
+      }));
+    },
+  };
   // A new clone has esbuild only after its packages have been installed.
   const [{ build }, { common }] = await Promise.all([import("esbuild"), import("../build-options.mjs")]);
   const { metafile } = await build({
     ...common,
-    entryPoints: names.map((name) => `tests/${name}.test.ts`),
+    entryPoints: names.map((name) => ({ in: `job:${name}`, out: `${name}.test` })),
+    plugins: [entries, ...common.plugins],
     outdir,
-    outbase: "tests",
     sourcemap: true,
     sourcesContent: false,
     chunkNames: "chunks/[hash]",
@@ -35,9 +50,7 @@ export async function bundleTests(names, outdir) {
     for (const file of found) for (const { path } of metafile.inputs[file]?.imports ?? []) found.add(path);
     return found;
   };
-  return new Map(
-    names.map((name) => [name, { file: join(outdir, `${name}.test.mjs`), imports: importsOf(`tests/${name}.test.ts`) }]),
-  );
+  return new Map(names.map((name) => [name, { file: join(outdir, `${name}.test.mjs`), imports: importsOf(`job:${name}`) }]));
 }
 
 /** True if a test with these imports starts the command `consul` or imports the built package. */

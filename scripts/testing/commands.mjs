@@ -5,13 +5,28 @@ import { root } from "../setup/process.mjs";
 import { runtimePath } from "../setup/runtimes.mjs";
 
 /**
- * Each runtime's own test runner runs one file. `passed` and `skipped` find the counts in its
+ * Each runtime's own test runner runs one bundle. `counts` finds the numbers of tests in its
  * summary. job.mjs has the only timeout.
  */
 const runners = {
-  node: { args: ["--enable-source-maps", "--test-reporter=spec"], passed: /^ℹ pass (\d+)$/m, skipped: /^ℹ skipped (\d+)$/m },
-  bun: { args: ["test", "--timeout=0"], passed: /^ *(\d+) pass$/m, skipped: /^ *(\d+) skip$/m },
-  deno: { args: ["test", "--allow-all", "--no-check"], passed: /^ok \| (\d+) passed/m, skipped: /^ok \| .* (\d+) ignored/m },
+  node: {
+    args: ["--enable-source-maps", "--test-reporter=spec"],
+    counts: { passed: /^ℹ pass (\d+)$/m, failed: /^ℹ fail (\d+)$/m, skipped: /^ℹ skipped (\d+)$/m },
+  },
+  bun: {
+    args: ["test", "--timeout=0"],
+    counts: { passed: /^ *(\d+) pass$/m, failed: /^ *(\d+) fail$/m, skipped: /^ *(\d+) skip$/m },
+  },
+  deno: {
+    args: ["test", "--allow-all", "--no-check"],
+    // Deno counts a `describe` as one test, and the tests in it as steps: "2 passed (9 steps)".
+    counts: Object.fromEntries(
+      Object.entries({ passed: "passed", failed: "failed", skipped: "ignored" }).map(([count, word]) => [
+        count,
+        new RegExp(String.raw`^(?:ok|FAILED) .*\| (\d+) ${word}(?: \((\d+) step)?`, "m"),
+      ]),
+    ),
+  },
 };
 
 /** Settings for the user's own cluster and proxy must not reach the agents of a test. */
@@ -35,7 +50,7 @@ export async function commandOf(job, bundle) {
   };
   if (job.gate !== undefined) return { command: [join(root, "scripts/check"), job.gate], env };
   // Node parses this file at its start, which takes longer than many a test.
-  if (job.tier === "default") delete env.NODE_EXTRA_CA_CERTS;
+  if (!job.downloads) delete env.NODE_EXTRA_CA_CERTS;
   const command = [await runtimePath(job.runner), ...runners[job.runner].args, bundle];
   return { command: job.hasOwnNetwork ? [...inOwnNetwork(), ...command] : command, env };
 }
@@ -46,14 +61,21 @@ function inOwnNetwork() {
   return spawnSync(words[0], [...words.slice(1), "true"]).status === 0 ? words : [];
 }
 
-/** Returns `{ verdict, reason }`. The verdict is "passed", "skipped" (in part) or "failed". */
+/**
+ * Returns `{ verdict, reason, counts }`. The verdict is "passed", "skipped" (in part) or "failed".
+ * `counts` has the number of tests with each verdict. A static check counts as one test, and so
+ * does a failure outside of any test.
+ */
 export function judge(job, { status, output }) {
-  if (status !== 0) return { verdict: "failed", reason: status === null ? "it was killed" : `exit code ${status}` };
-  if (job.gate !== undefined) return { verdict: "passed" };
-  const [passed, skipped] = ["passed", "skipped"].map((count) => runners[job.runner][count].exec(output)?.[1]);
+  const counts = { passed: 0, failed: 0, skipped: 0 };
+  for (const [name, pattern] of Object.entries(runners[job.runner]?.counts ?? {}))
+    counts[name] = Number(pattern.exec(output)?.findLast(Boolean) ?? 0);
+  const result = (verdict, reason) => ({ verdict, reason, counts: { ...counts, [verdict]: Math.max(counts[verdict], 1) } });
+  if (status !== 0) return result("failed", status === null ? "it was killed" : `exit code ${status}`);
+  if (job.gate !== undefined) return result("passed");
   // The exit code is 0, too, if the code under test ends the process.
-  if (passed === undefined) return { verdict: "failed", reason: "it ended before its runner printed a summary" };
-  if (Number(skipped) > 0 || /SKIPPED: /.test(output))
-    return process.env.CI === "true" ? { verdict: "failed", reason: "CI=true allows no skipped test" } : { verdict: "skipped" };
-  return { verdict: "passed" };
+  if (!runners[job.runner].counts.passed.test(output)) return result("failed", "it ended before its runner printed a summary");
+  if (counts.skipped > 0 || /SKIPPED: /.test(output))
+    return process.env.CI === "true" ? result("failed", "CI=true allows no skipped test") : result("skipped");
+  return result("passed");
 }

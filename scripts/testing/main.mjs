@@ -1,8 +1,7 @@
 // The program behind scripts/test.
 //
-//   tiers.mjs chooses the jobs ─► bundle.mjs ─► commands.mjs ─► job.mjs, one for each core ─► report.mjs
+//   tiers.mjs chooses the jobs ─► bundle.mjs ─► schedule.mjs ─► commands.mjs ─► job.mjs ─► report.mjs
 import { rmSync, watch } from "node:fs";
-import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { installPackages } from "../setup/packages.mjs";
@@ -12,15 +11,20 @@ import { bundleTests, filesEndingWith, needsProgram } from "./bundle.mjs";
 import { commandOf, judge } from "./commands.mjs";
 import { runJob, stopAllJobs } from "./job.mjs";
 import { Report } from "./report.mjs";
+import { SavedResults } from "./results.mjs";
+import { schedule } from "./schedule.mjs";
 import { installSystemPrograms } from "./system.mjs";
 import { chooseJobs } from "./tiers.mjs";
 
-const usage = `usage: scripts/test [--all | --long] [--watch] [--list] [FILTER...]
+const usage = `usage: scripts/test [--all | --long] [--shard I/N] [--resume] [--watch] [--list] [FILTER...]
 
   (no option)  types, lint, unit and contract tests, pinned simulations and the tutorials
   --all        also three runtimes, clusters, real Consul, the browser, executables and the edge;
                installs system packages, and says which
   --long       every test on every runtime, and the search for all planted errors
+  --shard I/N  splits the jobs into N parts, and runs part I, counted from 1
+  --resume     continues a run of --all or --long: a job that has passed or failed on the same
+               sources keeps its result
   --watch      after each edit, runs the chosen tests that import the edited file
   --list       prints the chosen jobs, and runs none
   FILTER       chooses the files below tests/ whose path contains it, such as catalog/kv; without
@@ -33,39 +37,61 @@ let isInterrupted = false;
 
 function parseOptions() {
   const flag = { type: "boolean" };
-  const options = { all: flag, long: flag, watch: flag, list: flag, help: { ...flag, short: "h" } };
+  const options = {
+    all: flag,
+    long: flag,
+    shard: { type: "string" },
+    resume: flag,
+    watch: flag,
+    list: flag,
+    help: { ...flag, short: "h" },
+  };
   try {
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
     const filters = positionals.map((filter) => filter.replace(/^(?:.*\/)?tests\//, ""));
-    return { ...values, filters, tier: values.long ? "long" : values.all ? "all" : "default" };
+    const tier = values.long ? "long" : values.all ? "all" : "default";
+    if (values.resume && (tier === "default" || values.watch)) throw new Error("--resume needs --all or --long, and no --watch");
+    return { ...values, filters, tier, shard: parseShard(values.shard ?? "1/1") };
   } catch (error) {
     throw new Error(`${error.message.split(". ")[0]}\n${usage}`);
   }
 }
 
+function parseShard(text) {
+  const [, index, count] = /^(\d+)\/(\d+)$/.exec(text)?.map(Number) ?? [];
+  if (!(index >= 1 && index <= count))
+    throw new Error(`--shard takes a part and the number of parts, such as 1/4, not "${text}"`);
+  return { index, count };
+}
+
 /** Bundles the tests of these jobs, and builds the program for those that need it. */
 async function build(jobs) {
-  const tests = jobs.filter(({ test }) => test !== undefined);
-  const bundles = await bundleTests([...new Set(tests.map(({ test }) => test))], outdir);
+  const testJobs = jobs.filter(({ gate }) => gate === undefined);
+  const bundles = await bundleTests(testJobs, outdir);
   const runtimes = new Set(
-    tests.filter(({ test }) => needsProgram(bundles.get(test).imports)).flatMap(({ programs }) => programs),
+    testJobs.filter(({ name }) => needsProgram(bundles.get(name).imports)).flatMap(({ programs }) => programs),
   );
   for (const runtime of runtimes) await prepareProgram(runtime);
   return bundles;
 }
 
-/** Runs the jobs in their order, one on each core. Resolves with true if all have passed. */
-async function runJobs(jobs, bundles, { filters }) {
+/** Runs the jobs that have no result in `saved`. Resolves with true if all have passed. */
+async function runJobs(jobs, { filters, resume }, saved) {
+  const earlier = new Map(jobs.map((job) => [job, saved?.get(job)]).filter(([, result]) => result !== undefined));
+  const waiting = jobs.filter((job) => !earlier.has(job));
+  if (resume) console.log(`${earlier.size} of ${jobs.length} jobs have a result for the present sources.`);
+  const bundles = await build(waiting);
   const report = new Report(jobs.length, { showsOutput: filters.length > 0 });
-  const waiting = [...jobs];
-  const work = async () => {
-    for (let job = waiting.shift(); job !== undefined && !isInterrupted; job = waiting.shift()) {
-      const command = await commandOf(job, bundles.get(job.test)?.file);
-      const result = await runJob(command, report.begin(job));
-      if (!isInterrupted) report.end(job, { ...result, ...judge(job, result) });
-    }
-  };
-  await Promise.all(Array.from({ length: availableParallelism() }, work));
+  for (const [job, result] of earlier) report.end(job, result);
+  await schedule(waiting, async (job) => {
+    const command = await commandOf(job, bundles.get(job.name)?.file);
+    if (isInterrupted) return;
+    const ended = await runJob(command, report.begin(job));
+    if (isInterrupted) return;
+    const result = { ...ended, ...judge(job, ended) };
+    saved?.set(job, result);
+    report.end(job, result);
+  });
   if (isInterrupted) process.exit(130);
   return report.finish();
 }
@@ -83,11 +109,11 @@ async function watchAndRun(choose, options) {
     const files = [...edited];
     edited.clear();
     try {
-      const chosen = choose().filter(({ test }) => test !== undefined);
-      const bundles = await bundleTests([...new Set(chosen.map(({ test }) => test))], outdir);
-      const affected = chosen.filter(({ test }) => files.some((file) => bundles.get(test).imports.has(file)));
+      const chosen = choose().filter(({ gate }) => gate === undefined);
+      const bundles = await bundleTests(chosen, outdir);
+      const affected = chosen.filter(({ name }) => files.some((file) => bundles.get(name).imports.has(file)));
       const jobs = affected.length > 0 || options.filters.length === 0 ? affected : chosen;
-      if (jobs.length > 0) await runJobs(jobs, await build(jobs), options);
+      if (jobs.length > 0) await runJobs(jobs, options);
     } catch (error) {
       console.error(error.message);
     }
@@ -102,7 +128,9 @@ await runScript("test", async () => {
   process.chdir(root);
   const options = parseOptions();
   if (options.help) return console.log(usage);
-  const choose = () => chooseJobs(filesEndingWith(".test.ts"), { ...options, runtime: thisRuntime });
+  const { index, count } = options.shard;
+  const choose = () =>
+    chooseJobs(filesEndingWith(".test.ts"), { ...options, runtime: thisRuntime }).filter((_, at) => at % count === index - 1);
   const jobs = choose();
   if (options.list) return console.log(jobs.map(({ title }) => title).join("\n"));
 
@@ -122,6 +150,8 @@ await runScript("test", async () => {
   // The search for the rarest planted errors needs this many seeds.
   if (options.tier === "long") process.env.MUTATION_SEEDS ??= "4000";
   if (options.watch) return watchAndRun(choose, options);
+  const saved = options.tier === "default" ? undefined : new SavedResults(options.tier);
+  if (!options.resume) for (const job of jobs) saved?.delete(job);
   // process.exit() would cut off the report where a pipe is slow to take it.
-  process.exitCode = (await runJobs(jobs, await build(jobs), options)) ? 0 : 1;
+  process.exitCode = (await runJobs(jobs, options, saved)) ? 0 : 1;
 });

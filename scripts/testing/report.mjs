@@ -1,5 +1,6 @@
 // Prints the progress of a run, and at its end each job's time, the failures and the totals.
 import { mkdirSync, writeFileSync } from "node:fs";
+import { fileNameOf } from "./results.mjs";
 
 /** Without a terminal, progress is a new line this often. */
 const progressMillis = process.stdout.isTTY ? 200 : 10_000;
@@ -39,7 +40,7 @@ export class Report {
     this.#results.push({ title, ...result });
     if (this.#showsOutput && !this.#isLive) this.#print(`--- ${title}\n${result.output}`);
     if (result.verdict !== "failed") return;
-    const log = `.build/logs/${title.match(/\w+/g).join("-")}.log`;
+    const log = `.build/logs/${fileNameOf({ title })}.log`;
     mkdirSync(".build/logs", { recursive: true });
     writeFileSync(log, result.output);
     this.#print(`FAILED ${title}: ${result.reason}. Its output is in ${log}`);
@@ -58,9 +59,13 @@ export class Report {
       this.#print(`\nFAILED ${title}: ${reason}`);
       if (!this.#showsOutput) this.#print(output.trimEnd().split("\n").slice(-linesShown).join("\n"));
     }
-    const [passed, failed, skipped] = ["passed", "failed", "skipped"].map((verdict) => having(verdict).length);
-    this.#print(`\n${seconds(process.uptime())}  since the start, of which ${this.#elapsed.toFixed(1)} s ran jobs`);
-    this.#print(`jobs: ${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`);
+    const [passed, failed, skipped] = ["passed", "failed", "skipped"].map((verdict) =>
+      results.reduce((sum, { counts }) => sum + counts[verdict], 0),
+    );
+    this.#print(
+      `\n${seconds(process.uptime())}  since the start, of which ${this.#elapsed.toFixed(1)} s ran ${results.length} jobs`,
+    );
+    this.#print(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`);
     return failed === 0;
   }
 

@@ -8,7 +8,9 @@ const tiers = ["default", "all", "long"];
 /**
  * The first row that matches the name of a test file decides. `once` is the first tier that runs
  * the file, on the calling runtime or the one in `only`. `everywhere` is the first tier that runs
- * it on all three. Slow folders come first, so that short files fill the cores at the end.
+ * it on all three. Slow folders come first, so that short files fill the cores at the end. The
+ * files of a `group` share one process, because loading and compiling the code under test takes
+ * longer than most unit tests.
  */
 const rows = [
   { files: /^history\/checkers$/, once: "default" },
@@ -47,7 +49,7 @@ const rows = [
   { files: /^program\/client-network$/, once: "all", only: "node" },
   { files: /^program\/memory$/, once: "long", everywhere: "long" },
   // It asserts a duration, which a busy machine can exceed.
-  { files: /^program\/turns$/, once: "long", everywhere: "long" },
+  { files: /^program\/turns$/, once: "long", everywhere: "long", runsAlone: true },
   {
     files: /^program\/(?:server|process|lock|log|plugins|shortage|hostile-tls|every-address|other-user|unix-socket|dig)$/,
     once: "all",
@@ -71,7 +73,7 @@ const rows = [
   },
   { files: /^runtimes\/disk-faults$/, once: "all", everywhere: "long" },
   { files: /^runtimes\//, once: "all", everywhere: "all" },
-  { files: /^adapters\//, once: "default", everywhere: "all" },
+  { files: /^adapters\//, once: "default", everywhere: "all", group: "adapters" },
 
   // These search hundreds of random histories, or build lists of many thousand rows.
   {
@@ -83,7 +85,13 @@ const rows = [
   { files: /^plugins\/openapi\/answers$/, once: "all", everywhere: "long" },
   // It needs dnsmasq.
   { files: /^plugins\/auto-join\/anywhere\/srv-and-dns$/, once: "all", everywhere: "long" },
-  { files: /^(?:core|plugins|library|examples|bench)\//, once: "default", everywhere: "long" },
+  ...["plugins/http", "plugins/auto-join", "plugins", "core/agent", "core/catalog", "core"].map((group) => ({
+    files: new RegExp(`^${group}/`),
+    once: "default",
+    everywhere: "long",
+    group,
+  })),
+  { files: /^(?:library|examples|bench)\//, once: "default", everywhere: "long" },
 ];
 
 /** These tests run on Node, and start `consul` on the job's runtime. All others run on it. */
@@ -99,13 +107,17 @@ const ofExecutables = /^program\/(?:server|plugins|console-page|process)$/;
 /** These tests start `consul` on all three runtimes at once. */
 const mixesRuntimes = /^history\/proconsul$/;
 
+/** These tests download packages, possibly through a proxy with a private certificate authority. */
+const downloads = /^(?:targets|kubernetes)\/|^docs\/(?:readme|examples)$|^program\/package$|docs-site$|workerd$/;
+
 const defaultGates = ["types", "lint", "style", "reference"];
 
 /**
  * Returns the jobs of a run. A job has `title`, `runtime` and either `gate`, the name of a static
- * check, or `test`, the name of a file such as "core/go/text". Throws if a filter finds nothing.
+ * check, or `name` and `tests`, the names of its files such as "core/go/text". Throws if a filter
+ * finds nothing.
  */
-export function chooseJobs(tests, { tier, filters, runtime }) {
+export function chooseJobs(tests, { tier, filters, runtime, watch }) {
   const unknown = tests.find((test) => !rows.some(({ files }) => files.test(test)));
   if (unknown !== undefined) throw new Error(`tests/${unknown}.test.ts is in no tier; add a row to scripts/testing/tiers.mjs`);
   const rowOf = (test) => rows.findIndex(({ files }) => files.test(test));
@@ -113,41 +125,48 @@ export function chooseJobs(tests, { tier, filters, runtime }) {
   const matches = (test, filter) => `${test}.test.ts`.includes(filter);
   const takesAnyTier = filters.length > 0 && tier === "default";
 
-  const jobs = tests
-    .filter((test) => filters.length === 0 || filters.some((filter) => matches(test, filter)))
-    .toSorted((left, right) => rowOf(left) - rowOf(right))
-    .flatMap((test) => {
-      const { once, everywhere, only = runtime } = rows[rowOf(test)];
-      if (takesAnyTier) return testJob(test, only, once);
-      if (!reaches(once)) return [];
-      const runtimes = reaches(everywhere) ? runtimeNames : [only];
-      return [...runtimes.map((name) => testJob(test, name, tier)), ...executableJobs(test, tier)];
-    });
-  const idle = filters.find((filter) => !jobs.some(({ test }) => matches(test, filter)));
+  const chosen = tests.filter((test) => filters.length === 0 || filters.some((filter) => matches(test, filter)));
+  const jobs = rows.flatMap(({ once, everywhere, only = runtime, group, runsAlone }, at) => {
+    const files = chosen.filter((test) => rowOf(test) === at);
+    const isGrouped = group !== undefined && files.length > 1 && !takesAnyTier && !watch;
+    const suites = isGrouped ? [{ name: group, tests: files }] : files.map((name) => ({ name, tests: [name], runsAlone }));
+    if (takesAnyTier) return suites.map((suite) => testJob(suite, only, once));
+    if (!reaches(once)) return [];
+    const runtimes = reaches(everywhere) ? runtimeNames : [only];
+    return suites.flatMap((suite) => [...runtimes.map((name) => testJob(suite, name, tier)), ...executableJobs(suite, tier)]);
+  });
+  const idle = filters.find((filter) => !jobs.some((job) => job.tests.some((test) => matches(test, filter))));
   if (idle !== undefined) throw new Error(`no test file ${takesAnyTier ? "" : "of this tier "}has "${idle}" in its path`);
+  // A large group that started last would keep one core busy after all else has ended.
+  jobs.sort((left, right) => right.tests.length - left.tests.length);
   if (filters.length > 0) return jobs;
   const gateNames = tier === "default" ? defaultGates : Object.keys(gates);
   return [...gateNames.map((gate) => ({ title: `check ${gate}`, gate, runtime })), ...jobs];
 }
 
-function testJob(test, runtime, tier) {
+function testJob(suite, runtime, tier) {
   return {
-    title: `${test} (${runtime})`,
-    test,
+    ...suite,
+    title: `${suite.name} (${runtime})`,
     tier,
     runtime,
-    runner: drivenByNode.test(test) ? "node" : runtime,
-    programs: mixesRuntimes.test(test) ? runtimeNames : [runtime],
-    hasOwnNetwork: ownNetwork.test(test),
+    runner: drivenByNode.test(suite.name) ? "node" : runtime,
+    programs: mixesRuntimes.test(suite.name) ? runtimeNames : [runtime],
+    hasOwnNetwork: ownNetwork.test(suite.name),
+    downloads: downloads.test(suite.name),
     env: { TEST_TIER: tier },
   };
 }
 
-function executableJobs(test, tier) {
-  if (!ofExecutables.test(test)) return [];
+function executableJobs(suite, tier) {
+  if (!ofExecutables.test(suite.name)) return [];
   // Deno downloads the runtime of its executables from its makers, unless this variable names it.
   const runtimes = runtimeNames.filter((name) => name !== "deno" || process.env.DENORT_BIN);
   return runtimes
-    .map((name) => testJob(test, name, tier))
-    .map((job) => ({ ...job, title: `${test} (executable of ${job.runtime})`, env: { ...job.env, CONSUL_AS_EXECUTABLE: "1" } }));
+    .map((name) => testJob(suite, name, tier))
+    .map((job) => ({
+      ...job,
+      title: `${suite.name} (executable of ${job.runtime})`,
+      env: { ...job.env, CONSUL_AS_EXECUTABLE: "1" },
+    }));
 }

@@ -92,12 +92,47 @@ describe("scripts/test", () => {
       assert.ok(!existsSync(join(otherFolder, "ran")), "no code of the current folder runs");
       const verdicts = [...stdout.matchAll(/ s {2}(\w+) +core\/planted-(\w+)/g)].map(([, verdict, name]) => [name, verdict]);
       assert.deepEqual(Object.fromEntries(verdicts), { passes: "passed", fails: "failed", exits: "failed", skips: "skipped" });
+      assert.match(stdout, /\n2 passed, 2 failed, 1 skipped\n$/);
       assert.equal(code, 1);
       assert.ok(!existsSync(join(cwd, "dist")));
       const { stdout: state } = await run("ps", ["-o", "stat=", "-p", readFileSync(pidFile, "utf8")]);
       assert.match(state, /^(?:Z.*\n)?$/, "a process that a test leaves behind is killed");
       assert.equal((await run("scripts/test", ["planted-skips"], { cwd, env: { ...env, CI: "true" } })).code, 1);
     });
+
+  it("the shards of scripts/test --long together have each job once", async () => {
+    const list = async (...args: string[]) =>
+      (await run("scripts/test", ["--long", "--list", ...args], { cwd })).stdout.trim().split("\n");
+    const shards = await Promise.all(["1/3", "2/3", "3/3"].map((shard) => list("--shard", shard)));
+    assert.deepEqual(shards.flat().sort(), (await list()).sort());
+    assert.match((await run("scripts/test", ["--shard", "4/3"], { cwd })).stderr, /--shard takes a part .* not "4\/3"/);
+  });
+
+  it("scripts/test --resume keeps passes and failures, repeats an interrupted job, and starts over after an edit", async () => {
+    const log = join(temporaryFolder(), "log");
+    const bodies = {
+      a: "",
+      b: 'throw new Error("planted")',
+      c: 'if (process.env.INTERRUPTS) { process.kill(process.ppid, "SIGINT"); for (;;); }',
+    };
+    for (const [name, body] of Object.entries(bodies))
+      plant(`../library/resumed-${name}`, `it("${name}", () => { writeFileSync("${log}", "${name}", { flag: "a" }); ${body} });`);
+    const resume = async (args: string[], env = {}) => {
+      writeFileSync(log, "");
+      const { code, stdout } = await run("scripts/test", ["--all", "--resume", "resumed-", ...args], {
+        cwd,
+        env: { PATH, ...env },
+      });
+      return [code, [...readFileSync(log, "utf8")].sort().join(""), /(\d+ passed.*)\n$/.exec(stdout)?.[1]];
+    };
+    const PATH = `${shellWith("bun", "deno")["PATH"]}:${process.env["PATH"]}`;
+    assert.deepEqual(await resume(["--shard=1/3"]), [0, "a", "1 passed, 0 failed"]);
+    assert.deepEqual(await resume(["--shard=2/3"]), [1, "b", "0 passed, 1 failed"]);
+    assert.deepEqual(await resume([], { INTERRUPTS: "1" }), [130, "c", undefined]);
+    assert.deepEqual(await resume([]), [1, "c", "2 passed, 1 failed"]);
+    writeFileSync(join(cwd, "core/version.ts"), "\n", { flag: "a" });
+    assert.deepEqual(await resume([]), [1, "abc", "2 passed, 1 failed"]);
+  });
 
   it("scripts/test stops a hanging test file after TEST_TIMEOUT", async () => {
     const { code, stdout } = await run("scripts/test", ["core/endless"], { cwd, env: { TEST_TIMEOUT: "1" } });

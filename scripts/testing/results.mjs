@@ -1,0 +1,56 @@
+// Saves the result of each job as it ends, so that --resume can continue an interrupted run.
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+const sourceFolders = ["core", "adapters", "plugins", "tests", "scripts", "docs", "examples"];
+/** These variables change what a job tests, or when it fails. */
+const settings = /^(?:CI$|CONSUL_AS_EXECUTABLE$|FUZZ$|(?:TEST|HISTORY|GO|SIM|MESH|TURNS)_)|(?:SEEDS?|ROUNDS)$/;
+
+/** The name, without an extension, of a job's log and of its saved result. */
+export const fileNameOf = ({ title }) => title.match(/\w+/g).join("-");
+
+export class SavedResults {
+  #folder;
+  #inputs = hashOfInputs();
+
+  constructor(tier) {
+    this.#folder = join(".build/results", tier);
+    mkdirSync(this.#folder, { recursive: true });
+  }
+
+  /** Returns the job's last result, unless a source file or a setting has changed since. */
+  get(job) {
+    if (!existsSync(this.#fileOf(job))) return undefined;
+    const { inputs, tests, result } = JSON.parse(readFileSync(this.#fileOf(job), "utf8"));
+    // With a filter, a job of the same title may have run fewer files.
+    return inputs === this.#inputs && String(tests) === String(job.tests) ? result : undefined;
+  }
+
+  set(job, result) {
+    const temporary = `${this.#fileOf(job)}.${process.pid}`;
+    writeFileSync(temporary, JSON.stringify({ inputs: this.#inputs, tests: job.tests, result }), { flush: true });
+    renameSync(temporary, this.#fileOf(job));
+  }
+
+  delete(job) {
+    rmSync(this.#fileOf(job), { force: true });
+  }
+
+  #fileOf(job) {
+    return join(this.#folder, `${fileNameOf(job)}.json`);
+  }
+}
+
+function hashOfInputs() {
+  const entries = [".", ...sourceFolders].flatMap((folder) =>
+    readdirSync(folder, { withFileTypes: true, recursive: folder !== "." }),
+  );
+  const files = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name));
+  // The root also gets packages and logs, such as the output of this run.
+  const sources = files.filter((file) => /\/|\.(?:md|jsonc?)$/.test(file));
+  const hash = createHash("sha256");
+  for (const file of sources.sort()) hash.update(`${file}\0`).update(readFileSync(file));
+  for (const [name, value] of Object.entries(process.env).sort()) if (settings.test(name)) hash.update(`${name}=${value}\0`);
+  return hash.digest("hex");
+}
