@@ -23,7 +23,7 @@ const words = [
   ["office", "leadership"],
   ["belonging", "claim"],
   ["agenda", "alarms"],
-].map(([pattern, instead]) => [new RegExp(`(?<![a-z])(?:${pattern})(?![a-z])`, "i"), instead]);
+].map(([pattern, instead]) => [new RegExp(`(?<![a-z])(?:${pattern})(?![a-z])`, "gi"), instead]);
 
 /** These match as they are written. The ones that are also English words match only as types. */
 const identifiers = [
@@ -43,19 +43,17 @@ const identifiers = [
     Places: "FairSemaphore",
     Refusal: "a name that says what was refused, such as CommandRejected or HttpError",
   }).map(([name, instead]) => [`(?:class|interface|type) ${name}(?= [={]|<| extends| implements)`, instead]),
-].map(([pattern, instead]) => [new RegExp(String.raw`\b(?:${pattern})\b`), instead]);
+].map(([pattern, instead]) => [new RegExp(String.raw`\b(?:${pattern})\b`, "g"), instead]);
 
 export const wordList = "scripts/gates/words.mjs";
 export const plantedWord = "const onNewcomer = 1;";
 
 export function retiredWords({ file, text }) {
-  return text.split("\n").flatMap((line, at) => {
-    const spaced = line.replace(/([a-z])([A-Z])/g, "$1 $2");
-    const find = (rules, where) =>
-      rules.flatMap(([pattern, instead]) => {
-        const found = pattern.exec(where);
-        return found === null ? [] : [`${file}:${at + 1}: "${found[0]}" is retired; write ${instead}`];
-      });
-    return [...find(words, spaced), ...find(identifiers, line)];
-  });
+  const find = (rules, where) =>
+    rules.flatMap(([pattern, instead]) =>
+      Array.from(where.matchAll(pattern), ({ 0: word, index }) => {
+        return `${file}:${where.slice(0, index).split("\n").length}: "${word}" is retired; write ${instead}`;
+      }),
+    );
+  return [...find(words, text.replace(/([a-z])([A-Z])/g, "$1 $2")), ...find(identifiers, text)];
 }

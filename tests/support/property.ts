@@ -8,4 +8,14 @@ import fc from "fast-check";
 const requested = process.env["PROPERTY_SEED"] ?? "20261120";
 if (requested !== "random") fc.configureGlobal({ ...fc.readConfigureGlobal(), seed: Number(requested) });
 
+const [surrogateFirst, surrogates] = [0xd800, 0x800];
+
+/**
+ * Any Unicode character, as the `unit` of a string. The unit "binary" has the same values, but
+ * takes a second to build a table of them.
+ */
+export const anyCharacter = fc
+  .nat(0x10ffff - surrogates)
+  .map((at) => String.fromCodePoint(at < surrogateFirst ? at : at + surrogates));
+
 export { fc };

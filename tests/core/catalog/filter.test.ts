@@ -1,7 +1,7 @@
 import { filterBudget } from "../../../core/types/budget.ts";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fc } from "../../support/property.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 import { compileFilter } from "../../../core/catalog/filter/filter.ts";
 import { checkServiceNodeFields, instanceFields, nodeFields } from "../../../core/catalog/filter/filter-fields.ts";
 import { parseFilter } from "../../../core/catalog/filter/filter-parser.ts";
@@ -145,7 +145,7 @@ describe("filter expressions", () => {
       "é",
     );
     const text = fc.oneof(
-      fc.string({ unit: "binary", maxLength: 40 }),
+      fc.string({ unit: anyCharacter, maxLength: 40 }),
       fc.array(words, { maxLength: 20 }).map((parts) => parts.join(" ")),
       fc.array(words, { maxLength: 20 }).map((parts) => parts.join("")),
     );

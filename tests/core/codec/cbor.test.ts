@@ -1,6 +1,6 @@
 import { decode, decodeZeroCopy, depthMax, encode, encodeToScratch, tryDecode } from "../../../core/codec/cbor.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { fc } from "../../support/property.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 /**
@@ -35,7 +35,7 @@ describe("cbor", () => {
       value: fc.oneof(
         { depthSize: "small" },
         fc.string(),
-        fc.string({ unit: "binary" }).map((text) => text.replace(/[\ud800-\udfff]/g, "")),
+        fc.string({ unit: anyCharacter }).map((text) => text.replace(/[\ud800-\udfff]/g, "")),
         fc.integer(),
         fc.maxSafeInteger(),
         // Minus zero is encoded as zero.

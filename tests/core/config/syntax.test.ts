@@ -1,4 +1,4 @@
-import { fc } from "../../support/property.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 import { formatDuration, parseDuration } from "../../../core/go/duration.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { type HclValue, parseHcl } from "../../../core/hcl/hcl.ts";
@@ -96,7 +96,7 @@ describe("parseHcl", () => {
       " ",
     ];
     const text = fc.oneof(
-      fc.string({ unit: "binary" }),
+      fc.string({ unit: anyCharacter }),
       fc.array(fc.constantFrom(...bits), { maxLength: 40 }).map((parts) => parts.join("")),
     );
     fc.assert(

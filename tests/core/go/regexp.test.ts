@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fc } from "../../support/property.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 import { compileGroupFinder, compileRegex } from "../../../core/go/regexp.ts";
 import { filterBudget } from "../../../core/types/budget.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -121,11 +121,15 @@ describe("linear regular expressions", () => {
 
   it("compileRegex never throws on random patterns", () => {
     fc.assert(
-      fc.property(fc.string({ unit: "binary", maxLength: 30 }), fc.string({ unit: "binary", maxLength: 20 }), (pattern, text) => {
-        const result = compileRegex(pattern);
-        if ("regex" in result) assert.equal(typeof result.regex.test(text), "boolean");
-        else assert.match(result.error, /^error parsing regexp: /);
-      }),
+      fc.property(
+        fc.string({ unit: anyCharacter, maxLength: 30 }),
+        fc.string({ unit: anyCharacter, maxLength: 20 }),
+        (pattern, text) => {
+          const result = compileRegex(pattern);
+          if ("regex" in result) assert.equal(typeof result.regex.test(text), "boolean");
+          else assert.match(result.error, /^error parsing regexp: /);
+        },
+      ),
     );
     const odd = fc.string({ unit: fc.constantFrom(..."()[]{}?*+|\\^$.-:<>PpQExi1,a"), maxLength: 15 });
     fc.assert(

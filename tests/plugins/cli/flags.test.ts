@@ -1,4 +1,4 @@
-import { fc } from "../../support/property.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 import { type Flags, parseFlags } from "../../../plugins/cli/flags.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -137,7 +137,7 @@ describe("parseFlags", () => {
       "-h",
       "-zz",
     ),
-    fc.string({ unit: "binary", maxLength: 8 }),
+    fc.string({ unit: anyCharacter, maxLength: 8 }),
   );
 
   it("parseFlags agrees with a model of Go's flag package on random arguments", () => {

@@ -1,5 +1,5 @@
 /** Property tests for everything that the command line parses and prints. */
-import { fc } from "../../support/property.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { entries } from "../../../plugins/cli/command-table.ts";
 import { closestMatch, runCommandLine } from "../../../plugins/cli/command-line.ts";
@@ -46,7 +46,7 @@ describe("parseExactJson", () => {
         { depthSize: "small" },
         fc.constant(null),
         fc.boolean(),
-        fc.string({ unit: "binary" }),
+        fc.string({ unit: anyCharacter }),
         fc.bigInt({ min: -(1n << 63n), max: (1n << 64n) - 1n }),
         tie("list"),
         tie("object"),
@@ -64,7 +64,7 @@ describe("parseExactJson", () => {
 
   it("parseExactJson either parses random text or throws an AgentError", () => {
     const text = fc.oneof(
-      fc.string({ unit: "binary" }),
+      fc.string({ unit: anyCharacter }),
       fc.string({ unit: fc.constantFrom("[", "]", "{", "}", '"', "\\", ":", ",", "1234567890123456", "e", ".", "-") }),
     );
     fc.assert(

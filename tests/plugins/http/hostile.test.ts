@@ -2,7 +2,7 @@
  * Random requests must get an answer. They must not crash the agent, or cause a 5xx that is the
  * agent's own fault.
  */
-import { fc } from "../../support/property.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 import { parseJson } from "../../../core/go/json.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { indentJson, jsonString } from "../../../core/go/json-write.ts";
@@ -170,7 +170,7 @@ describe("parsers", () => {
 
   it("jsonString round-trips any string and escapes HTML characters as Go does", () => {
     fc.assert(
-      fc.property(fc.string({ unit: "binary" }), (given) => {
+      fc.property(fc.string({ unit: anyCharacter }), (given) => {
         const written = jsonString(given);
         assert.equal(JSON.parse(written), given.replace(/\p{Surrogate}/gu, "\ufffd"));
         assert.ok(!/[<>&\u2028\u2029]/.test(written));

@@ -1,6 +1,6 @@
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import { validateCheckType } from "../../../../core/config/definitions/validate.ts";
-import { fc } from "../../../support/property.ts";
+import { anyCharacter, fc } from "../../../support/property.ts";
 import { truncateOutput } from "../../../../core/agent/checks/output.ts";
 import { planCheck } from "../../../../core/agent/checks/plan.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
@@ -55,7 +55,7 @@ describe("a check's definition", () => {
 describe("the output of a TTL update", () => {
   it("TTL check output is unchanged within the limit and ends with the captured byte count above it", () => {
     fc.assert(
-      fc.property(fc.string({ unit: "binary", maxLength: 60 }), fc.integer({ min: 1, max: 80 }), (output, max) => {
+      fc.property(fc.string({ unit: anyCharacter, maxLength: 60 }), fc.integer({ min: 1, max: 80 }), (output, max) => {
         const kept = truncateOutput(output, max);
         const total = utf8(output).length;
         if (total <= max) assert.equal(kept, output);
