@@ -1,13 +1,14 @@
-// The program behind scripts/prepare. With --download RUNTIME, it only downloads that runtime.
+// The program behind scripts/prepare. With --download NAME, it only installs
+// scripts/toolchain/NAME.
 import { parseArgs } from "node:util";
 import { installPackages } from "./setup/packages.mjs";
 import { runScript, thisRuntime } from "./setup/process.mjs";
 import { prepareProgram } from "./setup/program.mjs";
-import { runtimePath } from "./setup/runtimes.mjs";
+import { installTool } from "./setup/tools.mjs";
 
 await runScript("consul", async () => {
   const { values } = parseArgs({ options: { dev: { type: "boolean" }, download: { type: "string" } } });
-  if (values.download !== undefined) return runtimePath(values.download);
+  if (values.download !== undefined) return installTool(values.download);
   await installPackages({ dev: values.dev });
   await prepareProgram(thisRuntime);
 });

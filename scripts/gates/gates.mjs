@@ -3,6 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
+import { installTool } from "../setup/tools.mjs";
 import { plantedComment, unclearComments } from "./comments.mjs";
 import { longSubjects } from "./commits.mjs";
 import { read, sources } from "./sources.mjs";
@@ -21,7 +22,10 @@ import { plantedWord, retiredWords, wordList } from "./words.mjs";
 
 export const biome = "node_modules/@biomejs/biome/bin/biome";
 const tsc = "node_modules/@typescript/native-preview/bin/tsgo";
-const depcruise = "node_modules/dependency-cruiser/bin/dependency-cruise.mjs";
+const importLinter = async (name) => [
+  await runtimePath("node"),
+  `${await installTool("import-linters")}/node_modules/.bin/${name}`,
+];
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = () => [...program(), ...sources(["tests", "scripts", ".ci"])];
@@ -89,11 +93,10 @@ export const gates = {
   },
   imports: {
     "imports go down, and folders form no circle": async () =>
-      run([await runtimePath("node"), depcruise, "--config", "scripts/imports.cjs", "core", "adapters", "plugins"]),
+      run([...(await importLinter("depcruise")), "--config", "scripts/imports.cjs", "core", "adapters", "plugins"]),
   },
   unused: {
-    "no unused export, file or dependency": async () =>
-      run([await runtimePath("node"), "node_modules/knip/bin/knip.js", "--no-progress"]),
+    "no unused export, file or dependency": async () => run([...(await importLinter("knip")), "--no-progress"]),
   },
   size: {
     "the edge bundle is small, and has no gossip": async () => (await import("./edge-size.mjs")).oversizedEdge(),

@@ -2,10 +2,10 @@
 //
 // A package manager removes from node_modules whatever it was not asked for. So it works in an
 // empty folder, and only packages that are missing or have another version are moved from there.
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { withLock } from "./lock.mjs";
 import { findProgram, root, run, thisRuntime } from "./process.mjs";
 import { scriptCommand } from "./runtimes.mjs";
@@ -83,11 +83,27 @@ function writeManifests(staging, dev) {
     for (const [path, entry] of Object.entries(lock.packages)) if (entry.dev) delete lock.packages[path];
     manifest.devDependencies = lock.packages[""].devDependencies = {};
   }
+  if (thisRuntime === "node") addTarballUrls(lock);
   // The rest of the manifest makes Deno look for files that are not in this folder.
   const { name, version, dependencies, devDependencies, optionalDependencies } = manifest;
   const needs = { name, version, dependencies, devDependencies, optionalDependencies };
   writeFileSync(join(staging, "package.json"), JSON.stringify(needs));
   writeFileSync(join(staging, "package-lock.json"), JSON.stringify(lock));
+}
+
+/**
+ * The committed lock file names no registry. To find a tarball, npm would download the list of all
+ * releases of its package, which takes longer than the rest of the installation.
+ */
+function addTarballUrls(lock) {
+  const { status, stdout } = spawnSync("npm", ["config", "get", "registry"], { encoding: "utf8" });
+  // npm refuses to print an address that contains a password.
+  if (status !== 0) return;
+  const registry = stdout.trim().replace(/\/$/, "");
+  for (const [path, entry] of Object.entries(lock.packages)) {
+    const name = entry.name ?? path.split("node_modules/").at(-1);
+    if (path !== "") entry.resolved ??= `${registry}/${name}/-/${basename(name)}-${entry.version}.tgz`;
+  }
 }
 
 function moveMissing(staged) {

@@ -1,5 +1,5 @@
 /** Programs and folders of the machine. Unlike program.ts, this needs no build of `consul`. */
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
@@ -32,6 +32,12 @@ export function missingProgram(name: string, debianPackage: string): string | fa
 /** The path of a runtime: the user's own, or the one that scripts/test has downloaded. */
 export function runtimeProgram(name: string): string {
   return findProgram(name) ?? join(root, `.toolchain/${name}/node_modules/.bin/${name}`);
+}
+
+/** Installs the packages that scripts/toolchain/NAME pins. Returns their node_modules folder. */
+export function toolModules(name: string): string {
+  execFileSync(join(root, "scripts/prepare"), ["--download", name]);
+  return join(root, ".toolchain", name, "node_modules");
 }
 
 export interface Finished {

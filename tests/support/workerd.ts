@@ -6,10 +6,10 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { assert } from "./harness.ts";
-import { root, temporaryFolder } from "./program.ts";
+import { temporaryFolder, toolModules } from "./program.ts";
 
 /** The path of the program. */
-export const workerd: string = createRequire(join(root, "package.json"))("workerd").default;
+export const workerd: string = createRequire(toolModules("workerd"))("workerd").default;
 const folders = temporaryFolder();
 
 export interface Worker {

@@ -2,8 +2,10 @@
 import { createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, it } from "../support/harness.ts";
-import { root, run } from "../support/program.ts";
+import { root, run, toolModules } from "../support/program.ts";
 import { waitLimit } from "../support/wait-limit.ts";
+
+const modules = toolModules("opentelemetry");
 
 const program = `
 const { subscribe } = require("node:diagnostics_channel");
@@ -44,7 +46,7 @@ it("an OpenTelemetry trace names the called service and its retries, and has no 
   (await site.start("payments", "dead", { Weights: { Passing: 100, Warning: 1 } })).kill();
   const { code, stdout, stderr } = await run(process.execPath, ["-e", program], {
     cwd: root,
-    env: { CONSUL_HTTP_ADDR: agent.url! },
+    env: { CONSUL_HTTP_ADDR: agent.url!, NODE_PATH: modules },
   });
   assert.equal(code, 0, stderr);
   const { first, second, watch, register } = JSON.parse(stdout);
