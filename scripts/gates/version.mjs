@@ -2,7 +2,7 @@
 import { readdirSync } from "node:fs";
 import { read, sources } from "./sources.mjs";
 
-const number = String.raw`\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.?\d+)?`;
+const number = String.raw`\d+\.\d+\.\d+(?:[-~](?:alpha|beta|rc)\.?\d+)?`;
 
 /** The text that stands before a copy. "Proconsul 0.1.0" is none: prose may name any release. */
 const beforeCopy = [
@@ -13,15 +13,17 @@ const beforeCopy = [
   "name: proconsul\nversion: ",
   "appVersion: ",
   `Proconsul"?: ["']`,
+  String.raw`\bis\s(?:at\s)?version\s`,
+  "版本为 ",
 ];
 const copy = new RegExp(`(?<=${beforeCopy.join("|")})${number}`, "g");
-
-/** Prose gives only two numbers, as in "is at version 0.2". */
-const shortCopy = /(?<=\bis\s(?:at\s)?version\s|版本[是为]? ?)0\.\d+(?!\.?\d)|(?<![\d.])0\.\d+(?= ?版)/g;
 
 export const plantedVersion = "npm install ./proconsul-0.0.1.tgz";
 
 export const currentVersion = () => JSON.parse(read("package.json").text).version;
+
+/** Debian sorts "1.0.0~rc.1" before "1.0.0", but "1.0.0-rc.1" after it. */
+export const debianVersion = (version) => version.replace("-", "~");
 
 /** All files that may have a copy. The changelog is about earlier releases, too. */
 export function versionedFiles() {
@@ -32,7 +34,8 @@ export function versionedFiles() {
 
 export function withCurrentVersion(text) {
   const version = currentVersion();
-  return text.replace(copy, version).replace(shortCopy, version.split(".", 2).join("."));
+  // Only the Debian package has an underscore in its name.
+  return text.replace(copy, (_, at) => (text[at - 1] === "_" ? debianVersion(version) : version));
 }
 
 export function staleVersions({ file, text }) {

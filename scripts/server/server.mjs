@@ -18,6 +18,7 @@ import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { documentFiles } from "../documents.mjs";
+import { debianVersion } from "../gates/version.mjs";
 import { executableLicences } from "../licences.mjs";
 import { run } from "../setup/process.mjs";
 
@@ -84,7 +85,7 @@ function debianPackage(content, { folder, revision, uncompressed }) {
   layOut(content, { top, usr: `${top}/usr`, prefix: "/usr", zshFolder: "vendor-completions" });
   const values = {
     // Debian sorts "1.0.0~rc1" before "1.0.0", and "1.0.0-rc1" after it.
-    VERSION: `${version.replace("-", "~")}-${revision}`,
+    VERSION: `${debianVersion(version)}-${revision}`,
     ARCHITECTURE: content.architecture,
     MAINTAINER: `${process.env.DEBFULLNAME ?? "Proconsul's maintainers"} <${process.env.DEBEMAIL ?? "root@localhost"}>`,
     KIBIBYTES: Number.parseInt(run("du", ["-sk", "--apparent-size", top]), 10),

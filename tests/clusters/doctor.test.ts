@@ -198,7 +198,7 @@ describe("consul doctor", () => {
     await finds(
       client,
       ["-skip=acl,tls,gossip"],
-      /different releases: Consul 1\.8\.7 \(.*\); Proconsul [\d.]+ \(ours\)/,
+      /different releases: Consul 1\.8\.7 \(.*\); Proconsul \S+ \(ours\)/,
       /^1 problem/m,
     );
   });
