@@ -2,7 +2,7 @@
 // types of its exports. Prints the path of the package.
 // usage: package.mjs FOLDER
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { documentFiles } from "./documents.mjs";
 import { licences } from "./licences.mjs";
 import { root, run } from "./setup/process.mjs";
@@ -15,6 +15,7 @@ const { name, version, description, keywords, license, type, engines, exports, o
 
 /** Starts the program on all runtimes: `npx`, `bunx --bun` and `deno run -A npm:proconsul`. */
 const launcher = "dist/consul.cjs";
+const launcherTypes = "./dist/consul.d.cts";
 
 /**
  * Copies a declaration file and all files that it imports. The copies import files as .js, because
@@ -33,6 +34,23 @@ function copyTypes(file, seen = new Set()) {
   // holds for the users of an http.Agent.
   const lenient = text.replace(/^import .* from "(?:hono|node:https)";$/gm, "// @ts-ignore\n$&");
   writeFileSync(join(out, "types", file), library + lenient);
+}
+
+/**
+ * Returns the conditions of one entry point, and writes the files that they name. `import` and
+ * `require` share the code and the declarations, so that each class exists once. The code is ESM,
+ * which `require` loads from Node 20.19 and 22.12 on. The declarations are CommonJS, because
+ * TypeScript lets ESM import those under every `module` setting, but not the reverse.
+ */
+function writeEntry({ types: source, ...modules }) {
+  const types = source.replace(/^\.\/(.*)\.ts$/, "./types/$1");
+  writeFileSync(join(out, `${types}.d.mts`), `export * from "./${basename(types)}.js";\n`);
+  const required = { types: `${types}.d.ts` };
+  for (const [condition, file] of Object.entries(modules)) {
+    required[condition] = file.replace(/\.mjs$/, ".cjs");
+    writeFileSync(join(out, required[condition]), `module.exports = require("./${basename(file)}");\n`);
+  }
+  return { require: required, default: { types: `${types}.d.mts`, ...modules } };
 }
 
 try {
@@ -55,16 +73,29 @@ try {
   for (const file of documents) cpSync(file, join(out, file));
   writeFileSync(join(out, "LICENSES-OF-LIBRARIES.md"), licences());
 
-  for (const entry of Object.values(exports)) entry.types = entry.types.replace(/^\.\/(.*)\.ts$/, "./types/$1.d.ts");
+  writeFileSync(join(out, "types/package.json"), '{ "type": "commonjs" }\n');
+  writeFileSync(join(out, launcherTypes), "export {};\n");
+  const entries = Object.fromEntries(Object.entries(exports).map(([path, entry]) => [path, writeEntry(entry)]));
+  const subpathTypes = Object.keys(entries)
+    .filter((path) => path !== ".")
+    .map((path) => [basename(path), [entries[path].require.types]]);
   // Only systemd's units of the type "notify" need koffi. The adapters for the other two check the
   // version themselves, because a range would stop the installation for users who need no adapter.
   const peerDependencies = { ...optionalDependencies, "@grpc/grpc-js": "*", undici: "*" };
   const manifest = {
     ...{ name, version, description, keywords, license, type, engines },
+    // Without a tag, `npm publish` would make a prerelease the version that everyone installs.
+    publishConfig: { tag: version.includes("-") ? "next" : "latest" },
+    // Chunks import one another for their effects, such as the polyfill of Reflect.metadata.
+    sideEffects: true,
     bin: { consul: launcher },
     peerDependencies,
     peerDependenciesMeta: Object.fromEntries(Object.keys(peerDependencies).map((name) => [name, { optional: true }])),
-    exports: { ...exports, "./consul": `./${launcher}`, "./package.json": "./package.json" },
+    // TypeScript's `moduleResolution: node10` reads these three instead of `exports`.
+    main: entries["."].require.default,
+    types: entries["."].require.types,
+    typesVersions: { "*": { ...Object.fromEntries(subpathTypes), consul: [launcherTypes] } },
+    exports: { ...entries, "./consul": `./${launcher}`, "./package.json": "./package.json" },
     files: ["dist", "types", "LICENSES-OF-LIBRARIES.md", ...new Set(documents.map((file) => file.split("/")[0]))],
   };
   writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);

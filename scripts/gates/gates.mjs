@@ -1,7 +1,9 @@
 // The static checks, by the names that scripts/check takes. Each check returns its findings, or
 // undefined if it cannot judge here. Paths are relative to the root of the clone.
 import { spawnSync } from "node:child_process";
-import { readdirSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 import { installTool } from "../setup/tools.mjs";
 import { plantedComment, unclearComments } from "./comments.mjs";
@@ -101,6 +103,9 @@ export const gates = {
   size: {
     "the edge bundle is small, and has no gossip": async () => (await import("./edge-size.mjs")).oversizedEdge(),
   },
+  package: {
+    "the npm package passes publint and Are the Types Wrong": lintPackage,
+  },
   deno: {
     async "Deno reads the sources"() {
       const entries = Object.values(JSON.parse(read("deno.json").text).exports);
@@ -110,6 +115,23 @@ export const gates = {
 };
 
 const staleReference = async (part) => (await import("../docs/reference.mjs")).staleFiles(part);
+
+/** Both tools read the tarball, because its manifest is not the package.json of the clone. */
+async function lintPackage() {
+  const tools = join(await installTool("package-linters"), "node_modules/.bin");
+  const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
+  try {
+    const failures = run(["scripts/package", folder]);
+    if (failures.length > 0) return failures;
+    const tarball = join(folder, readdirSync(folder)[0]);
+    return [
+      [join(tools, "publint"), "--strict", tarball],
+      [join(tools, "attw"), "--profile=strict", "--no-definitely-typed", tarball],
+    ].flatMap(run);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
 
 function run([command, ...args]) {
   const { status, error, stdout, stderr } = spawnSync(command, args, { encoding: "utf8" });

@@ -283,6 +283,7 @@ console.log(typeof createRendezvous);`;
       const entries = importing(Object.keys(JSON.parse(readFileSync(join(root, "package.json"), "utf8")).exports));
       for (const file of ["all.mts", "all.cts"]) writeFileSync(join(app, file), entries);
       compile("all.mts", "all.cts");
+      compile("all.mts", "all.cts", "--module", "node16");
       compile("all.mts", "--module", "preserve");
       compile("all.mts", "--lib", "es2022", ...nodeTypes);
     });
