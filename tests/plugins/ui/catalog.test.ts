@@ -2,7 +2,7 @@
 import { utf8 } from "../../../core/types/bytes.ts";
 import { parseList } from "../../../plugins/ui/page/base/json-list.ts";
 import { finish } from "../../../core/types/steps.ts";
-import { buildCatalog, type Check, type NodeRecord } from "../../../plugins/ui/page/catalog/model.ts";
+import { buildCatalog, type Check, compareVersions, type NodeRecord } from "../../../plugins/ui/page/catalog/model.ts";
 import { matcher, closestMatch } from "../../../plugins/ui/page/catalog/search.ts";
 import { type Change, mergeTimeRanges, failureSpansOf } from "../../../plugins/ui/page/catalog/spans.ts";
 import { problemsOf } from "../../../plugins/ui/page/overview/problems.ts";
@@ -122,4 +122,9 @@ describe("the web UI's catalog", () => {
       "10-30,40-50",
     );
   });
+});
+
+it("the web UI orders versions by their numbers, and a prerelease before its release", () => {
+  const versions = ["0.9.0", "1.0.0-beta.1", "1.0.0-rc.2", "1.0.0-rc.10", "1.0.0", "1.0.1", "1.2.0", "1.10.0"];
+  assert.deepEqual(versions.toReversed().sort(compareVersions), versions);
 });

@@ -11,7 +11,7 @@ import { durationText, minute, now, timeText } from "../base/time.ts";
 import { displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
 import { useMembers } from "../catalog/members.ts";
-import { compareNames, groupBy } from "../catalog/model.ts";
+import { compareNames, compareVersions, groupBy } from "../catalog/model.ts";
 import { HealthIcon, LoadingOrError, Time } from "../parts/parts.ts";
 import { memberStatus, memberVersionText } from "../../rules/cluster.ts";
 import { activeRootExpiry, type CaRoots, certificateExpiries, type Metrics } from "../../rules/metrics.ts";
@@ -86,7 +86,7 @@ function Certificates({ metrics }: { metrics: Metrics }) {
 function Releases() {
   const members = useMembers()?.filter(({ Status }) => Status !== memberStatus.left);
   const byRelease = [...groupBy(members ?? [], (member) => memberVersionText(member) ?? "")].sort(([a], [b]) =>
-    compareNames(b, a),
+    compareVersions(b, a),
   );
   const all = (
     <a class="link small" href={href(["nodes"], {}, localDatacenter.value)}>

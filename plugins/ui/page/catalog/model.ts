@@ -161,6 +161,9 @@ export function compareNames(a: string, b: string): number {
   return collator.compare(a, b);
 }
 
+/** A prerelease precedes its release. The collator sorts the added "~" after "-". */
+export const compareVersions = (a: string, b: string): number => compareNames(`${a}~`, `${b}~`);
+
 type Order = (a: Rated, b: Rated) => number;
 const worstFirst: Order = (a, b) => severity[b.health] - severity[a.health];
 

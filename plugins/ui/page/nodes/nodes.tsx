@@ -14,7 +14,7 @@ import {
   useRoundTrips,
   useNodeVersions,
 } from "../catalog/members.ts";
-import { type Catalog, compareNames, type Node } from "../catalog/model.ts";
+import { type Catalog, compareVersions, type Node } from "../catalog/model.ts";
 import { commandsOf, removeCommand } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/messages.ts";
 import { SegmentedControl, CommandButton, Icon, Menu, openDialog } from "../parts/parts.ts";
@@ -141,7 +141,7 @@ function Version({ own, leaders }: { own: string | undefined; leaders: string | 
   if (!own || !leaders || own === leaders || !isSameProduct(own, leaders)) return displayName(own ?? "–");
   return (
     <>
-      <b class="medium">{displayName(own)}</b> {compareNames(own, leaders) < 0 ? t.older : t.newer}
+      <b class="medium">{displayName(own)}</b> {compareVersions(own, leaders) < 0 ? t.older : t.newer}
     </>
   );
 }
