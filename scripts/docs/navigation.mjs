@@ -23,12 +23,13 @@ export function navigation(files) {
   const reference = english(/^docs\/reference\/(?!library\/(?!index))/).map((path) =>
     path.includes("/library/") ? { ...entry(path), collapsed: true, items: library } : entry(path),
   );
-  const start = [/^index\.md$/, /^docs\/(?!index)[^/]+$/, /^examples\/index/, /^docs\/index/].flatMap(english);
+  const start = [/^introduction\.md$/, /^docs\/(?!index)[^/]+$/, /^examples\/index/, /^docs\/index/].flatMap(english);
   const sidebar = [
     { text: "Start", items: start.map(entry) },
+    { text: "Recipes", items: english(/^docs\/recipes\//).map(entry) },
     { text: "Guides", items: topics },
     { text: "Reference", items: reference },
-    { text: "Internals", collapsed: true, items: english(/^docs\/internals\/|^(?!index|LICENSE)[^/]+$/).map(entry) },
+    { text: "Internals", collapsed: true, items: english(/^docs\/internals\/|^(?!index|introduction|LICENSE)[^/]+$/).map(entry) },
     { text: "中文", items: pages.filter(isChinese).map(entry) },
   ];
   const firstLink = ({ link, items }) => link ?? firstLink(items[0]);

@@ -1,10 +1,13 @@
 // The sources of the site: the documents, and every file of the clone that they link to. Each keeps
 // its path. A README becomes the index of its folder, a folder without one a list of its files, and
-// a source file a page that shows it.
+// a source file a page that shows it. The index of the whole site is home.md.
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { posix } from "node:path";
 
 const { basename, dirname, extname, join, relative } = posix;
+
+const homePage = "scripts/docs/home.md";
+const renamed = { [homePage]: "index.md", "README.md": "introduction.md" };
 
 const isPicture = (path) => /\.(?:png|jpe?g|gif|svg|webp)$/.test(path);
 const isFolder = (path) => statSync(path).isDirectory();
@@ -18,7 +21,7 @@ const codeOrLink = /^ *```.*?^ *```|`[^`]*`|(\]\(|^\[[^\]\n]+\]: +)([^)\s]+)/gms
 /** Returns the content of each file by its path in the site's sources. Throws on dead links. */
 export function collectFiles() {
   const documents = [...readdirSync("."), ...readdirSync("docs", { recursive: true }).map((name) => join("docs", name))];
-  const wanted = new Set(documents.filter((path) => path.endsWith(".md") && !path.includes("node_modules")));
+  const wanted = new Set(documents.filter((path) => path.endsWith(".md") && !path.includes("node_modules"))).add(homePage);
   const files = new Map();
   const dead = [];
   // A Set also visits the paths that are added meanwhile.
@@ -39,7 +42,7 @@ export function collectFiles() {
       wanted.add(linked);
       // A page that shows a source file has no anchors for its lines.
       const anchor = fragment !== undefined && linked.endsWith(".md") ? `#${fragment}` : "";
-      return `${opening}./${encodeURI(relative(folder, pageOf(linked)))}${anchor}`;
+      return `${opening}./${encodeURI(relative(dirname(pageOf(path)), pageOf(linked)))}${anchor}`;
     });
     files.set(pageOf(path), text);
   }
@@ -48,6 +51,7 @@ export function collectFiles() {
 }
 
 function pageOf(path) {
+  if (Object.hasOwn(renamed, path)) return renamed[path];
   if (isPicture(path)) return path;
   if (isFolder(path)) return join(path, "index.md");
   // VitePress leaves out files whose names begin with a dot.

@@ -34,6 +34,8 @@ await runScript("site", async () => {
     run(node, ["scripts/playground.mjs", join(source, "public/playground.html")]);
     cpSync("scripts/docs/site", join(source, ".vitepress"), { recursive: true });
     cpSync("scripts/docs/markdown.mjs", join(source, ".vitepress/markdown.mjs"));
+    cpSync("plugins/ui/page/style/tokens.css", join(source, ".vitepress/theme/tokens.css"));
+    cpSync("plugins/ui/page/style/tab.svg", join(source, "public/logo.svg"));
     const { description } = JSON.parse(readFileSync("package.json", "utf8"));
     writeFileSync(join(source, ".vitepress/site.json"), JSON.stringify({ base, outDir, description, ...navigation(files) }));
     run(node, [vitepress, "build", source], { cwd: home });

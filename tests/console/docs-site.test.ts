@@ -8,9 +8,14 @@ import { after, before } from "node:test";
 import type { Page } from "playwright-core";
 import { assert, describe, it } from "../support/harness.ts";
 import { root, run } from "../support/program.ts";
-import { closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
+import { accessible, closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
 
-const contentTypes: Readonly<Record<string, string>> = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css" };
+const contentTypes: Readonly<Record<string, string>> = {
+  ".html": "text/html",
+  ".js": "text/javascript",
+  ".css": "text/css",
+  ".svg": "image/svg+xml",
+};
 
 /** A plain file server, because the site must need no rules of its host. */
 const server = createServer(({ url = "" }, response) => {
@@ -30,9 +35,11 @@ async function search(page: Page, query: string, expected: string): Promise<void
   await page.locator(`#localsearch-item-0 a[href*="${expected}"]`).waitFor();
 }
 
-/** The button is in the HTML before the script that serves it has started. */
+/** Buttons are in the HTML before the script that serves them has started. */
+const hydrated = (page: Page) => page.waitForFunction(() => "__vue_app__" in (document.querySelector("#app") ?? {}));
+
 async function openSearch(page: Page): Promise<void> {
-  await page.waitForFunction(() => "__vue_app__" in (document.querySelector("#app") ?? {}));
+  await hydrated(page);
   await page.getByRole("button", { name: "Search" }).click();
 }
 
@@ -55,6 +62,30 @@ describe("the documentation site", needsChromium, () => {
         assert.equal(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth), 0);
       }));
 
+  for (const screen of ["desktop", "phone"] as const)
+    for (const theme of ["light", "dark"] as const)
+      it(`the home page is accessible, and shows the ${theme} web UI on a ${theme} ${screen}`, () =>
+        visit(url(""), { screen, theme }, async (page) => {
+          await hydrated(page);
+          await sees(page, 'consul.fetch("http://payments/charge")');
+          const picture = await page.getByRole("img", { name: "The web UI" }).getAttribute("src");
+          assert.equal(picture?.includes("dark"), theme === "dark");
+          await page.evaluate(() => Promise.all([...document.images].map((image) => image.decode())));
+          await accessible(page);
+        }));
+
+  it("the home page loads the playground only on request, and a service can be registered in it", () =>
+    visit(url(""), {}, async (page) => {
+      await hydrated(page);
+      await page.getByRole("link", { name: "Try it in your browser" }).click();
+      assert.ok(!page.frames().some((frame) => frame.url().includes("playground")));
+      await page.getByText("Start the playground").click();
+      const playground = page.frameLocator("iframe");
+      await sees(playground.getByRole("group", { name: "Agents" }), "Leader");
+      await playground.getByRole("button", { name: "consul services register web.hcl" }).click();
+      await sees(playground.frameLocator("iframe").locator("body"), /^web$/);
+    }));
+
   it("the docs site's search finds commands, metrics and Chinese text", () =>
     visit(url(""), {}, async (page) => {
       await openSearch(page);
@@ -66,7 +97,7 @@ describe("the documentation site", needsChromium, () => {
 
   it("the docs site links to the playground, whose cluster elects a leader", () =>
     visit(url("docs/tutorial.html"), {}, async (page) => {
-      await page.waitForFunction(() => "__vue_app__" in (document.querySelector("#app") ?? {}));
+      await hydrated(page);
       await page.getByRole("navigation", { name: "Main Navigation" }).getByRole("link", { name: "Playground" }).click();
       await sees(page.getByRole("group", { name: "Agents" }), "Leader");
     }));
@@ -74,7 +105,7 @@ describe("the documentation site", needsChromium, () => {
   it("the docs site includes linked files from outside docs/", () =>
     visit(url("docs/"), {}, async (page) => {
       await page.getByRole("main").getByRole("link", { name: "Architecture", exact: true }).click();
-      await sees(page, "The read path, with every cache");
+      await sees(page, "Every cache of the read path");
       await page.goto(url(""));
       await page.getByRole("main").getByRole("link", { name: "MIT license" }).click();
       await sees(page, "Permission is hereby granted");

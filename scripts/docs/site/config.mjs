@@ -3,19 +3,19 @@
 import { anchor } from "./markdown.mjs";
 import site from "./site.json";
 
-const icon = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16"><circle cx="8" cy="8" r="5.5" fill="none" stroke="#3451b2" stroke-width="3"/></svg>`;
-
 export default {
   title: "Proconsul",
   description: site.description,
   base: site.base,
   outDir: site.outDir,
-  head: [["link", { rel: "icon", href: `data:image/svg+xml,${encodeURIComponent(icon)}` }]],
+  head: [["link", { rel: "icon", href: `${site.base}logo.svg` }]],
   // The menus are the same on all pages, so one script carries them.
   metaChunk: true,
   // dead-links.mjs checks all links. VitePress would also refuse those to a local agent.
   ignoreDeadLinks: true,
   markdown: {
+    // The comments of the default themes have too little contrast.
+    theme: { light: "github-light-high-contrast", dark: "github-dark-default" },
     anchor: { slugify: anchor },
     // Braces in the documents are text, and neither attributes nor Vue's expressions.
     attrs: { disable: true },
@@ -32,6 +32,8 @@ export default {
   },
   transformHtml: (html, file) => (file.endsWith(".zh-CN.html") ? html.replace('lang="en-US"', 'lang="zh-CN"') : html),
   themeConfig: {
+    logo: "/logo.svg",
+    footer: { message: "Proconsul is not affiliated with or endorsed by HashiCorp. Consul is a trademark of HashiCorp." },
     nav: site.nav,
     sidebar: site.sidebar,
     search: {

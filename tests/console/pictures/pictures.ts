@@ -16,7 +16,13 @@ const { values: options, positionals } = parseArgs({
   options: { beside: { type: "string" }, readme: { type: "boolean" } },
   allowPositionals: true,
 });
-const pattern = options.readme ? /^(overview-light|service-dark|kv-light)-desktop$/ : new RegExp(positionals[0] ?? "");
+/** The pictures of the documentation, with their names in docs/pictures. */
+const published: Readonly<Record<string, string>> = {
+  "overview-light-desktop": "overview",
+  "overview-dark-desktop": "overview-dark",
+  "service-dark-desktop": "service",
+};
+const pattern = new RegExp(options.readme ? `^(${Object.keys(published).join("|")})$` : (positionals[0] ?? ""));
 const folder = join(root, options.readme ? "docs/pictures" : ".build/pictures");
 
 const visitors = (["en", "zh"] as const).flatMap((language) =>
@@ -64,7 +70,7 @@ async function takeAll(site: Site, when: Scene["when"]): Promise<void> {
     for (const visitor of visitors) {
       const name = `${scene.name}${visitor.language === "zh" ? "-zh" : ""}-${visitor.theme}-${visitor.screen}`;
       if (!pattern.test(name)) continue;
-      const file = join(folder, `${options.readme ? scene.name : name}.png`);
+      const file = join(folder, `${options.readme ? published[name] : name}.png`);
       try {
         writeFileSync(file, await besideMockUp(await photograph(site, scene, visitor), scene, visitor));
         console.log(file);
