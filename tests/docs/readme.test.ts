@@ -1,12 +1,13 @@
 /** Every listing of the README, with loopback addresses for its machines. */
-import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { eventually, startPeer } from "../interop/peers.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { Page } from "../support/listings.ts";
+import { listingsOf, Page } from "../support/listings.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { missingProgram, needsDig, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
@@ -25,6 +26,15 @@ function agentArguments(command: string): string[] {
   return [...command.matchAll(/"(.*?)"|\S+/g)].map(([word, quoted]) => quoted ?? word).slice(2);
 }
 
+/** Returns a folder with these files, in which "proconsul" can be imported. */
+function createProject(files: Readonly<Record<string, string>>): string {
+  const folder = temporaryFolder();
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync(root, join(folder, "node_modules/proconsul"));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  return folder;
+}
+
 /** Answers every request with `body` until the test ends. Resolves with the port. */
 async function serveJson(test: TestContext, body: unknown): Promise<number> {
   const server = createServer((_, response) => response.setHeader("Connection", "close").end(JSON.stringify(body)));
@@ -34,27 +44,38 @@ async function serveJson(test: TestContext, body: unknown): Promise<number> {
 }
 
 describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }, () => {
-  it("the README's quick start registers a service, fails its check, stores a key and takes a lock", async (test) => {
+  it("the README's service registers itself, and another process calls it by name", async (test) => {
+    await using agent = await createAgent();
+    const [shared, service, caller] = listing("consul.fetch").split(/^\/\/ In .*$/m);
+    const cwd = createProject({ "service.mjs": `${shared}${service}`, "caller.mjs": `${shared}${caller}` });
+    const node = [`CONSUL_HTTP_ADDR=${agent.url}`, process.execPath];
+    const running = startPeer("env", [...node, join(cwd, "service.mjs")]);
+    test.after(() => running.stop("SIGKILL"));
+    const isHealthy = async () => (await (await agent.fetch("/v1/health/service/payments?passing")).text()).includes("payments");
+    await eventually("the service is healthy", isHealthy, running.output);
+    const { code, stdout, stderr } = await run("env", [...node, "caller.mjs"], { cwd });
+    assert.equal(stdout, "paid\n", stderr);
+    assert.equal(code, 0, stderr);
+  });
+
+  it("the site's home page has only listings and commands of the README", () => {
+    const text = readFileSync(join(root, "README.md"), "utf8");
+    const [commands, ...programs] = listingsOf("scripts/docs/home.md").map(({ code }) => code);
+    for (const line of commands!.trim().split("\n")) assert.ok(text.includes(`\`${line.replace(/ +#.*/, "")}\``), line);
+    assert.deepEqual(programs, [listing("consul.fetch")]);
+  });
+
+  it("the README's quick start registers a service, finds it by DNS, stores a key and takes a lock", async (test) => {
     const agent = await RunningAgent.start();
     test.after(() => agent.stop());
     const address = `127.0.0.1:${agent.ports.http}`;
-    const [, register = "", fail = "", store = ""] = listing("consul kv put")
-      .replaceAll("localhost:8500", address)
-      .replaceAll("-p 8600", `-p ${agent.ports.dns}`)
-      .split("\n\n");
-    const env = { CONSUL_HTTP_ADDR: address };
-    const type = (step: string) => run("sh", ["-ec", `alias consul="$PWD/scripts/consul"\n${step}`], { cwd: root, env });
-    // A person types slowly enough for the agent to tell the catalog. The test repeats the step.
-    for (const [step, response] of [
-      [register, /^1 1 3000 \S+\.node\.dc1\.consul\.\n$/],
-      [fail, /^$/],
-    ] as const)
-      await waitFor(
-        () => type(step),
-        ({ code, stdout }) => code === 0 && response.test(stdout),
-      );
-    const { code, stdout, stderr } = await type(store);
-    assert.match(stdout, /\nhello\none machine at a time\n$/, stderr);
+    const script = listing("consul kv put").replace("localhost:8500", address).replace("-p 8600", `-p ${agent.ports.dns}`);
+    // A person types slowly enough for the agent to tell the catalog. The test repeats the steps.
+    const { code, stdout, stderr } = await waitFor(
+      () => run("sh", ["-ec", script], { cwd: root, env: { CONSUL_HTTP_ADDR: address } }),
+      ({ code, stdout }) => code !== 0 || /^1 1 3000 \S+\.node\.dc1\.consul\.$/m.test(stdout),
+    );
+    assert.match(stdout, /\nhello\s*one machine at a time\n$/, stderr);
     assert.equal(code, 0, stderr);
   });
 
@@ -95,11 +116,8 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
   });
 
   it("the README's embedding example prints the output given in its comment", async () => {
-    const cwd = temporaryFolder();
     const program = listing("createAgent()");
-    mkdirSync(join(cwd, "node_modules"));
-    symlinkSync(root, join(cwd, "node_modules/proconsul"));
-    writeFileSync(join(cwd, "app.mjs"), program);
+    const cwd = createProject({ "app.mjs": program });
     const { code, stdout, stderr } = await run(process.execPath, ["app.mjs"], { cwd });
     assert.equal(stdout, /console\.log.* \/\/ (.*\n)/.exec(program)?.[1], stderr);
     assert.equal(code, 0, stderr);
