@@ -25,7 +25,7 @@ describe("consul agent -dev", () => {
     );
     assert.ok(agent.output.includes(`Client Addr: [127.0.0.1] (HTTP: ${http}, HTTPS: -1, gRPC: -1, DNS: ${dns})`), agent.output);
     assert.ok(agent.output.includes(`Cluster Addr: 127.0.0.1 (LAN: ${serfLan}, WAN: ${serfWan})`));
-    assert.match(agent.output, new RegExp(`\\n {9}Proconsul: '[\\d.]+'\\n {12}Web UI: http://127.0.0.1:${http}/ui/\\n`));
+    assert.match(agent.output, new RegExp(`\\n {9}Proconsul: '[\\w.-]+'\\n {12}Web UI: http://127.0.0.1:${http}/ui/\\n`));
     assert.match(
       agent.output,
       /\n==> Log data will now stream in as it occurs:\n\n {4}\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z \[(INFO|WARN|DEBUG)\] {1,2}agent/,
