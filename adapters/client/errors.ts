@@ -1,4 +1,4 @@
-/** A failure of the client. docs/guides/client.md explains each code. */
+/** A failure of the client. docs/reference/javascript-client.md explains each code. */
 export class ConsulError extends Error {
   override readonly name = "ConsulError";
   declare readonly code:

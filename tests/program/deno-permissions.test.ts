@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { after } from "node:test";
 import { pathToFileURL } from "node:url";
 import { assert, describe, it } from "../support/harness.ts";
+import { isOutputOf, Page, stepsOf } from "../support/listings.ts";
 import { type Finished, RunningAgent, root, run, temporaryFolder, runtimeProgram } from "../support/program.ts";
 
 const deno = runtimeProgram("deno");
@@ -64,6 +65,15 @@ const writesKey = (options: object): string => `
   await agent.stop();`;
 
 describe("the library with the permissions of docs/guides/deno.md", () => {
+  it("the listing that opens the Deno guide runs with the flags of its command", async () => {
+    const guide = new Page("docs/guides/deno.md");
+    const step = stepsOf(guide.listing("$ deno run"))[0] ?? assert.fail();
+    // runModule() supplies the import.
+    const source = guide.take("app.mjs").replace('import { createAgent } from "proconsul";', "");
+    const { code, stdout, stderr } = await runModule(step.command.match(/--\S+/g) ?? [], source);
+    assert.ok(code === 0 && isOutputOf(step, stdout), stdout + stderr);
+  });
+
   it("createAgent() without sockets runs with the documented Deno permissions, and with none given node_name", async () => {
     assertPrints(await runModule(flagsFor('`createAgent` with `listen: "none"`'), writesKey({ listen: "none" })), "true");
     assertPrints(await runModule([], writesKey({ listen: "none", config: { node_name: "a" } })), "true");

@@ -191,21 +191,15 @@ ${wrong.map((line) => `// @ts-expect-error\n${line};`).join("\n")}`;
     compile("--noEmit", "client-types.ts", "fetch-types.ts", "config-types.ts");
   });
 
-  for (const [location, guide] of Object.entries({
-    "the client guide": examples("docs/guides/client.md").join("\n"),
-    "the embedding guide": embedding.find((code) => code.includes("createClient")) as string,
-  }))
-    it(`the proconsul/client examples in ${location} compile and print the documented output`, async () => {
-      writeFileSync(join(app, "guide.ts"), guide);
-      compile("guide.ts");
-      await using agent = await createAgent();
-      const { code, stdout, stderr } = await start(
-        ["env", "NO_COLOR=1", `CONSUL_HTTP_ADDR=${agent.url}`, ...program],
-        "guide.js",
-      );
-      assert.equal(stdout, [...guide.matchAll(/console\.log.* \/\/ (.*\n)/g)].map(([, line]) => line).join(""), stderr);
-      assert.equal(code, 0, stderr);
-    });
+  it("the proconsul/client examples in the client guide compile and print the documented output", async () => {
+    const guide = examples("docs/guides/client.md").join("\n");
+    writeFileSync(join(app, "guide.ts"), guide);
+    compile("guide.ts");
+    await using agent = await createAgent();
+    const { code, stdout, stderr } = await start(["env", "NO_COLOR=1", `CONSUL_HTTP_ADDR=${agent.url}`, ...program], "guide.js");
+    assert.equal(stdout, [...guide.matchAll(/console\.log.* \/\/ (.*\n)/g)].map(([, line]) => line).join(""), stderr);
+    assert.equal(code, 0, stderr);
+  });
 
   it("the Connect guide's server and caller examples run from the npm package and obey an intention", async () => {
     const [serving, calling] = examples("docs/guides/connect.md");

@@ -4,6 +4,7 @@ import type { JSHandle, Page } from "playwright-core";
 import type { AgentHandle } from "../../adapters/web/embed.ts";
 import { closeBrowser, needsChromium, newProfile } from "../console/support/browser.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { Page as Guide } from "../support/listings.ts";
 import { printFigures } from "./browser/figures.ts";
 import { bundleForWeb, judge } from "./web/bundle.ts";
 
@@ -39,6 +40,17 @@ describe("an agent in a browser", () => {
       const body = await bundleForWeb("tests/targets/browser/in-page.ts");
       await page.route("**/in-page.js", (route) => route.fulfill({ body, contentType: "text/javascript" }));
       judge(await page.evaluate('import("/in-page.js").then(({ outcomes }) => outcomes)'));
+    }),
+  );
+
+  it("the browser guide's listing stores a key that survives a reload", needsChromium, () =>
+    inProfile(async (openTab) => {
+      const page = await openTab();
+      const body = new Guide("docs/guides/browser.md").take("createAgent").replace("proconsul/web", "/web.mjs");
+      await page.route("**/guide.js", (route) => route.fulfill({ body, contentType: "text/javascript" }));
+      await page.evaluate('import("/guide.js").then(() => {})');
+      await page.reload();
+      assert.equal(await get(await call(page, 'createAgent({ dataDir: "demo" })'), "greeting?raw"), "hello");
     }),
   );
 

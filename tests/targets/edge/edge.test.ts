@@ -117,10 +117,17 @@ describe("the example project in workerd", () => {
 });
 
 describe("other Workers", () => {
-  it("the Durable Object subclass in the edge guide adds an HTTP route", async (test) => {
+  it("the Worker that opens the edge guide stores a key", async (test) => {
+    const edge = await deploy(test, await bundleWorker(new Page("docs/guides/edge.md").take("forward(")));
+    await edge.put("/v1/kv/a", 1);
+    assert.equal(await edge.get("/v1/kv/a?raw"), 1);
+  });
+
+  it("the Durable Object subclass in the edge guide adds an HTTP route and prepared queries", async (test) => {
     const listing = new Page("docs/guides/edge.md").take("/v1/hello");
     const edge = await deploy(test, await bundleWorker(`${listing}export { default } from "./worker.js";`));
     assert.deepEqual(await edge.get("/v1/hello"), { from: "edge" });
+    assert.deepEqual(await edge.get("/v1/query"), []);
   });
 
   it("createAgent runs an in-memory agent inside a Worker", async (test) => {

@@ -1,0 +1,123 @@
+/**
+ * The recipes, and the shell sessions of the JavaScript guides. They run in a project that is set
+ * up as the embedding guide says.
+ */
+import { mkdtempSync, readFileSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { before, type TestContext } from "node:test";
+import { assert, describe, it } from "../support/harness.ts";
+import { listingsOf, Page } from "../support/listings.ts";
+import { root, run, temporaryFolder } from "../support/program.ts";
+import { missingTerminal, openTerminal } from "../support/terminal.ts";
+import { waitFor } from "../support/wait-limit.ts";
+
+const home = temporaryFolder();
+const project = join(home, "my-app");
+
+async function installPackage(): Promise<void> {
+  const commands = new Page("docs/guides/embedding.md").take("scripts/package").replaceAll("~", home);
+  const { code, stderr } = await run("sh", ["-ec", commands], { cwd: root, env: { npm_config_offline: "true" } });
+  assert.equal(code, 0, stderr);
+  // Two recipes have the reader install these from the registry.
+  for (const name of ["consul", "croner"]) symlinkSync(join(root, "node_modules", name), join(project, "node_modules", name));
+}
+
+/** Opens a terminal in an empty folder of the project. */
+async function openPage(test: TestContext, page: string) {
+  const folder = mkdtempSync(join(project, "page-"));
+  const terminal = await openTerminal(test);
+  await terminal.type(`cd "${folder}"; export NO_COLOR=1 npm_config_offline=true`);
+  const listings = [...listingsOf(`docs/${page}.md`)];
+  const follow = async (count: number) => {
+    assert.notEqual(count, 0, `${page} has no such listing left`);
+    for (const listing of listings.splice(0, count)) await terminal.follow(listing);
+  };
+  return {
+    /** Follows the page up to and including the next listing that contains `text`. */
+    followThrough: (text: string) => follow(listings.findIndex(({ code }) => code.includes(text)) + 1),
+    followToEnd: () => follow(listings.length),
+    outputOf: async (command: string) => (await terminal.type(command)).printed,
+    linesOf: async (file: string) => readFileSync(join(folder, file), "utf8").split("\n").slice(0, -1),
+  };
+}
+
+// The election spends half a minute waiting for a session to expire. The others run meanwhile.
+describe("the recipes and JavaScript guides", { skip: missingTerminal(), concurrency: 2 }, () => {
+  before(installPackage);
+
+  it("the leader election recipe has one leader at a time, and fails over after SIGTERM and a crash", async (test) => {
+    const page = await openPage(test, "recipes/leader-election");
+    await page.followThrough("worker.mjs b");
+    await waitFor(
+      () => page.outputOf("curl -s localhost:8500/v1/session/list | jq length"),
+      (contenders) => contenders === "2\n",
+    );
+    await page.followToEnd();
+    const lines = (await page.linesOf("workers.log")).map((line) => line.split(" with fence "));
+    assert.equal(lines.map(([event]) => event).join(), "a leads,a stops,b leads,c leads,c stops");
+    const [a = 0, b = 0, c = 0] = lines.flatMap(([, fence]) => (fence ? Number(fence) : []));
+    assert.ok(a < b && b < c, `the fences are ${a}, ${b} and ${c}`);
+  });
+
+  it("the zero-downtime recipe replaces a service under load without a failed POST", async (test) => {
+    const page = await openPage(test, "recipes/zero-downtime-deploy");
+    await page.followThrough("kill $old");
+    const callsAtExit = (await page.linesOf("calls.log")).length;
+    const calls = await waitFor(
+      () => page.linesOf("calls.log"),
+      ({ length }) => length > callsAtExit + 50,
+    );
+    assert.deepEqual([...new Set(calls)], ["200 v1", "200 v2"]);
+    await page.followToEnd();
+  });
+
+  it("the canary recipe sends a tenth of the calls to the new version, rolls back, promotes and fails over", async (test) => {
+    const page = await openPage(test, "recipes/canary");
+    await page.followThrough("split.mjs v1 v2 10\n");
+    const counts = await page.outputOf("node count.mjs");
+    // The mean is 50, and the standard deviation 6.7.
+    assert.ok(Math.abs(Number(/v2: (\d+)/.exec(counts)?.[1]) - 50) <= 35, counts);
+    await page.followToEnd();
+  });
+
+  it("the cron recipe runs each scheduled time once among three replicas, and a crash loses at most one run", async (test) => {
+    const page = await openPage(test, "recipes/cron-job");
+    const readLog = async () => (await page.linesOf("cron.log")).map((line) => line.split(" ") as [string, string, string]);
+    async function timesTriedBy(replicas: number): Promise<string[]> {
+      const times = (await readLog()).map(([time]) => time).sort();
+      return [...new Set(times)].filter((time) => times.filter((other) => other === time).length >= replicas);
+    }
+    await page.followThrough("for replica");
+    const [first = ""] = await waitFor(
+      () => timesTriedBy(3),
+      ({ length }) => length >= 2,
+    );
+    await page.followThrough("kill -9");
+    const crash = new Date().toISOString();
+    const tried = await waitFor(
+      () => timesTriedBy(2),
+      (times) => times.filter((time) => time > crash).length >= 3,
+    );
+    const runs = (await readLog()).filter(([, , outcome]) => outcome === "runs").map(([time]) => time);
+    assert.deepEqual(runs, [...new Set(runs)]);
+    const lost = tried.filter((time) => time >= first && !runs.includes(time));
+    assert.ok(lost.length <= 1 && lost.every((time) => time <= crash), `lost ${lost} with a crash at ${crash}`);
+    await page.followToEnd();
+  });
+
+  it("the feature flag recipe applies a change without a restart, and keeps it after a bad value or agent loss", async (test) => {
+    await (await openPage(test, "recipes/feature-flags")).followToEnd();
+  });
+
+  it("the node-consul recipe prints the same with npm's consul package and with proconsul/fetch", async (test) => {
+    await (await openPage(test, "recipes/from-node-consul")).followToEnd();
+  });
+
+  it("the fetch guide's caller reaches its service by name", async (test) => {
+    await (await openPage(test, "guides/fetch")).followThrough("$ node caller.mjs");
+  });
+
+  it("the replica guide's agent copies a key, and serves it after its origin has left", async (test) => {
+    await (await openPage(test, "guides/follow")).followThrough("consul leave");
+  });
+});
