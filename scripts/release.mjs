@@ -7,6 +7,7 @@ import { targets } from "./executables/targets.mjs";
 import { currentVersion, staleVersions, versionedFiles } from "./gates/version.mjs";
 import { executableLicences } from "./licences.mjs";
 import { root, run, runScript } from "./setup/process.mjs";
+import { runtimePath } from "./setup/runtimes.mjs";
 
 const work = join(root, `.build/release-${process.pid}`);
 const seconds = process.env.SOURCE_DATE_EPOCH ?? Math.floor(Date.now() / 1000);
@@ -18,6 +19,13 @@ function archive(file, top, fill) {
   const sameEverywhere = ["--sort=name", "--owner=root:0", "--group=root:0", "--mode=go=rX", `--mtime=@${seconds}`];
   run("tar", [...sameEverywhere, "-czf", file, top], { cwd: work });
   rmSync(work, { recursive: true });
+}
+
+/** The documents name the runtime that the packages contain, and the tests ran on that one. */
+async function requirePinnedBun() {
+  const pinned = JSON.parse(readFileSync("scripts/toolchain/bun/package.json", "utf8")).dependencies.bun;
+  const found = run(await runtimePath("bun"), ["--version"]).trim();
+  if (found !== pinned) throw new Error(`a release needs Bun ${pinned}, but PATH has ${found}; remove that one from PATH`);
 }
 
 /** Linux with glibc gets the packages for servers. Other systems get the executable alone. */
@@ -48,7 +56,7 @@ function checksums(folder) {
     .join("");
 }
 
-await runScript("release", () => {
+await runScript("release", async () => {
   const options = { target: { type: "string", multiple: true, default: targets } };
   const { values, positionals } = parseArgs({ options, allowPositionals: true });
   const unknown = values.target.find((target) => !targets.includes(target));
@@ -58,6 +66,7 @@ await runScript("release", () => {
   process.on("exit", () => rmSync(work, { recursive: true, force: true }));
   const stale = versionedFiles().flatMap(staleVersions);
   if (stale.length > 0) throw new Error(stale.join("\n"));
+  await requirePinnedBun();
 
   if (positionals.length === 0) rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });

@@ -83,20 +83,20 @@ function writeManifests(staging, dev) {
     for (const [path, entry] of Object.entries(lock.packages)) if (entry.dev) delete lock.packages[path];
     manifest.devDependencies = lock.packages[""].devDependencies = {};
   }
-  if (thisRuntime === "node") addTarballUrls(lock);
   // The rest of the manifest makes Deno look for files that are not in this folder.
   const { name, version, dependencies, devDependencies, optionalDependencies } = manifest;
   const needs = { name, version, dependencies, devDependencies, optionalDependencies };
   writeFileSync(join(staging, "package.json"), JSON.stringify(needs));
+  if (thisRuntime === "node") addTarballUrls(lock, staging);
   writeFileSync(join(staging, "package-lock.json"), JSON.stringify(lock));
 }
 
 /**
  * The committed lock file names no registry. To find a tarball, npm would download the list of all
- * releases of its package, which takes longer than the rest of the installation.
+ * releases of its package, which doubles the number of requests.
  */
-function addTarballUrls(lock) {
-  const { status, stdout } = spawnSync("npm", ["config", "get", "registry"], { encoding: "utf8" });
+function addTarballUrls(lock, cwd) {
+  const { status, stdout } = spawnSync("npm", ["config", "get", "registry"], { cwd, encoding: "utf8" });
   // npm refuses to print an address that contains a password.
   if (status !== 0) return;
   const registry = stdout.trim().replace(/\/$/, "");

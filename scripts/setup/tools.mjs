@@ -14,7 +14,10 @@ export function installTool(name) {
     console.error(`consul: downloading ${name} into ${home}...`);
     mkdirSync(home, { recursive: true });
     for (const file of ["package.json", "package-lock.json"]) copyFileSync(join(pinned, file), join(home, file));
-    run("npm", ["ci", "--no-audit", "--no-fund", "--prefix", home], { cwd: home });
+    // Older releases of npm do not read `allowScripts`.
+    const { allowScripts = {} } = JSON.parse(readFileSync(join(pinned, "package.json"), "utf8"));
+    const scripts = Object.values(allowScripts).includes(true) ? [] : ["--ignore-scripts"];
+    run("npm", ["ci", ...scripts, "--no-audit", "--no-fund", "--prefix", home], { cwd: home });
     copyFileSync(lock, stamp);
     return home;
   });

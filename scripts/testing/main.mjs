@@ -13,7 +13,7 @@ import { runJob, stopAllJobs } from "./job.mjs";
 import { Report } from "./report.mjs";
 import { SavedResults } from "./results.mjs";
 import { schedule } from "./schedule.mjs";
-import { installSystemPrograms } from "./system.mjs";
+import { installSystemPrograms, runtimeVersions } from "./system.mjs";
 import { chooseJobs } from "./tiers.mjs";
 
 const usage = `usage: scripts/test [--all | --long] [--shard I/N] [--resume] [--watch] [--list] [FILTER...]
@@ -128,9 +128,7 @@ await runScript("test", async () => {
   process.chdir(root);
   const options = parseOptions();
   if (options.help) return console.log(usage);
-  const { index, count } = options.shard;
-  const choose = () =>
-    chooseJobs(filesEndingWith(".test.ts"), { ...options, runtime: thisRuntime }).filter((_, at) => at % count === index - 1);
+  const choose = () => chooseJobs(filesEndingWith(".test.ts"), { ...options, runtime: thisRuntime });
   const jobs = choose();
   if (options.list) return console.log(jobs.map(({ title }) => title).join("\n"));
 
@@ -150,7 +148,7 @@ await runScript("test", async () => {
   // The search for the rarest planted errors needs this many seeds.
   if (options.tier === "long") process.env.MUTATION_SEEDS ??= "4000";
   if (options.watch) return watchAndRun(choose, options);
-  const saved = options.tier === "default" ? undefined : new SavedResults(options.tier);
+  const saved = options.tier === "default" ? undefined : new SavedResults(options.tier, await runtimeVersions());
   if (!options.resume) for (const job of jobs) saved?.delete(job);
   // process.exit() would cut off the report where a pipe is slow to take it.
   process.exitCode = (await runJobs(jobs, options, saved)) ? 0 : 1;

@@ -5,21 +5,26 @@ import { join } from "node:path";
 
 const sourceFolders = ["core", "adapters", "plugins", "tests", "scripts", "docs", "examples"];
 /** These variables change what a job tests, or when it fails. */
-const settings = /^(?:CI$|CONSUL_AS_EXECUTABLE$|FUZZ$|(?:TEST|HISTORY|GO|SIM|MESH|TURNS)_)|(?:SEEDS?|ROUNDS)$/;
+const settings =
+  /^(?:CI$|NODE_OPTIONS$|PEERS$|CHROMIUM$|CONSUL_AS_EXECUTABLE$|FUZZ$|(?:TEST|HISTORY|GO|SIM|MESH|TURNS)_)|(?:SEEDS?|ROUNDS)$/;
 
 /** The name, without an extension, of a job's log and of its saved result. */
 export const fileNameOf = ({ title }) => title.match(/\w+/g).join("-");
 
 export class SavedResults {
   #folder;
-  #inputs = hashOfInputs();
+  #inputs;
 
-  constructor(tier) {
+  /** `runtimeVersions` is a text that differs for other releases of the runtimes. */
+  constructor(tier, runtimeVersions) {
+    this.#inputs = `${hashOfInputs()} ${runtimeVersions}`;
     this.#folder = join(".build/results", tier);
     mkdirSync(this.#folder, { recursive: true });
   }
 
-  /** Returns the job's last result, unless a source file or a setting has changed since. */
+  /**
+   * Returns the job's last result, unless a source file, a setting or a runtime has changed since.
+   */
   get(job) {
     if (!existsSync(this.#fileOf(job))) return undefined;
     const { inputs, tests, result } = JSON.parse(readFileSync(this.#fileOf(job), "utf8"));
@@ -27,7 +32,9 @@ export class SavedResults {
     return inputs === this.#inputs && String(tests) === String(job.tests) ? result : undefined;
   }
 
+  /** A skipped job is not saved, so that it runs once its programs are installed. */
   set(job, result) {
+    if (result.verdict === "skipped") return;
     const temporary = `${this.#fileOf(job)}.${process.pid}`;
     writeFileSync(temporary, JSON.stringify({ inputs: this.#inputs, tests: job.tests, result }), { flush: true });
     renameSync(temporary, this.#fileOf(job));

@@ -3,7 +3,8 @@ import { availableParallelism, cpus } from "node:os";
 import { setTimeout } from "node:timers/promises";
 
 const cores = availableParallelism();
-const jobsMax = 3 * cores;
+/** The idle time of a machine says nothing about a container that has only some of its cores. */
+const jobsMax = cpus().length === cores ? 3 * cores : cores;
 const sampleMillis = 500;
 /** A further job starts if the processors were idle for this share of the last sample. */
 const idleShareMin = 0.2;

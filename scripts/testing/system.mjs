@@ -1,6 +1,12 @@
 // Installs the programs that the tiers --all and --long need beyond npm's packages.
 import { spawnSync } from "node:child_process";
+import { run } from "../setup/process.mjs";
 import { runtimeNames, runtimePath } from "../setup/runtimes.mjs";
+
+export async function runtimeVersions() {
+  const programs = await Promise.all(runtimeNames.map(runtimePath));
+  return programs.map((program) => run(program, ["--version"])).join("");
+}
 
 /** Each script says what it is about to install. If one fails, its tests are skipped. */
 export async function installSystemPrograms(tier) {

@@ -117,7 +117,7 @@ const defaultGates = ["types", "lint", "style", "reference"];
  * check, or `name` and `tests`, the names of its files such as "core/go/text". Throws if a filter
  * finds nothing.
  */
-export function chooseJobs(tests, { tier, filters, runtime, watch }) {
+export function chooseJobs(tests, { tier, filters, runtime, watch, shard }) {
   const unknown = tests.find((test) => !rows.some(({ files }) => files.test(test)));
   if (unknown !== undefined) throw new Error(`tests/${unknown}.test.ts is in no tier; add a row to scripts/testing/tiers.mjs`);
   const rowOf = (test) => rows.findIndex(({ files }) => files.test(test));
@@ -139,10 +139,15 @@ export function chooseJobs(tests, { tier, filters, runtime, watch }) {
   if (idle !== undefined) throw new Error(`no test file ${takesAnyTier ? "" : "of this tier "}has "${idle}" in its path`);
   // A large group that started last would keep one core busy after all else has ended.
   jobs.sort((left, right) => right.tests.length - left.tests.length);
-  if (filters.length > 0) return jobs;
-  const gateNames = tier === "default" ? defaultGates : Object.keys(gates);
-  return [...gateNames.map((gate) => ({ title: `check ${gate}`, gate, runtime })), ...jobs];
+  const gateNames = filters.length > 0 ? [] : tier === "default" ? defaultGates : Object.keys(gates);
+  const all = [...gateNames.map((gate) => ({ title: `check ${gate}`, gate, runtime })), ...jobs];
+  if (shard.count > all.length) throw new Error(`--shard cannot split ${all.length} jobs into ${shard.count} parts`);
+  // The split comes first, so that it is the same on every machine.
+  return all.filter((job, at) => at % shard.count === shard.index - 1 && isAvailable(job));
 }
+
+/** Deno downloads the runtime of its executables from its makers, unless DENORT_BIN names it. */
+const isAvailable = ({ runtime, env }) => !(runtime === "deno" && env?.CONSUL_AS_EXECUTABLE && !process.env.DENORT_BIN);
 
 function testJob(suite, runtime, tier) {
   return {
@@ -160,9 +165,7 @@ function testJob(suite, runtime, tier) {
 
 function executableJobs(suite, tier) {
   if (!ofExecutables.test(suite.name)) return [];
-  // Deno downloads the runtime of its executables from its makers, unless this variable names it.
-  const runtimes = runtimeNames.filter((name) => name !== "deno" || process.env.DENORT_BIN);
-  return runtimes
+  return runtimeNames
     .map((name) => testJob(suite, name, tier))
     .map((job) => ({
       ...job,

@@ -8,8 +8,14 @@ import type { Readable } from "node:stream";
 import { assert } from "./harness.ts";
 import { temporaryFolder, toolModules } from "./program.ts";
 
-/** The path of the program. */
-export const workerd: string = createRequire(toolModules("workerd"))("workerd").default;
+let installed: string | undefined;
+
+/** Returns the path of the program. The first call installs it. */
+export function workerdPath(): string {
+  installed ??= createRequire(toolModules("workerd"))("workerd").default as string;
+  return installed;
+}
+
 const folders = temporaryFolder();
 
 export interface Worker {
@@ -61,7 +67,10 @@ export interface Workerd {
 }
 
 export async function startWorkerd(cwd: string): Promise<Workerd> {
-  const child = spawn(workerd, ["serve", "config.capnp", "--control-fd=3"], { cwd, stdio: ["ignore", "pipe", "pipe", "pipe"] });
+  const child = spawn(workerdPath(), ["serve", "config.capnp", "--control-fd=3"], {
+    cwd,
+    stdio: ["ignore", "pipe", "pipe", "pipe"],
+  });
   const kill = (): boolean => child.kill("SIGKILL");
   process.once("exit", kill);
   let output = "";

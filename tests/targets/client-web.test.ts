@@ -10,7 +10,7 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 import { root, run, temporaryFolder } from "../support/program.ts";
-import { workerd } from "../support/workerd.ts";
+import { workerdPath } from "../support/workerd.ts";
 import { bundleForWeb } from "./web/bundle.ts";
 
 const suite = await bundleForWeb("tests/adapters/client/suite.ts");
@@ -32,7 +32,7 @@ describe("proconsul/client in workerd", () => {
 export default { async test() { for (const name of caseNames) console.log(name), await runCase(name, "${agent.url}"); } };`;
     for (const [file, text] of Object.entries({ "config.capnp": config, "worker.js": worker, "suite.js": suite }))
       writeFileSync(join(cwd, file), text);
-    const { code, stdout, stderr } = await run(workerd, ["test", "config.capnp"], { cwd });
+    const { code, stdout, stderr } = await run(workerdPath(), ["test", "config.capnp"], { cwd });
     assert.equal(code, 0, stdout + stderr);
     assert.deepEqual(stdout.trim().split("\n"), caseNames);
   });
