@@ -18,8 +18,10 @@ async function installPackage(): Promise<void> {
   const commands = new Page("docs/guides/embedding.md").take("scripts/package").replaceAll("~", home);
   const { code, stderr } = await run("sh", ["-ec", commands], { cwd: root, env: { npm_config_offline: "true" } });
   assert.equal(code, 0, stderr);
-  // Two recipes have the reader install these from the registry.
-  for (const name of ["consul", "croner"]) symlinkSync(join(root, "node_modules", name), join(project, "node_modules", name));
+  // Some pages have the reader install these from the registry.
+  for (const name of ["consul", "croner", "express"]) {
+    symlinkSync(join(root, "node_modules", name), join(project, "node_modules", name));
+  }
 }
 
 /** Opens a terminal in an empty folder of the project. */
@@ -113,8 +115,8 @@ describe("the recipes and JavaScript guides", { skip: missingTerminal(), concurr
     await (await openPage(test, "recipes/from-node-consul")).followToEnd();
   });
 
-  it("the fetch guide's caller reaches its service by name", async (test) => {
-    await (await openPage(test, "guides/fetch")).followThrough("$ node caller.mjs");
+  it("the fetch guide's ES module and CommonJS callers reach their service by name", async (test) => {
+    await (await openPage(test, "guides/fetch")).followThrough("$ node orders.cjs");
   });
 
   it("the replica guide's agent copies a key, and serves it after its origin has left", async (test) => {
