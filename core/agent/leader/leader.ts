@@ -221,7 +221,7 @@ export class Leader {
     this.#goOn = undefined;
     this.#restoreTimer?.cancel();
     this.#reconciliation.stop();
-    this.#tombstones.clear();
+    this.#tombstones.stop();
     sessions.stop();
     this.#lockDelays.stop();
     for (const routine of this.#options.routines()) void this.#logFailure("stop", () => routine.stop?.());

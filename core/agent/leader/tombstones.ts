@@ -56,11 +56,13 @@ export class TombstoneGc {
     alarms?.set("tombstones", { note: { at: clock.wall() + timeToLive, index } });
   }
 
-  /** Called when this server is no longer the leader. */
-  clear(): void {
+  /**
+   * Called when this server is no longer the leader. The deadlines stay for its next term, because
+   * no tombstone would ever be removed while leaders change more often than every 15 minutes.
+   */
+  stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#due = [];
   }
 
   #arm(): void {

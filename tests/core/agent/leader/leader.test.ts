@@ -96,6 +96,20 @@ describe("a new leader", () => {
     assert.equal(seen.looks, looks + 1);
   });
 
+  it("a server that leads for a minute at a time removes tombstones after 15 minutes, and not as a follower", async () => {
+    const { clock, leader, establish, written } = world();
+    for (const minutesAsFollower of [12, 5]) {
+      await establish();
+      await clock.advance(60_000);
+      leader.resign();
+      await clock.advance(minutesAsFollower * 60_000);
+    }
+    assert.ok(!written.includes("tombstonesReap"));
+    await establish();
+    await clock.advance(60_000);
+    assert.equal(written.filter((kind) => kind === "tombstonesReap").length, 1);
+  });
+
   it("the leader renews a session by its ID in upper case", async () => {
     const { clock, catalog, sessions, write, establish } = world();
     await establish();
