@@ -8,7 +8,7 @@
  *
  * There is no timer. An interval ends at the first call after its time is over, and each series
  * notices that when it is next used. The number of series is limited. When half of that is reached,
- * or without Prometheus, series with labels that have not been used for a while are removed.
+ * or without Prometheus, series that clients name are removed if they were not used for a while.
  */
 import type { Clock } from "../../core/ports/clock.ts";
 import type {
@@ -47,7 +47,7 @@ const intervalMillis: Millis = 10_000;
 const seriesMax = 10_000;
 /** From this number on, unused series are looked for, at most once per interval. */
 const seriesCrowded = seriesMax / 2;
-/** A series with labels may be removed if it was not used for this long. */
+/** A series that clients name may be removed if it was not used for this long. */
 const silentAfter: Millis = 3 * intervalMillis;
 const quantileRanks = [0.5, 0.9, 0.99];
 
@@ -248,12 +248,17 @@ class MemoryMetrics implements MetricsReader {
     this.#sweptAt = now;
     for (const table of [this.#counters, this.#samples, this.#gauges] as const) {
       for (const [key, series] of table) {
-        if (now - series.touchedAt <= silentAfter || Object.keys(series.labels).length === 0) continue;
+        if (now - series.touchedAt <= silentAfter || !isNamedByClients(series)) continue;
         series.attached = false;
         table.delete(key);
       }
     }
   }
+}
+
+/** Clients choose the values of labels, and the names of user events. */
+function isNamedByClients({ name, labels }: CounterOrSampleSeries | GaugeCell): boolean {
+  return Object.keys(labels).length > 0 || name.startsWith("serf.events.");
 }
 
 /** The beginning of the interval that contains this moment. */

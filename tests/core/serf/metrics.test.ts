@@ -1,0 +1,14 @@
+import { defaultMetricsSettings } from "../../../adapters/shared/metric-names.ts";
+import { createMetrics } from "../../../adapters/shared/metrics.ts";
+import { SerfMetrics } from "../../../core/serf/metrics.ts";
+import { assert, it } from "../../support/harness.ts";
+
+for (const prometheusRetention of [0, 60_000])
+  it(`user events with ever new names leave room for other metrics, with a retention of ${prometheusRetention} ms`, () => {
+    let now = 0;
+    const metrics = createMetrics({ wall: () => now, monotonic: () => now });
+    metrics.configure({ ...defaultMetricsSettings, prometheusRetention });
+    const serf = new SerfMetrics(metrics);
+    for (; now < 1_200_000; now += 100) serf.onUserEvent(`deploy-${now}`);
+    assert.equal(metrics.snapshot().seriesDropped, 0);
+  });
