@@ -15,6 +15,8 @@ const tiers = ["default", "all", "long"];
 const rows = [
   { files: /^history\/checkers$/, once: "default" },
   { files: /^history\//, once: "long" },
+  { files: /^soak\/verdict$/, once: "default" },
+  { files: /^soak\//, once: "long", only: "node" },
   // Only this tier installs the two programs, which are large.
   { files: /^interop\/(?:nomad|vault)$/, once: "long", everywhere: "long" },
   // Only this tier installs Kubernetes and the programs that build images.
@@ -99,13 +101,13 @@ const drivenByNode = /^(?:program|clusters|interop|console|targets|kubernetes)\/
 
 /** These tests create network interfaces, or need a fixed address. Others must not see either. */
 const ownNetwork =
-  /^(?:clusters\/partition|history\/(?:proconsul|consul)|program\/(?:mdns|data-format)|targets\/(?:container|compose)|kubernetes\/.*)$/;
+  /^(?:clusters\/partition|history\/(?:proconsul|consul|upgrade)|program\/(?:mdns|data-format)|targets\/(?:container|compose)|kubernetes\/.*)$/;
 
 /** These tests also run with single executables. They cover what such a file could lack. */
 const ofExecutables = /^program\/(?:server|plugins|console-page|process)$/;
 
 /** These tests start `consul` on all three runtimes at once. */
-const mixesRuntimes = /^history\/proconsul$/;
+const mixesRuntimes = /^(?:history\/(?:proconsul|upgrade)|soak\/short-run)$/;
 
 /** These tests download packages, possibly through a proxy with a private certificate authority. */
 const downloads = /^(?:targets|kubernetes)\/|^docs\/(?:readme|examples)$|^program\/package$|docs-site$|workerd$/;

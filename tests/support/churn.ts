@@ -1,7 +1,6 @@
 /**
  * A workload that leaves a cluster as empty as it found it. Each round creates, reads, watches and
  * deletes a policy, a token, a service, a session and a key, under a name that is never used again.
- * Each request has a connection of its own.
  */
 import { randomUUID } from "node:crypto";
 import { Resolver } from "node:dns/promises";
@@ -10,17 +9,30 @@ import type { Response, RunningAgent } from "./program.ts";
 /** Includes the DNS queries. */
 export const requestsPerChurnRound = 25;
 
+export type ChurnTarget = Pick<RunningAgent, "address" | "ports" | "request">;
+
+export interface ChurnToken {
+  readonly AccessorID: string;
+  readonly SecretID: string;
+  readonly Policies: readonly [{ readonly ID: string; readonly Name: string }];
+}
+
 /**
  * Runs one round at an agent with ACLs, whose default token may read all services and nodes.
- * Rejects if a request fails.
+ * Rejects if a request fails. The round waits for `onToken` before it uses its new token.
  */
-export async function churnRound(agent: RunningAgent, managementSecret: string): Promise<void> {
+export async function churnRound(
+  agent: ChurnTarget,
+  managementSecret: string,
+  onToken?: (token: ChurnToken) => Promise<void>,
+): Promise<void> {
   const name = `churn-${randomUUID()}`;
   const admin = sender(agent, managementSecret);
   const own = ["service", "key"].map((resource) => `${resource} "${name}" { policy = "write" }`).join("\n");
   const rules = `${own}\nnode_prefix "" { policy = "read" }\nsession_prefix "" { policy = "write" }`;
   const policy = JSON.parse((await admin("PUT", "acl/policy", { Name: name, Rules: rules })).body);
   const token = JSON.parse((await admin("PUT", "acl/token", { Policies: [{ ID: policy.ID }] })).body);
+  await onToken?.(token);
   const send = sender(agent, token.SecretID);
   const instance = { Node: "churn", Address: "10.0.0.1", Service: { Service: name, Port: 80 } };
   await admin("PUT", "catalog/register", instance);
@@ -50,7 +62,10 @@ export async function churnRound(agent: RunningAgent, managementSecret: string):
   await admin("DELETE", `acl/policy/${policy.ID}`);
 }
 
-function sender(agent: RunningAgent, secret: string): (method: string, path: string, body?: unknown) => Promise<Response> {
+/** `path` is the part after /v1/. Rejects unless the status is 200. */
+export type Send = (method: string, path: string, body?: unknown) => Promise<Response>;
+
+export function sender(agent: ChurnTarget, secret: string): Send {
   return async (method, path, body) => {
     const response = await agent.request(method, `/v1/${path}`, JSON.stringify(body), { "X-Consul-Token": secret });
     if (response.status !== 200) throw new Error(`${method} ${path}: ${response.status} ${response.body}`);
@@ -59,8 +74,8 @@ function sender(agent: RunningAgent, secret: string): (method: string, path: str
 }
 
 /** Accepts a missing name, because Consul's agent registers a service in the background. */
-async function lookUp({ address, ports }: RunningAgent, service: string): Promise<void> {
-  const resolver = new Resolver();
+async function lookUp({ address, ports }: ChurnTarget, service: string): Promise<void> {
+  const resolver = new Resolver({ tries: 1, timeout: 10_000 });
   resolver.setServers([`${address}:${ports.dns}`]);
   await resolver.resolveSrv(`${service}.service.consul`).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOTFOUND") throw error;

@@ -8,8 +8,8 @@ export interface Line {
 
 const [width, height] = [640, 340];
 const area = { left: 56, right: 540, top: 44, bottom: 290 };
-const colours = ["#2b7a3d", "#b4651a", "#2563a8", "#a3246d"];
-const ticks = 5;
+export const colours = ["#2b7a3d", "#b4651a", "#2563a8", "#a3246d"];
+export const ticks = 5;
 
 /** Returns an SVG file. Both axes are linear and begin at 0, so that heights can be compared. */
 export function plot(title: string, lines: readonly Line[]): string {
@@ -44,12 +44,12 @@ export function plot(title: string, lines: readonly Line[]): string {
   ].join("\n");
 }
 
-function label(x: number, y: number, text: string, attributes: string): string {
+export function label(x: number, y: number, text: string, attributes: string): string {
   return `<text x="${x}" y="${y}" ${attributes}>${text}</text>`;
 }
 
 /** The smallest round distance between two ticks with which the axis reaches `max`. */
-function stepOf(max: number): number {
+export function stepOf(max: number): number {
   const power = 10 ** Math.floor(Math.log10(max / ticks));
   return [1, 2, 3, 4, 5, 8, 10].map((digit) => digit * power).find((step) => step * ticks >= max) as number;
 }

@@ -1,0 +1,91 @@
+/** Schedules the workload and the samples of one run. */
+import { randomInt } from "node:crypto";
+import { readdirSync } from "node:fs";
+import { connect } from "node:net";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { memoryOf } from "../bench/side-by-side/process.ts";
+import { evenly } from "../bench/side-by-side/production/pace.ts";
+import { run } from "../support/system.ts";
+import { waitLimit } from "../support/wait-limit.ts";
+import { countResponses } from "./client.ts";
+import { type Agent, heapPort, startCluster } from "./cluster.ts";
+import { appendRecord, type Sample } from "./records.ts";
+import { churn, rotateCertificate, rotateGossipKey, transferLeadership, watch } from "./workload.ts";
+
+/** Concurrent rounds share Raft's messages and writes, so they need less CPU than single ones. */
+const roundsPerBatch = 20;
+const delayMax: Millis = 2000;
+
+type Act = (agent: Agent) => Promise<unknown>;
+
+export interface RunOptions {
+  readonly folder: string;
+  readonly minutes: number;
+  readonly roundsPerSecond: number;
+}
+
+export async function runSoak({ folder, minutes, roundsPerSecond }: RunOptions): Promise<void> {
+  const agents = await startCluster(folder);
+  const began = performance.now();
+  const seconds = minutes * 60;
+  const totals: Record<string, number> = {};
+
+  const fail = (agent: Agent, activity: string, error: unknown): void => {
+    const failure = { time: new Date().toISOString(), agent: agent.name, activity, error: messageOf(error) };
+    appendRecord(folder, "failures", failure);
+    console.error(Object.values(failure).join(" "));
+  };
+  const attempt = (activity: string, agent: Agent, act: Act): Promise<unknown> =>
+    act(agent).then(
+      () => Object.assign(totals, { [activity]: (totals[activity] ?? 0) + 1 }),
+      (error) => fail(agent, activity, error),
+    );
+  /** The agents take turns. Even in a short run, each has one. */
+  const inTurns = (perMinute: number, among: readonly Agent[], act: Act) =>
+    evenly({ count: Math.max(among.length, perMinute * minutes), seconds }, (at) => act(among[at % among.length] as Agent));
+  /** The delay lets the act meet the rounds of a batch at a different request each time. */
+  const repeat = (activity: string, perMinute: number, among: readonly Agent[], act: Act) =>
+    inTurns(perMinute, among, (agent) => sleep(randomInt(delayMax)).then(() => attempt(activity, agent, act)));
+  const sample = async (agent: Agent): Promise<void> => {
+    appendRecord(folder, "samples", await measure(agent, (performance.now() - began) / 60_000));
+    appendRecord(folder, "totals", { "HTTPS requests": countResponses(), ...totals });
+  };
+
+  for (const agent of agents) {
+    void agent.process
+      .ended()
+      .then((end) => fail(agent, "process", `${JSON.stringify(end)} ${agent.process.output.slice(-2000)}`));
+    for (const path of ["kv/ready", "health/service/consul"]) watch(agent, path).catch((error) => fail(agent, "watchers", error));
+  }
+  const within = (name: string) => agents.filter(({ datacenter }) => datacenter === name);
+  const servers = agents.filter(({ role }) => role === "server");
+  await Promise.all([
+    inTurns((roundsPerSecond * 60) / roundsPerBatch, agents, async (agent) => {
+      // Before its batch, the agent should have closed the connections of the previous one.
+      await attempt("samples", agent, sample);
+      await Promise.all(Array.from({ length: roundsPerBatch }, () => attempt("rounds", agent, churn)));
+    }),
+    repeat("leadership transfers", 1, within("dc1"), transferLeadership),
+    repeat("leadership transfers", 1, within("dc2"), transferLeadership),
+    repeat("certificate rotations", agents.length / 5, agents, rotateCertificate),
+    repeat("gossip key rotations", 1 / 5, servers, rotateGossipKey),
+  ]);
+  for (const agent of agents) await attempt("samples", agent, sample);
+}
+
+/** The heap comes last, so that its collection does not lower the other figures. */
+async function measure(agent: Agent, minute: number): Promise<Sample> {
+  const { pid } = agent.process;
+  return {
+    minute,
+    agent: agent.name,
+    resident: memoryOf(pid) / 1024,
+    descriptors: readdirSync(`/proc/${pid}/fd`).length,
+    disk: Number.parseInt((await run("du", ["-sk", join(agent.folder, "data")])).stdout, 10) / 1024,
+    heap: Number(await text(connect({ host: agent.address, port: heapPort, signal: AbortSignal.timeout(waitLimit) }))) / 2 ** 20,
+  };
+}

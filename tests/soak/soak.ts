@@ -1,0 +1,40 @@
+/**
+ * The program behind scripts/soak. docs/internals/testing.md says what a run proves.
+ *
+ *   run.ts ─► workload.ts ─► client.ts ─► cluster.ts
+ *      └────► records.ts ─► report.ts ─► growth.ts, plot.ts
+ */
+import { mkdirSync, readdirSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { messageOf } from "../../core/types/errors.ts";
+import { root } from "../support/system.ts";
+import { reportRun } from "./report.ts";
+import { runSoak } from "./run.ts";
+
+async function main(): Promise<boolean> {
+  const { values } = parseArgs({
+    options: {
+      minutes: { type: "string", default: "120" },
+      rate: { type: "string", default: "2" },
+      output: { type: "string", default: join(root, `.build/soak/run-${Date.now()}`) },
+      report: { type: "string" },
+    },
+  });
+  const folder = resolve(values.report ?? values.output);
+  if (values.report === undefined) {
+    const [minutes, roundsPerSecond] = [Number(values.minutes), Number(values.rate)];
+    if (!(minutes >= 1 && roundsPerSecond > 0)) throw new Error("--minutes must be at least 1, and --rate more than 0");
+    mkdirSync(folder, { recursive: true });
+    if (readdirSync(folder).length > 0) throw new Error(`${folder} is not empty; give --output a new folder`);
+    console.log(`The samples, failures, logs and the plot of this run go to ${folder}\n`);
+    await runSoak({ folder, minutes, roundsPerSecond });
+  }
+  const { text, hasPassed } = reportRun(folder);
+  console.log(text);
+  return hasPassed;
+}
+
+const hasPassed = await main().catch((error) => console.error(`soak: ${messageOf(error)}`));
+// This also ends the agents.
+process.exit(hasPassed ? 0 : 1);

@@ -1,0 +1,98 @@
+/** The acts of applications and operators. Each rejects at its first failed request. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createConnection } from "node:net";
+import { connect } from "node:tls";
+import { type ChurnToken, churnRound, type Send, sender } from "../support/churn.ts";
+import { waitFor } from "../support/wait-limit.ts";
+import { type Client, httpsPort, managementSecret, withClient } from "./client.ts";
+import { type Agent, createGossipKey, writeCertificate } from "./cluster.ts";
+
+/** A connection to the server port announces TLS with this byte. */
+const rpcTlsByte = Uint8Array.of(3);
+
+/** The benchmark's round, with a user event, the other datacenter and a watcher that hangs up. */
+export function churn(agent: Agent): Promise<void> {
+  return withClient(agent, (client) =>
+    churnRound(client, managementSecret, async (token) => {
+      const [policy] = token.Policies;
+      await waitUntilListed(client.admin, { path: "acl/policies?dc=dc2", id: policy.ID });
+      await waitUntilListed(client.admin, { path: "acl/tokens?dc=dc2", id: token.AccessorID });
+      await withClient(agent, async (watcher) => {
+        const path = `health/service/unused-${policy.Name}`;
+        const index = (await watcher.admin("GET", path)).headers["x-consul-index"];
+        const work = useOtherDatacenter(agent, client, token);
+        await Promise.race([work, watcher.admin("GET", `${path}?index=${index}&wait=10m`).then(() => work)]);
+      });
+      await client.admin("PUT", `event/fire/${policy.Name}`);
+    }),
+  );
+}
+
+/** ACL replication is asynchronous, so an application must wait before it uses a new token. */
+async function waitUntilListed(admin: Send, { path, id }: { readonly path: string; readonly id: string }): Promise<void> {
+  let index = "0";
+  const read = async (): Promise<boolean> => {
+    const { headers, body } = await admin("GET", `${path}&index=${index}&wait=30s`);
+    index = String(headers["x-consul-index"]);
+    return body.includes(id);
+  };
+  await waitFor(read, Boolean, () => `that ${path} lacks ${id}`);
+}
+
+async function useOtherDatacenter({ datacenter }: Agent, client: Client, token: ChurnToken): Promise<void> {
+  const send = sender(client, token.SecretID);
+  const path = `kv/${token.Policies[0].Name}?dc=${datacenter === "dc1" ? "dc2" : "dc1"}`;
+  await send("PUT", path, datacenter);
+  assert.equal(JSON.parse((await send("GET", `${path}&raw`)).body), datacenter);
+  await send("DELETE", path);
+}
+
+/** Keeps a blocking query open on one connection, through all elections and rotations. */
+export function watch(agent: Agent, path: string): Promise<never> {
+  return withClient(agent, async ({ admin }) => {
+    for (let index = "0"; ; ) index = String((await admin("GET", `${path}?index=${index}&wait=30s`)).headers["x-consul-index"]);
+  });
+}
+
+/** Passes the leadership of the agent's datacenter to the next server, so that each one leads. */
+export function transferLeadership(agent: Agent): Promise<void> {
+  return withClient(agent, async ({ admin }) => {
+    const readServers = async (): Promise<readonly { readonly ID: string; readonly Leader: boolean }[]> =>
+      JSON.parse((await admin("GET", "operator/raft/configuration")).body).Servers;
+    const servers = await readServers();
+    const next = servers[(servers.findIndex(({ Leader }) => Leader) + 1) % servers.length]?.ID;
+    await admin("POST", `operator/raft/transfer-leader?id=${next}`);
+    assert.equal((await readServers()).find(({ Leader }) => Leader)?.ID, next);
+  });
+}
+
+export async function rotateCertificate(agent: Agent): Promise<void> {
+  const fingerprint = await writeCertificate(agent);
+  await withClient(agent, ({ admin }) => admin("PUT", "agent/reload"));
+  const { authority, address, role, process } = agent;
+  const own = await authority.issue({ role: "client" });
+  for (const port of role === "server" ? [httpsPort, process.ports.server] : [httpsPort]) {
+    const socket = createConnection(port, address);
+    if (port !== httpsPort) await new Promise((resolve) => socket.once("error", resolve).write(rpcTlsByte, resolve));
+    const secure = connect({ socket, ca: authority.ca, servername: "localhost", ...own });
+    await once(secure, "secureConnect");
+    const served = secure.getPeerCertificate().fingerprint256;
+    secure.end();
+    assert.equal(served, fingerprint, `port ${port} serves an old certificate`);
+  }
+}
+
+/** Replaces the key in both datacenters and in the WAN pool. */
+export function rotateGossipKey(agent: Agent): Promise<void> {
+  return withClient(agent, async ({ admin }) => {
+    const listKeys = async (): Promise<string[]> =>
+      JSON.parse((await admin("GET", "operator/keyring")).body).flatMap(({ Keys }: { Keys: object }) => Object.keys(Keys));
+    const oldKeys = new Set(await listKeys());
+    const key = createGossipKey();
+    await admin("POST", "operator/keyring", { Key: key });
+    await admin("PUT", "operator/keyring", { Key: key });
+    for (const old of oldKeys) await admin("DELETE", "operator/keyring", { Key: old });
+    assert.deepEqual(await listKeys(), [key, key, key]);
+  });
+}
