@@ -2,42 +2,16 @@
  * This release beside an earlier one, which the test builds from the repository's history: its data
  * directory, its servers and its client agents.
  */
-import { execFileSync, spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
-import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { buildOldRelease, missingOldRelease } from "../support/old-release.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
+import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 
-/** The baseline: the last release, or before the first one a commit with its data format. */
-const oldCommit = "9f3241e9b59fc448fe9a0a2d302f01a04df2b8ad";
-
-/** The reason to skip these tests, or false. */
-function missingHistory(): string | false {
-  if (spawnSync("git", ["cat-file", "-e", `${oldCommit}^{tree}`], { cwd: root }).status === 0) return false;
-  const reason = `the old release is built from commit ${oldCommit}, which is missing here. Use a full clone, or git fetch --unshallow`;
-  console.log(`SKIPPED: ${reason}`);
-  return reason;
-}
-
-/** Returns the path of the command. It runs on Node, with the libraries of this release. */
-function buildOldRelease(): string {
-  const cwd = temporaryFolder();
-  const [archive, paths] = [
-    join(cwd, "sources.tar"),
-    ["core", "adapters", "plugins", "scripts", "package.json", "tsconfig.json"],
-  ];
-  execFileSync("git", ["archive", `--output=${archive}`, oldCommit, ...paths], { cwd: root });
-  execFileSync("tar", ["-xf", archive], { cwd });
-  symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
-  execFileSync(process.execPath, ["scripts/build.mjs"], { cwd });
-  return join(cwd, "dist/consul.cjs");
-}
-
-const skip = missingHistory();
+const skip = missingOldRelease();
 const oldConsul = skip ? "" : buildOldRelease();
 
 const master = "a0000000-0000-4000-8000-000000000000";

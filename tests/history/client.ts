@@ -14,7 +14,7 @@ const timeoutDefault: Millis = 3000;
 const keepAlive = new http.Agent({ keepAlive: true, timeout: timeoutDefault });
 
 export interface Request<Result> {
-  readonly method: "GET" | "PUT" | "DELETE";
+  readonly method: "GET" | "PUT" | "POST" | "DELETE";
   /** The part after /v1/. */
   readonly path: string;
   readonly body?: string | Buffer;

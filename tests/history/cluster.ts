@@ -4,9 +4,10 @@
  */
 import { FullDisk } from "../support/full-disk.ts";
 import { type Machine, Network } from "../support/network.ts";
+import { type Release, releaseOf } from "../support/old-release.ts";
 import { RunningAgent } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { json, send } from "./client.ts";
+import { json, nothing, send } from "./client.ts";
 import { ok, type Recorder } from "./history.ts";
 
 export type Role = "voter" | "replica" | "client";
@@ -15,6 +16,8 @@ export type Role = "voter" | "replica" | "client";
 export interface Program {
   readonly name: string;
   readonly path: string;
+  /** The program that each agent runs until it is upgraded to `path`. */
+  readonly oldPath?: string;
   /** Further arguments of `consul agent`. */
   readonly args: Readonly<Record<Role, readonly string[]>>;
 }
@@ -39,6 +42,8 @@ const commonArgs = [
   "-hcl=performance { raft_multiplier = 2 }",
   // A server keeps its place, however long a fault lasts.
   "-hcl=autopilot { cleanup_dead_servers = false }",
+  // A client agent that leaves for its upgrade would lose its sessions, and so their locks.
+  "-hcl=leave_on_terminate = false",
   // The log is short, so a server that was away often needs a snapshot.
   '-hcl=raft_snapshot_threshold = 1024 raft_snapshot_interval = "5s" raft_trailing_logs = 256',
 ];
@@ -46,6 +51,7 @@ const commonArgs = [
 const roleArgs = { voter: ["-server", "-bootstrap-expect=3"], replica: ["-server"], client: [] };
 
 interface NodeOptions {
+  readonly program: Program;
   readonly member: (typeof members)[number];
   readonly machine: Machine;
   readonly disk: FullDisk;
@@ -62,6 +68,7 @@ export class Node {
   /** Every process that has run here. */
   readonly #agents: RunningAgent[] = [];
   #isRunning = false;
+  #path: string;
 
   constructor(options: NodeOptions) {
     this.name = options.member.name;
@@ -69,6 +76,7 @@ export class Node {
     this.machine = options.machine;
     this.disk = options.disk;
     this.#options = options;
+    this.#path = options.program.oldPath ?? options.program.path;
   }
 
   get agent(): RunningAgent {
@@ -79,6 +87,11 @@ export class Node {
     return this.#agents.map(({ output }) => output).join("\n");
   }
 
+  /** The release of each process that has run here, and has logged `text`. */
+  releases(text = ""): Release[] {
+    return this.#agents.filter(({ output }) => output.includes(text)).map(releaseOf);
+  }
+
   /** Does nothing if the agent runs. */
   async start(): Promise<void> {
     if (this.#isRunning) return;
@@ -87,7 +100,7 @@ export class Node {
       address: this.machine.address,
       command: this.machine.command,
       args: [`-node=${this.name}`, `-data-dir=${this.disk.folder}/data`, ...args],
-      env: { CONSUL_RUNTIME: member.runtime },
+      env: { CONSUL_RUNTIME: member.runtime, HISTORY_PROGRAM: this.#path },
       ready: /agent running/,
     });
     this.#agents.push(agent);
@@ -104,9 +117,18 @@ export class Node {
     this.#isRunning = false;
     await this.agent.stop();
   }
+
+  /** Stops the agent as a service manager does. Its next start uses the new release. */
+  async stopForUpgrade(): Promise<void> {
+    this.#isRunning = false;
+    this.#path = this.#options.program.path;
+    this.agent.signal("SIGTERM");
+    await this.agent.ended();
+  }
 }
 
 interface RaftServer {
+  readonly ID: string;
   readonly Node: string;
   readonly Leader: boolean;
   readonly Voter: boolean;
@@ -124,12 +146,13 @@ export class Cluster {
   }
 
   static async create(program: Program, recorder: Recorder): Promise<Cluster> {
-    const network = await Network.create(members.length, program.path);
+    // Each machine's shell expands the variable, so that a node can change its program.
+    const network = await Network.create(members.length, '"$HISTORY_PROGRAM"');
     const joins = network.machines.slice(0, 3).map(({ address }) => `-retry-join=${address}`);
     const nodes = members.map(async (member, at) => {
       const args = [...commonArgs, ...joins, ...roleArgs[member.role], ...program.args[member.role]];
       const disk = await FullDisk.make(diskMegabytes);
-      return new Node({ member, machine: network.machines[at] as Machine, disk, args, recorder });
+      return new Node({ program, member, machine: network.machines[at] as Machine, disk, args, recorder });
     });
     return new Cluster(network, await Promise.all(nodes));
   }
@@ -150,6 +173,19 @@ export class Cluster {
   async leader(): Promise<Node> {
     const servers = await this.#servers((servers) => servers.some(({ Leader }) => Leader));
     return this.nodes.find(({ name }) => servers.some(({ Node, Leader }) => Leader && Node === name)) as Node;
+  }
+
+  /** Resolves when a voter of this release leads. */
+  async electLeaderOf(release: Release): Promise<void> {
+    const wanted = this.voters.find(({ agent }) => releaseOf(agent) === release) as Node;
+    const id = (await this.#servers(() => true)).find(({ Node }) => Node === wanted.name)?.ID;
+    const transferIfNeeded = async (): Promise<Release> => {
+      const leading = releaseOf((await this.leader()).agent);
+      if (leading !== release)
+        await send(wanted, { method: "POST", path: `operator/raft/transfer-leader?id=${id}`, parse: nothing });
+      return leading;
+    };
+    await waitFor(transferIfNeeded, (leading) => leading === release);
   }
 
   /** The names of the servers that have no vote. */

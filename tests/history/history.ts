@@ -76,7 +76,8 @@ export const faultKinds = [
   "fill-all-disks",
   "restore",
 ] as const;
-export type FaultKind = (typeof faultKinds)[number];
+/** "upgrade" stops the next agent of the old release in an orderly way, and starts the new one. */
+export type FaultKind = (typeof faultKinds)[number] | "upgrade";
 
 export type F = keyof Functions;
 export type Input<Name extends F> = Functions[Name][0];

@@ -14,6 +14,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { Client, nothing, send } from "./client.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { type Completion, type F, type FaultKind, type Input, ok, type Recorder, type Value } from "./history.ts";
+import { upgradeOrder } from "./schedule.ts";
 import { pick, put, type Registrations, untilOk } from "./workloads.ts";
 
 /** Longer than an election, which takes two to four seconds. */
@@ -45,6 +46,7 @@ export interface NemesisOptions {
 export class Nemesis {
   readonly #options: NemesisOptions;
   #snapshots = 0;
+  #upgrades = 0;
 
   constructor(options: NemesisOptions) {
     this.#options = options;
@@ -108,9 +110,18 @@ export class Nemesis {
         return this.#fillDisks(nodes, leader);
       case "restore":
         return this.#saveForRestore(pick(random, nodes));
+      case "upgrade":
+        return this.#upgradeNext();
       default:
         return unreachable(kind);
     }
+  }
+
+  async #upgradeNext(): Promise<Fault> {
+    const next = upgradeOrder[this.#upgrades++];
+    const node = this.#options.cluster.nodes.find(({ name }) => name === next) as Node;
+    await node.stopForUpgrade();
+    return { nodes: [node], stop: () => node.start() };
   }
 
   #block(nodes: readonly Node[], blocked: readonly Link[]): Fault {

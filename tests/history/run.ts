@@ -4,10 +4,12 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "../../core/ports/random.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import type { Release } from "../support/old-release.ts";
 import { Client } from "./client.ts";
 import { Cluster, type Node, type Program } from "./cluster.ts";
-import { type FaultKind, type History, Recorder } from "./history.ts";
+import { type History, Recorder } from "./history.ts";
 import { Nemesis } from "./nemesis.ts";
+import type { Step } from "./schedule.ts";
 import { type Generator, Locks, lookups, Registers, Registrations } from "./workloads.ts";
 
 const backOff: Millis = 250;
@@ -15,7 +17,7 @@ const backOff: Millis = 250;
 export interface RunOptions {
   readonly program: Program;
   readonly random: Random;
-  readonly schedule: readonly FaultKind[];
+  readonly schedule: readonly Step[];
   /** The run goes on until that many operations were ok. */
   readonly operationsMin: number;
   /** Gets the history and the log of each agent, even if the run throws. */
@@ -27,6 +29,10 @@ export interface Run {
   readonly elections: number;
   /** The servers that have no vote at the end. */
   readonly nonVoters: readonly string[];
+  /** For each agent, the release of each of its processes. */
+  readonly releases: readonly (readonly Release[])[];
+  /** The releases of the processes that have logged that they lead. */
+  readonly leaderReleases: readonly Release[];
 }
 
 export async function runTest(options: RunOptions): Promise<Run> {
@@ -42,7 +48,13 @@ export async function runTest(options: RunOptions): Promise<Run> {
   try {
     await cluster.setUp();
     await generate(cluster, recorder, options);
-    return { history: recorder.history, elections: cluster.leadership("acquired"), nonVoters: await cluster.nonVoters() };
+    return {
+      history: recorder.history,
+      elections: cluster.leadership("acquired"),
+      nonVoters: await cluster.nonVoters(),
+      releases: cluster.nodes.map((node) => node.releases()),
+      leaderReleases: cluster.nodes.flatMap((node) => node.releases("cluster leadership acquired")),
+    };
   } finally {
     await cluster.tearDown();
     process.off("exit", store);
@@ -77,9 +89,12 @@ async function generate(cluster: Cluster, recorder: Recorder, { random, schedule
   const running = Promise.all(generators.map((generator) => repeat(generator, over.signal)));
   try {
     const nemesis = new Nemesis({ cluster, recorder, registrations, random: random.fork("nemesis") });
-    for (const [at, kind] of schedule.entries()) {
+    // The old release must have written some data before the first upgrade.
+    if (schedule[0]?.kind === "upgrade") await nemesis.keepQuiet(() => recorder.okCount >= operationsMin / schedule.length);
+    for (const [at, { kind, leader }] of schedule.entries()) {
       await lookups.ready(cluster.nodes);
-      console.log(`${kind} after ${recorder.okCount} operations`);
+      if (leader !== undefined) await cluster.electLeaderOf(leader);
+      console.log(`${kind} after ${recorder.okCount} operations${leader ? `, with a leader of the ${leader} release` : ""}`);
       if (!(await nemesis.cause(kind))) return;
       // A slow machine gets more time between the faults, and the same schedule.
       await nemesis.keepQuiet(() => recorder.okCount >= (operationsMin * (at + 1)) / schedule.length);

@@ -18,6 +18,7 @@ import { type Check, checkers, groupBy } from "./checkers.ts";
 import { nodeNames, type Program } from "./cluster.ts";
 import { type F, type FaultKind, faultKinds, type History, select } from "./history.ts";
 import { type Run, runTest } from "./run.ts";
+import { upgradeSchedule } from "./schedule.ts";
 
 const operationsMin = Number(process.env["HISTORY_OPERATIONS"] ?? 100_000);
 const chosenFaults = process.env["HISTORY_FAULTS"]?.split(",").map(faultKind);
@@ -60,7 +61,8 @@ export function describeHistory(program: Program, knownFailures: Partial<Record<
       folder = mkdtempSync(join(root, ".build/history/run-"));
       console.log(`If this run has an anomaly, its history and logs stay in ${folder}`);
       const random = seededRandom("history");
-      const schedule = chosenFaults ?? shuffle(random.fork("schedule"), [...faultKinds, ...faultKinds]);
+      const faults = chosenFaults ?? shuffle(random.fork("schedule"), [...faultKinds, ...faultKinds]);
+      const schedule = program.oldPath === undefined ? faults.map((kind) => ({ kind })) : upgradeSchedule(faults);
       run = await runTest({ program, random, schedule, operationsMin, folder });
       console.log(summary(run));
     });
@@ -72,6 +74,13 @@ export function describeHistory(program: Program, knownFailures: Partial<Record<
       assertNotVacuous(run);
       return true;
     });
+
+    if (program.oldPath !== undefined)
+      check("in a rolling upgrade each agent runs the old release and then the new one, and both releases lead", () => {
+        for (const releases of run.releases) assert.match(releases.join(" "), /^old( old)*( new)+$/);
+        assert.deepEqual(new Set(run.leaderReleases), new Set(["old", "new"]));
+        return true;
+      });
 
     for (const name of Object.keys(checkers) as Check[]) {
       check(name, () => {
@@ -98,7 +107,7 @@ function faultKind(name: string): FaultKind {
 
 function assertNotVacuous({ history, elections, nonVoters }: Run): void {
   const happened = select(history, "fault").map(({ input }) => input.kind);
-  assert.deepEqual(new Set(happened), new Set(chosenFaults ?? faultKinds));
+  assert.deepEqual(new Set(happened.filter((kind) => kind !== "upgrade")), new Set(chosenFaults ?? faultKinds));
   assert.deepEqual(nonVoters, ["replica"]);
   const count = (...kinds: readonly FaultKind[]) => happened.filter((kind) => kinds.includes(kind)).length;
   assert.ok(

@@ -1,0 +1,12 @@
+/** The history test during a rolling upgrade from the old release. Every check must pass. */
+import { buildOldRelease, missingOldRelease } from "../support/old-release.ts";
+import { consulPath } from "../support/program.ts";
+import { describeHistory } from "./suite.ts";
+
+if (!missingOldRelease())
+  describeHistory({
+    name: "a rolling upgrade of Proconsul",
+    path: consulPath,
+    oldPath: buildOldRelease(),
+    args: { voter: [], replica: ["-read-replica"], client: [] },
+  });

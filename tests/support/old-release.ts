@@ -1,0 +1,42 @@
+/** The release from which the tests upgrade. It is built from the repository's history. */
+import { execFileSync, spawnSync } from "node:child_process";
+import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type RunningAgent, root, temporaryFolder } from "./program.ts";
+
+/** The baseline: the last release, or before the first one a commit with its data format. */
+const oldCommit = "da734369c1f471beba98d1981c4c5bacb5f13d72";
+
+/** Added to the old version, because both builds have the same one until the next release. */
+const buildMetadata = `+${oldCommit.slice(0, 8)}`;
+
+/** The reason to skip a test that needs the old release, or false. */
+export function missingOldRelease(): string | false {
+  if (spawnSync("git", ["cat-file", "-e", `${oldCommit}^{tree}`], { cwd: root }).status === 0) return false;
+  const reason = `the old release is built from commit ${oldCommit}, which is missing here. Use a full clone, or git fetch --unshallow`;
+  console.log(`SKIPPED: ${reason}`);
+  return reason;
+}
+
+/** Returns the path of its scripts/consul. It uses the libraries and runtimes of this release. */
+export function buildOldRelease(): string {
+  const cwd = temporaryFolder();
+  const archive = join(cwd, "sources.tar");
+  const paths = ["core", "adapters", "plugins", "scripts", "package.json", "tsconfig.json"];
+  execFileSync("git", ["archive", `--output=${archive}`, oldCommit, ...paths], { cwd: root });
+  execFileSync("tar", ["-xf", archive], { cwd });
+  for (const shared of ["node_modules", ".toolchain"]) symlinkSync(join(root, shared), join(cwd, shared));
+  const versionFile = join(cwd, "core/version.ts");
+  writeFileSync(versionFile, readFileSync(versionFile, "utf8").replace(/proconsulVersion = "[^"]+/, `$&${buildMetadata}`));
+  execFileSync(process.execPath, ["scripts/build.mjs"], { cwd });
+  // Without these files, scripts/consul would install its own packages into the shared folders.
+  for (const runtime of ["node", "bun", "deno"]) writeFileSync(join(cwd, `dist/.built-${runtime}`), "");
+  return join(cwd, "scripts/consul");
+}
+
+export type Release = "old" | "new";
+
+/** Judges by the version that the process has printed at its start. */
+export function releaseOf({ output }: RunningAgent): Release {
+  return output.includes(buildMetadata) ? "old" : "new";
+}
