@@ -102,6 +102,9 @@ export class Queries {
       this.#tokens.delete(`${time} ${id}`);
       if (token !== undefined) this.#options.emit({ kind: "completed", token });
     }
+    for (const { query, responded } of this.#ring.takeResends(now))
+      for (const { name, status, address, port } of this.#options.members.values())
+        if (status === "alive" && !responded.has(name)) this.#options.send({ host: address, port }, encodeSerf(query));
   }
 
   start(now: Millis, input: SerfInput & { readonly kind: "query" }): void {
@@ -117,7 +120,9 @@ export class Queries {
     };
     this.#options.clock.increment();
     const content = encodeSerf(query);
-    if (content.length > queryBytesMax || !this.#ring.register(query, now + timeout)) {
+    // Gossip misses a member now and then, even without a lost packet. That fails a key operation.
+    const resendAt = keyOperationsByQueryName.has(name) ? now + timeout / 2 : undefined;
+    if (content.length > queryBytesMax || !this.#ring.register(query, now + timeout, resendAt)) {
       this.#log("error", `serf: query '${name}' cannot be sent: it is too large, or too many queries are pending`);
       this.#options.emit({ kind: "completed", token });
       return;

@@ -14,7 +14,10 @@ const expressionLengthMax = 1024;
 export interface OpenQuery {
   readonly time: number;
   readonly id: number;
+  readonly query: Query;
   readonly deadline: Millis;
+  /** When to send the query directly to the members that have not answered. */
+  resendAt: Millis;
   readonly acked: Set<string>;
   readonly responded: Set<string>;
 }
@@ -26,10 +29,10 @@ export class QueryRing {
   /** By time and ID. Each one is removed at its deadline. */
   readonly #pending = new Map<string, OpenQuery>();
 
-  /** When the first of this member's own queries ends. */
+  /** When the first of this member's own queries ends or is sent again. */
   get wakeAt(): Millis {
     let next = Number.POSITIVE_INFINITY;
-    for (const pending of this.#pending.values()) next = Math.min(next, pending.deadline);
+    for (const pending of this.#pending.values()) next = Math.min(next, pending.deadline, pending.resendAt);
     return next;
   }
 
@@ -63,9 +66,10 @@ export class QueryRing {
   }
 
   /** Registers one of this member's own queries. False when too many are open. */
-  register(query: Query, deadline: Millis): boolean {
+  register(query: Query, deadline: Millis, resendAt = Number.POSITIVE_INFINITY): boolean {
     if (this.#pending.size >= pendingMax) return false;
-    this.#pending.set(keyOf(query), { time: query.time, id: query.id, deadline, acked: new Set(), responded: new Set() });
+    const { time, id } = query;
+    this.#pending.set(keyOf(query), { time, id, query, deadline, resendAt, acked: new Set(), responded: new Set() });
     return true;
   }
 
@@ -80,6 +84,13 @@ export class QueryRing {
     if (senders.has(response.from) || senders.size >= responsesMax) return undefined;
     senders.add(response.from);
     return pending;
+  }
+
+  /** Returns each query once, when its `resendAt` has come. */
+  takeResends(now: Millis): readonly OpenQuery[] {
+    const due = [...this.#pending.values()].filter(({ resendAt }) => resendAt <= now);
+    for (const pending of due) pending.resendAt = Number.POSITIVE_INFINITY;
+    return due;
   }
 
   /** Removes and returns the queries whose time is up. */

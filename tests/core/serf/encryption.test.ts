@@ -158,6 +158,22 @@ describe("gossip keyring changes", () => {
 });
 
 describe("keyring query responses", () => {
+  it("each of 200 keyring queries reaches all six members, although gossip chooses its targets at random", async () => {
+    const world = new VirtualWorld();
+    const a = await started(world, "a", { keyring: new Keyring([old]) });
+    for (const name of "bcdef") {
+      const { pool } = await started(world, name, { keyring: new Keyring([old]) });
+      await world.settle(pool.join([host("a")]));
+    }
+    await world.pass(60_000);
+    const outcomes: string[] = [];
+    while (outcomes.length < 200) outcomes.push(await world.settle(outcome(a.pool.keys("list"))));
+    assert.deepEqual(
+      outcomes.filter((text) => text !== "done"),
+      [],
+    );
+  });
+
   it("a keyring query with relayFactor gets a response through other members when the direct one is lost", async () => {
     const world = new VirtualWorld();
     let lossy = false;
