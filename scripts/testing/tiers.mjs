@@ -16,7 +16,8 @@ const rows = [
   { files: /^history\/checkers$/, once: "default" },
   { files: /^history\//, once: "long" },
   { files: /^soak\/verdict$/, once: "default" },
-  { files: /^soak\//, once: "long", only: "node" },
+  // Its load does not slow down on a busy machine, and no request may time out.
+  { files: /^soak\//, once: "long", only: "node", runsAlone: true },
   // Only this tier installs the two programs, which are large.
   { files: /^interop\/(?:nomad|vault)$/, once: "long", everywhere: "long" },
   // Only this tier installs Kubernetes and the programs that build images.
