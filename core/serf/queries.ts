@@ -102,9 +102,11 @@ export class Queries {
       this.#tokens.delete(`${time} ${id}`);
       if (token !== undefined) this.#options.emit({ kind: "completed", token });
     }
-    for (const { query, responded } of this.#ring.takeResends(now))
+    for (const { query, responded } of this.#ring.takeResends(now)) {
+      const content = encodeSerf(query);
       for (const { name, status, address, port } of this.#options.members.values())
-        if (status === "alive" && !responded.has(name)) this.#options.send({ host: address, port }, encodeSerf(query));
+        if (status === "alive" && !responded.has(name)) this.#options.send({ host: address, port }, content);
+    }
   }
 
   start(now: Millis, input: SerfInput & { readonly kind: "query" }): void {
@@ -121,8 +123,10 @@ export class Queries {
     this.#options.clock.increment();
     const content = encodeSerf(query);
     // Gossip misses a member now and then, even without a lost packet. That fails a key operation.
-    const resendAt = keyOperationsByQueryName.has(name) ? now + timeout / 2 : undefined;
-    if (content.length > queryBytesMax || !this.#ring.register(query, now + timeout, resendAt)) {
+    const resend = keyOperationsByQueryName.has(name)
+      ? { at: now + timeout / 2, expected: this.#options.members.count("alive") }
+      : undefined;
+    if (content.length > queryBytesMax || !this.#ring.register(query, now + timeout, resend)) {
       this.#log("error", `serf: query '${name}' cannot be sent: it is too large, or too many queries are pending`);
       this.#options.emit({ kind: "completed", token });
       return;

@@ -16,8 +16,8 @@ export interface OpenQuery {
   readonly id: number;
   readonly query: Query;
   readonly deadline: Millis;
-  /** When to send the query directly to the members that have not answered. */
-  resendAt: Millis;
+  /** When to send the query directly, if fewer members than expected have answered. */
+  resend: { readonly at: Millis; readonly expected: number } | undefined;
   readonly acked: Set<string>;
   readonly responded: Set<string>;
 }
@@ -32,7 +32,7 @@ export class QueryRing {
   /** When the first of this member's own queries ends or is sent again. */
   get wakeAt(): Millis {
     let next = Number.POSITIVE_INFINITY;
-    for (const pending of this.#pending.values()) next = Math.min(next, pending.deadline, pending.resendAt);
+    for (const pending of this.#pending.values()) next = Math.min(next, pending.resend?.at ?? pending.deadline);
     return next;
   }
 
@@ -66,10 +66,10 @@ export class QueryRing {
   }
 
   /** Registers one of this member's own queries. False when too many are open. */
-  register(query: Query, deadline: Millis, resendAt = Number.POSITIVE_INFINITY): boolean {
+  register(query: Query, deadline: Millis, resend?: OpenQuery["resend"]): boolean {
     if (this.#pending.size >= pendingMax) return false;
     const { time, id } = query;
-    this.#pending.set(keyOf(query), { time, id, query, deadline, resendAt, acked: new Set(), responded: new Set() });
+    this.#pending.set(keyOf(query), { time, id, query, deadline, resend, acked: new Set(), responded: new Set() });
     return true;
   }
 
@@ -86,11 +86,14 @@ export class QueryRing {
     return pending;
   }
 
-  /** Returns each query once, when its `resendAt` has come. */
+  /** Leaves out a query that has all its responses, because it could undo a later one. */
   takeResends(now: Millis): readonly OpenQuery[] {
-    const due = [...this.#pending.values()].filter(({ resendAt }) => resendAt <= now);
-    for (const pending of due) pending.resendAt = Number.POSITIVE_INFINITY;
-    return due;
+    return [...this.#pending.values()].filter((pending) => {
+      const { resend, responded } = pending;
+      if (resend === undefined || resend.at > now) return false;
+      pending.resend = undefined;
+      return responded.size < resend.expected;
+    });
   }
 
   /** Removes and returns the queries whose time is up. */

@@ -174,6 +174,22 @@ describe("keyring query responses", () => {
     );
   });
 
+  it("a keyring query that has succeeded is not sent again to a member that joins afterwards", async () => {
+    const world = new VirtualWorld();
+    const keyring = new Keyring([old]);
+    const a = await started(world, "a", { keyring: new Keyring([old]) });
+    const b = await started(world, "b", { keyring: new Keyring([old]) });
+    const late = await started(world, "c", { keyring });
+    await world.settle(b.pool.join([host("a")]));
+    await world.pass(10_000);
+    await world.settle(a.pool.keys("install", fresh));
+    // Gossip has ended by then, and half of the query's timeout has not.
+    await world.pass(1200);
+    await world.settle(late.pool.join([host("a")]));
+    await world.pass(10_000);
+    assert.deepEqual(names(...keyring.keys), names(old));
+  });
+
   it("a keyring query with relayFactor gets a response through other members when the direct one is lost", async () => {
     const world = new VirtualWorld();
     let lossy = false;
