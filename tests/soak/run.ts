@@ -63,16 +63,20 @@ export async function runSoak({ folder, minutes, roundsPerSecond }: RunOptions):
   }
   const within = (name: string) => agents.filter(({ datacenter }) => datacenter === name);
   const servers = agents.filter(({ role }) => role === "server");
+  // By default, a batch begins every 10 s. These periods are 5, 4 and 20 batches, which share no
+  // factor with the nine agents. So each act meets the batches of every agent, and an agent gets
+  // its certificate during its own batch.
+  const everyFourth = agents.map((_, at) => agents[(4 * at) % agents.length] as Agent);
   await Promise.all([
     inTurns((roundsPerSecond * 60) / roundsPerBatch, agents, async (agent) => {
       // Before its batch, the agent should have closed the connections of the previous one.
       await attempt("samples", agent, sample);
       await Promise.all(Array.from({ length: roundsPerBatch }, () => attempt("rounds", agent, churn)));
     }),
-    repeat("leadership transfers", 1, within("dc1"), transferLeadership),
-    repeat("leadership transfers", 1, within("dc2"), transferLeadership),
-    repeat("certificate rotations", agents.length / 5, agents, rotateCertificate),
-    repeat("gossip key rotations", 1 / 5, servers, rotateGossipKey),
+    repeat("leadership transfers", 60 / 50, within("dc1"), transferLeadership),
+    repeat("leadership transfers", 60 / 50, within("dc2"), transferLeadership),
+    repeat("certificate rotations", 60 / 40, everyFourth, rotateCertificate),
+    repeat("gossip key rotations", 60 / 200, servers, rotateGossipKey),
   ]);
   for (const agent of agents) await attempt("samples", agent, sample);
 }

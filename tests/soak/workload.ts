@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createConnection } from "node:net";
 import { connect } from "node:tls";
-import { type ChurnToken, churnRound, type Send, sender } from "../support/churn.ts";
+import { type ChurnToken, churnRound, resolveService, type Send, sender } from "../support/churn.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { type Client, httpsPort, managementSecret, withClient } from "./client.ts";
 import { type Agent, createGossipKey, writeCertificate } from "./cluster.ts";
@@ -25,6 +25,7 @@ export function churn(agent: Agent): Promise<void> {
         await Promise.race([work, watcher.admin("GET", `${path}?index=${index}&wait=10m`).then(() => work)]);
       });
       await client.admin("PUT", `event/fire/${policy.Name}`);
+      assert.notEqual((await resolveService(client, "consul")).length, 0);
     }),
   );
 }

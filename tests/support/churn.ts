@@ -3,11 +3,14 @@
  * deletes a policy, a token, a service, a session and a key, under a name that is never used again.
  */
 import { randomUUID } from "node:crypto";
+import type { SrvRecord } from "node:dns";
 import { Resolver } from "node:dns/promises";
 import type { Response, RunningAgent } from "./program.ts";
 
 /** Includes the DNS queries. */
 export const requestsPerChurnRound = 25;
+
+const waitSeconds = 30;
 
 export type ChurnTarget = Pick<RunningAgent, "address" | "ports" | "request">;
 
@@ -42,7 +45,9 @@ export async function churnRound(
 
   const watch = async (path: string, change: () => Promise<unknown>): Promise<void> => {
     const index = (await send("GET", path)).headers["x-consul-index"];
-    await Promise.all([send("GET", `${path}?index=${index}&wait=10s`), change()]);
+    const began = performance.now();
+    await Promise.all([send("GET", `${path}?index=${index}&wait=${waitSeconds}s`), change()]);
+    if (performance.now() - began >= waitSeconds * 1000) throw new Error(`a change did not wake the blocking query for ${path}`);
   };
   await watch(`kv/${name}`, () => send("PUT", `kv/${name}`, "changed"));
   await watch(`health/service/${name}`, () => admin("PUT", "catalog/deregister", { Node: "churn", ServiceID: name }));
@@ -73,11 +78,15 @@ export function sender(agent: ChurnTarget, secret: string): Send {
   };
 }
 
-/** Accepts a missing name, because Consul's agent registers a service in the background. */
-async function lookUp({ address, ports }: ChurnTarget, service: string): Promise<void> {
+export function resolveService({ address, ports }: ChurnTarget, service: string): Promise<SrvRecord[]> {
   const resolver = new Resolver({ tries: 1, timeout: 10_000 });
   resolver.setServers([`${address}:${ports.dns}`]);
-  await resolver.resolveSrv(`${service}.service.consul`).catch((error: NodeJS.ErrnoException) => {
+  return resolver.resolveSrv(`${service}.service.consul`);
+}
+
+/** Accepts a missing name, because Consul's agent registers a service in the background. */
+async function lookUp(agent: ChurnTarget, service: string): Promise<void> {
+  await resolveService(agent, service).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOTFOUND") throw error;
   });
 }
