@@ -17,10 +17,13 @@ import { assert } from "../../support/harness.ts";
 import { waitLimit } from "../../support/wait-limit.ts";
 import { findProgram, missingProgram, root } from "../../support/program.ts";
 
-const executablePath =
-  process.env["CHROMIUM"] ?? ["chromium", "chromium-browser", "google-chrome"].map(findProgram).find(Boolean) ?? "";
+/** The headless shell comes first, because a full browser builds a window for each profile. */
+const programs = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
+const executablePath = process.env["CHROMIUM"] ?? programs.map(findProgram).find(Boolean) ?? "";
 
-export const needsChromium = { skip: executablePath === "" && missingProgram("chromium", "chromium") };
+export const needsChromium = {
+  skip: executablePath === "" && missingProgram("chromium-headless-shell", "chromium-headless-shell"),
+};
 
 const screens = {
   desktop: { width: 1440, height: 900 },
