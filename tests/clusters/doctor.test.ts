@@ -126,6 +126,17 @@ describe("consul doctor", () => {
     assert.equal((await finds(first, [], /WARNING \(token\): The token may not read \/v1\/agent\/self/)).code, 2);
   });
 
+  it("`consul doctor` does not advise starting a server that is running but unhealthy", async (test) => {
+    const group = await Group.start();
+    test.after(() => group.stop());
+    const { agent } = group.servers[0]!;
+    await finds(agent, [insecure], /^No problems found/m);
+    const { stdout } = await throughProxy(agent, [insecure], (path, body) =>
+      path.includes("/autopilot/health") ? [200, body.replaceAll(/"Healthy": ?true/g, '"Healthy":false')] : undefined,
+    );
+    assert.match(stdout, /\(quorum\): .*Unhealthy: .*\n +An unhealthy server is running/);
+  });
+
   it("`consul doctor` reports a failed server, and then a lost quorum", async (test) => {
     const group = await Group.start();
     test.after(() => group.stop());
@@ -134,7 +145,7 @@ describe("consul doctor", () => {
     await finds(
       agent,
       [insecure],
-      /CRITICAL \(quorum\): The cluster cannot lose another server.*Failed: s2/,
+      /CRITICAL \(quorum\): The cluster cannot lose another server.*Failed: s2.*\n +Start the missing server/,
       /Members have failed: s2/,
     );
     await group.kill(group.servers[1]!);
