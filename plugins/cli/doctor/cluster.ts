@@ -78,7 +78,7 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
   const explain = "Enough voters seem to run. Look in their logs for errors of disks, networks and addresses.";
   const replace = "Start the missing server again, or add a new one. Keep an odd number of at least three.";
   const inspect = "An unhealthy server is running. Unless it has just started, check its log, its disk and its network.";
-  const repair = inState("unhealthy").length > 0 && inState("failed").length === 0 ? inspect : replace;
+  const repair = inState("unhealthy").length > 0 && inState("failed").length === 0 && health.voters >= 3 ? inspect : replace;
   if (health.state === "leaderless" && health.voters === 0)
     report.critical("quorum", "The cluster has never had a leader.", "Start and join as many servers as -bootstrap-expect says.");
   else if (health.state === "leaderless")
