@@ -51,6 +51,13 @@ const wordRanges: readonly Range[] = [
   [95, 95],
   [97, 122],
 ];
+/** The ASCII letters, the long s and the Kelvin sign. */
+const foldedLetterRanges: readonly Range[] = [
+  [65, 90],
+  [97, 122],
+  [0x17f, 0x17f],
+  [0x212a, 0x212a],
+];
 const spaceRanges: readonly Range[] = [
   [9, 10],
   [12, 13],
@@ -379,7 +386,7 @@ class Parser {
         this.#at++;
         const set = this.#classEscape(itemStart);
         if (set !== undefined) {
-          ranges.push(...(set.negated ? complement(set.ranges) : set.ranges));
+          ranges.push(...(set.negated ? complement(set.ranges, this.#flags.fold) : set.ranges));
           properties.push(...set.properties);
           continue;
         }
@@ -412,7 +419,7 @@ class Parser {
     if (named === null) return false;
     const found = Object.hasOwn(posixRanges, named[2] as string) ? posixRanges[named[2] as string] : undefined;
     if (found === undefined) throw syntaxError("invalid character class range", named[0]);
-    ranges.push(...(named[1] === "^" ? complement(found) : found));
+    ranges.push(...(named[1] === "^" ? complement(found, this.#flags.fold) : found));
     this.#at += named[0].length;
     return true;
   }
@@ -458,10 +465,16 @@ function setOf(ranges: readonly Range[], folded = false): RegexSyntaxTree {
   return { kind: "set", set: { ranges, properties: [], negated: false, folded } };
 }
 
-function complement(ranges: readonly Range[]): Range[] {
+/**
+ * Negates a Perl or POSIX class. Go folds the case first. Of these classes, folding changes only
+ * those with a whole alphabet.
+ */
+function complement(ranges: readonly Range[], folded: boolean): Range[] {
+  const hasAlphabet = ranges.some(([low, high]) => (low <= 65 && high >= 90) || (low <= 97 && high >= 122));
+  const inside = ranges.concat(folded && hasAlphabet ? foldedLetterRanges : []);
   const outside: Range[] = [];
   let from = 0;
-  for (const [low, high] of [...ranges].sort(([left], [right]) => left - right)) {
+  for (const [low, high] of inside.sort(([left], [right]) => left - right)) {
     if (low > from) outside.push([from, low - 1]);
     from = Math.max(from, high + 1);
   }

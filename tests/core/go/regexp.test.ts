@@ -163,3 +163,21 @@ describe("the groups of a regular expression", () => {
     );
   });
 });
+
+describe("flags, anchors and negated classes", () => {
+  for (const [pattern, matching, others] of [
+    ["(?i)a(?-i)b", ["Ab"], ["AB"]],
+    ["(?m)\\Aa\\z", ["a"], ["\na", "a\n"]],
+    ["[\\D]", ["/", ":", "😀"], ["0", "9"]],
+    ["[[:^lower:]]", ["A", "{"], ["a", "z"]],
+    ["(?i)[\\W]", ["-", "é"], ["a", "k", "S", "\u212a"]],
+    ["(?i)^[^\\W_]+$", ["Kiosk"], ["_", "-"]],
+    ["(?i)[[:^lower:]]", ["1"], ["a", "A"]],
+    ["(?i)[[:^upper:]]", ["1"], ["a", "A"]],
+    ["(?i)[[:^xdigit:]]", ["g", "K"], ["a", "F"]],
+  ] as const)
+    it(`Go regexp ${pattern} matches ${JSON.stringify(matching)} but not ${JSON.stringify(others)}`, () => {
+      const matched = [...matching, ...others].filter((text) => compiled(pattern).test(text));
+      assert.deepEqual(matched, matching);
+    });
+});
