@@ -17,7 +17,7 @@
  * Invariant: every answer was the catalog's state at some moment between question and answer.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { QueryResults, Query, QueryKind, QueryOf, Topic } from "../../catalog/model/queries.ts";
+import { isFound, type QueryResults, type Query, type QueryKind, type QueryOf, type Topic } from "../../catalog/model/queries.ts";
 import type { Subscription, Unwatch } from "../../catalog/tables/watch.ts";
 import { withFilteredFlag, type BlockingOptions, type ReadMeta, type CachedResult, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
@@ -255,7 +255,7 @@ export class QueryCache {
       const evaluation = view?.evaluate<QueryKind>(query) ?? this.#options.catalog.evaluate<QueryKind>(query);
       entry.isFiltered = evaluation.isFiltered;
       const { result } = evaluation;
-      entry.found = Array.isArray(result) ? result.length > 0 : result !== undefined;
+      entry.found = isFound(result);
       this.#follow(entry, evaluation);
       return { value: result };
     } catch (error) {

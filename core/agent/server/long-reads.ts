@@ -13,7 +13,7 @@
  * request for the current state does not wait for that pause.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import { resultFromItems, type StreamedEvaluation, type QueryKind } from "../../catalog/model/queries.ts";
+import { isFound, resultFromItems, type StreamedEvaluation, type QueryKind } from "../../catalog/model/queries.ts";
 import type { Subscription } from "../../catalog/tables/watch.ts";
 import { withFilteredFlag, type ReadMeta, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
@@ -202,7 +202,7 @@ export class LargeReadQueue {
       view?.evaluate<QueryKind>(query) ?? this.#options.catalog.evaluate<QueryKind>(query);
     const meta = withFilteredFlag(isFiltered, this.#options.meta(index));
     const rendered = request.render(result as never, meta);
-    const found = Array.isArray(result) && result.length > 0;
+    const found = isFound(result);
     return this.#made(request, { index, found, meta, rendered, watchTopics, invalidationTopics, current: true, fresh: true });
   }
 

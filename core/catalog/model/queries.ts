@@ -186,6 +186,12 @@ export function resultFromItems<Kind extends QueryKind>(kind: Kind, items: reado
   const result = kind === "txnRead" ? { results: items, errors: [] } : isNode ? items[0] : items;
   return result as unknown as QueryResults[Kind];
 }
+
+/** True if there is a result, and it is not an empty list. */
+export function isFound(result: unknown): boolean {
+  return Array.isArray(result) ? result.length > 0 : result !== undefined;
+}
+
 export type QueryOf<Kind extends QueryKind> = Extract<Query, { readonly kind: Kind }>;
 
 /**

@@ -3,6 +3,8 @@ import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { BlockingOptions, SharedRead } from "../../../../core/api/store.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
+import { LargeReadQueue } from "../../../../core/agent/server/long-reads.ts";
+import { registration } from "../../../support/registration.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
@@ -242,5 +244,49 @@ describe("QueryCache with large results", () => {
     for (const { error } of reads) assert.equal((error as { code?: string }).code, "closed");
     assert.deepEqual(world.queryCache.counts, nothingHeld);
     assert.equal(world.catalog.watches.topicCount, 0);
+  });
+});
+
+describe("LargeReadQueue", () => {
+  /** The node's result is small, as if its services were deleted while the read was queued. */
+  function open() {
+    const catalog = new Catalog();
+    catalog.apply(1, registration("n"));
+    const clock = new VirtualClock();
+    const queue = new LargeReadQueue({
+      catalog,
+      clock,
+      meta: (index) => ({ index, knownLeader: true, lastContact: 0 }),
+      onMade: () => {},
+    });
+    const read = (node: string) => {
+      const request = { key: node, query: { kind: "nodeServices", node }, options: { consistency: "default" } } as const;
+      return queue.make({ ...request, render: () => ({ node }) }, undefined, Number.NEGATIVE_INFINITY);
+    };
+    return { clock, read };
+  }
+
+  it("LargeReadQueue reports a node as found after its result has become small", async () => {
+    const { read } = open();
+    const { found, rendered } = await read("n");
+    assert.deepEqual([found, rendered], [true, { node: "n" }]);
+    assert.equal((await read("missing")).found, false);
+  });
+
+  it("LargeReadQueue answers all of 300 readers that share one result", async () => {
+    const { clock, read } = open();
+    let answered = 0;
+    for (let at = 0; at < 300; at++) void read("n").then(() => answered++);
+    await settle();
+    await clock.advance(10);
+    assert.equal(answered, 300);
+  });
+
+  it("LargeReadQueue rejects a further read only while 1,024 distinct reads are queued", async () => {
+    const { read } = open();
+    const queued = Array.from({ length: 1024 }, (_, at) => read(`n${at}`));
+    await assert.rejects(read("n"), { code: "rate-limited" });
+    await Promise.all(queued);
+    await read("n");
   });
 });
