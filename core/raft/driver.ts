@@ -306,10 +306,6 @@ export class RaftDriver {
     return rejection === undefined ? this.#requests.whenApplied(index, timeout) : Promise.reject(rejection);
   }
 
-  get appliedIndex(): LogIndex {
-    return this.#machine.appliedIndex;
-  }
-
   /** True while reads of default consistency may be answered at once. */
   leaseValid(): boolean {
     if (!this.#running) return false;
