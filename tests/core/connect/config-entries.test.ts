@@ -1,7 +1,7 @@
 import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { hasStoredEntryShape, parseEntry } from "../../../core/connect/entry-rules.ts";
 import { decodeEntryRecord, encodeEntryRecord } from "../../../core/endpoints/wire/config-entry.ts";
-import type { Json } from "../../../core/types/json.ts";
+import type { Json, JsonObject } from "../../../core/types/json.ts";
 import { sampleEntries } from "../../support/config-entries.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -65,4 +65,44 @@ describe("a config entry", () => {
     ];
     assert.deepEqual(broken.filter(hasStoredEntryShape), []);
   });
+});
+
+describe("the rules of config entries", () => {
+  const listener = (fields: JsonObject) => ({ Listeners: [{ Port: 1, Protocol: "http", Services: [{ Name: "a" }], ...fields }] });
+  const withHost = (host: string) => listener({ Services: [{ Name: "a", Hosts: [host] }] });
+  const failover = (fields: JsonObject) => ({ Failover: { "*": fields } });
+  const invalid: Record<string, readonly (readonly [fields: JsonObject, message: string])[]> = {
+    "proxy-defaults": [[{ Name: "global", AccessLogs: { JSONFormat: "{" } }, "JSONFormat must be JSON"]],
+    "service-defaults": [[{ Destination: { Addresses: ["a", "a"], Port: 1 } }, "a wildcard or a duplicate"]],
+    "service-router": [
+      [{ Routes: [{ Destination: { PrefixRewrite: "/" } }] }, "cannot make use of PrefixRewrite"],
+      [{ Routes: [{ Match: { HTTP: { PathExact: "/", PathPrefix: "/" } } }] }, "at most one of PathExact"],
+      [{ Routes: [{ Match: { HTTP: { Header: [{ Name: "a" }] } } }] }, "must have exactly one of"],
+    ],
+    "service-resolver": [
+      [{ Redirect: { Service: "web", ServiceSubset: "v1" } }, 'Redirect.ServiceSubset "v1" is not a valid subset'],
+      [{ Redirect: { Service: "a", Peer: "p", Datacenter: "dc2" } }, "Peer cannot be set with"],
+      [failover({}), "Targets, or Datacenters is required"],
+      [failover({ ServiceSubset: "v1" }), 'ServiceSubset "v1" is not a valid subset'],
+      [failover({ Service: "a", Targets: [{ Service: "b" }] }), "Targets cannot be set with"],
+      [failover({ Targets: [{ ServiceSubset: "v1" }] }), "ServiceSubset is not a valid subset"],
+      [{ LoadBalancer: { Policy: "random", HashPolicies: [{ SourceIP: true }] } }, "needs the Policy ring_hash or maglev"],
+      [{ Subsets: { V1: {} } }, "lower case alphanumeric"],
+    ],
+    "ingress-gateway": [
+      [{ TLS: { TLSMinVersion: "TLSv1_3", TLSMaxVersion: "TLSv1_2" } }, "must not be lower than TLSMinVersion"],
+      [{ TLS: { CipherSuites: ["TLS_RSA_WITH_RC4_128_SHA"] } }, "Envoy does not support"],
+      [listener({ Protocol: "udp" }), "unsupported protocol"],
+      [listener({ Protocol: "tcp", Services: [{ Name: "a", RequestHeaders: { Remove: ["a"] } }] }), "only for L7 protocols"],
+      [{ ...withHost("*"), TLS: { Enabled: true } }, "not allowed when TLS is enabled"],
+      [withHost("a..b"), "must be a valid DNS hostname"],
+      [withHost("a.*.b"), "only allowed as the leftmost label"],
+    ],
+    "terminating-gateway": [[{ Services: [{ Name: "a", CertFile: "a.pem" }] }, "must have a CertFile, CAFile, and KeyFile"]],
+  };
+  for (const [Kind, cases] of Object.entries(invalid))
+    for (const [fields, message] of cases)
+      it(`parseEntry rejects an invalid ${Kind} entry with: ${message}`, () => {
+        assert.throws(() => parseEntry({ ...web, Kind, ...fields }), new RegExp(message));
+      });
 });

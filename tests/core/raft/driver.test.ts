@@ -1,8 +1,9 @@
 import { MemoryRaftStore, MemorySnapshotStore } from "../../../adapters/shared/memory.ts";
 import type { RaftWrite } from "../../../core/ports/storage.ts";
-import { entryCommand, entryConfiguration, entryNoop } from "../../../core/raft/messages.ts";
+import { defaultLimits, entryCommand, entryConfiguration, entryNoop } from "../../../core/raft/messages.ts";
 import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { openSingle } from "../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
@@ -59,6 +60,14 @@ describe("a single-server RaftDriver", () => {
     assert.equal(applied.length, 102);
     assert.equal(applied.at(-1)?.type, entryCommand);
     assert.equal(driver.state().commitIndex, 102);
+    await driver.stop();
+  });
+
+  it("RaftDriver rejects an oversized entry and accepts the next proposal", async () => {
+    const { driver } = await openSingle();
+    await settle();
+    await assert.rejects(driver.propose(new Uint8Array(defaultLimits.entryBytesMax + 1)), { code: "too-large" });
+    assert.equal((await driver.propose(utf8("next"))).index, 3);
     await driver.stop();
   });
 
@@ -356,4 +365,29 @@ describe("a single-server RaftDriver", () => {
     assert.equal(timers, armed);
     await driver.stop();
   });
+});
+
+describe("a RaftDriver that cannot restore the leader's snapshot", () => {
+  for (const [outcome, code, failures] of [
+    ["stops if restoring the leader's snapshot fails", "storage-failed", 1],
+    ["keeps running if restoring the leader's snapshot is cancelled", "cancelled", 0],
+  ] as const)
+    it(`RaftDriver ${outcome}`, async () => {
+      const bootstrap = { servers: ["a", "b"].map((id) => ({ id, address: `${id}:8300`, voter: true })) };
+      let restores = 0;
+      const restore = (): Promise<void> => {
+        restores++;
+        return Promise.reject(new AgentError(code, { message: "interrupted" }));
+      };
+      const content = { capture: () => assert.fail("no snapshot is due"), restore };
+      const { driver, fatal } = await openSingle({ machine: { bootstrap }, driver: { content } });
+      await settle();
+      const point = { index: 50, term: 3, configuration: encodeConfiguration(bootstrap), configurationIndex: 1 };
+      const chunk = { point, attempt: 1, offset: 0, data: utf8("state"), last: true };
+      driver.receive({ kind: "snapshotChunk", from: "b", to: "a", term: 3, ...chunk });
+      await settle();
+      assert.deepEqual([restores, fatal.length], [1, failures]);
+      assert.ok(driver.state().appliedIndex < point.index);
+      await driver.stop();
+    });
 });

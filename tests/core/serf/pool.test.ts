@@ -6,6 +6,10 @@ import { Keyring } from "../../../core/swim/keyring.ts";
 import { encodeMessage } from "../../../core/swim/wire.ts";
 import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
 import { CountedMetrics } from "../../support/counted.ts";
+import { consulProtocolVersions } from "../../../core/serf/config.ts";
+import { encodeState } from "../../../core/serf/wire.ts";
+import { encodeStream } from "../../../core/swim/streams.ts";
+import { inTurns } from "../../../core/time/turns.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { platformCrypto } from "../swim/support.ts";
@@ -447,5 +451,45 @@ describe("a gossip pool", () => {
     assert.equal(read("::1"), "::1 8301");
     assert.equal(read("[::1]"), "::1 8301");
     assert.equal(read("[::1]:99"), "::1 99");
+  });
+});
+
+describe("the sockets of a gossip pool", () => {
+  const address = { host: "10.0.0.1", port: 8301 };
+
+  it("a gossip pool releases its TCP port when its UDP port is in use", async () => {
+    const world = new VirtualWorld();
+    const taken = await world.datagrams().bind(address, () => {});
+    await assert.rejects(agent(world, "a", address.host), { code: "address-in-use" });
+    await taken.close();
+    assert.equal((await agent(world, "a", address.host)).port, address.port);
+  });
+
+  it("a gossip pool on port 0 tries another port when the first is in use for UDP", async () => {
+    const world = new VirtualWorld();
+    const bind = { ...address, port: 0 };
+    // The virtual network assigns ports in ascending order.
+    const { port } = await agent(world, "a", bind.host, { bind });
+    await world.datagrams().bind({ ...bind, port: port + 1 }, () => {});
+    assert.equal((await agent(world, "b", bind.host, { bind })).port, port + 2);
+  });
+
+  it("a gossip pool merges all members and the Serf state of a push/pull with 300 members", async () => {
+    const world = new VirtualWorld();
+    const { pool } = await agent(world, "a", address.host);
+    const alive = { port: 8301, incarnation: 1, meta: undefined, condition: "alive", version: consulProtocolVersions } as const;
+    const members = Array.from({ length: 300 }, (_, at) => ({
+      ...alive,
+      name: `n${at}`,
+      address: Uint8Array.of(10, 1, at >> 8, at & 255),
+    }));
+    const statusTimes = new Map([["n299", 5]]);
+    const userState = encodeState({ time: 9, statusTimes, leftMembers: ["n299"], eventTime: 1, events: [], queryTime: 1 });
+    const options = { sealer: { crypto: platformCrypto, keyring: new Keyring() }, compress: false };
+    const bytes = await inTurns(world.clock, encodeStream({ kind: "pushPull", join: false, members, userState }, options));
+    const stream = await world.settle(world.streams("10.1.0.0").connect(address, { timeout: 1000 }));
+    await stream.write(bytes);
+    await world.pass(100);
+    assert.deepEqual([pool.members().length, status(pool, "n298"), status(pool, "n299")], [301, "alive", "leaving"]);
   });
 });

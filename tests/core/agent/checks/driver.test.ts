@@ -3,7 +3,14 @@ import { ChecksDriver } from "../../../../core/agent/checks/driver.ts";
 import type { CheckFields } from "../../../../core/catalog/model/records.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import type { LocalCheck, LocalService } from "../../../../core/api/local.ts";
-import type { ProcessCommand, ProcessResult, HttpClientRequest, HttpClientResponse, Logger } from "../../../../core/ports/mod.ts";
+import type {
+  Alarms,
+  ProcessCommand,
+  ProcessResult,
+  HttpClientRequest,
+  HttpClientResponse,
+  Logger,
+} from "../../../../core/ports/mod.ts";
 import type { ByteStream } from "../../../../core/ports/streams.ts";
 import { type Bytes, utf8 } from "../../../../core/types/bytes.ts";
 import type { Cancel } from "../../../../core/types/cancel.ts";
@@ -30,13 +37,14 @@ class Bench {
   outputMax = 4096;
   readonly runner: ChecksDriver;
 
-  constructor() {
+  constructor(alarms?: Alarms) {
     const logger: Logger = {
       log: (_level, message, fields) => this.logged.push(`${message} ${JSON.stringify(fields)}`),
       enabled: () => true,
       child: () => logger,
     };
     this.runner = new ChecksDriver({
+      ...(alarms && { alarms }),
       metrics: noMetrics,
       clock: this.clock,
       random: constantRandom(0.5),
@@ -484,5 +492,47 @@ describe("an alias of another node", () => {
     assert.match(bench.results.at(-1) ?? "", /^c critical .* could not be found on node other$/);
     assert.equal(await bench.once({ interval: 0, aliasNode: "SELF" }), "c passing No checks found.");
     assert.equal(bench.followed.size, 0);
+  });
+});
+
+describe("checks with persisted alarms", () => {
+  /** Returns a function that starts a process `elapsed` after the first, with a new clock. */
+  function restartable(fields: Partial<CheckDefinition>) {
+    const alarms = new Map() as Alarms;
+    return (elapsed: number): Bench => {
+      const bench = new Bench(alarms);
+      const wall = bench.clock.wall.bind(bench.clock);
+      bench.clock.wall = () => wall() + elapsed;
+      bench.setLocal({ checkId: "c" });
+      bench.add({ id: "c", ...fields });
+      bench.runner.resume();
+      return bench;
+    };
+  }
+
+  it("a TTL check with persisted alarms expires at its original deadline after a restart", async () => {
+    const startAfter = restartable({ ttl: 10_000 });
+    startAfter(0).runner.updateTtl("c", "passing", "fine");
+    await settle();
+    const { clock, results } = startAfter(6000);
+    await clock.advance(3999);
+    assert.deepEqual(results, ["c passing fine"]);
+    await clock.advance(101);
+    assert.match(results.at(-1) ?? "", /^c critical TTL expired.*fine/);
+  });
+
+  it("an HTTP check with persisted alarms keeps its schedule and its count of successes after a restart", async () => {
+    const startAfter = restartable({ http: "http://web/", interval: 10_000, successBeforePassing: 2 });
+    const first = startAfter(0);
+    first.http = async () => response(500, "Internal Server Error", "");
+    await first.clock.advance(5000);
+    const { clock, requests, results } = startAfter(7000);
+    await clock.advance(7999);
+    assert.equal(requests.length, 0);
+    await clock.advance(101);
+    assert.equal(requests.length, 1);
+    assert.match(results.at(-1) ?? "", /^c critical/);
+    await clock.advance(10_000);
+    assert.match(results.at(-1) ?? "", /^c passing/);
   });
 });

@@ -1,9 +1,25 @@
-import { decodeCommand, encodeCommand } from "../../../../core/agent/server/raft/fsm.ts";
+import { decodeCommand, encodeCommand, StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
-import { toHex } from "../../../../core/types/bytes.ts";
+import { concat, toHex } from "../../../../core/types/bytes.ts";
+import { Catalog } from "../../../../core/catalog/catalog.ts";
+import { entryCommand, entryPiece } from "../../../../core/raft/messages.ts";
+import { splitIntoPieces } from "../../../../core/raft/pieces.ts";
+import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 const write: Command = { kind: "kv", op: { op: "set", key: "a", value: Uint8Array.of(255), flags: 0 }, now: 1.8e12 };
+const put = (key: string, flags: number | bigint = 0): Command => ({
+  kind: "kv",
+  op: { op: "set", key, value: Uint8Array.of(1), flags },
+  now: 0,
+});
+
+function withKeys(keys: readonly string[]) {
+  const clock = new VirtualClock();
+  const catalog = new Catalog();
+  for (const key of keys) catalog.apply(catalog.lastIndex + 1, put(key));
+  return { clock, catalog, state: new StateMachine({ catalog, clock, metrics: { onApplied: () => {} } }) };
+}
 
 describe("a command in the log", () => {
   it("an FSM command keeps its encoding, so that existing logs stay readable", () => {
@@ -15,5 +31,42 @@ describe("a command in the log", () => {
   it("encodeCommand returns bytes that retain no larger buffer", () => {
     const bytes = encodeCommand(write);
     assert.equal(bytes.buffer.byteLength, bytes.length);
+  });
+
+  it("encodeCommand rejects KV flags that are no unsigned 64-bit integer", () => {
+    for (const flags of [-1, 0.5, 2n ** 64n])
+      assert.throws(() => encodeCommand(put("a", flags)), { code: "bad-request", message: /flags of "a"/ });
+  });
+});
+
+describe("StateMachine", () => {
+  const allKeys = { kind: "kvKeys", prefix: "", separator: "" } as const;
+
+  it("StateMachine.restore replaces all keys and discards a partly applied command", async () => {
+    const { state, catalog } = withKeys(["old"]);
+    const [data = assert.fail()] = splitIntoPieces(encodeCommand(write), 16);
+    state.apply([{ index: 2, term: 1, type: entryPiece, data }], 0);
+    assert.equal(state.midway(), true);
+    await state.restore(withKeys(["a", "b"]).state.capture());
+    assert.deepEqual(catalog.evaluate(allKeys).result, ["a", "b"]);
+    assert.equal(state.midway(), false);
+  });
+
+  it("StateMachine.restore rejects a truncated snapshot and keeps the previous keys", async () => {
+    const { state, catalog } = withKeys(["old"]);
+    async function* truncated() {
+      yield concat(Array.from(withKeys(["a"]).catalog.snapshot(), (chunk) => chunk.slice())).subarray(0, -1);
+    }
+    await assert.rejects(state.restore(truncated()), /snapshot/i);
+    assert.deepEqual(catalog.evaluate(allKeys).result, ["old"]);
+  });
+
+  it("StateMachine frees all keys of a large deleted tree although no further command follows", async () => {
+    const { state, catalog, clock } = withKeys(Array.from({ length: 6000 }, (_, at) => `k/${at}`));
+    const data = encodeCommand({ kind: "kv", op: { op: "deleteTree", prefix: "k/" }, now: 0 });
+    state.apply([{ index: 6001, term: 1, type: entryCommand, data }], 0);
+    assert.equal(catalog.sweep(), true);
+    await clock.advance(10);
+    assert.equal(catalog.sweep(), false);
   });
 });

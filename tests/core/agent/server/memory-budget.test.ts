@@ -1,9 +1,11 @@
 /** The budget of a server's memory, on a runtime whose garbage the test controls. */
 import { MemoryBudget } from "../../../../core/agent/server/memory-budget.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
-import type { Command } from "../../../../core/catalog/model/commands.ts";
+import type { Command, TxnKvVerb, TxnOp } from "../../../../core/catalog/model/commands.ts";
 import { type Logger, noMetrics } from "../../../../core/ports/mod.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
+import { nodeFromRegistration } from "../../../../core/catalog/apply/nodes.ts";
+import { putDefaults, putIntention, putQuery } from "../../../support/routing-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
 import { CacheBudget } from "../../../../core/types/cache-budget.ts";
@@ -189,5 +191,72 @@ describe("a catalog that is read from a snapshot", () => {
     const changes = other.evaluate<"changes">({ kind: "changes", kinds: ["check"] }).result;
     assert.ok(changes.some((change) => change.kind === "check" && change.after === check));
     assert.ok(restoredInto(other) === check);
+  });
+});
+
+describe("a full MemoryBudget", () => {
+  function fullWith(commands: readonly Command[]): MemoryBudget {
+    const { state, catalog, budget, tickAfter } = server();
+    for (const command of commands) catalog.apply(catalog.lastIndex + 1, command);
+    state.live = 90;
+    tickAfter(2000);
+    return budget;
+  }
+  const txn = (...ops: TxnOp[]): Command => ({ kind: "txn", ops, now: 0 });
+  const key = (verb: TxnKvVerb, value: string): TxnOp => ({
+    on: "kv",
+    verb,
+    key: "a",
+    value: utf8(value),
+    flags: 0,
+    index: 0,
+    session: "",
+  });
+  const node = (name: string): TxnOp => ({
+    on: "node",
+    verb: "set",
+    node: { ...nodeFromRegistration(registration(name)), modifyIndex: 0 },
+  });
+  const service = (id: string): TxnOp => ({
+    on: "service",
+    verb: "set",
+    node: "n",
+    service: { ...serviceFields(id), modifyIndex: 0 },
+  });
+  const check = (status: string, output: string): TxnOp => ({
+    on: "check",
+    verb: "set",
+    node: "n",
+    check: { ...checkFields("ping", { serviceId: "web", status, output }), modifyIndex: 0 },
+  });
+
+  it("a full MemoryBudget rejects a transaction if any one of its operations adds data", () => {
+    const budget = fullWith([put("a", "12"), web("passing", "ok")]);
+    const allowed = [key("set", "34"), key("delete", "ignored"), node("n"), service("web"), check("passing", "ok")];
+    budget.admit(txn(...allowed), 10);
+    const longer = (["set", "cas", "lock", "unlock"] as const).map((verb) => key(verb, "123"));
+    for (const op of [...longer, node("m"), service("db"), check("passing", "longer")])
+      assert.throws(() => budget.admit(txn(...allowed, op), 10), rejection);
+  });
+
+  it("a full MemoryBudget truncates the output of a check that fails in a transaction", () => {
+    const budget = fullWith([web("passing", "ok")]);
+    const failing = (output: string) => txn(service("web"), check("critical", output));
+    const cut = `${"x".repeat(89)} ... (cut: the servers' memory is full)`;
+    assert.deepEqual(budget.admit(failing("x".repeat(4096)), 10), failing(cut));
+  });
+
+  it("a full MemoryBudget admits a prepared query, config entry or intention only if it is stored already", () => {
+    const id = "5e7a2c1e-0000-4000-8000-000000000001";
+    for (const command of [putQuery(id), putDefaults("web"), putIntention(id, "web => db")]) {
+      assert.throws(() => fullWith([]).admit(command, 10), rejection);
+      fullWith([command]).admit(command, 10);
+    }
+  });
+
+  it("a full MemoryBudget lets KV history be disabled but not enabled", () => {
+    const budget = fullWith([]);
+    budget.admit({ kind: "kvHistorySet", prefix: "", isEnabled: false }, 10);
+    assert.throws(() => budget.admit({ kind: "kvHistorySet", prefix: "", isEnabled: true }, 10), rejection);
   });
 });

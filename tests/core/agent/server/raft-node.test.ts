@@ -8,22 +8,27 @@ import type { RaftMessage } from "../../../../core/raft/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../../core/raft/wire.ts";
 import { dataFormat } from "../../../../core/version.ts";
 import { putDefaults } from "../../../support/routing-records.ts";
+import { encodeConfiguration } from "../../../../core/raft/membership.ts";
+import { commandBytesMax, unsplitBytesMax } from "../../../../core/raft/pieces.ts";
+import { emptyBytes, equalBytes } from "../../../../core/types/bytes.ts";
+import { registration } from "../../../support/registration.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
 import { testConfig } from "../../endpoints/rpc-pair.ts";
 
-/** The server "a", which belongs to no group yet. */
-async function follower(formats = new Map<string, number>()) {
+/** Without `bootstrap`, a new server belongs to no group yet. */
+async function start({ formats = new Map<string, number>(), storage = memoryStorage(), nodeId = "a", bootstrap = false } = {}) {
+  const catalog = new Catalog();
   const clock = new VirtualClock();
   const runtime = { clock, random: constantRandom(), metrics: noMetrics } as unknown as Runtime;
   const sent: string[] = [];
   const leaders: (string | undefined)[] = [];
   const group = new RaftNode({
     runtime,
-    storage: memoryStorage(),
-    config: { ...(await testConfig()), dataDir: undefined, devMode: false, bootstrap: false },
-    nodeId: "a",
+    storage,
+    config: { ...(await testConfig()), dataDir: undefined, devMode: false, bootstrap },
+    nodeId,
     sockets: true,
     logger: silent,
     peers: {
@@ -33,7 +38,7 @@ async function follower(formats = new Map<string, number>()) {
       formatOf: (id) => formats.get(id),
       send: (to, message) => void sent.push(`${decodeMessage(message)?.kind} to ${to}`),
     },
-    state: new StateMachine({ catalog: new Catalog(), clock, metrics: new RequestAndApplyMetrics(noMetrics) }),
+    state: new StateMachine({ catalog, clock, metrics: new RequestAndApplyMetrics(noMetrics) }),
   });
   await group.start("10.0.0.1:8300", {
     onLeading: () => {},
@@ -42,7 +47,8 @@ async function follower(formats = new Map<string, number>()) {
     onWriteFailure: () => {},
     onFatal: (error) => assert.fail(String(error)),
   });
-  return { group, sent, leaders, clock };
+  await clock.advance(0);
+  return { group, sent, leaders, clock, catalog, storage };
 }
 
 const heartbeat: RaftMessage = { kind: "heartbeat", from: "b", to: "a", term: 1, commit: 0, round: 1 };
@@ -50,7 +56,7 @@ const heartbeat: RaftMessage = { kind: "heartbeat", from: "b", to: "a", term: 1,
 describe("RaftNode", () => {
   it("RaftNode.write rejects a command that a server of an earlier release cannot apply", async () => {
     const formats = new Map<string, number>();
-    const { group, clock } = await follower(formats);
+    const { group, clock } = await start({ formats });
     group.bootstrap(["a", "b"].map((id) => ({ id, address: `${id}:8300`, voter: true })));
     await clock.advance(0);
     const command = putDefaults("web");
@@ -67,7 +73,7 @@ describe("RaftNode", () => {
   });
 
   it("RaftNode ignores a malformed message or one whose sender differs from the connection's peer", async () => {
-    const { group, sent, leaders, clock } = await follower();
+    const { group, sent, leaders, clock } = await start();
     group.receive("c", encodeMessage(heartbeat));
     group.receive("b", new Uint8Array(3));
     await clock.advance(10);
@@ -78,7 +84,7 @@ describe("RaftNode", () => {
   });
 
   it("RaftNode.write on a follower rejects a session expiry instead of forwarding it", async () => {
-    const { group, sent, clock } = await follower();
+    const { group, sent, clock } = await start();
     group.receive("b", encodeMessage(heartbeat));
     await clock.advance(10);
     const end = { kind: "sessionDestroy", id: "5e7a2c1e-0000-4000-8000-000000000001", now: 0 } as const;
@@ -86,5 +92,67 @@ describe("RaftNode", () => {
     await clock.advance(10);
     await refused;
     assert.deepEqual(sent, ["heartbeatReply to b"]);
+  });
+
+  it("RaftNode writes a command above 1 MiB as several entries, and replays it after a restart", async () => {
+    const { group, storage } = await start({ bootstrap: true });
+    const value = new Uint8Array(unsplitBytesMax).fill(1).fill(2, 700_000);
+    const before = group.lastIndex;
+    await group.write({ kind: "kv", op: { op: "set", key: "a", value, flags: 0 }, now: 0 });
+    assert.equal(group.lastIndex - before, 3);
+    await group.stop();
+    const restarted = await start({ bootstrap: true, storage });
+    const stored = restarted.catalog.evaluate({ kind: "kvGet", key: "a" }).result;
+    assert.ok(stored !== undefined && equalBytes(stored.value, value));
+    await restarted.group.stop();
+  });
+
+  it("RaftNode.propose rejects a command that is too large to be reassembled", async () => {
+    const { group } = await start({ bootstrap: true });
+    await assert.rejects(group.propose(new Uint8Array(commandBytesMax + 1)), { code: "too-large" });
+    await group.stop();
+  });
+
+  it("RaftNode.write destroys a session with 1,001 locks in three log entries", async () => {
+    const { group, catalog } = await start({ bootstrap: true });
+    const id = "5e7a2c1e-0000-4000-8000-000000000001";
+    const fields = { id, name: "", node: "n", lockDelay: 0, behavior: "delete", ttl: "" } as const;
+    const session = { ...fields, nodeChecks: [], serviceChecks: undefined, checks: undefined };
+    await group.write(registration("n"));
+    await group.write({ kind: "sessionCreate", session, now: 0 });
+    const lock = { on: "kv", verb: "lock", value: emptyBytes, flags: 0, index: 0, session: id } as const;
+    await group.write({ kind: "txn", ops: Array.from({ length: 1001 }, (_, at) => ({ ...lock, key: `${at}` })), now: 0 });
+    const before = group.lastIndex;
+    await group.write({ kind: "sessionDestroy", id, now: 0 });
+    assert.deepEqual([group.lastIndex - before, catalog.sizes.keys, catalog.sizes.sessions], [3, 0, 0]);
+    await group.stop();
+  });
+
+  it("RaftNode.start restores the newest snapshot and applies only the entries after it", async () => {
+    const { group, storage } = await start({ bootstrap: true });
+    await group.write(registration("before"));
+    const saved = new Catalog();
+    saved.apply(group.lastIndex, registration("saved"));
+    const configuration = encodeConfiguration({ servers: group.servers() });
+    const point = { index: group.lastIndex, term: 2, configuration, configurationIndex: 1 };
+    await group.write(registration("after"));
+    await group.stop();
+    async function* content() {
+      yield* saved.snapshot();
+    }
+    await storage.snapshots.save(point, content());
+    const restarted = await start({ bootstrap: true, storage });
+    const nodes = ["before", "saved", "after"].filter((name) => restarted.catalog.rows.node(name));
+    assert.deepEqual(nodes, ["saved", "after"]);
+    await restarted.group.stop();
+  });
+
+  it("RaftNode.start rejects another server's data only if no leader could add this server", async () => {
+    const { group, storage } = await start({ bootstrap: true });
+    await group.stop();
+    await assert.rejects(start({ bootstrap: true, storage, nodeId: "b" }), /belongs to another server/);
+    const joining = await start({ storage, nodeId: "b" });
+    assert.equal(joining.group.isLeader(), false);
+    await joining.group.stop();
   });
 });
