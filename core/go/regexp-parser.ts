@@ -320,7 +320,7 @@ class Parser {
     if (named === null) throw syntaxError("invalid character class range", this.#source.slice(start));
     this.#at += named[0].length;
     const name = named[2] ?? (named[3] as string);
-    const test = propertyTest(name);
+    const test = propertyTest(name, this.#flags.fold);
     if (test === undefined) throw syntaxError("invalid character class range", this.#source.slice(start, this.#at));
     const negated = (kind === "P") !== (named[1] === "^");
     return { ranges: [], properties: [{ test, negated }], negated: false };
@@ -483,12 +483,12 @@ function complement(ranges: readonly Range[], folded: boolean): Range[] {
 }
 
 /** A general category or a script, by Go's name for it. */
-function propertyTest(name: string): RegExp | undefined {
+function propertyTest(name: string, folded: boolean): RegExp | undefined {
   if (name === "Any") return /^[\s\S]$/u;
   if (!/^[A-Z][A-Za-z_]*$/.test(name)) return undefined;
   for (const property of [`General_Category=${name}`, `Script=${name}`]) {
     try {
-      return new RegExp(`^\\p{${property}}$`, "u");
+      return new RegExp(`^\\p{${property}}$`, folded ? "iu" : "u");
     } catch {
       // Not of this kind: the next is tried.
     }

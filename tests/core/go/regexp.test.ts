@@ -174,6 +174,8 @@ describe("flags, anchors and negated classes", () => {
     ["(?i)^[^\\W_]+$", ["Kiosk"], ["_", "-"]],
     ["(?i)[[:^lower:]]", ["1"], ["a", "A"]],
     ["(?i)[[:^upper:]]", ["1"], ["a", "A"]],
+    ["(?i)\\P{Lu}", ["1"], ["k", "K"]],
+    ["(?i)[\\P{Lu}]", ["1"], ["k", "K"]],
     ["(?i)[[:^xdigit:]]", ["g", "K"], ["a", "F"]],
   ] as const)
     it(`Go regexp ${pattern} matches ${JSON.stringify(matching)} but not ${JSON.stringify(others)}`, () => {
