@@ -39,8 +39,7 @@ function buildForTarget(target, { folder, name }) {
 }
 
 function buildSite({ folder, name }) {
-  run("scripts/site", []);
-  archive(join(folder, `${name}-site.tar.gz`), `${name}-site`, (top) => cpSync(".build/site", top, { recursive: true }));
+  archive(join(folder, `${name}-site.tar.gz`), `${name}-site`, (top) => run("scripts/site", ["--output", top]));
 }
 
 /** A packaged chart is an archive of its folder, so a release needs no Helm. */

@@ -1,8 +1,8 @@
 // The program behind scripts/site. VitePress builds the site from a copy of the documents, in
 // which links to other files of the clone lead to pages as well.
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { withLock } from "../setup/lock.mjs";
 import { root, run, runScript } from "../setup/process.mjs";
@@ -14,9 +14,12 @@ import { collectFiles } from "./site-files.mjs";
 
 await runScript("site", async () => {
   process.chdir(root);
-  const { values } = parseArgs({ options: { base: { type: "string", default: "/" }, serve: { type: "boolean" } } });
+  const options = { base: { type: "string", default: "/" }, output: { type: "string" }, serve: { type: "boolean" } };
+  const { values } = parseArgs({ options });
   const base = `/${values.base}/`.replace(/\/+/g, "/");
-  const outDir = join(root, ".build/site");
+  const outDir = resolve(values.output ?? ".build/site");
+  if (values.output !== undefined && existsSync(outDir) && readdirSync(outDir).length > 0)
+    throw new Error(`${outDir} is not empty; empty it, or name another folder`);
   const files = collectFiles();
   const node = await runtimePath("node");
   const home = await installTool("vitepress");

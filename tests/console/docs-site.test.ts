@@ -7,7 +7,7 @@ import { extname, join } from "node:path";
 import { after, before } from "node:test";
 import type { Page } from "playwright-core";
 import { assert, describe, it } from "../support/harness.ts";
-import { root, run } from "../support/program.ts";
+import { root, run, temporaryFolder } from "../support/program.ts";
 import { accessible, closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
 
 const contentTypes: Readonly<Record<string, string>> = {
@@ -17,9 +17,11 @@ const contentTypes: Readonly<Record<string, string>> = {
   ".svg": "image/svg+xml",
 };
 
+const site = temporaryFolder();
+
 /** A plain file server, because the site must need no rules of its host. */
 const server = createServer(({ url = "" }, response) => {
-  const file = join(root, ".build/site", new URL(url, "http://site").pathname.replace(/\/$/, "/index.html"));
+  const file = join(site, new URL(url, "http://site").pathname.replace(/\/$/, "/index.html"));
   readFile(file).then(
     (content) =>
       response.writeHead(200, { "content-type": contentTypes[extname(file)] ?? "application/octet-stream" }).end(content),
@@ -45,7 +47,7 @@ async function openSearch(page: Page): Promise<void> {
 
 describe("the documentation site", needsChromium, () => {
   before(async () => {
-    const built = await run(join(root, "scripts/site"), []);
+    const built = await run(join(root, "scripts/site"), ["--output", site]);
     assert.equal(built.code, 0, built.stderr);
     await once(server.listen(0, "127.0.0.1"), "listening");
   });
