@@ -275,11 +275,11 @@ describe("LargeReadQueue", () => {
 
   it("LargeReadQueue answers all of 300 readers that share one result", async () => {
     const { clock, read } = open();
-    let answered = 0;
-    for (let at = 0; at < 300; at++) void read("n").then(() => answered++);
+    let responses = 0;
+    for (let at = 0; at < 300; at++) void read("n").then(() => responses++);
     await settle();
     await clock.advance(10);
-    assert.equal(answered, 300);
+    assert.equal(responses, 300);
   });
 
   it("LargeReadQueue rejects a further read only while 1,024 distinct reads are queued", async () => {
