@@ -2,7 +2,7 @@
 // undefined if it cannot judge here. Paths are relative to the root of the clone.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 import { installTool } from "../setup/tools.mjs";
@@ -38,8 +38,8 @@ const prose = () => [...documents(), ...everything().filter(({ file }) => /\.(?:
 
 export const gates = {
   types: {
-    "core without a platform": () => run(scriptCommand(tsc, "-p", "core")),
-    everything: () => run(scriptCommand(tsc, "-p", ".")),
+    "core without a platform": () => checkTypes("core"),
+    everything: () => checkTypes("."),
   },
   lint: {
     "lint and format": () => run(scriptCommand(biome, "check", "--error-on-warnings", "--max-diagnostics=30")),
@@ -113,6 +113,12 @@ export const gates = {
     },
   },
 };
+
+/** The compiler's four checkers repeat part of each other's work, which pays only on free cores. */
+function checkTypes(project) {
+  const checkers = Math.min(4, Math.ceil(availableParallelism() / 2));
+  return run(scriptCommand(tsc, "-p", project, "--checkers", String(checkers)));
+}
 
 const staleReference = async (part) => (await import("../docs/reference.mjs")).staleFiles(part);
 

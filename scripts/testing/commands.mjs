@@ -10,7 +10,8 @@ import { runtimePath } from "../setup/runtimes.mjs";
  */
 const runners = {
   node: {
-    args: ["--enable-source-maps", "--test-reporter=spec"],
+    // Other jobs use the other cores, so threads for garbage collection would only add work.
+    args: ["--single-threaded-gc", "--enable-source-maps", "--test-reporter=spec"],
     counts: { passed: /^ℹ pass (\d+)$/m, failed: /^ℹ fail (\d+)$/m, skipped: /^ℹ skipped (\d+)$/m },
   },
   bun: {

@@ -8,9 +8,9 @@ const tiers = ["default", "all", "long"];
 /**
  * The first row that matches the name of a test file decides. `once` is the first tier that runs
  * the file, on the calling runtime or the one in `only`. `everywhere` is the first tier that runs
- * it on all three. Slow folders come first, so that short files fill the cores at the end. The
- * files of a `group` share one process, because loading and compiling the code under test takes
- * longer than most unit tests.
+ * it on all three. Tests that mostly wait come first, so that those which compute fill the cores at
+ * the end. The files of a `group` share one process, because loading and compiling the code under
+ * test takes longer than most unit tests.
  */
 const rows = [
   { files: /^history\/checkers$/, once: "default" },
@@ -59,14 +59,6 @@ const rows = [
     everywhere: "all",
   },
   { files: /^program\//, once: "all", everywhere: "long" },
-  { files: /^tutorials\//, once: "default", everywhere: "all" },
-
-  // A simulated history is the same on every runtime, which the tests of determinism prove.
-  { files: /^sim\/(?:gossip-)?determinism$/, once: "default", everywhere: "all" },
-  { files: /^sim\/(?:seeds|mutants-fit)$/, once: "default" },
-  { files: /^sim\/(?:.*mutations|log|effects|command)$/, once: "long" },
-  { files: /^sim\/(?:gossip|simulate)$/, once: "all", everywhere: "long" },
-  { files: /^sim\//, once: "all" },
 
   // These are the contracts of the ports. The rest of the folder connects several whole agents.
   {
@@ -76,6 +68,15 @@ const rows = [
   },
   { files: /^runtimes\/disk-faults$/, once: "all", everywhere: "long" },
   { files: /^runtimes\//, once: "all", everywhere: "all" },
+  { files: /^tutorials\//, once: "default", everywhere: "all" },
+
+  // A simulated history is the same on every runtime, which the tests of determinism prove.
+  { files: /^sim\/(?:gossip-)?determinism$/, once: "default", everywhere: "all" },
+  { files: /^sim\/(?:seeds|mutants-fit)$/, once: "default" },
+  { files: /^sim\/(?:.*mutations|log|effects|command)$/, once: "long" },
+  { files: /^sim\/(?:gossip|simulate)$/, once: "all", everywhere: "long" },
+  { files: /^sim\//, once: "all" },
+
   { files: /^adapters\//, once: "default", everywhere: "all", group: "adapters" },
 
   // These search hundreds of random histories, or build lists of many thousand rows.
