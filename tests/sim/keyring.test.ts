@@ -59,7 +59,7 @@ async function rotate(seed: number): Promise<number> {
 
   const injectFaults = async (): Promise<void> => {
     while (!done) {
-      await sleep(world, randomBetween(random, 200, 8000));
+      await sleep(world, randomBetween(random, 200, 4000));
       const at = randomBelow(random, hosts.length);
       const host = hosts[at] as SimHost;
       agents[at] = undefined;
