@@ -33,7 +33,7 @@ import {
 import type { LamportClock } from "./lamport.ts";
 import type { SerfMembers } from "./members.ts";
 import { type Query, type QueryResponse, queryFlags, type Relay, responseFlags } from "./messages.ts";
-import { passesFilters, QueryRing } from "./query-ring.ts";
+import { passesFilters, queryKey, QueryRing } from "./query-ring.ts";
 import { encodeNameConflictResponse, encodeSerf } from "./wire.ts";
 
 /**
@@ -97,9 +97,9 @@ export class Queries {
   }
 
   wake(now: Millis): void {
-    for (const { time, id } of this.#ring.expire(now)) {
-      const token = this.#tokens.get(`${time} ${id}`);
-      this.#tokens.delete(`${time} ${id}`);
+    for (const { query } of this.#ring.expire(now)) {
+      const token = this.#tokens.get(queryKey(query));
+      this.#tokens.delete(queryKey(query));
       if (token !== undefined) this.#options.emit({ kind: "completed", token });
     }
     for (const { query, responded } of this.#ring.takeResends(now)) {
@@ -131,7 +131,7 @@ export class Queries {
       this.#options.emit({ kind: "completed", token });
       return;
     }
-    this.#tokens.set(`${query.time} ${query.id}`, token);
+    this.#tokens.set(queryKey(query), token);
     this.receive(query, content);
   }
 
@@ -279,7 +279,7 @@ export class Queries {
     }
     const pending = this.#ring.recordResponse(response, responsesMin + 2 * this.#options.members.size);
     if (pending === undefined || response.flags & responseFlags.ack) return;
-    const token = this.#tokens.get(`${pending.time} ${pending.id}`);
+    const token = this.#tokens.get(queryKey(pending.query));
     if (token !== undefined)
       this.#options.emit({ kind: "response", token, from: response.from, payload: response.payload ?? emptyBytes });
   }

@@ -12,8 +12,6 @@ const pendingMax = 256;
 const expressionLengthMax = 1024;
 
 export interface OpenQuery {
-  readonly time: number;
-  readonly id: number;
   readonly query: Query;
   readonly deadline: Millis;
   /** When to send the query directly, if fewer members than expected have answered. */
@@ -68,8 +66,7 @@ export class QueryRing {
   /** Registers one of this member's own queries. False when too many are open. */
   register(query: Query, deadline: Millis, resend?: OpenQuery["resend"]): boolean {
     if (this.#pending.size >= pendingMax) return false;
-    const { time, id } = query;
-    this.#pending.set(keyOf(query), { time, id, query, deadline, resend, acked: new Set(), responded: new Set() });
+    this.#pending.set(queryKey(query), { query, deadline, resend, acked: new Set(), responded: new Set() });
     return true;
   }
 
@@ -78,7 +75,7 @@ export class QueryRing {
    * before, and when there are `responsesMax` answers already.
    */
   recordResponse(response: QueryResponse, responsesMax: number): OpenQuery | undefined {
-    const pending = this.#pending.get(keyOf(response));
+    const pending = this.#pending.get(queryKey(response));
     if (pending === undefined) return undefined;
     const senders = response.flags & responseFlags.ack ? pending.acked : pending.responded;
     if (senders.has(response.from) || senders.size >= responsesMax) return undefined;
@@ -126,6 +123,7 @@ export function passesFilters(query: Query, name: string, tags: Readonly<Record<
   return true;
 }
 
-function keyOf(query: { readonly time: number; readonly id: number }): string {
+/** Identifies a query, and the responses to it. */
+export function queryKey(query: { readonly time: number; readonly id: number }): string {
   return `${query.time} ${query.id}`;
 }
