@@ -122,16 +122,16 @@ const defaultGates = ["types", "lint", "style", "reference"];
  * finds nothing.
  */
 export function chooseJobs(tests, { tier, filters, runtime, watch, shard }) {
-  const unknown = tests.find((test) => !rows.some(({ files }) => files.test(test)));
+  const rowByTest = new Map(tests.map((test) => [test, rows.findIndex(({ files }) => files.test(test))]));
+  const unknown = tests.find((test) => rowByTest.get(test) === -1);
   if (unknown !== undefined) throw new Error(`tests/${unknown}.test.ts is in no tier; add a row to scripts/testing/tiers.mjs`);
-  const rowOf = (test) => rows.findIndex(({ files }) => files.test(test));
   const reaches = (first) => first !== undefined && tiers.indexOf(first) <= tiers.indexOf(tier);
   const matches = (test, filter) => `${test}.test.ts`.includes(filter);
   const takesAnyTier = filters.length > 0 && tier === "default";
 
   const chosen = tests.filter((test) => filters.length === 0 || filters.some((filter) => matches(test, filter)));
   const jobs = rows.flatMap(({ once, everywhere, only = runtime, group, runsAlone }, at) => {
-    const files = chosen.filter((test) => rowOf(test) === at);
+    const files = chosen.filter((test) => rowByTest.get(test) === at);
     const isGrouped = group !== undefined && files.length > 1 && !takesAnyTier && !watch;
     const suites = isGrouped ? [{ name: group, tests: files }] : files.map((name) => ({ name, tests: [name], runsAlone }));
     if (takesAnyTier) return suites.map((suite) => testJob(suite, only, once));
@@ -157,7 +157,6 @@ function testJob(suite, runtime, tier) {
   return {
     ...suite,
     title: `${suite.name} (${runtime})`,
-    tier,
     runtime,
     runner: drivenByNode.test(suite.name) ? "node" : runtime,
     programs: mixesRuntimes.test(suite.name) ? runtimeNames : [runtime],
