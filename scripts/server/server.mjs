@@ -84,7 +84,6 @@ function debianPackage(content, { folder, revision, uncompressed }) {
   const top = join(work, "debian");
   layOut(content, { top, usr: `${top}/usr`, prefix: "/usr", zshFolder: "vendor-completions" });
   const values = {
-    // Debian sorts "1.0.0~rc1" before "1.0.0", and "1.0.0-rc1" after it.
     VERSION: `${debianVersion(version)}-${revision}`,
     ARCHITECTURE: content.architecture,
     MAINTAINER: `${process.env.DEBFULLNAME ?? "Proconsul's maintainers"} <${process.env.DEBEMAIL ?? "root@localhost"}>`,

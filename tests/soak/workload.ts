@@ -3,13 +3,11 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createConnection } from "node:net";
 import { connect } from "node:tls";
+import { firstByte } from "../../core/rpc/first-byte.ts";
 import { type ChurnToken, churnRound, resolveService, type Send, sender } from "../support/churn.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { type Client, httpsPort, managementSecret, withClient } from "./client.ts";
 import { type Agent, createGossipKey, writeCertificate } from "./cluster.ts";
-
-/** A connection to the server port announces TLS with this byte. */
-const rpcTlsByte = Uint8Array.of(3);
 
 /** The benchmark's round, with a user event, the other datacenter and a watcher that hangs up. */
 export function churn(agent: Agent): Promise<void> {
@@ -75,7 +73,8 @@ export async function rotateCertificate(agent: Agent): Promise<void> {
   const own = await authority.issue({ role: "client" });
   for (const port of role === "server" ? [httpsPort, process.ports.server] : [httpsPort]) {
     const socket = createConnection(port, address);
-    if (port !== httpsPort) await new Promise((resolve) => socket.once("error", resolve).write(rpcTlsByte, resolve));
+    if (port !== httpsPort)
+      await new Promise((resolve) => socket.once("error", resolve).write(Uint8Array.of(firstByte.tls), resolve));
     const secure = connect({ socket, ca: authority.ca, servername: "localhost", ...own });
     await once(secure, "secureConnect");
     const served = secure.getPeerCertificate().fingerprint256;

@@ -501,8 +501,7 @@ describe("checks with persisted alarms", () => {
     const alarms = new Map() as Alarms;
     return (elapsed: number): Bench => {
       const bench = new Bench(alarms);
-      const wall = bench.clock.wall.bind(bench.clock);
-      bench.clock.wall = () => wall() + elapsed;
+      bench.clock.wallOffset = elapsed;
       bench.setLocal({ checkId: "c" });
       bench.add({ id: "c", ...fields });
       bench.runner.resume();
