@@ -21,6 +21,9 @@ const servicesMax = 32_768;
 const limits = { bytesMax: 24 * 1024 * 1024, entryBytes: 512 };
 /** An entry is used only for the same bytes, so it does not matter whose reply it came from. */
 export const decodedServiceTags = new LruCache<string, { readonly bytes: Bytes; readonly entry: Entry }>(servicesMax, limits);
+/** Deleted services must not pile up, so the cache has room for only so many of the longest list. */
+const listsMax = 16;
+let longestListLength = 0;
 
 /** Returns the entries in the order of the wire, with sorted tags. Throws `Malformed`. */
 export function decodeServiceTagsMap(value: Value): readonly Entry[] {
@@ -30,6 +33,8 @@ export function decodeServiceTagsMap(value: Value): readonly Entry[] {
     const known = decodedServiceTags.get(service);
     entries.push(known !== undefined && equalBytes(known.bytes, bytes) ? known.entry : decodeEntry(service, bytes));
   });
+  longestListLength = Math.max(longestListLength, entries.length);
+  while (decodedServiceTags.size > listsMax * longestListLength) decodedServiceTags.evict(() => false);
   return entries;
 }
 

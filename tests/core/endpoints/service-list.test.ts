@@ -1,5 +1,5 @@
 import { decode, type Encodable, encode, Malformed } from "../../../core/codec/msgpack.ts";
-import { decodeServiceTagsMap } from "../../../core/endpoints/wire/service-list.ts";
+import { decodedServiceTags, decodeServiceTagsMap } from "../../../core/endpoints/wire/service-list.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const entriesOf = (list: Encodable) => decodeServiceTagsMap(decode(encode(list)));
@@ -22,6 +22,12 @@ describe("a received list of services", () => {
       assert.equal(db, before[0]);
       assert.deepEqual(others, [{ service: "web", tags }]);
     }
+  });
+
+  it("decodeServiceTagsMap forgets deleted services, and keeps those that stay", () => {
+    const [before] = entriesOf({ db: ["v1"] });
+    for (let at = 0; at < 5000; at++) assert.equal(entriesOf({ db: ["v1"], [`job-${at}`]: [] })[0], before);
+    assert.equal(decodedServiceTags.get("job-0"), undefined);
   });
 
   it("decodeServiceTagsMap evicts cached entries beyond its size limit", () => {
