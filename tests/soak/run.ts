@@ -63,10 +63,10 @@ export async function runSoak({ folder, minutes, roundsPerSecond }: RunOptions):
   }
   const within = (name: string) => agents.filter(({ datacenter }) => datacenter === name);
   const servers = agents.filter(({ role }) => role === "server");
-  // By default, a batch begins every 10 s. These periods are 5, 4 and 20 batches, which share no
+  // By default, a batch begins every 5 s. These periods are 10, 8 and 40 batches, which share no
   // factor with the nine agents. So each act meets the batches of every agent, and an agent gets
   // its certificate during its own batch.
-  const everyFourth = agents.map((_, at) => agents[(4 * at) % agents.length] as Agent);
+  const everyEighth = agents.map((_, at) => agents[(8 * at) % agents.length] as Agent);
   await Promise.all([
     inTurns((roundsPerSecond * 60) / roundsPerBatch, agents, async (agent) => {
       // Before its batch, the agent should have closed the connections of the previous one.
@@ -75,7 +75,7 @@ export async function runSoak({ folder, minutes, roundsPerSecond }: RunOptions):
     }),
     repeat("leadership transfers", 60 / 50, within("dc1"), transferLeadership),
     repeat("leadership transfers", 60 / 50, within("dc2"), transferLeadership),
-    repeat("certificate rotations", 60 / 40, everyFourth, rotateCertificate),
+    repeat("certificate rotations", 60 / 40, everyEighth, rotateCertificate),
     repeat("gossip key rotations", 60 / 200, servers, rotateGossipKey),
   ]);
   for (const agent of agents) await attempt("samples", agent, sample);

@@ -16,7 +16,7 @@ async function main(): Promise<boolean> {
   const { values } = parseArgs({
     options: {
       minutes: { type: "string", default: "120" },
-      rate: { type: "string", default: "2" },
+      rate: { type: "string", default: "4" },
       output: { type: "string", default: join(root, `.build/soak/run-${Date.now()}`) },
       report: { type: "string" },
     },
