@@ -41,7 +41,7 @@ import {
   requireNoPeer,
   withoutIndexes,
 } from "./wire/records.ts";
-import { decodeServiceTagsMap, encodeServiceTagsEntry } from "./wire/service-list.ts";
+import { decodeServiceTagsMap, encodeServiceTagsEntry, finishServiceList } from "./wire/service-list.ts";
 import {
   encodeMap,
   listOrNil,
@@ -161,14 +161,14 @@ export const services: ReadMethod<"services"> = {
   encode: (query, datacenter) => encodeSelection(query, datacenter),
   decode: (fields, datacenter) => ({ kind: "services", ...decodeNodeMeta(fields, datacenter), ...decodeFilter(fields) }),
   encodeResult: (found) => ({ Services: new Map(found.map(({ service, tags }) => [service, tags])) }),
-  decodeResult: (fields) => byName(decodeServiceTagsMap(fields.value("Services"))),
+  decodeResult: (fields) => finishServiceList(decodeServiceTagsMap(fields.value("Services"))),
   list: {
     field: "Services",
     isMap: true,
     encodeItem: encodeServiceTagsEntry,
     decodeItem: (entry) => decodeServiceTagsMap(entry)[0] as ResultItemOf<"services">,
     // Go's maps have no order.
-    arrange: () => byName,
+    arrange: () => finishServiceList,
   },
 };
 
@@ -186,10 +186,6 @@ const serviceNames: ReadMethod<"services"> = {
 function decodeNodeMeta(fields: Fields, datacenter: string): Pick<FilterAndSortOptions, "nodeMeta"> {
   const { nodeMeta } = decodeSelection(fields, datacenter);
   return nodeMeta === undefined ? {} : { nodeMeta };
-}
-
-function byName(found: readonly ResultItemOf<"services">[]): readonly ResultItemOf<"services">[] {
-  return [...found].sort((left, right) => compareAsUtf8(left.service, right.service));
 }
 
 // ---- Instances of a service

@@ -33,9 +33,14 @@ export function decodeServiceTagsMap(value: Value): readonly Entry[] {
     const known = decodedServiceTags.get(service);
     entries.push(known !== undefined && equalBytes(known.bytes, bytes) ? known.entry : decodeEntry(service, bytes));
   });
+  return entries;
+}
+
+/** Sorts a whole list, which may have been decoded in parts, and trims the cache. */
+export function finishServiceList(entries: readonly Entry[]): readonly Entry[] {
   longestListLength = Math.max(longestListLength, entries.length);
   while (decodedServiceTags.size > listsMax * longestListLength) decodedServiceTags.evict(() => false);
-  return entries;
+  return [...entries].sort((left, right) => compareAsUtf8(left.service, right.service));
 }
 
 function decodeEntry(service: string, bytes: Bytes): Entry {

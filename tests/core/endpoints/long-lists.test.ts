@@ -189,6 +189,17 @@ describe("incremental decoding of long RPC responses", () => {
     }
   });
 
+  it("a client agent reuses the unchanged entries of a long list of services", async () => {
+    const served = await servedCatalog();
+    fillCatalog(served.apply);
+    addServices(served.apply);
+    await startServer(served, "127.0.0.1");
+    const { store } = await clientOf(served, ["127.0.0.1"]);
+    const read = async () => (await served.world.settle(store.read({ kind: "services" }, { consistency: "default" }))).result;
+    const before = new Set(await read());
+    assert.equal((await read()).filter((entry) => before.has(entry)).length, before.size);
+  });
+
   const method = readMethodOf("kvList");
   const query: Query = { kind: "kvList", prefix: "" };
   const entry = { Key: "k", Value: new Uint8Array(100), Flags: 0, LockIndex: 0, Session: "", CreateIndex: 1, ModifyIndex: 1 };
