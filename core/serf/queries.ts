@@ -102,10 +102,9 @@ export class Queries {
       this.#tokens.delete(queryKey(query));
       if (token !== undefined) this.#options.emit({ kind: "completed", token });
     }
-    for (const { query, responded } of this.#ring.takeResends(now)) {
+    for (const { query, to } of this.#ring.takeResends(now)) {
       const content = encodeSerf(query);
-      for (const { name, status, address, port } of this.#options.members.values())
-        if (status === "alive" && !responded.has(name)) this.#options.send({ host: address, port }, content);
+      for (const { address, port } of to) this.#options.send({ host: address, port }, content);
     }
   }
 
@@ -124,7 +123,7 @@ export class Queries {
     const content = encodeSerf(query);
     // Gossip misses a member now and then, even without a lost packet. That fails a key operation.
     const resend = keyOperationsByQueryName.has(name)
-      ? { at: now + timeout / 2, expected: this.#options.members.count("alive") }
+      ? { at: now + timeout / 2, to: [...this.#options.members.values()].filter(({ status }) => status === "alive") }
       : undefined;
     if (content.length > queryBytesMax || !this.#ring.register(query, now + timeout, resend)) {
       this.#log("error", `serf: query '${name}' cannot be sent: it is too large, or too many queries are pending`);
@@ -198,6 +197,8 @@ export class Queries {
 
   #changeKeys(operation: KeyOperation, query: Query): void {
     const change = operation !== "list";
+    // An earlier query that arrived after this one could undo it.
+    if (change) this.#ring.cancelResendsBefore(query.time);
     const { response, changed } =
       change && this.#unstored.size >= unstoredMax
         ? { response: keyErrorResponse("too many changes of the keyring are being stored"), changed: false }

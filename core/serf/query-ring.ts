@@ -1,12 +1,13 @@
 import { compileRegex } from "../go/regexp.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Member } from "./member.ts";
 import { type Query, type QueryResponse, responseFlags } from "./messages.ts";
 
 /** A query is remembered until this many Lamport times later, as in Serf. */
 const slotsMax = 512;
 /** The maximum number of queries with the same Lamport time. Only an attacker would send more. */
 const idsPerSlotMax = 256;
-/** The maximum number of of this member's own queries that are open at the same time. */
+/** The maximum number of this member's own queries that are open at the same time. */
 const pendingMax = 256;
 /** Longer patterns are not compiled, and the query is not answered then. */
 const expressionLengthMax = 1024;
@@ -14,8 +15,8 @@ const expressionLengthMax = 1024;
 export interface OpenQuery {
   readonly query: Query;
   readonly deadline: Millis;
-  /** When to send the query directly, if fewer members than expected have answered. */
-  resend: { readonly at: Millis; readonly expected: number } | undefined;
+  /** When to send the query directly to those of `to` who have not responded. */
+  resend: { readonly at: Millis; readonly to: readonly Member[] } | undefined;
   readonly acked: Set<string>;
   readonly responded: Set<string>;
 }
@@ -83,14 +84,17 @@ export class QueryRing {
     return pending;
   }
 
-  /** Leaves out a query that has all its responses, because it could undo a later one. */
-  takeResends(now: Millis): readonly OpenQuery[] {
-    return [...this.#pending.values()].filter((pending) => {
-      const { resend, responded } = pending;
-      if (resend === undefined || resend.at > now) return false;
+  takeResends(now: Millis): readonly { readonly query: Query; readonly to: readonly Member[] }[] {
+    return [...this.#pending.values()].flatMap((pending) => {
+      const { query, resend, responded } = pending;
+      if (resend === undefined || resend.at > now) return [];
       pending.resend = undefined;
-      return responded.size < resend.expected;
+      return { query, to: resend.to.filter(({ name }) => !responded.has(name)) };
     });
+  }
+
+  cancelResendsBefore(time: number): void {
+    for (const pending of this.#pending.values()) if (pending.query.time < time) pending.resend = undefined;
   }
 
   /** Removes and returns the queries whose time is up. */

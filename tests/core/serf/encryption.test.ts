@@ -190,6 +190,39 @@ describe("keyring query responses", () => {
     assert.deepEqual(names(...keyring.keys), names(old));
   });
 
+  /** Member a installs a key. Returns when the gossip about it has ended, and b has missed it. */
+  async function installMissedByOne(world: VirtualWorld) {
+    const link = { isDown: false };
+    const datagrams: Datagrams = {
+      bind: (at, receive) => world.datagrams().bind(at, (...packet) => (link.isDown ? undefined : receive(...packet))),
+    };
+    const a = await started(world, "a", { keyring: new Keyring([old]) });
+    const b = await started(world, "b", { keyring: new Keyring([old]), datagrams });
+    await world.settle(b.pool.join([host("a")]));
+    await world.pass(10_000);
+    link.isDown = true;
+    const installed = outcome(a.pool.keys("install", fresh, { timeout: 6000 }));
+    await world.pass(1500);
+    return { a, b, link, installed };
+  }
+
+  it("a member that joins during a keyring change does not count for one that has missed it", async () => {
+    const world = new VirtualWorld();
+    const { installed } = await installMissedByOne(world);
+    const late = await started(world, "c", { keyring: new Keyring([old]) });
+    await world.settle(late.pool.join([host("a")]));
+    assert.equal(await world.settle(installed), "1/2 nodes reported success");
+  });
+
+  it("the installation of a key is not sent again after the key's removal", async () => {
+    const world = new VirtualWorld();
+    const { a, b, link, installed } = await installMissedByOne(world);
+    link.isDown = false;
+    await world.settle(a.pool.keys("remove", fresh));
+    await world.settle(installed);
+    assert.deepEqual(b.pool.ownKeys(), names(old));
+  });
+
   it("a keyring query with relayFactor gets a response through other members when the direct one is lost", async () => {
     const world = new VirtualWorld();
     let lossy = false;
