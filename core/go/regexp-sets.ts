@@ -25,6 +25,8 @@ function hasOtherCase(set: CodeSet, code: number): boolean {
     // The Kelvin sign is a K, and the long s an S.
     return inside(set, code ^ 32) || (lower === 107 && inside(set, 0x212a)) || (lower === 115 && inside(set, 0x17f));
   }
+  // The dotless i has I as its upper case, but Unicode does not fold the two.
+  if (code === 0x131) return false;
   const character = String.fromCodePoint(code);
   const [lower, upper] = [character.toLowerCase(), character.toUpperCase()];
   return [lower, upper, lower.toUpperCase(), upper.toLowerCase()].some((other) => {
