@@ -137,6 +137,15 @@ describe("consul doctor", () => {
     assert.match(stdout, /\(quorum\): .*Unhealthy: .*\n +An unhealthy server is running/);
   });
 
+  it("`consul doctor` advises checking gossip, and not a recovery, while a leader that seems failed responds", async (test) => {
+    const agent = await start(test);
+    await finds(agent, [insecure], /^No problems found/m);
+    const { stdout } = await throughProxy(agent, [insecure], (path, body) =>
+      path.includes("/members") ? [200, body.replace(/"Status": ?1/, '"Status":4')] : undefined,
+    );
+    assert.match(stdout, /reaches too few servers.*\n +The leader still responds/);
+  });
+
   it("`consul doctor` reports a failed server, and then a lost quorum", async (test) => {
     const group = await Group.start();
     test.after(() => group.stop());

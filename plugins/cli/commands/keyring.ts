@@ -36,13 +36,13 @@ export const command = defineCommand({
 Manages the keys that encrypt gossip, where encryption is on. A change reaches every member of the LAN and the WAN pools of all
 datacenters, so it is made once, at any server; client agents refuse.
 
-To rotate a key without an interruption: install the new one, use it, remove the old one, and list between the steps. Each
-step succeeds only when every member did it, and may be repeated.
+To rotate a key without an interruption: install the new one, use it, remove the old one. Repeat a step until it succeeds,
+because -list also counts a member that could not store a key. Then put the new key into "encrypt" and into your backup.
 
 The exit code is 1 when a member refused or did not answer.`,
   examples: [
     { purpose: "See which keys there are, and that all members have them", line: "consul keyring -list" },
-    { purpose: "Install a new key", line: "consul keyring -install=$(consul keygen)" },
+    { purpose: "Install a key that consul keygen has made", line: "consul keyring -install=KEY" },
   ],
   flags,
   run,
