@@ -27,6 +27,8 @@ const rules = [
   { apiGroups: [""], resources: ["services"], verbs: ["list", "watch"] },
   { apiGroups: ["discovery.k8s.io"], resources: ["endpointslices"], verbs: ["list", "watch"] },
 ];
+/** Only the leader syncs. With 1, a starting API server can starve it into an election. */
+const raftMultiplier = 10;
 let plane: ControlPlane;
 let token: string;
 
@@ -253,7 +255,7 @@ describe("the sync of Kubernetes Services", { skip: missingControlPlane() }, () 
   });
 
   it("a former leader reports no gauges of the sync", async (test) => {
-    const group = await Group.start({ hcl: `${syncBlock(["gauges"])}\n${countsTransactions}` });
+    const group = await Group.start({ raftMultiplier, hcl: `${syncBlock(["gauges"])}\n${countsTransactions}` });
     test.after(() => group.stop());
     const { agent } = await group.leader();
     await untilGauge(agent, "healthy", 1);
@@ -380,7 +382,7 @@ describe("the sync of Kubernetes Services", { skip: missingControlPlane() }, () 
       service("large/web", { sync: "false" }),
       ...Array.from({ length: 200 }, (_, suffix) => slice("large/web", addresses(suffix), { suffix })),
     );
-    const group = await Group.start({ hcl: `${syncBlock(["large"])}\n${countsTransactions}` });
+    const group = await Group.start({ raftMultiplier, hcl: `${syncBlock(["large"])}\n${countsTransactions}` });
     test.after(() => group.stop());
     const first = await group.leader();
     await untilLogged(first.agent, /Watching Kubernetes.*Watching Kubernetes/s);
