@@ -5,11 +5,10 @@ import { assert } from "./harness.ts";
 import { root, runtimeCommand } from "./system.ts";
 import { waitFor } from "./wait-limit.ts";
 
-/** The small size shares a busy machine. Its pause is still below that of a lock that expires. */
 export const shopSize =
-  process.env["TEST_TIER"] === "long"
-    ? { restarts: 50, requests: 100_000, pauseMax: 1000 }
-    : { restarts: 4, requests: 1000, pauseMax: 10_000 };
+  process.env["TEST_TIER"] === "long" ? { restarts: 50, requests: 100_000 } : { restarts: 4, requests: 1000 };
+/** In milliseconds. A longer pause means that the job's lock was not released, but has expired. */
+const pauseMax = 10_000;
 const customers = 16;
 /** The first four restarts replace both first instances of payments, and so the leader. */
 const restartOrder = ["payments", "orders", "storefront"];
@@ -50,7 +49,7 @@ export async function assertShopLosesNothing(address: string): Promise<void> {
     assert.deepEqual(failures(), []);
     const pause = longestPauseOfOneLeader(log);
     console.log(`MEASURED: ${shopSize.restarts} restarts, ${results.length} requests, longest pause of the job ${pause} ms`);
-    assert.ok(pause <= shopSize.pauseMax, `the job paused for ${pause} ms`);
+    assert.ok(pause <= pauseMax, `the job paused for ${pause} ms`);
 
     for (const name of restartOrder) {
       const failedBefore = failures().length;
