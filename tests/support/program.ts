@@ -90,8 +90,13 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => 
  * A failed test may leave servers and clients running. The process ends this many milliseconds
  * after the last test, because it would otherwise continue until the runner gives up.
  */
-const lingerMax = 5000;
-if (process.env["TEST_TIER"] !== undefined) after(() => void setTimeout(() => process.exit(), lingerMax).unref());
+const lingerMax = 30_000;
+if (process.env["TEST_TIER"] !== undefined) after(() => void setTimeout(exitWithOpenResources, lingerMax).unref());
+
+function exitWithOpenResources(): never {
+  console.error(`After the last test, these resources are still open: ${process.getActiveResourcesInfo().join(", ")}`);
+  process.exit(1);
+}
 
 /** Consul's default ports. */
 const consulPorts: Ports = { http: 8500, dns: 8600, server: 8300, serfLan: 8301, serfWan: 8302 };
