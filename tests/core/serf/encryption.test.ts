@@ -201,8 +201,8 @@ describe("keyring query responses", () => {
     await world.settle(b.pool.join([host("a")]));
     await world.pass(10_000);
     link.isDown = true;
-    const installed = outcome(a.pool.keys("install", fresh, { timeout: 6000 }));
-    await world.pass(1500);
+    const installed = outcome(a.pool.keys("install", fresh));
+    await world.pass(1200);
     return { a, b, link, installed };
   }
 
