@@ -177,7 +177,8 @@ export class ControlPlane {
 
   async #startControllers({ hasControllerManager, hasScheduler }: ControlPlaneOptions): Promise<void> {
     const common = ["--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0"];
-    if (hasScheduler) this.startProgram("kube-scheduler", common);
+    // The scheduler can miss that a claim was bound, and by default retries after five minutes.
+    if (hasScheduler) this.startProgram("kube-scheduler", [...common, "--pod-max-in-unschedulable-pods-duration=5s"]);
     if (!hasControllerManager) return;
     this.startProgram("kube-controller-manager", [
       ...[...common, "--root-ca-file=ca.crt", "--service-account-private-key-file=accounts.key"],
