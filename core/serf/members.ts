@@ -83,6 +83,10 @@ export class SerfMembers {
     return this.#members.size;
   }
 
+  alive(): readonly SerfMember[] {
+    return [...this.#members.values()].filter(({ status }) => status === "alive");
+  }
+
   count(status: Member["status"]): number {
     let count = 0;
     for (const member of this.#members.values()) if (member.status === status) count++;

@@ -170,8 +170,8 @@ const leaveTimeout: Millis = 5000;
 
 interface PendingQuery {
   readonly responses: NodeResponse[];
-  /** When this many members have answered, no answer is missing. */
-  readonly expected: number;
+  /** Those who were alive at the start. A member that joins later must not count for one. */
+  readonly missing: Set<string>;
   readonly resolve: (responses: readonly NodeResponse[]) => void;
 }
 
@@ -409,10 +409,10 @@ class GossipPool implements Pool {
   }
 
   query(name: string, payload: Bytes | undefined, options: QueryOptions = {}): Promise<readonly NodeResponse[]> {
-    const machine = this.#running();
+    const missing = new Set(Array.from(this.#running().members.alive(), (member) => member.name));
     const token = this.#nextToken++;
     return new Promise((resolve) => {
-      this.#pendingQueries.set(token, { responses: [], expected: machine.members.count("alive"), resolve });
+      this.#pendingQueries.set(token, { responses: [], missing, resolve });
       this.#feed({ kind: "query", token, name, payload, ...options });
       if (this.#stopped) this.#settle(token);
     });
@@ -585,9 +585,9 @@ class GossipPool implements Pool {
 
   #onResponse(token: number, { from, payload }: NodeResponse): void {
     const pending = this.#pendingQueries.get(token);
-    if (pending === undefined) return;
+    if (!pending?.missing.delete(from)) return;
     pending.responses.push({ from, payload });
-    if (pending.responses.length >= pending.expected) this.#settle(token);
+    if (pending.missing.size === 0) this.#settle(token);
   }
 
   #settle(token: number): void {

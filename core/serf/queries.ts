@@ -13,7 +13,6 @@
 import type { Address } from "../ports/net.ts";
 import { randomBelow, type Random, shuffle } from "../ports/random.ts";
 import type { LogLevel } from "../ports/telemetry.ts";
-import type { Member } from "./member.ts";
 import { ceilLog10 } from "../structures/log2.ts";
 import { formatIp } from "../go/ip.ts";
 import type { Keyring } from "../swim/keyring.ts";
@@ -122,9 +121,7 @@ export class Queries {
     this.#options.clock.increment();
     const content = encodeSerf(query);
     // Gossip misses a member now and then, even without a lost packet. That fails a key operation.
-    const resend = keyOperationsByQueryName.has(name)
-      ? { at: now + timeout / 2, to: [...this.#options.members.values()].filter(({ status }) => status === "alive") }
-      : undefined;
+    const resend = keyOperationsByQueryName.has(name) ? { at: now + timeout / 2, to: this.#options.members.alive() } : undefined;
     if (content.length > queryBytesMax || !this.#ring.register(query, now + timeout, resend)) {
       this.#log("error", `serf: query '${name}' cannot be sent: it is too large, or too many queries are pending`);
       this.#options.emit({ kind: "completed", token });
@@ -257,11 +254,8 @@ export class Queries {
     if (this.#options.members.size < query.relayFactor + 1) return;
     const content = encodeSerf({ kind: "relay", address: query.address, port: query.port, node: query.sourceNode, inner });
     if (content.length > queryBytesMax) return;
-    const others: Member[] = [];
-    for (const member of this.#options.members.values()) {
-      if (member.status === "alive" && member.protocolMax >= relayProtocol && member.name !== this.#options.config.name)
-        others.push(member);
-    }
+    const { members, config } = this.#options;
+    const others = members.alive().filter(({ name, protocolMax }) => protocolMax >= relayProtocol && name !== config.name);
     for (const { address, port } of shuffle(this.#options.random, others).slice(0, query.relayFactor)) {
       this.#options.send({ host: address, port }, content);
     }

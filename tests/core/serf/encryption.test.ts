@@ -190,7 +190,7 @@ describe("keyring query responses", () => {
     assert.deepEqual(names(...keyring.keys), names(old));
   });
 
-  /** Member a installs a key. Returns when the gossip about it has ended, and b has missed it. */
+  /** Member a installs a key. Its gossip does not reach b. */
   async function installMissedByOne(world: VirtualWorld) {
     const link = { isDown: false };
     const datagrams: Datagrams = {
@@ -202,7 +202,6 @@ describe("keyring query responses", () => {
     await world.pass(10_000);
     link.isDown = true;
     const installed = outcome(a.pool.keys("install", fresh));
-    await world.pass(1200);
     return { a, b, link, installed };
   }
 
@@ -212,11 +211,14 @@ describe("keyring query responses", () => {
     const late = await started(world, "c", { keyring: new Keyring([old]) });
     await world.settle(late.pool.join([host("a")]));
     assert.equal(await world.settle(installed), "1/2 nodes reported success");
+    assert.deepEqual(late.pool.ownKeys(), names(old, fresh));
   });
 
   it("the installation of a key is not sent again after the key's removal", async () => {
     const world = new VirtualWorld();
     const { a, b, link, installed } = await installMissedByOne(world);
+    // Gossip has ended by then, and half of the query's timeout has not.
+    await world.pass(1200);
     link.isDown = false;
     await world.settle(a.pool.keys("remove", fresh));
     await world.settle(installed);
