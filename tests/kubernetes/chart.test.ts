@@ -149,7 +149,12 @@ describe("the Helm chart under a counter", { skip: missingForPods() }, () => {
   });
 
   step("helm install after helm uninstall continues with the volumes and the secrets", 3, async () => {
-    await cluster.plane.helm("uninstall", "consul", "--namespace=consul", "--wait", "--cascade=foreground");
+    // With --wait, Helm sometimes fails long before its timeout, because a resource "still exists".
+    await cluster.plane.helm("uninstall", "consul", "--namespace=consul");
+    await waitFor(
+      () => release.kubectl("get", "pods,statefulsets,jobs", "--output=name"),
+      (names) => names === "",
+    );
     await release.apply();
   });
 });
