@@ -143,7 +143,7 @@ describe("consul doctor", () => {
     const { stdout } = await throughProxy(agent, [insecure], (path, body) =>
       path.includes("/members") ? [200, body.replace(/"Status": ?1/, '"Status":4')] : undefined,
     );
-    assert.match(stdout, /reaches too few servers.*\n +The leader still responds/);
+    assert.match(stdout, /reaches too few servers.*\n +The leader reaches servers that seem failed/);
   });
 
   it("`consul doctor` reports a failed server, and then a lost quorum", async (test) => {
@@ -226,6 +226,12 @@ describe("consul doctor", () => {
   it("`consul doctor` reports a client agent that knows no live server", async (test) => {
     const agent = await start(test, { args: ["-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`], ready: /running/ });
     await finds(agent, [insecure], /CRITICAL \(quorum\): The agent knows no server that is alive/);
+  });
+
+  it("`consul doctor` does not blame the token at a client agent that has no server to check it", async (test) => {
+    const args = ["-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, '-hcl=acl { enabled = true default_policy = "deny" }'];
+    const { stdout } = await finds(await start(test, { args, ready: /running/ }), [root], /has joined no server/);
+    assert.deepEqual(stdout.match(/^\w+ \((?:api|token)\)/gm), ["CRITICAL (api)"]);
   });
 
   it("`consul doctor` exits with 1 when no agent is reachable or -skip names an unknown check", async () => {

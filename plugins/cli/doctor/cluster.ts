@@ -78,8 +78,10 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
   const explain = "Enough voters seem to run. Look in their logs for errors of disks, networks and addresses.";
   const replace = "Start the missing server again, or add a new one. Keep an odd number of at least three.";
   const inspect = "An unhealthy server is running. Unless it has just started, check its log, its disk and its network.";
-  const rejoin = "The leader still responds. Check this agent's gossip key and its gossip port, and read its log.";
-  const repair = inState("unhealthy").length > 0 && inState("failed").length === 0 && health.voters >= 3 ? inspect : replace;
+  const rejoin = "The leader reaches servers that seem failed here. Check this agent's gossip key, gossip port and log.";
+  const isCutOff = health.servers.some((server) => server.state === "failed" && server.report?.Healthy);
+  const isOnlyUnhealthy = inState("unhealthy").length > 0 && inState("failed").length === 0 && health.voters >= 3;
+  const repair = isCutOff ? rejoin : isOnlyUnhealthy ? inspect : replace;
   if (health.state === "leaderless" && health.voters === 0)
     report.critical("quorum", "The cluster has never had a leader.", "Start and join as many servers as -bootstrap-expect says.");
   else if (health.state === "leaderless")
@@ -89,7 +91,7 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
       health.votersAlive < health.quorum ? restart : explain,
     );
   else if (health.state === "noQuorum")
-    report.critical("quorum", `The agent reaches too few servers. ${count}`, autopilot ? rejoin : restart);
+    report.critical("quorum", `The agent reaches too few servers. ${count}`, isCutOff ? rejoin : restart);
   else if (health.state === "atRisk") report.critical("quorum", `The cluster cannot lose another server. ${count}`, repair);
   else if (health.state === "degraded") report.warning("quorum", `A server is not healthy. ${count}`, repair);
   else if (health.state === "single") report.notes.push("There is one server, so its failure stops the cluster.");

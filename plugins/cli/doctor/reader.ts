@@ -7,7 +7,7 @@ import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { text } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf, noKnownServersMessage } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { type Api, unexpectedResponseError } from "../api/api.ts";
 import type { ClientSettings } from "../client-settings.ts";
@@ -110,6 +110,11 @@ export class AgentReader {
         if (response !== null) return response;
       }
       if ((status === 404 || status === 501) && optionalPaths.includes(path)) return null;
+      // With ACLs this is a 403, because the agent cannot check the token.
+      if (text(body).includes(noKnownServersMessage)) {
+        const fix = "Make sure that the servers run. Check this agent's join addresses, gossip key and log.";
+        return void this.#report.critical("api", "The agent has joined no server, so most checks were not made.", fix);
+      }
       if (status !== 403) throw new Error(`status ${status} ${text(body)}`);
       this.#report.warning(
         "token",

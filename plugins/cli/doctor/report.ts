@@ -28,6 +28,7 @@ export class Report {
   instances: readonly InstanceReport[] | undefined;
 
   critical(Check: string, Problem: string, Fix: string): void {
+    if (this.findings.some((finding) => finding.Problem === Problem)) return;
     this.findings.push({ Check, Severity: "critical", Problem, Fix });
   }
 
