@@ -39,6 +39,8 @@ describe("enabling TLS on a running cluster", () => {
           `-data-dir=${join(folder, `n${at}`)}`,
           `-config-file=${join(folder, `${at}.json`)}`,
         ],
+        // The leader steps down unless the first handshakes end within its lease.
+        "-hcl=performance { raft_multiplier = 10 }",
         ...(role === "server" ? ["-server", "-bootstrap-expect=2"] : []),
         ...(at === 0 ? [`-https-port=${httpsPort}`] : [`-retry-join=127.0.0.1:${serfLan}`, "-retry-interval=100ms"]),
       ];
@@ -78,7 +80,7 @@ describe("enabling TLS on a running cluster", () => {
       isDone = true;
       await Promise.all(writers);
     }
-    assert.deepEqual(failures, []);
+    assert.deepEqual(failures, [], [...failures, ...agents.map(({ output }) => output)].join("\n"));
     for (const server of agents.slice(0, 2)) {
       const refused = server.said(/Non-TLS connection attempted with VerifyIncoming set/, server.output.length);
       connect(server.ports.server, "127.0.0.1")
