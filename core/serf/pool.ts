@@ -558,8 +558,8 @@ class GossipPool implements Pool {
   /** The other members that are alive. */
   #alive(): ReadonlyMap<string, Address> {
     const alive = new Map<string, Address>();
-    for (const { name, status, address, port } of this.#running().members.values()) {
-      if (status === "alive" && name !== this.#options.name) alive.set(name, { host: address, port });
+    for (const { name, address, port } of this.#running().members.alive()) {
+      if (name !== this.#options.name) alive.set(name, { host: address, port });
     }
     return alive;
   }

@@ -2,7 +2,7 @@ import { decode, type Encodable, encode, Malformed } from "../../../core/codec/m
 import { decodedServiceTags, decodeServiceTagsMap, finishServiceList } from "../../../core/endpoints/wire/service-list.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-const entriesOf = (list: Encodable) => finishServiceList(decodeServiceTagsMap(decode(encode(list))));
+const entriesOf = (list: Encodable) => decodeServiceTagsMap(decode(encode(list)));
 
 describe("a received list of services", () => {
   it("decodeServiceTagsMap sorts tags, treats nil as empty and rejects wrong types", () => {
@@ -26,7 +26,7 @@ describe("a received list of services", () => {
 
   it("the cache of service tags forgets deleted services, and keeps those that stay", () => {
     const [before] = entriesOf({ db: ["v1"] });
-    for (let at = 0; at < 20_000; at++) assert.equal(entriesOf({ db: ["v1"], [`job-${at}`]: [] })[0], before);
+    for (let at = 0; at < 20_000; at++) assert.equal(finishServiceList(entriesOf({ db: ["v1"], [`job-${at}`]: [] }))[0], before);
     assert.equal(decodedServiceTags.get("job-0"), undefined);
   });
 
