@@ -51,8 +51,10 @@ const rows = [
   // It starts all three runtimes itself.
   { files: /^program\/client-network$/, once: "all", only: "node" },
   { files: /^program\/memory$/, once: "long", everywhere: "long" },
-  // It asserts a duration, which a busy machine can exceed.
-  { files: /^program\/turns$/, once: "long", everywhere: "long", runsAlone: true },
+  // The turns of the event loop can be measured only on Node.
+  { files: /^program\/(?:pipelined|large-pool)$/, once: "all", only: "node" },
+  // This one asserts a duration, which a busy machine can exceed.
+  { files: /^program\/turns$/, once: "long", only: "node", runsAlone: true },
   {
     files: /^program\/(?:server|process|lock|log|plugins|shortage|hostile-tls|every-address|other-user|unix-socket|dig)$/,
     once: "all",
