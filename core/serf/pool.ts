@@ -409,7 +409,7 @@ class GossipPool implements Pool {
   }
 
   query(name: string, payload: Bytes | undefined, options: QueryOptions = {}): Promise<readonly NodeResponse[]> {
-    const missing = new Set(Array.from(this.#running().members.alive(), (member) => member.name));
+    const missing = this.#aliveNames();
     const token = this.#nextToken++;
     return new Promise((resolve) => {
       this.#pendingQueries.set(token, { responses: [], missing, resolve });
@@ -423,10 +423,13 @@ class GossipPool implements Pool {
   }
 
   async keys(operation: KeyOperation, key: Bytes = emptyBytes, options: QueryOptions = {}): Promise<KeySummary> {
-    const nodes = this.#running().members.count("alive");
+    const members = this.#aliveNames();
     const name = [...keyOperationsByQueryName].find(([, known]) => known === operation)?.[0] as string;
-    const summary = summarizeKeyResponses(await this.query(name, encodeKeyRequest(key), options), nodes);
-    const { errors, responses } = summary;
+    const received = await this.query(name, encodeKeyRequest(key), options);
+    // A member that has joined meanwhile can fail the operation, but cannot answer for another.
+    for (const { from } of received) members.add(from);
+    const summary = summarizeKeyResponses(received, members.size);
+    const { errors, responses, nodes } = summary;
     if (errors > 0) throw new AgentError("rejected", { message: `${errors}/${nodes} nodes reported failure`, cause: summary });
     if (responses !== nodes)
       throw new AgentError("rejected", { message: `${responses}/${nodes} nodes reported success`, cause: summary });
@@ -555,6 +558,10 @@ class GossipPool implements Pool {
     return { alive, clock: member - 1, eventClock: event - 1, queryClock: query - 1, left };
   }
 
+  #aliveNames(): Set<string> {
+    return new Set(Array.from(this.#running().members.alive(), ({ name }) => name));
+  }
+
   /** The other members that are alive. */
   #alive(): ReadonlyMap<string, Address> {
     const alive = new Map<string, Address>();
@@ -585,8 +592,9 @@ class GossipPool implements Pool {
 
   #onResponse(token: number, { from, payload }: NodeResponse): void {
     const pending = this.#pendingQueries.get(token);
-    if (!pending?.missing.delete(from)) return;
+    if (pending === undefined) return;
     pending.responses.push({ from, payload });
+    pending.missing.delete(from);
     if (pending.missing.size === 0) this.#settle(token);
   }
 

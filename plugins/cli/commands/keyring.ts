@@ -37,7 +37,8 @@ Manages the keys that encrypt gossip, where encryption is on. A change reaches e
 datacenters, so it is made once, at any server; client agents refuse.
 
 To rotate a key without an interruption: install the new one, use it, remove the old one. Repeat a step until it succeeds,
-because -list also counts a member that could not store a key. Then put the new key into "encrypt" and into your backup.
+because -list also counts a member that could not store a key. A member that joins meanwhile may miss the key, so check -list
+before -use. Then put the new key into "encrypt" and into your backup.
 
 The exit code is 1 when a member refused or did not answer.`,
   examples: [

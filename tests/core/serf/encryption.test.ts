@@ -210,8 +210,17 @@ describe("keyring query responses", () => {
     const { installed } = await installMissedByOne(world);
     const late = await started(world, "c", { keyring: new Keyring([old]) });
     await world.settle(late.pool.join([host("a")]));
-    assert.equal(await world.settle(installed), "1/2 nodes reported success");
+    assert.equal(await world.settle(installed), "2/3 nodes reported success");
     assert.deepEqual(late.pool.ownKeys(), names(old, fresh));
+  });
+
+  it("a keyring change fails if a member that joins during it reports a failure", async () => {
+    const world = new VirtualWorld();
+    const { installed } = await installMissedByOne(world);
+    const storeKeys = () => Promise.reject(new Error("the disk is full"));
+    const late = await started(world, "c", { keyring: new Keyring([old]), storeKeys });
+    await world.settle(late.pool.join([host("a")]));
+    assert.equal(await world.settle(installed), "1/3 nodes reported failure");
   });
 
   it("the installation of a key is not sent again after the key's removal", async () => {
