@@ -59,6 +59,11 @@ async function throughProxy(
   return run(consulPath, ["doctor", address, ...args]).finally(() => proxy.close());
 }
 
+/** A change for `throughProxy`: the view of an agent whose gossip reaches nobody. */
+function failAllMembers(path: string, body: string): [number, string] | undefined {
+  return path.includes("/members") ? [200, body.replaceAll(/"Status": ?1/g, '"Status":4')] : undefined;
+}
+
 describe("consul doctor", () => {
   it("`consul doctor` does not initialize the Connect CA", async (test) => {
     const agent = await start(test);
@@ -140,9 +145,7 @@ describe("consul doctor", () => {
   it("`consul doctor` advises checking gossip, and not a recovery, while a leader that seems failed responds", async (test) => {
     const agent = await start(test);
     await finds(agent, [insecure], /^No problems found/m);
-    const { stdout } = await throughProxy(agent, [insecure], (path, body) =>
-      path.includes("/members") ? [200, body.replace(/"Status": ?1/, '"Status":4')] : undefined,
-    );
+    const { stdout } = await throughProxy(agent, [insecure], failAllMembers);
     assert.match(stdout, /reaches too few servers.*\n +The leader reaches servers that seem failed/);
   });
 
@@ -156,6 +159,10 @@ describe("consul doctor", () => {
       [insecure],
       /CRITICAL \(quorum\): The cluster cannot lose another server.*Failed: s2.*\n +Start the missing server/,
       /Members have failed: s2/,
+    );
+    await waitFor(
+      () => throughProxy(agent, [insecure], failAllMembers),
+      ({ stdout }) => /gossip port and log\. Also start or repair s2/.test(stdout),
     );
     await group.kill(group.servers[1]!);
     await finds(agent, [insecure], /CRITICAL \(quorum\): The cluster has no leader.* 1 of 3 voters .*Failed: s1, s2/);
@@ -230,7 +237,7 @@ describe("consul doctor", () => {
 
   it("`consul doctor` does not blame the token at a client agent that has no server to check it", async (test) => {
     const args = ["-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, '-hcl=acl { enabled = true default_policy = "deny" }'];
-    const { stdout } = await finds(await start(test, { args, ready: /running/ }), [root], /has joined no server/);
+    const { stdout } = await finds(await start(test, { args, ready: /running/ }), [root], /reaches no server/);
     assert.deepEqual(stdout.match(/^\w+ \((?:api|token)\)/gm), ["CRITICAL (api)"]);
   });
 

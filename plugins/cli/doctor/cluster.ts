@@ -78,7 +78,9 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
   const explain = "Enough voters seem to run. Look in their logs for errors of disks, networks and addresses.";
   const replace = "Start the missing server again, or add a new one. Keep an odd number of at least three.";
   const inspect = "An unhealthy server is running. Unless it has just started, check its log, its disk and its network.";
-  const rejoin = "The leader reaches servers that seem failed here. Check this agent's gossip key, gossip port and log.";
+  const unhealthyAtLeader = health.servers.filter((server) => server.report?.Healthy === false).map(({ Node }) => Node);
+  const alsoRepair = unhealthyAtLeader.length > 0 ? ` Also start or repair ${formatNames(unhealthyAtLeader)}.` : "";
+  const rejoin = `The leader reaches servers that seem failed here. Check this agent's gossip key, gossip port and log.${alsoRepair}`;
   const isCutOff = health.servers.some((server) => server.state === "failed" && server.report?.Healthy);
   const isOnlyUnhealthy = inState("unhealthy").length > 0 && inState("failed").length === 0 && health.voters >= 3;
   const repair = isCutOff ? rejoin : isOnlyUnhealthy ? inspect : replace;
@@ -104,7 +106,7 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
 async function members(agent: AgentReader, report: Report): Promise<void> {
   const failed = failedMembers(await readMembers(agent));
   if (failed.length === 0) return;
-  const fix = "Start them again, or check the network. Remove one that is gone for good: consul force-leave -prune NAME";
+  const fix = "Start them, or check the network and gossip key. Remove one that is gone for good: consul force-leave -prune NAME";
   report.warning("members", `Members have failed: ${formatNames(failed)}.`, fix);
 }
 

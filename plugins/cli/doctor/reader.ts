@@ -113,7 +113,7 @@ export class AgentReader {
       // With ACLs this is a 403, because the agent cannot check the token.
       if (text(body).includes(noKnownServersMessage)) {
         const fix = "Make sure that the servers run. Check this agent's join addresses, gossip key and log.";
-        return void this.#report.critical("api", "The agent has joined no server, so most checks were not made.", fix);
+        return void this.#report.critical("api", "The agent reaches no server, so most checks were not made.", fix);
       }
       if (status !== 403) throw new Error(`status ${status} ${text(body)}`);
       this.#report.warning(
