@@ -104,6 +104,7 @@ function eachKeyLinearizable<State, KeyOp extends RegisterOp | LockOp>(
       const next = op.f === "restore" ? saved[op.input] : step(now, op);
       return next === undefined ? undefined : { now: next, saved };
     },
+    isRead: ({ f }) => f === "read" || f === "read-lock",
     key: (state) => JSON.stringify(state),
   };
   const snapshots = select(history, "save", "restore").filter(isPossible);

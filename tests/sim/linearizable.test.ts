@@ -64,6 +64,11 @@ describe("non-linearizable histories", () => {
   it("the linearizability checker rejects a read that misses a completed write", () =>
     assert.equal(verdict(op(0, 1, put("a"), took), op(2, 3, get, saw(undefined))), "impossible"));
 
+  it("the linearizability checker reaches a verdict after forty concurrent reads", () => {
+    const reads = Array.from({ length: 40 }, () => op(0, 1, get, saw(undefined)));
+    assert.equal(verdict(...reads, op(2, 3, get, saw("a"))), "impossible");
+  });
+
   it("the linearizability checker rejects reads that see two writes in opposite orders", () =>
     assert.equal(
       verdict(
@@ -124,6 +129,20 @@ describe("random histories", () => {
         return verdict(...history, op(5, 6, get, saw("nobody's"))) === "impossible";
       }),
       { numRuns: 100, seed: 2 },
+    );
+  });
+
+  it("the linearizability checker gives the same verdicts with and without its shortcut for reads", () => {
+    const values = fc.constantFrom(undefined, "a", "b");
+    const operations = fc.tuple(fc.oneof(fc.constant(get), inputs), values, fc.nat(6));
+    fc.assert(
+      fc.property(fc.array(operations, { maxLength: 10 }), (drawn) => {
+        const history = drawn.map(([input, value, late], at) =>
+          late === 6 ? op(at, never, input) : op(at, at + late, input, outputOf({ ...keyModel.initial, value }, input)),
+        );
+        return verdict(...history) === linearizable({ ...keyModel, isRead: () => false }, history).kind;
+      }),
+      { numRuns: 3000, seed: 3 },
     );
   });
 });

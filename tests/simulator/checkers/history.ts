@@ -77,6 +77,7 @@ export const keyModel: Model<KeyState, KeyInput, KeyOutput> = {
         };
     }
   },
+  isRead: ({ kind }) => kind === "get",
   key: ({ value, holder, delayed }) => `${value}|${holder}|${delayed}`,
 };
 

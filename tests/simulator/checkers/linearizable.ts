@@ -5,7 +5,8 @@
  * The search of Wing and Gong ("Testing and verifying concurrent objects", 1993) with the cache of
  * Lowe ("Testing for linearizability", 2017): walk a linked list of calls and returns; an operation
  * whose call is reached may be tried next; when a return is reached first, the last choice was
- * wrong. A pair (set of operations tried, state) is looked at once.
+ * wrong. A pair (set of operations tried, state) is looked at once. A read that fits loses
+ * nothing by coming next, so if the search fails after it, it is not tried at a later place.
  *
  *   calls     |--A--|                       the list: A( B( A) C( B) C)
  *             state0   |-----B-----|
@@ -36,6 +37,8 @@ export interface Model<State, Input, Output> {
    * any that is possible.
    */
   step(state: State, input: Input, output: Output | undefined): State | undefined;
+  /** True for an operation that changes no state, whatever the state. It shortens the search. */
+  isRead?(input: Input): boolean;
   /** Equal for equal states. */
   key(state: State): string;
 }
@@ -68,6 +71,8 @@ export function linearizable<State, Input, Output>(
   const taken: { readonly node: Node; readonly state: State }[] = [];
   let state = model.initial;
   let node = head.next;
+  const nextChoice = ({ operation, next }: Node): Node | undefined =>
+    model.isRead?.((history[operation] as Operation<Input, Output>).input) ? undefined : next;
   let longest = -1;
   let stuck = 0;
   // An operation that never returned need not have happened. So the search is done when all that
@@ -92,7 +97,7 @@ export function linearizable<State, Input, Output>(
         }
         tried.clear(node.operation);
       }
-      node = node.next;
+      node = after === undefined ? node.next : nextChoice(node);
       continue;
     }
     // A return before its call was placed, or the end: take the last choice back.
@@ -106,7 +111,7 @@ export function linearizable<State, Input, Output>(
     tried.clear(last.node.operation);
     if ((history[last.node.operation] as Operation<Input, Output>).return !== Number.POSITIVE_INFINITY) open++;
     unlift(last.node);
-    node = last.node.next;
+    node = nextChoice(last.node);
   }
   return { kind: "linearizable" };
 }
