@@ -265,7 +265,14 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
     await stopAndSave(servers, "back.snap");
     assert.match((await migrate("back", "s1", "backup.snap")).stderr, /not the cluster's last state/);
     await migrateAll("back", laterHosts, "back.snap");
-    servers = await startServers(consul, laterHosts);
+    // A leader of Consul removes the nodes that it has not met yet, and ends their sessions.
+    const { s1: firstHost, ...otherHosts } = laterHosts;
+    const first = await startServer(consul, "s1", firstHost);
+    await waitFor(
+      async () => first.output,
+      (output) => output.includes("Re-joined to previously known node: app"),
+    );
+    servers = [first, ...(await startServers(consul, otherHosts))];
     await expectUndisturbed("back");
     await votersAre(1, 4, 5);
     const self = await waitFor(

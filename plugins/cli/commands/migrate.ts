@@ -164,6 +164,8 @@ Prepares the data directory of a stopped server of Proconsul, so that Consul sta
 It checks that Proconsul's log has no later write. Then it renames the folder raft to raft.proconsul, and puts a new one in its
 place. Unlike "consul snapshot restore", this leaves no moment in which Consul answers from an empty catalog.
 
+Start one server of Consul first, and the others when it has rejoined the client agents. Otherwise these may lose their sessions.
+
 ${moveRules}`,
   examples: [{ purpose: "Go back to Consul", line: "consul migrate back -data-dir=/var/lib/consul back.snap" }],
   flags: moveFlags,
