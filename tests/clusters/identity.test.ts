@@ -1,7 +1,8 @@
 /** Servers that come back at new addresses, and servers whose logs conflict. */
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Group, withWaitLimit, portsFor, read, type Server, until, write } from "../support/group.ts";
+import { Group, portsFor, read, type Server, until, write } from "../support/group.ts";
+import { withWaitLimit } from "../support/wait-limit.ts";
 import { assert, describe, itWithCleanup } from "../support/harness.ts";
 import type { Ports } from "../support/program.ts";
 

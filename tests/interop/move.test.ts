@@ -21,7 +21,7 @@ if (skip !== false) console.log(`SKIPPED: ${skip}`);
 const network = `${(await ownPortRange()).network}.11`;
 
 interface Instance {
-  readonly Node: { readonly Node: string };
+  readonly Checks: readonly unknown[];
 }
 
 describe("migration of a Consul cluster, clients first", { skip }, () => {
@@ -52,8 +52,11 @@ describe("migration of a Consul cluster, clients first", { skip }, () => {
         `-retry-join=${serverAddress}`,
         "-retry-interval=1s",
       ],
-      ready: /Synced service: service=web/,
+      ready: /EventMemberJoin: server/,
     });
+  /** Consul may register its service again while it leaves. That node has no check `serfHealth`. */
+  const bothRegistered = () =>
+    until<Instance[]>(server, "/v1/health/service/web?passing", (found) => found.flatMap(({ Checks }) => Checks).length === 4);
 
   before(async () => {
     server = await startServer(consul, "server");
@@ -65,7 +68,7 @@ describe("migration of a Consul cluster, clients first", { skip }, () => {
       );
       clients.set(name, await startClient(name, at + 2, consul));
     }
-    await until<Instance[]>(server, "/v1/health/service/web?passing", (instances) => instances.length === 2);
+    await bothRegistered();
   });
   after(async () => {
     for (const agent of [...clients.values(), server]) await agent?.stop();
@@ -90,7 +93,7 @@ describe("migration of a Consul cluster, clients first", { skip }, () => {
         assert.equal((await old.consul(["leave"])).stdout, "Graceful leave complete\n");
         await old.ended();
         clients.set(name, await startClient(name, at + 2, undefined));
-        await until<Instance[]>(server, "/v1/health/service/web?passing", (instances) => instances.length === 2);
+        await bothRegistered();
       } finally {
         watching = false;
       }
@@ -140,7 +143,7 @@ describe("migration of a Consul cluster, clients first", { skip }, () => {
     "clients reconnect after Proconsul replaces their Consul server, and their service resolves everywhere",
     needsDig,
     async () => {
-      await until<Instance[]>(server, "/v1/health/service/web?passing", (instances) => instances.length === 2);
+      await bothRegistered();
       for (const agent of [server, ...clients.values()])
         assert.deepEqual((await agent.dig("web.service.consul", "+short")).trimEnd().split("\n").sort(), [
           `${network}.2`,

@@ -14,7 +14,7 @@
  */
 import { join } from "node:path";
 import { assert } from "./harness.ts";
-import { waitFor, waitLimit } from "./wait-limit.ts";
+import { waitFor, withWaitLimit } from "./wait-limit.ts";
 import { freePorts, type Ports, type Response, RunningAgent, request, temporaryFolder } from "./program.ts";
 
 /**
@@ -22,22 +22,6 @@ import { freePorts, type Ports, type Response, RunningAgent, request, temporaryF
  * up may still arrive, and each of them can cost one attempt.
  */
 const looksMax = 20;
-
-/**
- * Settles as the promise does. If that takes far longer than a slow machine needs, rejects with the
- * text of `tell`.
- */
-export async function withWaitLimit<Value>(promise: Promise<Value>, tell: () => string): Promise<Value> {
-  let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(tell())), waitLimit);
-  });
-  try {
-    return await Promise.race([promise, timeout]);
-  } finally {
-    clearTimeout(timer);
-  }
-}
 
 export interface Server {
   readonly name: string;

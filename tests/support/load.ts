@@ -15,7 +15,8 @@ import { performance } from "node:perf_hooks";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import { describeOperation, History, type KeyInput, type KeyOutput } from "../simulator/checkers/history.ts";
 import { randomBelow, type Random } from "../../core/ports/random.ts";
-import { type Group, withWaitLimit, type Server } from "./group.ts";
+import type { Group, Server } from "./group.ts";
+import { withWaitLimit } from "./wait-limit.ts";
 import { assert } from "./harness.ts";
 
 const clientsDefault = 6;

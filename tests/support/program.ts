@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { freePorts } from "./free-ports.ts";
-import { waitFor } from "./wait-limit.ts";
+import { waitFor, withWaitLimit } from "./wait-limit.ts";
 import { type Finished, missingProgram, root, run, temporaryFolder } from "./system.ts";
 
 export { freePorts };
@@ -151,12 +151,13 @@ export class RunningAgent {
     const agent = new RunningAgent(child, ports, address);
     startedHere.add(child);
     child.once("close", () => startedHere.delete(child));
-    await Promise.race([
+    const started = Promise.race([
       agent.said(/Consul agent running!/).then(() => agent.said(options.ready ?? /New leader elected/)),
       agent.#exit.then(({ code }) => {
         throw new Error(`the agent ended with code ${code} before it ran:\n${agent.output}`);
       }),
     ]);
+    await withWaitLimit(started, () => `the agent did not become ready:\n${agent.output}`);
     return agent;
   }
 

@@ -26,3 +26,19 @@ export async function waitFor<Outcome>(
     if (now - attemptedAt < breath) await new Promise((resolve) => setTimeout(resolve, breath));
   }
 }
+
+/**
+ * Settles as the promise does. If that takes far longer than a slow machine needs, rejects with the
+ * text of `tell`.
+ */
+export async function withWaitLimit<Value>(promise: Promise<Value>, tell: () => string): Promise<Value> {
+  let timer: NodeJS.Timeout | undefined;
+  const timeout = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(new Error(tell())), waitLimit);
+  });
+  try {
+    return await Promise.race([promise, timeout]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
