@@ -34,6 +34,11 @@ import { foldCase, sameName } from "../../types/names.ts";
 const interval: Millis = 60_000;
 /** The time to the next pass if gossip did not know all nodes. They have this long to come back. */
 const unknownInterval: Millis = 10_000;
+/**
+ * Servers that restart together may rejoin only each other, and client agents look for them every
+ * 30 s. So a server removes no unknown node for this long after its start.
+ */
+const startupGracePeriod: Millis = 60_000;
 /** How often postponed news is looked at again. Beyond so many members, it waits for a pass. */
 const postponedInterval: Millis = 1000;
 const postponedMax = 256;
@@ -62,6 +67,7 @@ export class Reconciliation {
   readonly #options: ReconciliationOptions;
   readonly #passTime: Sample;
   readonly #memberTime: Sample;
+  readonly #startedAt: Millis;
   /** The members that are being worked on, each with the latest news since then. */
   readonly #underWay = new Map<string, News | undefined>();
   /** For each running pass, the members that changed since it began. */
@@ -77,7 +83,8 @@ export class Reconciliation {
 
   constructor(options: ReconciliationOptions) {
     this.#options = options;
-    const { metrics } = options;
+    const { clock, metrics } = options;
+    this.#startedAt = clock.monotonic();
     this.#passTime = metrics.sample("leader.reconcile");
     this.#memberTime = metrics.sample("leader.reconcileMember");
   }
@@ -178,7 +185,8 @@ export class Reconciliation {
       if (!this.#leading) return;
     }
     this.#unknown = new Set(unknown);
-    if (this.#options.initialRestore.awaitsMembers) return;
+    const { clock, initialRestore } = this.#options;
+    if (initialRestore.awaitsMembers || clock.monotonic() - this.#startedAt < startupGracePeriod) return;
     for (const node of unknown) {
       if (!this.#leading) return;
       if (!unknownBefore.has(node) || overtaken.has(node)) continue;

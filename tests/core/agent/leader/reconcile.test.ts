@@ -64,6 +64,7 @@ describe("member reconciliation", () => {
     const { clock, reconciliation, members, health, establish } = world();
     members.push(client("a", 1), client("b", 2));
     await establish();
+    await clock.advance(60_000);
     assert.deepEqual(health(), ["a passing 1", "b passing 2"]);
     reconciliation.stop();
     members.pop();
