@@ -26,7 +26,7 @@ const names = ["s1", "s2", "s3"];
 const [firstKey, laterKey] = ["a", "b"].map((letter) => btoa(letter.repeat(32)));
 const settings = `encrypt = "${firstKey}"  disable_update_check = true  connect { enabled = true }  performance { raft_multiplier = 1 }
   acl { enabled = true  default_policy = "deny"  enable_token_persistence = true
-  tokens { master = "root"  agent = "root"  default = "root" } }`;
+  tokens { master = "root"  agent_master = "recovery"  agent = "root"  default = "root" } }`;
 
 function start(command: string, name: string, at: number, args: readonly string[]): Promise<RunningAgent> {
   const joins = names.map((_, server) => `-retry-join=${network}.${server + 1}`);
@@ -269,9 +269,10 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
     const { s1: firstHost, ...otherHosts } = laterHosts;
     const first = await startServer(consul, "s1", firstHost);
     await waitFor(
-      async () => first.output,
-      (output) => output.includes("Re-joined to previously known node: app"),
+      () => first.consul(["members", "-token=recovery"]),
+      ({ stdout }) => /^app .* alive /m.test(stdout),
     );
+    assert.equal((await first.consul(["join", "-token=recovery", client.address])).code, 0);
     servers = [first, ...(await startServers(consul, otherHosts))];
     await expectUndisturbed("back");
     await votersAre(1, 4, 5);

@@ -157,7 +157,10 @@ export class RunningAgent {
         throw new Error(`the agent ended with code ${code} before it ran:\n${agent.output}`);
       }),
     ]);
-    await withWaitLimit(started, () => `the agent did not become ready:\n${agent.output}`);
+    await withWaitLimit(started, () => `the agent did not become ready:\n${agent.output}`).catch((error: unknown) => {
+      child.kill("SIGKILL");
+      throw error;
+    });
     return agent;
   }
 
