@@ -3,7 +3,7 @@ import { assert, it } from "../support/harness.ts";
 import { eventually, get, sleep } from "./agent-swarm.ts";
 import { Datacenter, instancesOf, type Machine } from "./identity-swarm.ts";
 
-/** The servers find only each other for 25 s. Resolves with one of them after 75 s. */
+/** The servers find only each other for 25 s. Resolves with one of them after 90 s. */
 async function restartServers(datacenter: Datacenter): Promise<Machine> {
   const { world, servers } = datacenter;
   for (const { host } of servers) host.crash("process");
@@ -14,7 +14,7 @@ async function restartServers(datacenter: Datacenter): Promise<Machine> {
   const [server] = await Promise.all(servers.map(({ host, agent }) => datacenter.start(host, agent.config.nodeName, settings)));
   await sleep(world, 25_000);
   world.network.faults.cut = () => false;
-  await sleep(world, 50_000);
+  await sleep(world, 65_000);
   return server as Machine;
 }
 

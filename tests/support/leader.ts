@@ -43,7 +43,7 @@ export function createLeader({ clock, catalog, write, members = () => [], announ
     config: { datacenter: "dc1", nodeName: "s1", acl: { isEnabled: false } },
     currentConfig: () => ({ autopilot: settings, retention: defaultRetention }),
     raft: { write, lastTerm: 1 },
-    members: { members, announceLeader, announceRestore: () => {} },
+    members: { members, lan: undefined, announceLeader, announceRestore: () => {} },
     identities: { memberRejectReason: () => undefined, isServer: () => true },
   };
   const sessions = new SessionExpiry(given);

@@ -55,7 +55,7 @@ export interface LeaderOptions {
   readonly currentConfig: () => Pick<AgentConfig, "autopilot" | "retention">;
   readonly catalog: Catalog;
   readonly raft: Pick<LeaderRaft, "write" | "lastTerm">;
-  readonly members: Pick<Members, "members" | "announceLeader" | "announceRestore">;
+  readonly members: Pick<Members, "members" | "lan" | "announceLeader" | "announceRestore">;
   readonly identities: ReconciliationOptions["identities"];
   /** Those of the plugins, which are set up after this object is made. */
   readonly routines: () => readonly LeaderRoutine[];

@@ -36,9 +36,9 @@ const interval: Millis = 60_000;
 const unknownInterval: Millis = 10_000;
 /**
  * Servers that restart together may rejoin only each other, and client agents look for them every
- * 30 s. So a server removes no unknown node for this long after its start.
+ * 30 s. So a server removes no unknown node for this long after it first becomes the leader.
  */
-const startupGracePeriod: Millis = 60_000;
+const rejoinGracePeriod: Millis = 60_000;
 /** How often postponed news is looked at again. Beyond so many members, it waits for a pass. */
 const postponedInterval: Millis = 1000;
 const postponedMax = 256;
@@ -52,7 +52,7 @@ export interface ReconciliationOptions {
   readonly config: Pick<AgentConfig, "datacenter" | "nodeName"> & { readonly acl: Pick<AgentConfig["acl"], "isEnabled"> };
   readonly catalog: Catalog;
   readonly raft: Pick<LeaderRaft, "write">;
-  readonly members: Pick<Members, "members">;
+  readonly members: Pick<Members, "members" | "lan">;
   readonly identities: Pick<NodeIdentityGuard, "memberRejectReason" | "isServer">;
   readonly initialRestore: { readonly awaitsMembers: boolean };
 }
@@ -67,7 +67,6 @@ export class Reconciliation {
   readonly #options: ReconciliationOptions;
   readonly #passTime: Sample;
   readonly #memberTime: Sample;
-  readonly #startedAt: Millis;
   /** The members that are being worked on, each with the latest news since then. */
   readonly #underWay = new Map<string, News | undefined>();
   /** For each running pass, the members that changed since it began. */
@@ -78,13 +77,13 @@ export class Reconciliation {
    */
   #unknown: ReadonlySet<string> = new Set();
   readonly #postponed = new Map<string, { readonly rejectReason: string; readonly timer: Timer }>();
+  #firstLedAt: Millis = Number.POSITIVE_INFINITY;
   #leading = false;
   #timer: Timer | undefined;
 
   constructor(options: ReconciliationOptions) {
     this.#options = options;
-    const { clock, metrics } = options;
-    this.#startedAt = clock.monotonic();
+    const { metrics } = options;
     this.#passTime = metrics.sample("leader.reconcile");
     this.#memberTime = metrics.sample("leader.reconcileMember");
   }
@@ -93,6 +92,7 @@ export class Reconciliation {
   start(): void {
     this.#unknown = new Set();
     this.#leading = true;
+    this.#firstLedAt = Math.min(this.#firstLedAt, this.#options.clock.monotonic());
   }
 
   stop(): void {
@@ -185,14 +185,20 @@ export class Reconciliation {
       if (!this.#leading) return;
     }
     this.#unknown = new Set(unknown);
-    const { clock, initialRestore } = this.#options;
-    if (initialRestore.awaitsMembers || clock.monotonic() - this.#startedAt < startupGracePeriod) return;
+    if (this.#awaitsMembers) return;
     for (const node of unknown) {
       if (!this.#leading) return;
       if (!unknownBefore.has(node) || overtaken.has(node)) continue;
       if (this.#options.identities.memberRejectReason(standaloneMember(node, "", 0, {}), true) === undefined)
         await this.#logFailure(node, this.#deregister(node, "reaped"));
     }
+  }
+
+  get #awaitsMembers(): boolean {
+    const { clock, initialRestore, members } = this.#options;
+    // Without gossip nobody can rejoin, and a server at the edge may never run for that long.
+    const isInGracePeriod = members.lan !== undefined && clock.monotonic() - this.#firstLedAt < rejoinGracePeriod;
+    return isInGracePeriod || initialRestore.awaitsMembers;
   }
 
   async #reconcile({ member, reaped }: News): Promise<void> {

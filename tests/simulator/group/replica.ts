@@ -55,7 +55,7 @@ const autopilotSettings: AgentConfig["autopilot"] = {
 const idle = { start() {}, look() {}, stop() {}, onLeaving() {} };
 /** The leader routines without gossip: the simulator itself changes the members of the group. */
 const withoutGossip = {
-  members: { members: () => [], announceLeader() {}, announceRestore() {} },
+  members: { members: () => [], lan: undefined, announceLeader() {}, announceRestore() {} },
   identities: { memberRejectReason: () => undefined, isServer: () => true },
   autopilot: idle,
   health: idle,

@@ -8,8 +8,9 @@ import { registration, serviceFields } from "../../../support/registration.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
+import type { Pool } from "../../../../core/serf/pool.ts";
 
-function world() {
+function world(lan?: Pool) {
   const clock = new VirtualClock();
   const catalog = new Catalog();
   const members: Member[] = [];
@@ -29,7 +30,7 @@ function world() {
     clock,
     logger: silent,
     config: { datacenter: "dc1", nodeName: "s1", acl: { isEnabled: true } },
-    members: { members: () => [...members] },
+    members: { members: () => [...members], lan },
     identities: { memberRejectReason: () => undefined, isServer: ({ name }) => connected.has(name) },
     initialRestore,
     raft: { write },
@@ -64,7 +65,6 @@ describe("member reconciliation", () => {
     const { clock, reconciliation, members, health, establish } = world();
     members.push(client("a", 1), client("b", 2));
     await establish();
-    await clock.advance(60_000);
     assert.deepEqual(health(), ["a passing 1", "b passing 2"]);
     reconciliation.stop();
     members.pop();
@@ -73,6 +73,21 @@ describe("member reconciliation", () => {
     assert.deepEqual(health(), ["a passing 1", "b passing 2"]);
     await clock.advance(1000);
     assert.deepEqual(health(), ["a passing 1"]);
+  });
+
+  it("a server that gossips keeps unknown nodes for a minute after its first election", async () => {
+    const { clock, reconciliation, members, health, establish } = world({} as Pool);
+    await clock.advance(100_000);
+    members.push(client("a", 1));
+    await establish();
+    await clock.advance(20_000);
+    reconciliation.stop();
+    members.pop();
+    await establish();
+    await clock.advance(39_000);
+    assert.deepEqual(health(), ["a passing 1"]);
+    await clock.advance(1000);
+    assert.deepEqual(health(), []);
   });
 
   it("reconciliation keeps a node missing from gossip while the initial restore awaits members", async () => {
