@@ -10,7 +10,7 @@ it("scripts/soak changes leaders, certificates and the gossip key under churn wi
   const [soak, folder] = [join(root, "scripts/soak"), temporaryFolder()];
   const { code, stdout, stderr } = await run(soak, ["--minutes=2", `--output=${folder}`]);
   assert.equal(code, 0, stdout + stderr);
-  for (const total of ["240 rounds", "9 leadership transfers", "9 certificate rotations", "6 gossip key rotations"])
+  for (const total of ["480 rounds", "9 leadership transfers", "9 certificate rotations", "6 gossip key rotations"])
     assert.ok(stdout.includes(` ${total}`), stdout);
   for (const sample of readRecords(folder, "samples"))
     for (const { key } of resources) assert.ok(sample[key] > 0, JSON.stringify(sample));
