@@ -26,7 +26,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { isDiskFailure } from "../shared/directory.ts";
-import { canProbe, removeLivenessSocket, isOwnerAlive, openLivenessSocket } from "./liveness-socket.ts";
+import { canProbe, removeLivenessSocket, isOwnerAlive, type LivenessSocket, openLivenessSocket } from "./liveness-socket.ts";
 import { withFileHandle, type FileSystem, openRegularFile, storageFailed } from "./file-system.ts";
 import { errnoOf } from "./go-errors.ts";
 import { ifReadable, isGranted, readOptionalText } from "./permissions.ts";
@@ -65,18 +65,28 @@ export interface LockOptions {
 }
 
 /** Rejects with `storage-failed` if another process, or this one, is using the directory. */
-export async function lockDirectory(path: string, { clock, fileSystem, onTakenOver }: LockOptions): Promise<DirectoryLock> {
-  const beacon = await openLivenessSocket(dirname(path), fileSystem);
+export async function lockDirectory(path: string, options: LockOptions): Promise<DirectoryLock> {
+  const first = await openLivenessSocket(dirname(path), options.fileSystem);
+  const lock = await lockWithSocket(path, first, options);
+  if (first.name !== undefined) return lock;
+  // The disk may have recovered in between. Another container takes over a lock without a socket.
+  const second = await openLivenessSocket(dirname(path), options.fileSystem);
+  if (second.name === undefined) return lock;
+  await lock.release();
+  return lockWithSocket(path, second, options);
+}
+
+async function lockWithSocket(path: string, beacon: LivenessSocket, options: LockOptions): Promise<DirectoryLock> {
   const self = `${process.pid} ${startOf(process.pid) ?? "-"} ${namespace() ?? "-"} ${beacon.name ?? "-"}\n`;
   try {
-    await take(path, self, { clock, fileSystem, onTakenOver });
+    await take(path, self, options);
   } catch (error) {
     await beacon.close();
     throw error;
   }
   return {
     release: async () => {
-      await release(fileSystem, path, self);
+      await release(options.fileSystem, path, self);
       await beacon.close();
     },
   };

@@ -108,6 +108,7 @@ class DirectoryClaim {
   readonly #options: Pick<OpenStorageOptions, "clock" | "logger">;
   #lock: DirectoryLock | undefined;
   #taken: Promise<void> | undefined;
+  #isReleased = false;
 
   constructor(root: string, fileSystem: FileSystem, options: Pick<OpenStorageOptions, "clock" | "logger">) {
     this.#root = root;
@@ -115,21 +116,27 @@ class DirectoryClaim {
     this.#options = options;
   }
 
-  /** May be called again after it has rejected. Callers at the same time share one attempt. */
+  /** May be called again after it has rejected. Callers at the same time share their attempts. */
   take(): Promise<void> {
-    this.#taken ??= this.#attempt().catch((error: unknown) => {
-      this.#taken = undefined;
-      throw error;
-    });
-    return this.#taken;
+    // An attempt in progress may have failed before this call, on a disk that has recovered since.
+    return this.#taken?.catch(() => this.#sharedAttempt()) ?? this.#sharedAttempt();
   }
 
   /** Every later `take` rejects. */
   async release(): Promise<void> {
+    this.#isReleased = true;
     await this.#taken?.catch(() => undefined); // its callers get the error
-    this.#taken = Promise.reject(new AgentError("closed", { message: "Cannot write: the data directory is closed" }));
-    this.#taken.catch(() => undefined);
+    this.#taken = undefined;
     await this.#lock?.release();
+  }
+
+  async #sharedAttempt(): Promise<void> {
+    if (this.#isReleased) throw new AgentError("closed", { message: "Cannot write: the data directory is closed" });
+    this.#taken ??= this.#attempt().catch((error: unknown) => {
+      this.#taken = undefined;
+      throw error;
+    });
+    await this.#taken;
   }
 
   async #attempt(): Promise<void> {

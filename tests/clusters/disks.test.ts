@@ -257,6 +257,7 @@ describe("a client agent", () => {
       await waitForResponse(server.ports.http, "/v1/health/service/db?passing", ({ body }) => body.includes("10.1.2.3"));
       assert.deepEqual(await lookUp(client, "db.service.consul"), ["10.1.2.3"]);
       await disk.clear(0);
-      assert.equal((await register(client, "web")).status, 200);
+      const { status, body } = await register(client, "web");
+      assert.equal(status, 200, body);
     });
 });

@@ -10,7 +10,7 @@ import { type FileHandle, type FileSystem, nodeFileSystem } from "../../adapters
 import { openStorage } from "../../adapters/node-api/storage.ts";
 import { memoryStorage } from "../../adapters/shared/memory.ts";
 import { WalRaftStore } from "../../adapters/shared/raft-store.ts";
-import type { LogEntry, RaftWrite } from "../../core/ports/storage.ts";
+import type { LogEntry, RaftWrite, Storage } from "../../core/ports/storage.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { collect, entry, storageContract, stream } from "../contract/storage.ts";
@@ -352,6 +352,44 @@ describe("a data directory", () => {
         code: "storage-failed",
         message: /Cannot use .* as data directory: (not a directory|file exists)/,
       });
+    }));
+});
+
+describe("a data directory that was opened on a read-only disk", () => {
+  /** Makes the disk writable while a write is failing to take the lock, and then calls `act`. */
+  async function recoverDuringWrite(directory: string, act: (storage: Storage) => Promise<unknown>): Promise<void> {
+    let isReadOnly = true;
+    let onFailure = () => {};
+    const link: FileSystem["link"] = async (from, to) => {
+      if (!isReadOnly) return nodeFileSystem.link(from, to);
+      onFailure();
+      throw Object.assign(new Error("EROFS"), { code: "EROFS" });
+    };
+    const fileSystem = { ...nodeFileSystem, link };
+    const storage = await openStorage({ dataDirectory: directory, clock, crypto, logger: silent, fileSystem });
+    const refusedWrite = () => assert.rejects(storage.files.put("before", utf8("x")), /read-only file system/);
+    // The first write in a folder makes more than one attempt, because it also creates the folder.
+    await refusedWrite();
+    const acted = new Promise((resolve) => {
+      onFailure = () => {
+        isReadOnly = false;
+        resolve(act(storage));
+      };
+    });
+    await Promise.all([refusedWrite(), acted]);
+    await storage.close();
+  }
+
+  it("a write that begins after the disk has recovered does not get the error of an earlier write", () =>
+    inTemporary(async (directory) => {
+      await recoverDuringWrite(directory, (storage) => storage.files.put("after", utf8("x")));
+      assert.equal(await readFile(join(directory, "after"), "utf8"), "x");
+    }));
+
+  it("a data directory that is closed while its disk recovers stays unlocked", () =>
+    inTemporary(async (directory) => {
+      await recoverDuringWrite(directory, (storage) => Promise.allSettled([storage.close(), storage.files.delete("after")]));
+      await (await openAt(directory)).close();
     }));
 });
 

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { createClock } from "../../../adapters/node-api/clock.ts";
 import { NodeDirectory } from "../../../adapters/node-api/directory.ts";
-import { openLivenessSocket } from "../../../adapters/node-api/liveness-socket.ts";
+import { isOwnerAlive, openLivenessSocket } from "../../../adapters/node-api/liveness-socket.ts";
 import { lockDirectory } from "../../../adapters/node-api/directory-lock.ts";
 import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/file-system.ts";
 import { NodeFileStore } from "../../../adapters/node-api/files.ts";
@@ -94,6 +94,18 @@ describe("the lock of a data directory", () => {
       const onTakenOver = (holder: string) => void takenOver.push(holder);
       const lock = await lockDirectory(path, { clock, fileSystem: nodeFileSystem, onTakenOver });
       assert.deepEqual(takenOver, [String(process.pid)]);
+      await lock.release();
+      assert.deepEqual(await readdir(directory), []);
+    }));
+
+  it("lockDirectory has a liveness socket even if the directory becomes usable only during the call", () =>
+    inTemporary(async (parent) => {
+      const directory = join(parent, "late");
+      const open: FileSystem["open"] = (...args) =>
+        mkdir(directory, { recursive: true }).then(() => nodeFileSystem.open(...args));
+      const lock = await take(join(directory, "lock"), { ...nodeFileSystem, open });
+      const socket = (await readFile(join(directory, "lock"), "utf8")).trim().split(" ")[3] ?? "";
+      assert.equal(await isOwnerAlive(directory, socket), true);
       await lock.release();
       assert.deepEqual(await readdir(directory), []);
     }));
