@@ -26,7 +26,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { isDiskFailure } from "../shared/directory.ts";
-import { canProbe, removeLivenessSocket, isOwnerAlive, type LivenessSocket, openLivenessSocket } from "./liveness-socket.ts";
+import { canProbe, removeLivenessSocket, isOwnerAlive, openLivenessSocket } from "./liveness-socket.ts";
 import { withFileHandle, type FileSystem, openRegularFile, storageFailed } from "./file-system.ts";
 import { errnoOf } from "./go-errors.ts";
 import { ifReadable, isGranted, readOptionalText } from "./permissions.ts";
@@ -54,6 +54,9 @@ const noLinks = new Set(["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EMLINK", "
 const held = new Set<string>();
 let written = 0;
 
+/** Is called after the file has been created, which shows that the disk is writable. */
+type LockContent = () => Promise<string>;
+
 export interface DirectoryLock {
   release(): Promise<void>;
 }
@@ -65,28 +68,24 @@ export interface LockOptions {
 }
 
 /** Rejects with `storage-failed` if another process, or this one, is using the directory. */
-export async function lockDirectory(path: string, options: LockOptions): Promise<DirectoryLock> {
-  const first = await openLivenessSocket(dirname(path), options.fileSystem);
-  const lock = await lockWithSocket(path, first, options);
-  if (first.name !== undefined) return lock;
-  // The disk may have recovered in between. Another container takes over a lock without a socket.
-  const second = await openLivenessSocket(dirname(path), options.fileSystem);
-  if (second.name === undefined) return lock;
-  await lock.release();
-  return lockWithSocket(path, second, options);
-}
-
-async function lockWithSocket(path: string, beacon: LivenessSocket, options: LockOptions): Promise<DirectoryLock> {
-  const self = `${process.pid} ${startOf(process.pid) ?? "-"} ${namespace() ?? "-"} ${beacon.name ?? "-"}\n`;
+export async function lockDirectory(path: string, { clock, fileSystem, onTakenOver }: LockOptions): Promise<DirectoryLock> {
+  let beacon = await openLivenessSocket(dirname(path), fileSystem);
+  let self = "";
+  const content: LockContent = async () => {
+    // The disk may have just recovered, and other containers take over a lock that has no socket.
+    if (beacon.name === undefined) beacon = await openLivenessSocket(dirname(path), fileSystem);
+    self = `${process.pid} ${startOf(process.pid) ?? "-"} ${namespace() ?? "-"} ${beacon.name ?? "-"}\n`;
+    return self;
+  };
   try {
-    await take(path, self, options);
+    await take(path, content, { clock, fileSystem, onTakenOver });
   } catch (error) {
     await beacon.close();
     throw error;
   }
   return {
     release: async () => {
-      await release(options.fileSystem, path, self);
+      await release(fileSystem, path, self);
       await beacon.close();
     },
   };
@@ -98,7 +97,7 @@ export async function requireUnlocked(path: string, fileSystem: FileSystem): Pro
   if (holder !== undefined && (await isAlive(holder.trim(), path))) throw inUse(path, pidOf(holder));
 }
 
-async function take(path: string, self: string, { clock, fileSystem, onTakenOver }: LockOptions): Promise<void> {
+async function take(path: string, content: LockContent, { clock, fileSystem, onTakenOver }: LockOptions): Promise<void> {
   const wait = (time: Millis): Promise<void> => new Promise((resolve) => void clock.after(time, resolve));
   let waits = 0;
   let exitPolls = 0;
@@ -106,7 +105,7 @@ async function take(path: string, self: string, { clock, fileSystem, onTakenOver
     if (held.has(path)) throw inUse(path, String(process.pid));
     let failure: AgentError | undefined;
     try {
-      if (await createLockFile(fileSystem, path, self)) {
+      if (await createLockFile(fileSystem, path, content)) {
         held.add(path);
         return;
       }
@@ -137,7 +136,7 @@ async function take(path: string, self: string, { clock, fileSystem, onTakenOver
 }
 
 /** Creates the lock file. False if there is one already. */
-async function createLockFile(fileSystem: FileSystem, path: string, content: string): Promise<boolean> {
+async function createLockFile(fileSystem: FileSystem, path: string, content: LockContent): Promise<boolean> {
   const aside = `${path}.${process.pid}-${++written}.new`;
   try {
     await write(fileSystem, aside, content);
@@ -164,10 +163,10 @@ async function createLockFile(fileSystem: FileSystem, path: string, content: str
 }
 
 /** Creates a file. If that fails, no partial file remains. */
-async function write(fileSystem: FileSystem, path: string, content: string): Promise<void> {
+async function write(fileSystem: FileSystem, path: string, content: LockContent): Promise<void> {
   const handle = await openRegularFile(fileSystem, path, "new");
   try {
-    await withFileHandle(handle, (file) => file.writeFile(utf8(content)));
+    await withFileHandle(handle, async (file) => file.writeFile(utf8(await content())));
   } catch (error) {
     await fileSystem.unlink(path).catch(() => undefined);
     throw error;

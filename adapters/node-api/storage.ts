@@ -119,24 +119,25 @@ class DirectoryClaim {
   /** May be called again after it has rejected. Callers at the same time share their attempts. */
   take(): Promise<void> {
     // An attempt in progress may have failed before this call, on a disk that has recovered since.
-    return this.#taken?.catch(() => this.#sharedAttempt()) ?? this.#sharedAttempt();
+    return this.#taken === undefined ? this.#sharedAttempt() : this.#sharedAttempt().catch(() => this.#sharedAttempt());
   }
 
-  /** Every later `take` rejects. */
+  /** Every `take` that has not resolved yet rejects. */
   async release(): Promise<void> {
     this.#isReleased = true;
     await this.#taken?.catch(() => undefined); // its callers get the error
-    this.#taken = undefined;
     await this.#lock?.release();
   }
 
   async #sharedAttempt(): Promise<void> {
+    if (!this.#isReleased) {
+      this.#taken ??= this.#attempt().catch((error: unknown) => {
+        this.#taken = undefined;
+        throw error;
+      });
+      await this.#taken;
+    }
     if (this.#isReleased) throw new AgentError("closed", { message: "Cannot write: the data directory is closed" });
-    this.#taken ??= this.#attempt().catch((error: unknown) => {
-      this.#taken = undefined;
-      throw error;
-    });
-    await this.#taken;
   }
 
   async #attempt(): Promise<void> {

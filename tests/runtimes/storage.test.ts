@@ -367,28 +367,32 @@ describe("a data directory that was opened on a read-only disk", () => {
     };
     const fileSystem = { ...nodeFileSystem, link };
     const storage = await openStorage({ dataDirectory: directory, clock, crypto, logger: silent, fileSystem });
-    const refusedWrite = () => assert.rejects(storage.files.put("before", utf8("x")), /read-only file system/);
-    // The first write in a folder makes more than one attempt, because it also creates the folder.
-    await refusedWrite();
     const acted = new Promise((resolve) => {
       onFailure = () => {
         isReadOnly = false;
         resolve(act(storage));
       };
     });
-    await Promise.all([refusedWrite(), acted]);
+    await Promise.all([assert.rejects(storage.files.delete("before"), /read-only file system/), acted]);
     await storage.close();
   }
 
   it("a write that begins after the disk has recovered does not get the error of an earlier write", () =>
     inTemporary(async (directory) => {
-      await recoverDuringWrite(directory, (storage) => storage.files.put("after", utf8("x")));
-      assert.equal(await readFile(join(directory, "after"), "utf8"), "x");
+      await writeFile(join(directory, "after"), "x");
+      await recoverDuringWrite(directory, (storage) => storage.files.delete("after"));
+      await assert.rejects(readFile(join(directory, "after")), { code: "ENOENT" });
     }));
 
-  it("a data directory that is closed while its disk recovers stays unlocked", () =>
+  it("a write that waits for the lock fails if the data directory is closed meanwhile", () =>
     inTemporary(async (directory) => {
-      await recoverDuringWrite(directory, (storage) => Promise.allSettled([storage.close(), storage.files.delete("after")]));
+      await recoverDuringWrite(directory, async (storage) => {
+        const closed = storage.close();
+        // close() waits for earlier writes, so this one begins a turn later.
+        await new Promise((resolve) => setImmediate(resolve));
+        await assert.rejects(storage.files.delete("after"), /the data directory is closed/);
+        await closed;
+      });
       await (await openAt(directory)).close();
     }));
 });

@@ -35,8 +35,9 @@ const interval: Millis = 60_000;
 /** The time to the next pass if gossip did not know all nodes. They have this long to come back. */
 const unknownInterval: Millis = 10_000;
 /**
- * Servers that restart together may rejoin only each other, and client agents look for them every
- * 30 s. So a server removes no unknown node for this long after it first becomes the leader.
+ * Servers that restart together may rejoin only each other. Every 30 s, some client agents try a
+ * failed member at random, so they usually find the servers within this time. A server removes no
+ * unknown node for this long after it first becomes the leader.
  */
 const rejoinGracePeriod: Millis = 60_000;
 /** How often postponed news is looked at again. Beyond so many members, it waits for a pass. */
