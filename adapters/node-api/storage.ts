@@ -126,7 +126,9 @@ class DirectoryClaim {
   async release(): Promise<void> {
     this.#isReleased = true;
     await this.#taken?.catch(() => undefined); // its callers get the error
-    await this.#lock?.release();
+    const lock = this.#lock;
+    this.#lock = undefined;
+    await lock?.release();
   }
 
   async #sharedAttempt(): Promise<void> {

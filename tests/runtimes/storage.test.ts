@@ -327,6 +327,16 @@ describe("a data directory", () => {
       await (await openAt(directory)).close();
     }));
 
+  it("closing a data directory twice does not affect the lock of its next user", () =>
+    inTemporary(async (directory) => {
+      const first = await openAt(directory);
+      await first.close();
+      const second = await openAt(directory);
+      await first.close();
+      await second.close();
+      await (await openAt(directory)).close();
+    }));
+
   it("openStorage() takes over a stale or malformed lock file", () =>
     inTemporary(async (directory) => {
       for (const holder of ["999999999 boot:1", `${process.pid} boot:1`, "1 no-such-boot:1", "", "rubbish"]) {
