@@ -82,6 +82,15 @@ export async function eventually<Result>(world: World, act: () => Promise<Result
   }
 }
 
+/** Creates a session without checks, and returns its ID. */
+export async function createSession({ store }: Agent, node: string, ttl: string): Promise<string> {
+  const session = { id: "", name: "", node, lockDelay: 0, behavior: "release", ttl } as const;
+  const checks = { checks: undefined, nodeChecks: [], serviceChecks: undefined };
+  const created = await store.write({ kind: "sessionCreate", session: { ...session, ...checks }, now: 0 });
+  if (created.kind !== "session") throw new Error(`no session was created: ${JSON.stringify(created)}`);
+  return created.id;
+}
+
 export function machines(world: World, count: number): { hosts: SimHost[]; addresses: string[] } {
   const hosts = Array.from({ length: count }, (_, at) => world.host(`s${at + 1}`));
   return { hosts, addresses: hosts.map(({ address }) => address) };

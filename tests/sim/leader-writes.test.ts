@@ -2,7 +2,7 @@
 import { emptyBytes } from "../../core/types/bytes.ts";
 import type { World } from "../simulator/world.ts";
 import { assert, it } from "../support/harness.ts";
-import { eventually, get, sleep } from "./agent-swarm.ts";
+import { createSession, eventually, get, sleep } from "./agent-swarm.ts";
 import { Datacenter, type Machine } from "./identity-swarm.ts";
 
 interface BusyClient {
@@ -55,11 +55,9 @@ scenario("a busy client agent's writes go straight to the leader, and survive it
 });
 
 scenario("a busy client agent renews a session while the leader hangs", async ({ leader, client }) => {
-  const session = { id: "", name: "", node: "c1", lockDelay: 0, behavior: "release", ttl: "30s" } as const;
-  const checks = { checks: undefined, nodeChecks: [], serviceChecks: undefined };
-  const created = await client.agent.store.write({ kind: "sessionCreate", session: { ...session, ...checks }, now: 0 });
+  const session = await createSession(client.agent, "c1", "30s");
   leader.host.pause();
-  assert.equal(created.kind === "session" && (await client.agent.store.renewSession(created.id)), true);
+  assert.equal(await client.agent.store.renewSession(session), true);
 });
 
 scenario("no write of a busy client agent fails if a server stops two seconds after it gave up leadership", async (busy) => {

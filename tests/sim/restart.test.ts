@@ -1,6 +1,6 @@
 /** All servers restart together, after their client agent has given up on them. */
 import { assert, it } from "../support/harness.ts";
-import { eventually, get, sleep } from "./agent-swarm.ts";
+import { createSession, eventually, get, sleep } from "./agent-swarm.ts";
 import { Datacenter, instancesOf, type Machine } from "./identity-swarm.ts";
 
 /** The servers find only each other for 25 s. Resolves with one of them after 90 s. */
@@ -30,12 +30,10 @@ async function startWithClient(datacenter: Datacenter): Promise<Machine> {
 it("a client agent's session survives a restart of all servers", async () => {
   const datacenter = new Datacenter(1);
   const run = async (): Promise<void> => {
-    const { store } = (await startWithClient(datacenter)).agent;
-    const session = { id: "", name: "", node: "c1", lockDelay: 0, behavior: "release", ttl: "1h" } as const;
-    const checks = { checks: undefined, nodeChecks: [], serviceChecks: undefined };
-    const created = await store.write({ kind: "sessionCreate", session: { ...session, ...checks }, now: 0 });
+    const { agent } = await startWithClient(datacenter);
+    const session = await createSession(agent, "c1", "1h");
     await restartServers(datacenter);
-    assert.equal(created.kind === "session" && (await store.renewSession(created.id)), true);
+    assert.equal(await agent.store.renewSession(session), true);
   };
   await datacenter.world.run(run(), 600_000);
 });
