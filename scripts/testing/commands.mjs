@@ -76,7 +76,8 @@ export function judge(job, { status, output }) {
   if (job.gate !== undefined) return result("passed");
   // The exit code is 0, too, if the code under test ends the process.
   if (!runners[job.runner].counts.passed.test(output)) return result("failed", "it ended before its runner printed a summary");
-  if (counts.skipped > 0 || /SKIPPED: /.test(output))
+  // Node marks a skipped `describe` with "﹣", but does not count it.
+  if (counts.skipped > 0 || /SKIPPED: |^ *﹣ /m.test(output))
     return process.env.CI === "true" ? result("failed", "CI=true allows no skipped test") : result("skipped");
   return result("passed");
 }
