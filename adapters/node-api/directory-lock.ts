@@ -58,6 +58,7 @@ let written = 0;
 type LockContent = () => Promise<string>;
 
 export interface DirectoryLock {
+  /** Only the first call has an effect. */
   release(): Promise<void>;
 }
 
@@ -70,12 +71,12 @@ export interface LockOptions {
 /** Rejects with `storage-failed` if another process, or this one, is using the directory. */
 export async function lockDirectory(path: string, { clock, fileSystem, onTakenOver }: LockOptions): Promise<DirectoryLock> {
   let beacon = await openLivenessSocket(dirname(path), fileSystem);
-  let self = "";
+  const identity = `${process.pid} ${startOf(process.pid) ?? "-"} ${namespace() ?? "-"}`;
+  const self = (): string => `${identity} ${beacon.name ?? "-"}\n`;
   const content: LockContent = async () => {
     // The disk may have just recovered, and other containers take over a lock that has no socket.
     if (beacon.name === undefined) beacon = await openLivenessSocket(dirname(path), fileSystem);
-    self = `${process.pid} ${startOf(process.pid) ?? "-"} ${namespace() ?? "-"} ${beacon.name ?? "-"}\n`;
-    return self;
+    return self();
   };
   try {
     await take(path, content, { clock, fileSystem, onTakenOver });
@@ -83,12 +84,8 @@ export async function lockDirectory(path: string, { clock, fileSystem, onTakenOv
     await beacon.close();
     throw error;
   }
-  return {
-    release: async () => {
-      await release(fileSystem, path, self);
-      await beacon.close();
-    },
-  };
+  let released: Promise<void> | undefined;
+  return { release: () => (released ??= release(fileSystem, path, self()).then(() => beacon.close())) };
 }
 
 /** Rejects like {@link lockDirectory} if a living process holds the lock. Changes nothing. */

@@ -126,9 +126,7 @@ class DirectoryClaim {
   async release(): Promise<void> {
     this.#isReleased = true;
     await this.#taken?.catch(() => undefined); // its callers get the error
-    const lock = this.#lock;
-    this.#lock = undefined;
-    await lock?.release();
+    await this.#lock?.release();
   }
 
   async #sharedAttempt(): Promise<void> {
