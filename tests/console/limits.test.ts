@@ -78,7 +78,8 @@ describe("limits of the web UI", needsChromium, () => {
     await once(proxy.listen(0, "127.0.0.1"), "listening");
     const front = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}${prefix}`;
     await visit(`${front}/`, {}, async (page) => {
-      await page.getByRole("link", { name: "a/b 订单" }).click();
+      // The timeline loads later, and has another link with the name of the service.
+      await page.getByRole("link", { name: "a/b 订单 1 of 1 healthy" }).click();
       await page.reload();
       await heading(page, "a/b 订单");
       assert.equal(page.url(), `${front}/ui/fra1/services/${encodeURIComponent("a/b 订单")}`);
