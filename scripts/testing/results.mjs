@@ -4,6 +4,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { join } from "node:path";
 
 const sourceFolders = ["core", "adapters", "plugins", "tests", "scripts", "docs", "examples"];
+/** Tests write these files into the source folders, so they would invalidate their own run. */
+const generated = /\/node_modules\/|^docs\/playground\.html$/;
 /** These variables change what a job tests, or when it fails. */
 const settings =
   /^(?:CI$|NODE_OPTIONS$|PEERS$|CHROMIUM$|CONSUL_AS_EXECUTABLE$|FUZZ$|(?:TEST|HISTORY|GO|SIM|MESH|TURNS)_)|(?:SEEDS?|ROUNDS)$/;
@@ -55,7 +57,7 @@ function hashOfInputs() {
   );
   const files = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name));
   // The root also gets packages and logs, such as the output of this run.
-  const sources = files.filter((file) => /\/|\.(?:md|jsonc?)$/.test(file));
+  const sources = files.filter((file) => /\/|\.(?:md|jsonc?)$/.test(file) && !generated.test(file));
   const hash = createHash("sha256");
   for (const file of sources.sort()) hash.update(`${file}\0`).update(readFileSync(file));
   for (const [name, value] of Object.entries(process.env).sort()) if (settings.test(name)) hash.update(`${name}=${value}\0`);

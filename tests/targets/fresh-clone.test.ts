@@ -129,6 +129,9 @@ describe("scripts/test", () => {
     assert.deepEqual(await resume(["--shard=1/3"]), [0, "a", "1 passed, 0 failed"]);
     assert.deepEqual(await resume(["--shard=2/3"]), [1, "b", "0 passed, 1 failed"]);
     assert.deepEqual(await resume([], { INTERRUPTS: "1" }), [130, "c", undefined]);
+    // Other tests write these files during a run, which is not an edit.
+    mkdirSync(join(cwd, "examples/vitest/node_modules"));
+    for (const file of ["docs/playground.html", "examples/vitest/node_modules/results.json"]) writeFileSync(join(cwd, file), "");
     assert.deepEqual(await resume([]), [1, "c", "2 passed, 1 failed"]);
     writeFileSync(join(cwd, "core/version.ts"), "\n", { flag: "a" });
     assert.deepEqual(await resume([]), [1, "abc", "2 passed, 1 failed"]);
