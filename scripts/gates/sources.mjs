@@ -2,15 +2,17 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** All files below the folders whose name matches, with their text. */
-export function sources(folders, name = /./) {
+/** The paths of all files below the folders whose name matches, except in node_modules. */
+export function sourcePaths(folders, name = /./) {
   return folders.flatMap((folder) =>
     readdirSync(folder, { withFileTypes: true, recursive: true })
       .filter((entry) => entry.isFile() && name.test(entry.name))
       .map((entry) => join(entry.parentPath ?? entry.path, entry.name))
-      .filter((file) => !file.includes("node_modules"))
-      .map(read),
+      .filter((file) => !file.includes("node_modules")),
   );
 }
+
+/** The files of `sourcePaths`, with their text. */
+export const sources = (folders, name) => sourcePaths(folders, name).map(read);
 
 export const read = (file) => ({ file, text: readFileSync(file, "utf8") });

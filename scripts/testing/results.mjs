@@ -2,10 +2,11 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { sourcePaths } from "../gates/sources.mjs";
 
 const sourceFolders = ["core", "adapters", "plugins", "tests", "scripts", "docs", "examples"];
-/** Tests write these files into the source folders, so they would invalidate their own run. */
-const generated = /\/node_modules\/|^docs\/playground\.html$/;
+/** A test builds this file, which must not invalidate the results of its own run. */
+const builtPlayground = "docs/playground.html";
 /** These variables change what a job tests, or when it fails. */
 const settings =
   /^(?:CI$|NODE_OPTIONS$|PEERS$|CHROMIUM$|CONSUL_AS_EXECUTABLE$|FUZZ$|(?:TEST|HISTORY|GO|SIM|MESH|TURNS)_)|(?:SEEDS?|ROUNDS)$/;
@@ -52,12 +53,11 @@ export class SavedResults {
 }
 
 function hashOfInputs() {
-  const entries = [".", ...sourceFolders].flatMap((folder) =>
-    readdirSync(folder, { withFileTypes: true, recursive: folder !== "." }),
-  );
-  const files = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name));
   // The root also gets packages and logs, such as the output of this run.
-  const sources = files.filter((file) => /\/|\.(?:md|jsonc?)$/.test(file) && !generated.test(file));
+  const rootFiles = readdirSync(".", { withFileTypes: true })
+    .filter((entry) => entry.isFile() && /\.(?:md|jsonc?)$/.test(entry.name))
+    .map(({ name }) => name);
+  const sources = [...rootFiles, ...sourcePaths(sourceFolders)].filter((file) => file !== builtPlayground);
   const hash = createHash("sha256");
   for (const file of sources.sort()) hash.update(`${file}\0`).update(readFileSync(file));
   for (const [name, value] of Object.entries(process.env).sort()) if (settings.test(name)) hash.update(`${name}=${value}\0`);
