@@ -1,6 +1,6 @@
 // Reads the project's own text, for gates that look at it.
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 
 /** The paths of all files below the folders whose name matches, except in node_modules. */
 export function sourcePaths(folders, name = /./) {
@@ -8,7 +8,7 @@ export function sourcePaths(folders, name = /./) {
     readdirSync(folder, { withFileTypes: true, recursive: true })
       .filter((entry) => entry.isFile() && name.test(entry.name))
       .map((entry) => join(entry.parentPath ?? entry.path, entry.name))
-      .filter((file) => !file.includes("node_modules")),
+      .filter((file) => !file.split(sep).includes("node_modules")),
   );
 }
 

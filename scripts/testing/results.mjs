@@ -1,15 +1,19 @@
 // Saves the result of each job as it ends, so that --resume can continue an interrupted run.
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { sourcePaths } from "../gates/sources.mjs";
 
-const sourceFolders = ["core", "adapters", "plugins", "tests", "scripts", "docs", "examples"];
+const sourceFolders = ["core", "adapters", "plugins", "tests", "scripts", "docs", "examples", ".ci", ".github"];
 /** A test builds this file, which must not invalidate the results of its own run. */
 const builtPlayground = "docs/playground.html";
 /** These variables change what a job tests, or when it fails. */
-const settings =
-  /^(?:CI$|NODE_OPTIONS$|PEERS$|CHROMIUM$|CONSUL_AS_EXECUTABLE$|FUZZ$|(?:TEST|HISTORY|GO|SIM|MESH|TURNS)_)|(?:SEEDS?|ROUNDS)$/;
+const settings = [
+  /^(?:CI|NODE_OPTIONS|PEERS|CHROMIUM|BROWSER_TIMEOUT|CONSUL_AS_EXECUTABLE|DENORT_BIN|FUZZ)$/,
+  /^(?:REWRITE|UPDATE_CASES|RECORD_SAMPLE|DIFFERENTIAL_REPORT)$/,
+  /^(?:TEST|HISTORY|GO|SIM|MESH|TURNS)_/,
+  /(?:SEEDS?|ROUNDS)$/,
+];
 
 /** The name, without an extension, of a job's log and of its saved result. */
 export const fileNameOf = ({ title }) => title.match(/\w+/g).join("-");
@@ -55,11 +59,12 @@ export class SavedResults {
 function hashOfInputs() {
   // The root also gets packages and logs, such as the output of this run.
   const rootFiles = readdirSync(".", { withFileTypes: true })
-    .filter((entry) => entry.isFile() && /\.(?:md|jsonc?)$/.test(entry.name))
+    .filter((entry) => entry.isFile() && /^LICENSE$|\.(?:md|jsonc?|gitignore)$/.test(entry.name))
     .map(({ name }) => name);
-  const sources = [...rootFiles, ...sourcePaths(sourceFolders)].filter((file) => file !== builtPlayground);
+  const sources = [...rootFiles, ...sourcePaths(sourceFolders.filter(existsSync))].filter((file) => file !== builtPlayground);
   const hash = createHash("sha256");
-  for (const file of sources.sort()) hash.update(`${file}\0`).update(readFileSync(file));
-  for (const [name, value] of Object.entries(process.env).sort()) if (settings.test(name)) hash.update(`${name}=${value}\0`);
+  for (const file of sources.sort()) hash.update(`${file}\0${statSync(file).mode}\0`).update(readFileSync(file));
+  for (const [name, value] of Object.entries(process.env).sort())
+    if (settings.some((pattern) => pattern.test(name))) hash.update(`${name}=${value}\0`);
   return hash.digest("hex");
 }

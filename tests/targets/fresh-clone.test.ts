@@ -1,6 +1,6 @@
 /** The README's commands in a fresh clone, on a machine that has one runtime and nothing else. */
 import { execFileSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { plantIn } from "../support/planted-folder.ts";
@@ -133,8 +133,14 @@ describe("scripts/test", () => {
     mkdirSync(join(cwd, "examples/vitest/node_modules"));
     for (const file of ["docs/playground.html", "examples/vitest/node_modules/results.json"]) writeFileSync(join(cwd, file), "");
     assert.deepEqual(await resume([]), [1, "c", "2 passed, 1 failed"]);
-    writeFileSync(join(cwd, "core/version.ts"), "\n", { flag: "a" });
-    assert.deepEqual(await resume([]), [1, "abc", "2 passed, 1 failed"]);
+    const startedOver = [1, "abc", "2 passed, 1 failed"];
+    for (const file of ["core/version.ts", ".ci/run", "LICENSE"]) {
+      writeFileSync(join(cwd, file), "\n", { flag: "a" });
+      assert.deepEqual(await resume([]), startedOver, `after an edit of ${file}`);
+    }
+    chmodSync(join(cwd, "scripts/bench"), 0o644);
+    assert.deepEqual(await resume([]), startedOver, "after a change of a file's mode");
+    assert.deepEqual(await resume([], { REWRITE: "other" }), startedOver, "with another variable");
   });
 
   it("scripts/test stops a hanging test file after TEST_TIMEOUT", async () => {
