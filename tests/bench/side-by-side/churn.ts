@@ -7,7 +7,7 @@ import type { Figure } from "./figures.ts";
 import type { BenchOptions } from "./options.ts";
 import { memoryOf } from "./process.ts";
 import { managementToken, must } from "./production/http.ts";
-import { evenly } from "./production/pace.ts";
+import { evenly, waitFor } from "./production/pace.ts";
 import { Site } from "./production/site.ts";
 
 const requestsPerSecond = 290;
@@ -15,6 +15,11 @@ const requestsPerSecond = 290;
 export async function* churn(options: BenchOptions): AsyncGenerator<Figure> {
   if (process.env["CONSUL_RUNTIME"] === "node") process.env["NODE_OPTIONS"] = "--inspect=127.0.0.1:0";
   const { server, client } = await new Site(options.command).pair({ log_level: "warn" });
+  // A session needs this check, which Consul may register after it has begun to accept writes.
+  await waitFor("the serfHealth checks of both agents", async () => {
+    const checks = await must<{ CheckID: string }[]>(server, "GET", "/v1/health/state/passing");
+    return checks.filter(({ CheckID }) => CheckID === "serfHealth").length === 2;
+  });
   for (const agent of [server, client]) {
     await must(agent, "PUT", "/v1/agent/token/default", { Token: managementToken });
     await churnRound(agent, managementToken);
