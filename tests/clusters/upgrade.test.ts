@@ -92,11 +92,14 @@ describe("a server of the old release", { skip }, () => {
     await client.stop();
   }
 
-  it("this release starts on an old release's data directory, and each release serves the other's client", async () => {
-    const args = ["-server", "-bootstrap", "-bind=127.0.0.1", "-node=server", `-data-dir=${temporaryFolder()}`, `-hcl=${hcl}`];
+  function serverArgs(): string[] {
+    return ["-server", "-bootstrap", "-bind=127.0.0.1", "-node=server", `-data-dir=${temporaryFolder()}`, `-hcl=${hcl}`];
+  }
+
+  /** Runs a server until its Raft snapshot has one record of each kind. */
+  async function writeIntoSnapshot(command: string, args: string[]) {
     const snapshotSoon = '-hcl=raft_snapshot_threshold = 1 raft_snapshot_interval = "100ms"';
-    let server = await RunningAgent.start({ command: oldConsul, args: [...args, snapshotSoon] });
-    const { ports } = server;
+    const server = await RunningAgent.start({ command, args: [...args, snapshotSoon] });
     const inSnapshot = await write(server, "in-snapshot");
     const raftStats = async () => (await call(server, "GET /v1/agent/self")).Stats.raft;
     const written = Number((await raftStats()).applied_index);
@@ -106,8 +109,13 @@ describe("a server of the old release", { skip }, () => {
       (stats) => Number(stats.last_snapshot_index) >= written,
     );
     await server.stop();
+    return { ports: server.ports, inSnapshot };
+  }
 
-    server = await RunningAgent.start({ command: oldConsul, args, ports });
+  it("this release starts on an old release's data directory, and each release serves the other's client", async () => {
+    const args = serverArgs();
+    const { ports, inSnapshot } = await writeIntoSnapshot(oldConsul, args);
+    let server = await RunningAgent.start({ command: oldConsul, args, ports });
     const inLog = await write(server, "in-log");
     await call(server, "PUT /v1/agent/service/register", { Name: "local", Port: 81 });
     await serveClient(consulPath, "of-new-client", await write(server, "for-new-client"));
@@ -118,6 +126,23 @@ describe("a server of the old release", { skip }, () => {
     assert.deepEqual(await readTables(server), expected);
     for (const records of [inSnapshot, inLog]) await check(server, records);
     await serveClient(oldConsul, "of-old-client", inSnapshot);
+    await server.stop();
+  });
+
+  it("an old release of the same data format starts on this release's data directory", async () => {
+    const args = serverArgs();
+    const { ports, inSnapshot } = await writeIntoSnapshot(consulPath, args);
+    let server = await RunningAgent.start({ args, ports });
+    const inLog = await write(server, "in-log");
+    await call(server, "PUT /v1/agent/service/register", { Name: "local", Port: 81 });
+    // The first request for the roots creates the CA, which changes its configuration's indexes.
+    await call(server, "GET /v1/connect/ca/roots");
+    const expected = await readTables(server);
+    await server.stop();
+
+    server = await RunningAgent.start({ command: oldConsul, args, ports });
+    assert.deepEqual(await readTables(server), expected);
+    for (const records of [inSnapshot, inLog]) await check(server, records);
     await server.stop();
   });
 });
@@ -174,7 +199,6 @@ describe("servers and clients of both releases", { skip }, () => {
     await group.sameEverywhere();
   });
 
-  // No server can go back to the old release, which refuses a directory of a later data format.
   it("a mixed-release cluster works under an old-release leader after the new-release leader is killed", async () => {
     await makeLeader(server(2));
     await group.kill(server(2));
