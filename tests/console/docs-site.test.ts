@@ -88,6 +88,19 @@ describe("the documentation site", needsChromium, () => {
       await sees(playground.frameLocator("iframe").locator("body"), /^web$/);
     }));
 
+  it("the home page shows the whole playground when it has started", () =>
+    visit(url(""), {}, async (page) => {
+      await hydrated(page);
+      await page.getByText("Start the playground").evaluate((button) => button.scrollIntoView({ block: "end" }));
+      await page.getByText("Start the playground").click();
+      await page.frameLocator("iframe").locator("textarea:focus").waitFor();
+      const frame = await page.locator("iframe").boundingBox();
+      const header = await page.getByRole("banner").boundingBox();
+      const windowHeight = await page.evaluate(() => innerHeight);
+      assert.ok(frame !== null && header !== null);
+      assert.ok(frame.y >= header.height && frame.y + frame.height <= windowHeight, JSON.stringify(frame));
+    }));
+
   it("the docs site's search finds commands, metrics and Chinese text", () =>
     visit(url(""), {}, async (page) => {
       await openSearch(page);
