@@ -101,6 +101,17 @@ describe("the documentation site", needsChromium, () => {
       assert.ok(frame.y >= header.height && frame.y + frame.height <= windowHeight, JSON.stringify(frame));
     }));
 
+  it("the home page shows the playground's prompt in a window that is 600 pixels high", () =>
+    visit(url(""), {}, async (page) => {
+      await page.setViewportSize({ width: 1280, height: 600 });
+      await hydrated(page);
+      await page.getByText("Start the playground").click();
+      const prompt = await page.frameLocator("iframe").locator("textarea:focus").boundingBox();
+      const frame = await page.locator("iframe").boundingBox();
+      assert.ok(prompt !== null && frame !== null);
+      assert.ok(prompt.y + prompt.height <= Math.min(600, frame.y + frame.height), JSON.stringify({ prompt, frame }));
+    }));
+
   it("the docs site's search finds commands, metrics and Chinese text", () =>
     visit(url(""), {}, async (page) => {
       await openSearch(page);

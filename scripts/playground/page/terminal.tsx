@@ -48,13 +48,8 @@ export function Terminal({ session }: { session: Session }) {
   );
 }
 
-/**
- * On a touch screen, the focus would bring up a keyboard that covers the tour. Scrolling to the
- * field would push the tour out of view on a page that embeds the playground.
- */
-function focusWithMouse(field: HTMLElement | null): void {
-  if (matchMedia("(hover: hover)").matches) field?.focus({ preventScroll: true });
-}
+/** On a touch screen, the focus would bring up a keyboard that covers the tour. */
+const focusWithMouse = (field: HTMLElement | null): void => void (matchMedia("(hover: hover)").matches && field?.focus());
 
 function Prompt({ session, placeholder }: { session: Session; placeholder: string }) {
   /** The place in the history. At -1 stands the line that was being typed. */
