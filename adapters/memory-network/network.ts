@@ -20,6 +20,8 @@ export interface NetworkFaults {
   streamCuts: number;
   delayMin: Millis;
   delayMax: Millis;
+  /** The further delay from the one address to the other. A connection pays it for each write. */
+  linkDelay: (from: string, to: string) => Millis;
   /** True: nothing gets from the one address to the other. One-way on purpose. */
   cut: (from: string, to: string) => boolean;
 }
@@ -47,6 +49,7 @@ export class Network {
     streamCuts: 0,
     delayMin: 0.05,
     delayMax: 1,
+    linkDelay: () => 0,
     cut: () => false,
   };
   readonly #context: NetworkContext;
@@ -62,8 +65,8 @@ export class Network {
   }
 
   /** How long the next thing takes on its way. */
-  delay(): Millis {
-    return randomBetween(this.#random, this.faults.delayMin, this.faults.delayMax);
+  delay(from: string, to: string): Millis {
+    return randomBetween(this.#random, this.faults.delayMin, this.faults.delayMax) + this.faults.linkDelay(from, to);
   }
 
   breaks(): boolean {
@@ -151,7 +154,7 @@ export class Network {
         const at = randomBelow(this.#random, bytes.length);
         bytes[at] = (bytes[at] as number) ^ (1 << randomBelow(this.#random, 8));
       }
-      this.#context.at(this.delay(), () => {
+      this.#context.at(this.delay(from.address, to.host), () => {
         const target = this.#sockets.get(formatAddress(to));
         if (target === undefined || !target.host.up || this.isCut(from, target.host)) return;
         target.host.deliver(() => target.receive({ from: local, payload: bytes, receivedAt: target.host.monotonic() }));
@@ -182,7 +185,7 @@ export class Network {
       const target = to.host === "127.0.0.1" ? { host: host.address, port: to.port } : to;
       const machine = this.#context.hosts.find((other) => other.address === target.host);
       // A machine that is not there, or behind a cut, says nothing: the timeout decides.
-      host.plan(this.delay() + this.delay(), () => {
+      host.plan(this.delay(host.address, target.host) + this.delay(target.host, host.address), () => {
         if (!open || machine?.up !== true || this.isCut(host, machine) || this.isCut(machine, host)) return;
         const listener = this.#listeners.get(formatAddress(target));
         if (listener === undefined) return host.deliver(() => fail("connection-refused", "connect: connection refused"));

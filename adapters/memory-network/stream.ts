@@ -13,7 +13,7 @@ const retryMillis: Millis = 200;
 
 /** The network, as a stream sees it. */
 export interface StreamNetwork {
-  delay(): Millis;
+  delay(from: string, to: string): Millis;
   isCut(from: Machine, to: Machine): boolean;
   /** True when the connection breaks now, in the middle of what it delivers. */
   breaks(): boolean;
@@ -106,7 +106,7 @@ export class SimStream implements ByteStream {
     this.#fail(reason);
     // The reset travels like everything else; behind a cut it is lost, and the other side stays
     // half open.
-    this.host.plan(this.#wire.delay(), () => {
+    this.host.plan(this.#wire.delay(this.host.address, this.#there.address), () => {
       if (!this.#wire.isCut(this.host, this.#there)) this.peer?.resetByPeer();
     });
     if (!this.host.up) this.peer?.resetByPeer();
@@ -140,7 +140,7 @@ export class SimStream implements ByteStream {
     const segment = this.#outgoing[0];
     if (this.#travelling || segment === undefined) return;
     this.#travelling = true;
-    this.host.plan(this.#wire.delay(), () => this.#deliver(segment));
+    this.host.plan(this.#wire.delay(this.host.address, this.#there.address), () => this.#deliver(segment));
   }
 
   #deliver(segment: Segment): void {
