@@ -8,6 +8,11 @@
  * is group commit. The driver asks for a write only when the disk is idle, so that a slow disk
  * never has a queue of writes with votes waiting behind them.
  *
+ * A follower whose disk is slow or hangs tells the leader which entries it has in memory, in
+ * replies with `cannotWrite`. These count for no majority, but let the leader send further
+ * entries, so that the follower's reads stay fresh. If too many entries wait for the disk, it goes
+ * on as after a failed write.
+ *
  * After a failed write, the server does not lead, campaign, vote or acknowledge, so it counts for
  * every majority as one that is down. It still follows a leader: it keeps entries in memory, and
  * applies those that are committed, so that its reads stay fresh. Its replies have `cannotWrite`.
@@ -128,7 +133,7 @@ export function skipWritingPurgedEntries(raft: RaftState): void {
   raft.compactTo = purged;
 }
 
-/** Called when a write has failed, or when the store could only be read at the start. */
+/** Called when the store cannot continue the log: a write has failed, or it lacks entries. */
 export function enterCannotWriteState(raft: RaftState): void {
   const { leadership, log } = raft;
   transferImmediately(raft);
@@ -138,7 +143,6 @@ export function enterCannotWriteState(raft: RaftState): void {
   // No leader may be left to say what is committed.
   const known = Math.min(raft.committedBefore, log.durable);
   if (known > log.committed) log.commitTo(known);
-  log.waiveDurability();
   if (raft.role === "follower") return;
   raft.becomeFollower(raft.term, undefined, "write-failed");
   if (leadership === undefined) return;

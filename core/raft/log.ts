@@ -43,8 +43,6 @@ export class RaftLog {
   /** The newest snapshot covers everything up to here. */
   #snapshot: LogIndex = 0;
   #snapshotTerm: Term = 0;
-  /** Committed entries up to here may be applied although they are not durable. */
-  #waived: LogIndex = 0;
 
   /**
    * Rebuilds the log from what a store held. Entries that the snapshot covers are kept, for
@@ -201,16 +199,6 @@ export class RaftLog {
     return { index: at, term: this.termAt(at) ?? 0 };
   }
 
-  /** The highest index that the state machine may apply now. */
-  get applicable(): LogIndex {
-    return Math.min(this.#committed, Math.max(this.#durable, this.#snapshot, this.#waived));
-  }
-
-  /** Lets the state machine have all that is committed now, without waiting for the disk. */
-  waiveDurability(): void {
-    this.#waived = this.#committed;
-  }
-
   commitTo(index: LogIndex): void {
     assert(index >= this.#committed && index <= this.last, "commit moves forward, within the log");
     this.#committed = index;
@@ -283,7 +271,6 @@ export class RaftLog {
     assert(this.#applied <= this.#committed, "applied ≤ committed");
     assert(this.#committed <= this.last, "committed ≤ last");
     assert(this.#durable <= this.last, "durable ≤ last");
-    assert(this.#applied <= Math.max(this.#durable, this.#snapshot, this.#waived), "applied ≤ durable, or covered by a snapshot");
     assert(this.#purged <= this.#packed && (this.#blocks.length === 0 || this.#packed <= this.#applied), "packed ≤ applied");
     const block = this.#blocks[0];
     assert(block === undefined || (block.first <= this.#purged + 1 && block.last > this.#purged), "the first block is retained");

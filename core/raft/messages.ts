@@ -114,7 +114,7 @@ export interface AppendReply extends Envelope {
    */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
-  /** The sender cannot write, and has accepted the entries only in memory; see disk.ts. */
+  /** The sender cannot write now, and has accepted the entries only in memory; see disk.ts. */
   readonly cannotWrite?: true;
 }
 /**

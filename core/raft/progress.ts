@@ -18,7 +18,7 @@ import type { LogIndex, Millis } from "../types/ids.ts";
 export class Progress {
   /** Entries up to here are known to be durable on the follower. 0 ≤ match < next */
   match: LogIndex = 0;
-  /** The index of the last accepting reply. Above `match` only if the follower cannot write. */
+  /** The index of the last accepting reply. Above `match` if its disk fails or is slow. */
   received: LogIndex = 0;
   /** The next entry to send. */
   next: LogIndex;

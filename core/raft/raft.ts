@@ -16,12 +16,11 @@
  *  - A leader holds every committed entry. Two logs that agree at an entry agree on all before it.
  *  - A server sends no message of a term before it has stored that term durably. It acknowledges
  *    entries only once they are durable.
- *  - purged ≤ snapshot ≤ applied ≤ committed ≤ last, and applied ≤ durable unless a snapshot covers
- *    it
+ *  - purged ≤ snapshot ≤ applied ≤ committed ≤ last
  *  - A leader steps down when its disk finishes no part of a write for an election timeout, while
  *    a majority is ahead of it. Otherwise its heartbeats would let it stay leader with a dead disk.
- *  - After a failed write, a server promises nothing until it can write again. Meanwhile it applies
- *    committed entries that it has only in memory (disk.ts).
+ *  - After a failed write, a server promises nothing until it can write again. Meanwhile it
+ *    follows the leader in memory (disk.ts).
  *
  * Beyond the paper, all from Ongaro's dissertation: pre-vote (9.6), leases (6.4.1), membership
  * changes of one server at a time (4.1), leadership transfer (3.10), and writing to the leader's
@@ -327,10 +326,14 @@ export class RaftMachine implements Machine<RaftInput> {
   get appliedIndex(): LogIndex {
     return this.#raft.log.applied;
   }
-  /** The highest index that the state machine may apply now. */
+  /**
+   * The highest index that the state machine may apply now. A committed entry is durable on a
+   * majority, so a follower does not wait for its own disk. A leader does: its clients then wait,
+   * too, which limits the entries that it has only in memory.
+   */
   get applicableIndex(): LogIndex {
-    const { log, lacksSnapshot } = this.#raft;
-    let index = log.applicable;
+    const { log, lacksSnapshot, leadership } = this.#raft;
+    let index = leadership === undefined ? log.committed : Math.min(log.committed, Math.max(log.durable, log.applied));
     // No snapshot can be saved within a command. If the leader were lost there, this server could
     // neither write again nor help to elect the leader whose first entry ends the command.
     while (lacksSnapshot && index > log.applied && isNonFinalPiece(log.entryAt(index))) index--;
@@ -374,8 +377,11 @@ export class RaftMachine implements Machine<RaftInput> {
    * term that the log does not know.
    */
   get maySaveSnapshot(): boolean {
-    const { log, hardStateDurable, hardStateVersion } = this.#raft;
-    return log.applied <= log.durable || hardStateDurable === hardStateVersion;
+    const { log } = this.#raft;
+    return log.applied <= log.durable || this.isTermDurable;
+  }
+  get isTermDurable(): boolean {
+    return this.#raft.hardStateDurable === this.#raft.hardStateVersion;
   }
   get timing(): RaftTiming {
     return this.#raft.timing;

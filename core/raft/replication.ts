@@ -221,8 +221,12 @@ export function truncate(raft: RaftState, from: LogIndex): void {
  * {@link sendPendingAcknowledgement} tells it later.
  */
 export function acknowledge(raft: RaftState): void {
-  if (raft.matched > raft.log.durable && !raft.cannotWrite) raft.isAcknowledgementPending = true;
-  else sendAcknowledgement(raft);
+  if (raft.matched <= raft.log.durable || raft.cannotWrite) {
+    sendAcknowledgement(raft);
+    return;
+  }
+  raft.isAcknowledgementPending = true;
+  if (raft.diskSlow) raft.sendWithoutPromise(acceptingReply(raft, raft.matched));
 }
 
 /**
@@ -237,19 +241,14 @@ export function sendPendingAcknowledgement(raft: RaftState): void {
 }
 
 function sendAcknowledgement(raft: RaftState): void {
-  assert(raft.leader !== undefined, "a follower acknowledges only to a known leader");
   const index = raft.cannotWrite ? raft.matched : Math.min(raft.matched, raft.log.durable);
   raft.isAcknowledgementPending = index < raft.matched;
-  raft.send({
-    kind: "appendReply",
-    from: raft.id,
-    to: raft.leader,
-    term: raft.term,
-    accepted: true,
-    index,
-    hintIndex: 0,
-    hintTerm: 0,
-  });
+  raft.send(acceptingReply(raft, index));
+}
+
+function acceptingReply({ id, leader, term }: RaftState, index: LogIndex): AppendReply {
+  assert(leader !== undefined, "a follower acknowledges only to a known leader");
+  return { kind: "appendReply", from: id, to: leader, term, accepted: true, index, hintIndex: 0, hintTerm: 0 };
 }
 
 function commitTo(raft: RaftState, index: LogIndex): void {
@@ -264,7 +263,6 @@ function commitTo(raft: RaftState, index: LogIndex): void {
     leadership.uncommittedBytes -= log.bytesBetween(counted, target, Number.POSITIVE_INFINITY);
   }
   log.commitTo(target);
-  if (raft.cannotWrite) log.waiveDurability();
 }
 
 /** The leader's side. The caller has checked the term. */

@@ -252,7 +252,9 @@ export class SnapshotTransfer {
   }
 
   #onChunk(chunk: SnapshotChunk): void {
-    const { machine } = this.#options;
+    const { machine, canWrite } = this.#options;
+    // A start refuses a snapshot of a term that the log does not know. The leader sends it again.
+    if (!machine.isTermDurable && canWrite()) return;
     if (chunk.point.index <= machine.appliedIndex) {
       this.#reply(chunk, chunk.offset + chunk.data.length, "installed");
       return;

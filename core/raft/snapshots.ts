@@ -35,11 +35,8 @@ export function onApplied(raft: RaftState, index: LogIndex): void {
   raft.appliedAt = raft.now;
   const many = log.applied - log.snapshot >= limits.snapshotThreshold;
   if (!many) raft.belowThresholdAt = raft.now;
-  if (raft.cannotWrite) {
-    dropApplied(raft);
-    return;
-  }
-  if (raft.snapshotRequested) return;
+  if (raft.cannotWrite || raft.diskSlow) dropApplied(raft);
+  if (raft.cannotWrite || raft.snapshotRequested) return;
   const jitter = jitterOf(raft);
   const dueAt = Math.max(raft.snapshotAt + limits.snapshotInterval, raft.belowThresholdAt) + jitter * limits.snapshotInterval;
   const bytesMax = Math.min(limits.snapshotBytesThreshold, Math.max(limits.snapshotBytesMin, raft.snapshotBytes));
@@ -47,8 +44,8 @@ export function onApplied(raft: RaftState, index: LogIndex): void {
 }
 
 /**
- * Bounds the log of a server that cannot write: drops the applied entries as if a snapshot covered
- * them. That snapshot must be saved before the store can continue the log.
+ * Bounds the log of a server whose disk fails or does not keep up: drops the applied entries as if
+ * a snapshot covered them. That snapshot must be saved before the store can continue the log.
  */
 function dropApplied(raft: RaftState): void {
   const { log, limits } = raft;
@@ -58,6 +55,7 @@ function dropApplied(raft: RaftState): void {
   const bytesMax = limits.snapshotBytesThreshold;
   if (!many && (raft.appliedBytes < bytesMax || log.bytesBetween(stored, log.applied, bytesMax) < bytesMax)) return;
   if (isNonFinalPiece(log.entryAt(log.applied))) return;
+  if (!raft.cannotWrite) enterCannotWriteState(raft);
   raft.lacksSnapshot = true;
   raft.appliedBytes = 0;
   log.snapshotTo(log.applied);

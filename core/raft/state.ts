@@ -20,6 +20,8 @@ import { Progress } from "./progress.ts";
  * is dropped, as a network might do.
  */
 const heldMax = 256;
+/** A write is slow after this share of an election timeout, by default half a second. */
+const slowDiskShare = 1 / 10;
 
 /** The write that the disk lane has taken and `written` has not confirmed yet. */
 export interface WriteInFlight {
@@ -252,16 +254,23 @@ export class RaftState {
    */
   send(message: RaftMessage): void {
     if (this.cannotWrite) {
-      if (message.kind === "appendReply" || message.kind === "heartbeatReply")
-        this.messages.push({ ...message, cannotWrite: true });
+      this.sendWithoutPromise(message);
       return;
     }
     if (this.hardStateDurable === this.hardStateVersion) {
       this.messages.push(message);
       return;
     }
+    // Otherwise a new leader would send no entries until this disk has stored its term.
+    if (this.diskSlow) this.sendWithoutPromise(message);
     if (this.held.length >= heldMax) this.held.shift();
     this.held.push(message);
+  }
+
+  /** Sends a reply to the leader at once, in a form that counts for no majority. Drops others. */
+  sendWithoutPromise(message: RaftMessage): void {
+    if (message.kind === "appendReply" || message.kind === "heartbeatReply")
+      this.messages.push({ ...message, cannotWrite: true });
   }
 
   changeHardState(term: Term, votedFor: NodeId | undefined): void {
@@ -349,6 +358,11 @@ export class RaftState {
    */
   get diskStalled(): boolean {
     return this.cannotWrite || this.now >= this.diskStallsAt;
+  }
+
+  /** True when the disk has finished no part of a write for a tenth of an election timeout. */
+  get diskSlow(): boolean {
+    return this.inFlight !== undefined && this.now - this.inFlight.progressAt >= slowDiskShare * this.timing.election;
   }
 
   /** When the write in flight begins to count as hanging. Infinite without one. */

@@ -375,9 +375,10 @@ export class Cluster {
   #takeSnapshot(server: Server): void {
     const machine = server.machine as RaftMachine;
     const point = machine.snapshotPoint();
+    const { maySaveSnapshot } = machine;
     const state = server.state.slice();
     this.#scheduleInBoot(server, randomBetween(this.random, 0, 50), () => {
-      if (randomBelow(this.random, 10) === 0) {
+      if (randomBelow(this.random, 10) === 0 || !maySaveSnapshot) {
         this.feed(server, { kind: "snapshotFailed" });
         return;
       }
@@ -403,7 +404,12 @@ export class Cluster {
           kind: "message",
           message: { kind: "snapshotChunk", from: server.id, to, term, point, attempt: 1, offset: 0, data: utf8(""), last: true },
         });
-        if (machine.leader === server.id && machine.term === term && point.index > machine.appliedIndex) {
+        if (
+          machine.leader === server.id &&
+          machine.term === term &&
+          machine.isTermDurable &&
+          point.index > machine.appliedIndex
+        ) {
           this.#installSnapshot(receiver, { from: server.id, term, point, state });
         }
       }

@@ -384,8 +384,13 @@ describe("a RaftDriver that cannot restore the leader's snapshot", () => {
       await settle();
       const point = { index: 50, term: 3, configuration: encodeConfiguration(bootstrap), configurationIndex: 1 };
       const chunk = { point, attempt: 1, offset: 0, data: utf8("state"), last: true };
-      driver.receive({ kind: "snapshotChunk", from: "b", to: "a", term: 3, ...chunk });
-      await settle();
+      const send = (): Promise<void> => {
+        driver.receive({ kind: "snapshotChunk", from: "b", to: "a", term: 3, ...chunk });
+        return settle();
+      };
+      await send();
+      assert.equal(restores, 0, "a snapshot is not stored before its term");
+      await send();
       assert.deepEqual([restores, fatal.length], [1, failures]);
       assert.ok(driver.state().appliedIndex < point.index);
       await driver.stop();

@@ -460,12 +460,12 @@ function describe(message: RaftMessage): string {
       return `${head} after ${message.previousIndex}/${message.previousTerm} commit=${message.commit} [${message.entries.map(describeEntry).join(" ")}]`;
     case "appendReply":
       return message.accepted
-        ? `${head} accepted ${message.index}`
+        ? `${head} accepted ${message.index}${message.cannotWrite ? " cannotWrite" : ""}`
         : `${head} refused ${message.index} hint=${message.hintIndex}/${message.hintTerm}`;
     case "heartbeat":
       return `${head} round=${message.round} commit=${message.commit}`;
     case "heartbeatReply":
-      return `${head} round=${message.round}`;
+      return `${head} round=${message.round}${message.cannotWrite ? " cannotWrite" : ""}`;
     default:
       return head;
   }

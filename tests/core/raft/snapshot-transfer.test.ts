@@ -50,7 +50,7 @@ function open(overrides: { readonly machine: object; readonly snapshots?: Snapsh
 }
 
 const leader = { id: "a", term: 4, role: "leader", leader: "a", appliedIndex: 60 };
-const follower = { id: "b", term: 4, role: "follower", leader: "a", appliedIndex: 0 };
+const follower = { id: "b", term: 4, role: "follower", leader: "a", appliedIndex: 0, isTermDurable: true };
 
 describe("Raft snapshot transfer", () => {
   it("SnapshotTransfer reports no result for an attempt that a newer one replaced", async () => {

@@ -9,7 +9,7 @@
  *   log matching                   an entry with this index and term is the same everywhere, and so is the one before it
  *   state machine safety           all servers apply one sequence, with the same results
  *   one vote a term                nobody grants two votes in a term, also not across a restart
- *   nothing is forgotten           after a restart: no earlier term, no lost vote, nothing lost that was applied
+ *   nothing is forgotten           after a restart: no earlier term, no lost vote, no committed entry lost that was stored
  *   what is damaged is not used    …and nothing but what was once given to the disk
  *   a whole disk is readable       a server that refuses to start has a damaged disk
  *   acknowledged means durable     what a follower acknowledges, its disk would show after a crash
@@ -149,7 +149,7 @@ export class Ledger {
     check(
       last >= promised.applied,
       "nothing is forgotten",
-      () => `${id} restarts with a log up to ${last}, it had applied ${promised.applied}`,
+      () => `${id} restarts with a log up to ${last}, it had stored ${promised.applied}`,
     );
     promised.commit = 0;
   }
@@ -169,6 +169,7 @@ export class Ledger {
     if (message.kind === "voteReply" && message.granted) this.#voted(promised, message.from, message.term, message.to);
     else if (message.kind === "vote") this.#voted(promised, message.from, message.term, message.from);
     else if (message.kind === "appendReply" && message.accepted) {
+      promised.applied = Math.max(promised.applied, Math.min(message.index, promised.commit));
       this.#acknowledgedBy.set(message.from, Math.max(message.index, this.#acknowledgedBy.get(message.from) ?? 0));
       check(
         disk.last >= message.index,
@@ -218,8 +219,8 @@ export class Ledger {
     }
   }
 
-  /** A server's state machine took an entry. After a failed write, its disk need not have it. */
-  took(id: NodeId, inTerm: Term, entry: LogEntry, result: CommandResult | undefined, catalog: Catalog, hasFailed = false): void {
+  /** A server's state machine took an entry. A follower's disk need not have it yet. */
+  took(id: NodeId, inTerm: Term, entry: LogEntry, result: CommandResult | undefined, catalog: Catalog, isDurable = true): void {
     const { index, term, type, data } = entry;
     const actual = result === undefined ? "" : resultText(result);
     const known = this.applied[index - 1];
@@ -245,7 +246,7 @@ export class Ledger {
       );
     }
     const promised = this.#of(id);
-    if (index > promised.applied && !hasFailed) promised.applied = index;
+    if (index > promised.applied && isDurable) promised.applied = index;
     if (index % hashEvery === 0) this.compare(id, index, catalog);
   }
 

@@ -121,8 +121,6 @@ export class Replica {
   #hasFailed = false;
   /** The last term in which it applied an entry as the leader. */
   #appliedTerm: Term = 0;
-  /** The commit index when it last could not write. Entries up to here need not be on its disk. */
-  #unwrittenTo: LogIndex = 0;
 
   /** `machine` was made from the content of the stores. The replica is not started yet. */
   constructor(options: ReplicaOptions, machine: RaftMachine, stores: OpenDisk, writeFailure: string | undefined) {
@@ -245,7 +243,8 @@ export class Replica {
   request(request: Request, reply: Reply): void {
     const { group, id } = this.#options;
     const { machine } = this;
-    if (request.kind === "write") {
+    // The checks need the history of every key, which the first leader's barrier turns on.
+    if (request.kind === "write" && this.catalog.past.retention.isOnByDefault === true) {
       const { command } = request;
       if (command.kind === "sessionDestroy") group.ledger.endRequested(command.id);
       const stamped = "now" in command ? { ...command, now: this.#options.clock.wall() } : command;
@@ -260,7 +259,7 @@ export class Replica {
       this.#readStale(request.key, reply);
       return;
     }
-    if (!this.#leads) {
+    if (!this.#leads || request.kind === "write") {
       reply({ kind: "refused", leader: machine.leader === id ? undefined : machine.leader });
       return;
     }
@@ -315,7 +314,6 @@ export class Replica {
   #onWriteFailure(): void {
     const { group, id } = this.#options;
     const { writeFailure } = this.driver;
-    this.#unwrittenTo = this.machine.commitIndex;
     this.#happened(happened.writeFailed, writeFailure === undefined ? 0 : 1, 0, () => writeFailure ?? "writes again");
     group.delicate(id, "write failed");
   }
@@ -444,7 +442,6 @@ export class Replica {
 
   #apply(entries: readonly LogEntry[]): readonly unknown[] {
     const { group, id } = this.#options;
-    if (this.driver.writeFailure !== undefined) this.#unwrittenTo = this.machine.commitIndex;
     const results = entries.map((entry) => this.#applyEntry(entry));
     if (this.machine.role === "leader" && this.#appliedTerm !== this.machine.term) {
       this.#appliedTerm = this.machine.term;
@@ -465,7 +462,8 @@ export class Replica {
     if (isFirst && command?.kind === "lockDelaysEnd")
       for (const delay of command.delays) group.ledger.delayEnded(delay, group.now);
     this.catalog.watches.flush();
-    group.ledger.took(id, this.machine.term, entry, result, this.catalog, entry.index <= this.#unwrittenTo);
+    const isDurable = this.machine.role === "leader" || entry.index <= this.machine.durableIndex;
+    group.ledger.took(id, this.machine.term, entry, result, this.catalog, isDurable);
     return result;
   }
 
