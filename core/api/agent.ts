@@ -66,8 +66,8 @@ export interface AgentApi {
   /**
    * Yields the changes of the catalog, each once and in order, until the agent stops. A reader that
    * falls too far behind gets a `reset`, the state, and `ready` (docs/guides/changes.md). Throws
-   * `bad-request` for a wrong option. The first `next` rejects as a read of the store does; after
-   * that, the iterator waits through failovers.
+   * `bad-request` for a wrong option. The iterator waits through an election. It rejects as a
+   * blocking query does if no current server can be reached; continue with `after` then.
    */
   changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
   /**

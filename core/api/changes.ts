@@ -21,7 +21,7 @@ import { type Clock, pause } from "../ports/clock.ts";
 import { abortWith, CancelSource } from "../time/cancel-source.ts";
 import { Turns } from "../time/turns.ts";
 import type { Cancel } from "../types/cancel.ts";
-import { AgentError, type ErrorCode } from "../types/errors.ts";
+import { AgentError, type ErrorCode, isServerOutageError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { finish, type Steps } from "../types/steps.ts";
 import { readCacheKey } from "./read-key.ts";
@@ -76,9 +76,21 @@ export async function readChanges<Rendered extends object>(
     result = await readBatch(certain, { after: start });
     if (result.meta.index < start.index) return readBatch(certain, { resets: true });
   }
-  if (wait === undefined || result.meta.index > start.index || start.position !== undefined) return result;
-  const { meta, rendered } = await readBatch(reader, { after: start }, { minIndex: start.index, wait });
-  return { meta: { ...meta, index: Math.max(meta.index, start.index) }, rendered };
+  return wait === undefined || isNews(result, start) ? result : waitForChanges(reader, start, wait);
+}
+
+/** A lower index is that of a reset. */
+function isNews({ meta }: CachedResult<object>, cursor: Cursor): boolean {
+  return meta.index !== cursor.index || cursor.position !== undefined;
+}
+
+async function waitForChanges<Rendered extends object>(
+  reader: ChangeReadContext<Rendered>,
+  cursor: Cursor,
+  wait: Millis,
+): Promise<CachedResult<Rendered>> {
+  const { meta, rendered } = await readBatch(reader, { after: cursor }, { minIndex: cursor.index, wait });
+  return { meta: { ...meta, index: Math.max(meta.index, cursor.index) }, rendered };
 }
 
 function readBatch<Rendered extends object>(
@@ -95,19 +107,27 @@ function readBatch<Rendered extends object>(
 }
 
 /**
- * Waits for the answer after `cursor`, and tries again while the cluster is unavailable. Undefined
- * if the reader was cancelled or the agent has stopped.
+ * Waits for the answer after `cursor`. Like a blocking query, it outlasts an election, and rejects
+ * if no current server can be reached. Undefined if the reader was cancelled or the agent has
+ * stopped.
  */
 export async function nextChanges<Rendered extends object>(
   reader: ChangeReadContext<Rendered>,
   cursor: Cursor,
   clock: Pick<Clock, "after">,
 ): Promise<CachedResult<Rendered> | undefined> {
+  // A read that does not block may fail before an election has ended, so it gets a second chance.
+  let mayRetry = true;
   for (let delay = retryFirst; !reader.cancel.aborted; delay = Math.min(2 * delay, retryMax)) {
     try {
-      return await readChanges(reader, cursor, heartbeat);
+      const result = await readChanges(reader, cursor);
+      if (isNews(result, cursor)) return result;
+      mayRetry = false;
+      return await waitForChanges(reader, cursor, heartbeat);
     } catch (error) {
       if (!(error instanceof AgentError) || lasting.includes(error.code)) throw error;
+      if (isServerOutageError(error) && !mayRetry) throw error;
+      mayRetry = !isServerOutageError(error);
       if (error.code === "closed") return undefined;
     }
     await pause(clock, delay, reader.cancel);

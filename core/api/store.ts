@@ -58,7 +58,10 @@ export interface BlockingOptions {
 export interface ReadMeta {
   readonly index: LogIndex;
   readonly knownLeader: boolean;
-  /** The time since this server last heard from the leader. 0 on the leader. */
+  /**
+   * The time since this server last heard from the leader or, if it is behind, since its state was
+   * last current. 0 on the leader.
+   */
   readonly lastContact: Millis;
   /** Set if rows were left out that the token may not read. */
   readonly isFiltered?: true;
@@ -70,6 +73,9 @@ export interface ReadMeta {
    */
   readonly isStale?: true;
 }
+
+/** A server whose state was last known to be current this long ago is behind. */
+export const behindAfter: Millis = 3000;
 
 /**
  * How far a materialized view can be behind the leader without knowing it. Before that, the view's

@@ -12,8 +12,8 @@ import { decodeTextList } from "./wire/values.ts";
 /** The state of a server's log. */
 export interface RaftStats {
   /**
-   * The time since the server last heard from the leader. 0 on the leader, and Infinity if it never
-   * did.
+   * The time since the server last heard from the leader or, if it is behind, since its state was
+   * last current. 0 on the leader, and Infinity if it never heard from one.
    */
   readonly lastContact: Millis;
   readonly lastTerm: Term;
@@ -25,11 +25,20 @@ export interface RaftStats {
 export interface StatusHandlerContext {
   readonly cluster: ClusterApi;
   readonly raftStats: () => RaftStats;
+  /** Consul's agents move to any server that answers a ping, so one that is behind must refuse. */
+  readonly pingError?: () => Error | undefined;
 }
 
-export function statusHandlers({ cluster, raftStats }: StatusHandlerContext): readonly NamedHandler[] {
+export function statusHandlers({ cluster, raftStats, pingError }: StatusHandlerContext): readonly NamedHandler[] {
   return [
-    ["Status.Ping", async () => ({})],
+    [
+      "Status.Ping",
+      async () => {
+        const error = pingError?.();
+        if (error !== undefined) throw error;
+        return {};
+      },
+    ],
     ["Status.Leader", async () => cluster.leader()],
     ["Status.Peers", async () => [...cluster.peers()]],
     [

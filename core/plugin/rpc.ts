@@ -71,6 +71,12 @@ export interface ServerContext {
     readonly lastIndex: LogIndex;
     readonly commitIndex: LogIndex;
   };
+  /** @unstable Whether that copy is behind the leader's. */
+  readonly lag: {
+    readonly isBehind: boolean;
+    /** Calls `listener` when all who wait for a change must stop. Returns its remover. */
+    watch(listener: () => void): () => void;
+  };
   /** Like `agent.snapshots`, but without a token. Undefined in a runtime without compression. */
   readonly snapshots: SnapshotApi | undefined;
   /** The small files in this server's data directory. The agent keeps its own there, too. */

@@ -106,6 +106,12 @@ export class RpcClient {
     }
   }
 
+  /** How many bytes have arrived in the current session with a server. 0 without one. */
+  bytesReceivedFrom(address: Address): number {
+    const session = this.#sessions.get(this.#keyOf(address));
+    return (session && this.#open.get(session)?.bytesReceived) ?? 0;
+  }
+
   /**
    * Ends the sessions with one server, or with all. Calls in progress reject with
    * `connection-closed`; the next call connects again.
@@ -163,8 +169,7 @@ export class RpcClient {
 
   #session(to: Address): Promise<Session> {
     if (this.#closed) return Promise.reject(new AgentError("closed", { message: "rpc client is closed" }));
-    // A session of an earlier edition gets no more calls, so its idle timeout ends it.
-    const key = `${formatAddress(to)} ${this.#options.streams.edition?.() ?? 0}`;
+    const key = this.#keyOf(to);
     const known = this.#sessions.get(key);
     if (known !== undefined) return known;
     if (this.#sessions.size >= sessionsMax)
@@ -178,6 +183,11 @@ export class RpcClient {
       () => this.#sessions.delete(key),
     );
     return session;
+  }
+
+  /** A session of an earlier edition gets no more calls, so its idle timeout ends it. */
+  #keyOf(to: Address): string {
+    return `${formatAddress(to)} ${this.#options.streams.edition?.() ?? 0}`;
   }
 
   async #dial(to: Address, gone: () => void): Promise<Session> {
@@ -248,6 +258,10 @@ class Session {
     this.#idleStreamsMax = options.idleStreamsMax ?? 32;
     // The client forgets a session that the server has ended, so nobody else cancels its timer.
     mux.closed.addEventListener("abort", () => this.#timer?.cancel());
+  }
+
+  get bytesReceived(): number {
+    return this.#mux.bytesReceived;
   }
 
   take(): Lane {

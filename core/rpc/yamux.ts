@@ -102,6 +102,11 @@ export class YamuxSession {
     return this.#streams.size;
   }
 
+  /** How many bytes have arrived on the connection. */
+  get bytesReceived(): number {
+    return this.#reader.taken + this.#reader.arrived;
+  }
+
   /** Aborted when the session has ended. */
   get closed(): Cancel {
     return this.#closed;

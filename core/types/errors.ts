@@ -108,6 +108,16 @@ export const closedLocallyError = new AgentError("closed", { message: "use of cl
 
 /** Consul's text when a client agent has no server to ask. */
 export const noKnownServersMessage = "No known Consul servers";
+/** Begins Consul's text when a call could not be sent to a server. */
+export const dialPrefix = "rpc error getting client: ";
+
+const outageCodes: readonly ErrorCode[] = ["connection-closed", "connection-refused", "no-leader", "timeout"];
+
+/** Whether a call has failed because no server could answer it, and not because one refused it. */
+export function isServerOutageError(error: unknown): boolean {
+  if (!(error instanceof AgentError)) return false;
+  return outageCodes.includes(error.code) || error.message === noKnownServersMessage || error.message.startsWith(dialPrefix);
+}
 
 /** Consul's text for the code `leadership-lost`. */
 export const leadershipLostMessage = "leadership lost while committing log";

@@ -40,7 +40,7 @@ interface SubscribeOptions {
   readonly clock: Clock;
   readonly acl: AclApi;
   readonly datacenter: string;
-  readonly server: Pick<ServerContext, "catalog" | "store" | "datacenters">;
+  readonly server: Pick<ServerContext, "catalog" | "store" | "lag" | "datacenters">;
 }
 
 /** Consul's agents refuse a message of more than 8 MiB, and the default of gRPC is 4 MiB. */
@@ -76,7 +76,7 @@ const encoding: ChangeEncoding = {
 const framesOfUpdate = new WeakMap<readonly InstanceChange[], readonly Bytes[]>();
 
 export function subscribeMethod({ clock, acl, datacenter: own, server }: SubscribeOptions): GrpcMethodHandler {
-  const subscriptions = new Subscriptions({ clock, acl, catalog: server.catalog, encoding });
+  const subscriptions = new Subscriptions({ clock, acl, catalog: server.catalog, lag: server.lag, encoding });
   return async (call) => {
     const request = decodeMessage(subscribeRequest, call.request);
     const subject = subjectOf(request);
@@ -94,7 +94,9 @@ export function subscribeMethod({ clock, acl, datacenter: own, server }: Subscri
     }
     // A server that has just started must not say that a service is empty. And one that lags must
     // not take a client back behind what another server has told it.
-    await server.store.fresh(index > server.catalog.lastIndex ? "default" : "stale", call.cancel);
+    // Without a leader, a client that has nothing still gets the last state, as for a stale read.
+    const mustCatchUp = index > server.catalog.lastIndex || (server.lag.isBehind && (index > 0 || server.store.hasLeader()));
+    await server.store.fresh(mustCatchUp ? "default" : "stale", call.cancel);
     const closeReason = await subscriptions.serve(subject, await acl.resolve(token, call.cancel), writer);
     // A token that is gone gets its own error.
     if (closeReason === "permissions-changed") await acl.resolve(token, call.cancel);

@@ -142,7 +142,11 @@ export const leaderHeaders = mergeTraits(
     string,
     "`streaming` if a client agent has answered from a materialized view, or else `blocking-query`.",
   ),
-  responseHeader("X-Consul-Lastcontact", uint64, "The milliseconds since that server last heard from the leader."),
+  responseHeader(
+    "X-Consul-Lastcontact",
+    uint64,
+    "The milliseconds since that server last heard from the leader or, if it is behind, was last current.",
+  ),
 );
 export const consistencyHeader = responseHeader(
   "X-Consul-Effective-Consistency",

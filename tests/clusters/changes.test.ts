@@ -29,4 +29,18 @@ describe("the stream of changes in a cluster", () => {
     for (const { ports } of group.servers)
       assert.deepEqual(await readJson(ports.http, `/v1/changes?kind=key&stale&after=${collected[9]?.ID}`), collected.slice(10));
   });
+
+  it("GET /v1/changes ends with the reason when the majority is lost, and lets an EventSource try again", async (test) => {
+    const group = await Group.start();
+    test.after(() => group.stop());
+    const leader = await group.leader();
+    const [survivor, other] = group.others(leader);
+    const url = `http://127.0.0.1:${survivor?.ports.http}/v1/changes?kind=key`;
+    const ended = assert.rejects(take(await openChanges(url), 1), /No cluster leader/);
+    await Promise.all([group.kill(leader), group.kill(other ?? leader)]);
+    await ended;
+    const [resumed, first] = await Promise.all([openChanges(url, { "Last-Event-ID": "1" }), fetch(`${url}&stream`)]);
+    await assert.rejects(take(resumed, 1), /No cluster leader/);
+    assert.equal(first.status, 500);
+  });
 });

@@ -140,6 +140,20 @@ describe("consul doctor", () => {
       path.includes("/autopilot/health") ? [200, body.replaceAll(/"Healthy": ?true/g, '"Healthy":false')] : undefined,
     );
     assert.match(stdout, /\(quorum\): .*Unhealthy: .*\n +An unhealthy server is running/);
+    assert.doesNotMatch(stdout, /Behind/);
+  });
+
+  it("`consul doctor` names a server that is behind, and says by how much", async (test) => {
+    const group = await Group.start();
+    test.after(() => group.stop());
+    const { agent } = group.servers[0]!;
+    await finds(agent, [insecure], /^No problems found/m);
+    const behind = (body: string) =>
+      body.replace(/"Healthy": ?true/g, '"Healthy":false').replace(/"LastContact": ?"[^"]*"/, '"LastContact":"12s"');
+    const { stdout } = await throughProxy(agent, [insecure], (path, body) =>
+      path.includes("/autopilot/health") ? [200, behind(body)] : undefined,
+    );
+    assert.match(stdout, /\(quorum\): .* Behind: s\d by 12 ?s\w*\./);
   });
 
   it("`consul doctor` advises checking gossip, and not a recovery, while a leader that seems failed responds", async (test) => {

@@ -23,6 +23,7 @@ import { waitLimit } from "../support/wait-limit.ts";
 import { needsDig, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { findPeer } from "./peers.ts";
 import { realPorts } from "./ports.ts";
+import { noServerMonitor } from "../support/current-server.ts";
 
 const found = findPeer("consul");
 const consul = "path" in found ? found.path : "";
@@ -222,7 +223,14 @@ async function failedCall(metrics: CountedMetrics): Promise<void> {
     receive: () => Promise.reject(new AgentError("connection-refused", { message: "connection refused" })),
   } as unknown as RpcClient;
   const servers = { first: () => ({ name: "s1", address }), failed: () => {}, size: 1 } as unknown as ServerList;
-  const calls = new ServerCalls({ ...realPorts("calls"), client, servers, metrics, holdTimeout: () => 0 });
+  const calls = new ServerCalls({
+    ...realPorts("calls"),
+    client,
+    servers,
+    monitor: noServerMonitor,
+    metrics,
+    holdTimeout: () => 0,
+  });
   await assert.rejects(calls.call({ method: "KVS.Get", args: {}, isRead: true, timeout: 1000 }, () => undefined));
 }
 

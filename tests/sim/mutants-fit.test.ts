@@ -13,11 +13,12 @@ import {
   mutations,
   timeoutMutations,
   viewMutations,
+  watchMutations,
 } from "./mutants.ts";
 
 const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations, identityMutations, viewMutations];
 
 it("the source text that each mutation test replaces occurs exactly once in its file", () => {
-  for (const mutation of [...lists, copyMutations, timeoutMutations, bootstrapMutations, gossipMutations].flat())
+  for (const mutation of [...lists, copyMutations, timeoutMutations, watchMutations, bootstrapMutations, gossipMutations].flat())
     assert.doesNotThrow(() => mutated(mutation));
 });

@@ -48,10 +48,7 @@ export const mutations: readonly Mutation[] = [
     name: "acknowledge before it is durable",
     file: "core/raft/replication.ts",
     edits: [
-      [
-        "if (raft.matched > raft.log.durable && !raft.cannotWrite) raft.isAcknowledgementPending = true;\n  else sendAcknowledgement",
-        "sendAcknowledgement",
-      ],
+      ["if (raft.matched <= raft.log.durable || raft.cannotWrite) {", "if (true) {"],
       ["raft.matched : Math.min(raft.matched, raft.log.durable);", "raft.matched : raft.matched;"],
     ],
   },
@@ -433,9 +430,9 @@ export const driverMutations: readonly Mutation[] = [
   one("a failed write is not repeated", "core/raft/disk.ts", "raft.written = Math.min(raft.written, failed.after);", ""),
   one(
     "a server that cannot write applies nothing",
-    "core/raft/replication.ts",
-    "if (raft.cannotWrite) log.waiveDurability();",
-    "",
+    "core/raft/raft.ts",
+    "let index = leadership === undefined ? log.committed : ",
+    "let index = ",
   ),
   one("a server that cannot write acknowledges", "core/raft/state.ts", "{ ...message, cannotWrite: true }", "message"),
   one(
@@ -495,7 +492,7 @@ export const agentMutations: readonly Mutation[] = [
   one(
     "a follower does not wait for the index it was told",
     "core/agent/server/read-barrier.ts",
-    "await raft.whenApplied(asNonNegativeInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);",
+    "await raft.whenApplied(asNonNegativeInteger(index) ?? Number.MAX_SAFE_INTEGER, timeout);",
     "asNonNegativeInteger(index);",
   ),
   one(
@@ -605,10 +602,27 @@ export const viewMutations: readonly Mutation[] = [
   ),
   one(
     "a server without a leader keeps its subscribers",
-    "core/agent/server/subscriptions/rpc.ts",
-    'this.#subscriptions.endAll("no-leader")',
+    "core/agent/server/subscriptions/subscriptions.ts",
+    'subscriber.end("no-leader")',
     "undefined",
   ),
+];
+
+/** Errors that leave a watcher with neither a change nor an error (watch-swarm.ts). */
+export const watchMutations: readonly Mutation[] = [
+  one(
+    "a server that is behind keeps its waiters",
+    "core/agent/server/assemble.ts",
+    "queryCache.onBehind(error, isFirst)",
+    "undefined",
+  ),
+  one(
+    "a client agent waits at a silent server",
+    "core/agent/client/server-monitor.ts",
+    "read.cancel.abort();",
+    "read.outcome = undefined;",
+  ),
+  one("the change stream retries for ever", "core/api/changes.ts", "isServerOutageError(error) && !mayRetry", "false"),
 ];
 
 /** Returns the source with the error in it. Throws if the edit no longer fits. */

@@ -11,7 +11,7 @@ export interface ChangeJson {
   readonly After: Record<string, unknown> | null;
 }
 
-/** Resolves when the stream is open. Leaving the iteration closes it. */
+/** Resolves when the stream is open. Leaving the iteration closes it. A comment is thrown. */
 export async function openChanges(url: string, headers: Record<string, string> = {}): Promise<AsyncGenerator<ChangeJson>> {
   const closing = new AbortController();
   const response = await fetch(url, { headers: { Accept: "text/event-stream", ...headers }, signal: closing.signal });
@@ -23,6 +23,7 @@ export async function openChanges(url: string, headers: Record<string, string> =
         const events = (rest + read.value).split("\n\n");
         rest = events.pop() as string;
         for (const event of events) {
+          if (event.startsWith(": ")) throw new Error(event.slice(2));
           const [, id, data] = /^id: (\S+)(?:\ndata: (.*))?$/.exec(event) ?? assert.fail(event);
           if (data === undefined) continue;
           const change = JSON.parse(data) as ChangeJson;

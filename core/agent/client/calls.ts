@@ -6,26 +6,30 @@
  *
  *   the server was not reached, or knows no leader     nothing was done: again
  *   the connection ended                               a read again; a write may have been carried out
+ *   the server is behind or silent (server-monitor.ts) a read again, at a better one
  *   anything else the server says                      its answer
  *
  * Consul 1.8 does the same in agent/consul/client.go, but gives up at once if it cannot reach a
  * server.
  */
+import type { ReadMeta } from "../../api/store.ts";
 import { type Encodable, Malformed, type Value } from "../../codec/msgpack.ts";
 import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
 import { type ReadBody, readStreamedReplies, readDecodedBody } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, type ErrorCode, messageOf, noKnownServersMessage, rejected } from "../../types/errors.ts";
+import { AgentError, dialPrefix, messageOf, noKnownServersMessage, noLeader, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { isConsulMethod } from "./consul-methods.ts";
-import type { ServerList } from "./server-list.ts";
+import type { KnownServer, ServerList } from "./server-list.ts";
+import { isCurrent, type MonitoredRead, type ServerMonitor } from "./server-monitor.ts";
 import type { ValueReader } from "../../codec/value-stream.ts";
 
 export interface ServerCallsOptions {
   readonly client: RpcClient;
   readonly servers: ServerList;
+  readonly monitor: Pick<ServerMonitor, "add" | "suspect">;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -45,6 +49,8 @@ export interface ServerCall {
   readonly args: Encodable;
   /** True if the call changes nothing, so that it may happen twice. */
   readonly isRead: boolean;
+  /** True for a read that only a current server of this agent's datacenter can answer. */
+  readonly needsLeader?: boolean;
   /** True for a write that a follower would only pass on to its leader. */
   readonly prefersLeader?: boolean;
   readonly timeout: Millis;
@@ -84,8 +90,8 @@ export class ServerCalls {
    * at each server.
    */
   async receive<Reply>(call: ServerCall, readBody: ReadBody<Reply>): Promise<Reply> {
-    const { method, args, isRead, timeout, cancel } = call;
-    const { client, servers, clock, random, logger, holdTimeout, rejectReason } = this.#options;
+    const { method, args, isRead, needsLeader = false, timeout, cancel } = call;
+    const { client, servers, monitor, clock, random, logger, holdTimeout, rejectReason } = this.#options;
     const begun = clock.monotonic();
     // The time runs from the first failure. Before that, a blocking call may have waited for
     // minutes, and may do so again at the next server.
@@ -100,12 +106,15 @@ export class ServerCalls {
       if (server === undefined) throw noServersError();
       if (!isConsulMethod(method) && servers.runsConsul(server))
         throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}: ${server.name} runs Consul` });
+      const read = isRead ? monitor.add(server, { needsLeader, begun, cancel }) : undefined;
       try {
-        const reply = await client.receive(server.address, method, args, readBody, call);
+        const reply = await client.receive(server.address, method, args, readBody, { timeout, cancel: read?.cancel ?? cancel });
+        read?.release();
         servers.markResponsive(server);
         return reply;
       } catch (error) {
-        const failure = explain(error);
+        read?.release();
+        const failure = explainOutcome(read, server) ?? explain(error);
         if (failure.kind === "cancelled") throw failure.error;
         const addr = formatAddress(server.address);
         logger.log("error", "RPC failed to server", { method, server: addr, error: loggedError(method, failure.error) });
@@ -135,10 +144,20 @@ export class ServerCalls {
     { method, args, cancel }: Pick<ServerCall, "method" | "args"> & { readonly cancel: Cancel },
     take: (reply: Value) => Promise<boolean>,
   ): { readonly server: string; readonly ended: Promise<void> } | undefined {
-    const { client, servers } = this.#options;
+    const { client, servers, monitor, clock } = this.#options;
     const server = servers.first();
+    if (server === undefined) return undefined;
+    const read = monitor.add(server, { needsLeader: true, begun: clock.monotonic(), cancel });
     const readAll = (reader: ValueReader): Promise<void> => readStreamedReplies(reader, take);
-    return server && { server: server.name, ended: client.receive(server.address, method, args, readAll, { cancel }) };
+    const ended = client.receive(server.address, method, args, readAll, { cancel: read.cancel }).catch((error: unknown) => {
+      throw explainOutcome(read, server)?.error ?? error;
+    });
+    return { server: server.name, ended: ended.finally(read.release) };
+  }
+
+  /** Called with the metadata of each answer to a read. */
+  onResponse({ lastContact }: ReadMeta): void {
+    if (!isCurrent(lastContact)) this.#options.monitor.suspect();
   }
 
   /** Called when the server `name` knows no leader. Its state may be old, so calls move on. */
@@ -172,9 +191,15 @@ interface Failure {
   readonly error: AgentError;
 }
 
-const outageCodes: readonly ErrorCode[] = ["connection-closed", "connection-refused", "no-leader", "timeout"];
 const callPrefix = "rpc error making call: ";
-const dialPrefix = "rpc error getting client: ";
+
+/** Undefined unless the monitor has ended the read. */
+function explainOutcome(read: MonitoredRead | undefined, { name }: KnownServer): Failure | undefined {
+  if (read?.outcome === undefined) return undefined;
+  if (read.outcome === "failed") return { kind: "response", error: prefixed(noLeader()) };
+  const message = `${callPrefix}the server ${name} is behind or does not answer`;
+  return { kind: "lost", error: new AgentError("connection-closed", { message }) };
+}
 
 function explain(thrown: unknown): Failure {
   if (!(thrown instanceof AgentError))
@@ -217,12 +242,6 @@ function prefixed(error: AgentError): AgentError {
 /** People paste a secret where an ID belongs, and the errors of ACLs quote that ID. */
 function loggedError(method: string, { message }: AgentError): string {
   return method.startsWith("ACL.") ? message.replace(/([0-9a-f]{8})-[0-9a-f-]{27}/gi, "$1<hidden>") : message;
-}
-
-/** Whether a call has failed because no server could answer it, and not because one refused it. */
-export function isServerOutageError(error: unknown): boolean {
-  if (!(error instanceof AgentError)) return false;
-  return outageCodes.includes(error.code) || error.message === noKnownServersMessage || error.message.startsWith(dialPrefix);
 }
 
 /** Whether a server has answered that it reaches no server of the datacenter that was asked. */

@@ -34,6 +34,8 @@ export interface ServerListOptions {
   readonly ping: (server: KnownServer) => Promise<boolean>;
   /** Asks the server for the "ip:port" of its leader. Resolves with "" if that fails. */
   readonly leaderOf: (server: KnownServer) => Promise<string>;
+  /** Resolves with false if the server is behind its leader. Never rejects. */
+  readonly isCurrent: (server: KnownServer) => Promise<boolean>;
   /** Returns the number of members in the pool, including this one. */
   readonly clusterSize: () => number;
   /** Called after a server was removed, because gossip does not name it and it does not answer. */
@@ -96,6 +98,16 @@ export class ServerList {
   /** Returns undefined if no server is known. */
   first(): KnownServer | undefined {
     return this.#servers[0];
+  }
+
+  /** In the order in which they are tried. */
+  all(): readonly KnownServer[] {
+    return this.#servers;
+  }
+
+  /** Puts the servers with the lowest rank first. Servers of equal rank keep their order. */
+  sortBy(rankOf: (server: KnownServer) => number): void {
+    this.#servers = this.#servers.toSorted((left, right) => rankOf(left) - rankOf(right));
   }
 
   /** Like {@link first}, but prefers the leader. Counts one write. */
@@ -236,18 +248,18 @@ export class ServerList {
   }
 
   /**
-   * Returns the first server that knows a leader, or else the first that answers. A clone that the
-   * cluster has rejected answers pings, but can serve nothing.
+   * Returns the first server that knows a leader and is current, or else the first that answers. A
+   * clone that the cluster has rejected answers pings, but can serve nothing.
    */
   async #choose(servers: readonly KnownServer[]): Promise<KnownServer | undefined> {
-    const { ping, leaderOf } = this.#options;
+    const { ping, leaderOf, isCurrent } = this.#options;
     const responsive: KnownServer[] = [];
     for (const server of servers) {
       if (!(await ping(server))) continue;
       this.#offline = false;
       responsive.push(server);
       // A server may be removed while it is asked.
-      if ((await leaderOf(server)) !== "" && this.#servers.includes(server)) return server;
+      if ((await leaderOf(server)) !== "" && (await isCurrent(server)) && this.#servers.includes(server)) return server;
     }
     return responsive.find((server) => this.#servers.includes(server));
   }

@@ -5,14 +5,16 @@
 import { pauseAwareClock } from "../../ports/clock.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { nodeSessions } from "../../endpoints/session.ts";
-import { leaderCall } from "../../endpoints/status.ts";
+import { leaderCall, raftStatsCall } from "../../endpoints/status.ts";
 import type { ByteStream, Clock, Logger, Metrics, Random, Streams } from "../../ports/mod.ts";
+import { withTimeout } from "../../time/with-timeout.ts";
 import { RpcClient } from "../../rpc/client.ts";
-import type { AgentError } from "../../types/errors.ts";
+import { type AgentError, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ClientStore, type ClientStoreOptions } from "./store.ts";
-import { isServerOutageError, noServersError, ServerCalls } from "./calls.ts";
+import { noServersError, ServerCalls } from "./calls.ts";
 import { type KnownServer, ServerList } from "./server-list.ts";
+import { isCurrent, ServerMonitor } from "./server-monitor.ts";
 
 export interface ClientRpcStackOptions extends Pick<ClientStoreOptions, "usesViews" | "hasAcls" | "cacheBudget"> {
   readonly streams: Streams;
@@ -32,13 +34,17 @@ export interface ClientRpcStackOptions extends Pick<ClientStoreOptions, "usesVie
 }
 
 const pingTimeout: Millis = 5000;
+/** A server that sends nothing for this long after a question about its state counts as silent. */
+const statsTimeout: Millis = 2000;
 const dialTimeout: Millis = 10_000;
 
 export class ClientRpcStack {
   readonly store: ClientStore;
   readonly calls: ServerCalls;
+  readonly #clock: Clock;
   readonly #client: RpcClient;
   readonly #servers: ServerList;
+  readonly #monitor: ServerMonitor;
   readonly #streams: Streams;
 
   constructor(options: ClientRpcStackOptions) {
@@ -48,8 +54,9 @@ export class ClientRpcStack {
       try {
         await client.call(address, "Status.Ping", {}, { timeout: pingTimeout });
         return true;
-      } catch {
-        return false;
+      } catch (error) {
+        // A server that is behind refuses, but it runs and answers stale reads.
+        return hasErrorCode(error, "no-leader");
       }
     };
     const leaderOf = ({ address }: KnownServer): Promise<string> =>
@@ -68,16 +75,21 @@ export class ClientRpcStack {
       logger,
       ping,
       leaderOf,
+      isCurrent: (server) => this.#ageOf(server).then(isCurrent),
       clusterSize,
       onRemoved,
     });
+    const holdTimeout = (): Millis => config().rpcHoldTimeout;
+    this.#clock = pauseAwareClock(clock);
+    this.#monitor = new ServerMonitor({ clock, servers, holdTimeout, ageOf: (server) => this.#ageOf(server) });
     this.calls = new ServerCalls({
       client,
       servers,
+      monitor: this.#monitor,
       clock,
       random: random.fork("calls"),
       logger,
-      holdTimeout: () => config().rpcHoldTimeout,
+      holdTimeout,
       ...(metrics === undefined ? {} : { metrics }),
       rejectReason,
     });
@@ -94,6 +106,22 @@ export class ClientRpcStack {
       hasAcls: options.hasAcls,
       probe: () => this.#probe(config()),
     });
+  }
+
+  /** See {@link ServerMonitorOptions.ageOf}. */
+  async #ageOf(server: KnownServer): Promise<Millis | undefined> {
+    const { address } = server;
+    const before = this.#client.bytesReceivedFrom(address);
+    try {
+      // The timeout of a call does not cover the wait for its connection.
+      const reply = this.#client.call(address, raftStatsCall.method, {}, { timeout: pingTimeout });
+      const { lastContact } = raftStatsCall.result(await withTimeout(this.#clock, statsTimeout, reply));
+      // A server of Consul passes reads on to its leader, so its own state does not matter.
+      return this.#servers.runsConsul(server) ? 0 : lastContact;
+    } catch {
+      // On a slow link, the answer may wait behind a long one, which a move would only restart.
+      return this.#client.bytesReceivedFrom(address) > before ? 0 : undefined;
+    }
   }
 
   /**
@@ -163,6 +191,7 @@ export class ClientRpcStack {
   /** Ends all waiting calls with `reason`. By default, the reason is that the agent is closing. */
   async stop(reason?: AgentError): Promise<void> {
     this.store.stop(reason);
+    this.#monitor.stop();
     this.#servers.stop();
     await this.#client.close();
   }

@@ -29,7 +29,8 @@ import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
 import type { Steps } from "../../types/steps.ts";
 import { hasExpired } from "../acl/callers.ts";
-import { isServerOutageError, isRemoteDatacenterOutage, noServersError } from "./calls.ts";
+import { isServerOutageError } from "../../types/errors.ts";
+import { isRemoteDatacenterOutage, noServersError } from "./calls.ts";
 import { MaterializedView, estimatedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
 
 type Request = SharedRead<QueryKind, object>;

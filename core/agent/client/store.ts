@@ -203,7 +203,7 @@ export class ClientStore implements StoreApi {
     return (await this.#read(method, query, options, undefined, this.#decoder.whole(method, query))) as Found<Kind>;
   }
 
-  #read<Reply>(
+  #read<Reply extends { readonly meta: ReadMeta }>(
     method: ReadMethod,
     query: Query,
     options: ReadOptions,
@@ -221,15 +221,21 @@ export class ClientStore implements StoreApi {
     };
     const timeout = blockingCallTimeout(wait);
     const cancel = blocking?.cancel ?? options.cancel;
-    return this.#options.calls
-      .receive({ method: method.method, args, isRead: true, timeout, cancel }, readBody)
-      .catch((error: unknown) => {
+    const { calls } = this.#options;
+    const needsLeader = this.#needsLeader(options);
+    return calls.receive({ method: method.method, args, isRead: true, needsLeader, timeout, cancel }, readBody).then(
+      (reply) => {
+        calls.onResponse(reply.meta);
+        return reply;
+      },
+      (error: unknown) => {
         // Another datacenter does not know the local tokens of this one.
         const isHere = datacenter === this.#options.config().datacenter;
         if (isHere && hasErrorCode(error, "permission-denied") && messageOf(error).endsWith(unknownTokenError().message))
           this.views.revoke(token);
         throw error;
-      });
+      },
+    );
   }
 
   /** Makes two calls, because no method finds nodes by address. */
@@ -265,6 +271,7 @@ export class ClientStore implements StoreApi {
         method,
         args,
         isRead,
+        needsLeader: this.#needsLeader(options),
         prefersLeader,
         timeout: blockingCallTimeout(call.blocking?.wait ?? 0),
         cancel: delayedCancel(clock, options.cancel),
@@ -278,6 +285,10 @@ export class ClientStore implements StoreApi {
     const args = argsOf({ ...call, carries: "options" }, { ...options, ...this.#target(options) });
     const cancel = delayedCancel(clock, options.cancel);
     return calls.receive({ method: call.method, args, isRead: true, timeout: callTimeout, cancel }, this.#decoder.listed(call));
+  }
+
+  #needsLeader(options: Partial<ReadOptions>): boolean {
+    return options.consistency !== "stale" && this.#target(options).datacenter === this.#options.config().datacenter;
   }
 
   #target({ datacenter, token }: { readonly datacenter?: string; readonly token?: string }): {

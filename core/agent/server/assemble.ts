@@ -9,6 +9,7 @@ import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
 import { Peers } from "../../peers/peers.ts";
 import { type Logger, uuid } from "../../ports/mod.ts";
+import type { LogIndex } from "../../types/ids.ts";
 import { Bootstrap } from "../bootstrap/bootstrap.ts";
 import { requireMatchingEventName } from "../events/payload.ts";
 import { aclFromResolver } from "../acl/acl.ts";
@@ -25,10 +26,12 @@ import { AutopilotOperations } from "./autopilot.ts";
 import { createServerClusterApi } from "./cluster.ts";
 import { DatacenterRouter, type DatacenterRouterOptions } from "./datacenters.ts";
 import { InitialRestore } from "./initial-restore.ts";
+import { LagMonitor } from "./lag.ts";
 import { RaftNode } from "./raft/raft-node.ts";
 import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { PeerRequests } from "./peer-requests.ts";
+import { behindLeaderError } from "./read-barrier.ts";
 import { StateMachine } from "./raft/fsm.ts";
 import { ServerStore, createQueryCache } from "./store.ts";
 import { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
@@ -126,9 +129,12 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const { runtime, config, currentConfig, denials, cacheBudget } = options;
   const { clock, crypto, metrics, random, alarms } = runtime;
   const { catalog, raft, budget, requests, datacenters, storeMetrics } = consensus;
-  const queryCache = createQueryCache({ config, catalog, clock, random, raft, cacheBudget, metrics: storeMetrics });
+  const meta = (index: LogIndex) => store.meta(index);
+  const queryCache = createQueryCache({ config, catalog, clock, random, meta, cacheBudget, metrics: storeMetrics });
+  const lag = new LagMonitor({ clock, raft, probe: (cancel) => store.stillFresh(cancel) });
+  lag.watch((error, isFirst) => queryCache.onBehind(error, isFirst));
   const sessions = new SessionExpiry({ clock: pauseAwareClock(clock), logger, metrics, alarms, catalog, raft });
-  const store = new ServerStore({
+  const store: ServerStore = new ServerStore({
     clock,
     currentConfig,
     catalog,
@@ -137,6 +143,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     datacenters,
     metrics: storeMetrics,
     raft,
+    lag,
     budget,
     sessions,
     requests,
@@ -149,7 +156,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     : undefined;
   const acl = resolver === undefined ? disabledAclApi : aclFromResolver(resolver, denials);
   const aclStore = resolver && new AclStore({ clock, crypto, config, catalog, store, resolver, acl, cacheBudget });
-  return { queryCache, sessions, store, resolver, acl, aclStore };
+  return { queryCache, lag, sessions, store, resolver, acl, aclStore };
 }
 
 /** The work that only the leader does. */
@@ -198,7 +205,7 @@ function createApis(options: RoleOptions, logger: Logger, consensus: Consensus, 
   const { config, currentConfig, nodeId } = options;
   const { clock, crypto, compression } = options.runtime;
   const { catalog, raft, members, identities, datacenters, calls } = consensus;
-  const { store, acl, aclStore } = stores;
+  const { store, lag, acl, aclStore } = stores;
   const { autopilot, health, archives } = leadership;
   const cluster = createServerClusterApi({ nodeId, members, identities, datacenters, raft, store, autopilot, health, calls });
   const autopilotOperations = new AutopilotOperations({ config, catalog, store, health, raft, calls, datacenters });
@@ -215,7 +222,8 @@ function createApis(options: RoleOptions, logger: Logger, consensus: Consensus, 
     cluster,
     autopilot: autopilotOperations,
     keyring,
-    raftStats: () => raftStatsOf(raft),
+    raftStats: () => ({ ...raftStatsOf(raft), lastContact: lag.lastContact() }),
+    pingError: () => (lag.isBehindLeader ? behindLeaderError() : undefined),
     fireEvent: (name, payload) => members.fireEvent(name, requireMatchingEventName(name, payload)),
   });
   return { cluster, autopilotOperations, keyring, snapshots, endpoints };

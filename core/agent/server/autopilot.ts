@@ -64,8 +64,8 @@ export class AutopilotOperations implements AutopilotApi {
     if (remote !== undefined) return remote.call(clusterHealthCall, options);
     if (raft.isLeader()) return health.current;
     if (raft.writeFailure !== undefined && raft.leader() === undefined) return health.withoutLeader();
-    // Waits for a leader, like every other request.
-    await store.fresh("default");
+    // Waits for a leader, like every other request. A server that is behind can ask it, too.
+    if (raft.leader() === undefined) await store.fresh("default");
     return raft.isLeader() ? health.current : calls.atLeader(clusterHealthCall, options.token);
   }
 

@@ -22,7 +22,7 @@ import type { Subscription, Unwatch } from "../../catalog/tables/watch.ts";
 import { withFilteredFlag, type BlockingOptions, type ReadMeta, type CachedResult, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
-import { shuttingDown } from "../../types/errors.ts";
+import { type AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
 import { LargeReadQueue, type RenderedResult } from "./long-reads.ts";
@@ -153,6 +153,31 @@ export class QueryCache {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  /**
+   * Called while this server is behind (lag.ts). Rejects all default and consistent queries with
+   * `error`. Stale ones are answered once, so that their clients see the age in the metadata.
+   */
+  onBehind(error: AgentError, isFirst: boolean): void {
+    const isStale = (entry: Entry): boolean => entry.request.options.consistency === "stale";
+    const entries = [...this.#entries.values()].filter((entry) => entry.waiters.size > 0 && (isFirst || !isStale(entry)));
+    const endSome = (): void => {
+      for (const entry of entries.splice(-wokenAtOnceMax)) {
+        if (entry.waiters.size === 0) continue;
+        if (isStale(entry)) this.#onDue(entry, Number.POSITIVE_INFINITY);
+        else this.#reject(entry, error);
+      }
+      if (entries.length > 0) runSoon(this.#options.clock, endSome);
+    };
+    endSome();
+  }
+
+  #reject(entry: Entry, error: AgentError): void {
+    const waiters = [...entry.waiters];
+    for (const waiter of waiters) this.#waiters.free(waiter);
+    this.#resolve(waiters, Promise.reject(error));
+    this.#dropIfUnused(entry);
   }
 
   /** Rejects all waiters with `closed`, and forgets everything. */
@@ -314,7 +339,7 @@ export class QueryCache {
     this.#dropIfUnused(entry);
   }
 
-  #resolve(woken: readonly Reader[], cached: CachedResult<object>): void {
+  #resolve(woken: readonly Reader[], cached: CachedResult<object> | Promise<never>): void {
     for (const { resolve } of woken.slice(0, wokenAtOnceMax)) resolve(cached);
     if (woken.length > wokenAtOnceMax) runSoon(this.#options.clock, () => this.#resolve(woken.slice(wokenAtOnceMax), cached));
   }

@@ -96,7 +96,7 @@ export class LeaderForwarder {
         cancel = request.ends?.at === "soon" ? delayedCancel(clock, request.ends.cancel) : request.ends?.cancel;
       }
       // A single server that cannot write has no election to wait for.
-      if (clock.monotonic() >= deadline || (raft.writeFailure !== undefined && raft.isSoleVoter())) throw this.#noLeader();
+      if (clock.monotonic() >= deadline || (raft.writeFailure !== undefined && raft.isSoleVoter())) throw this.noLeaderError();
       // A successor may have been announced during the request, and is not announced again.
       await this.#hold(deadline, raft.leader() === undefined ? undefined : againAfter, cancel);
     }
@@ -142,7 +142,7 @@ export class LeaderForwarder {
   }
 
   /** Clients of Consul recognize the error by its first words. */
-  #noLeader(): AgentError {
+  noLeaderError(): AgentError {
     const { writeFailure } = this.#options.raft;
     const error = noLeader();
     if (writeFailure === undefined) return error;
@@ -177,7 +177,7 @@ export class LeaderForwarder {
       const left = Math.max(0, deadline - clock.monotonic());
       const timer: Timer =
         pause === undefined
-          ? clock.after(left, () => end(() => reject(this.#noLeader())))
+          ? clock.after(left, () => end(() => reject(this.noLeaderError())))
           : clock.after(Math.min(pause, left), () => end(resolve));
       this.#held.add(held);
       cancel?.addEventListener("abort", onCancel);

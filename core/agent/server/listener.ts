@@ -27,7 +27,7 @@ import { tokenForRemote } from "../../api/remote-datacenter.ts";
 import type { Resolver } from "../acl/resolver.ts";
 import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";
 
-export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "store" | "aclStore"> {
+export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "store" | "lag" | "aclStore"> {
   readonly tls: AgentTls;
   readonly runtime: Runtime;
   readonly config: AgentConfig;

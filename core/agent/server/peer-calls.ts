@@ -22,7 +22,7 @@ export interface PeerCallsOptions {
   readonly nodeId: NodeId;
   readonly config: Pick<AgentConfig, "datacenter">;
   readonly peers: Pick<Peers, "addressOf">;
-  readonly raft: Pick<RaftNode, "leader" | "lastContact" | "lastIndex" | "lastTerm" | "writeFailure">;
+  readonly raft: Pick<RaftNode, "leader" | "lastContact" | "lastIndex" | "lastTerm" | "diskFailure">;
 }
 
 export class PeerCalls {
@@ -67,7 +67,7 @@ export class PeerCalls {
   }
 }
 
-export function raftStatsOf(raft: Pick<RaftNode, "lastContact" | "lastIndex" | "lastTerm" | "writeFailure">): RaftStats {
-  const { lastTerm, lastIndex, writeFailure } = raft;
+export function raftStatsOf(raft: Pick<RaftNode, "lastContact" | "lastIndex" | "lastTerm" | "diskFailure">): RaftStats {
+  const { lastTerm, lastIndex, diskFailure: writeFailure } = raft;
   return { lastContact: raft.lastContact(), lastTerm, lastIndex, ...(writeFailure && { writeFailure }) };
 }

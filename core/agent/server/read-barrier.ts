@@ -6,24 +6,28 @@
  *   default      at the leader, while its lease holds
  *   consistent   at the leader, after a read index: a majority has said that it still leads
  *   a follower   asks the leader for the index from which on its own catalog is fresh enough, and waits for that
+ *
+ * A read waits for `rpc_hold_timeout`. A blocking query also outlasts the election after a leader
+ * has fallen silent, because its error would make a program give up its lock.
  */
-import type { Consistency } from "../../api/store.ts";
-import type { Clock } from "../../ports/clock.ts";
-import { noLeader } from "../../types/errors.ts";
+import { behindAfter, type Consistency } from "../../api/store.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { type Clock, pauseAwareClock } from "../../ports/clock.ts";
+import { withTimeout } from "../../time/with-timeout.ts";
+import { AgentError, hasErrorCode, noLeader } from "../../types/errors.ts";
 import { asNonNegativeInteger, type LogIndex, type Millis } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { CancelMode, LeaderForwarder } from "./forward.ts";
 import type { PeerRequests } from "./peer-requests.ts";
 import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 
+/** How long the leader may take to answer. A shorter `rpc_hold_timeout` does not shorten this. */
 export const readTimeout: Millis = 5000;
 
 export interface ReadBarrierOptions {
   readonly clock: Clock;
-  readonly raft: Pick<
-    RaftNode,
-    "leader" | "leaseValid" | "isSoleVoter" | "appliedIndex" | "commitIndex" | "readIndex" | "whenApplied" | "writeFailure"
-  >;
+  readonly currentConfig: () => Pick<AgentConfig, "rpcHoldTimeout">;
+  readonly raft: RaftNode;
   /** True while the leader must not vouch for its catalog (initial-restore.ts). */
   readonly isNew: () => boolean;
   readonly forwarder: LeaderForwarder;
@@ -63,7 +67,7 @@ export class ReadBarrier {
 
   /** Resolves when the catalog may answer with this consistency. Rejects with `no-leader`. */
   async reach(consistency: Consistency, ends?: CancelMode): Promise<void> {
-    const { clock, raft, forwarder, requests, metrics } = this.#options;
+    const { clock, currentConfig, raft, metrics } = this.#options;
     if (this.mayReadNow(consistency)) {
       this.#caughtUp = true;
       if (consistency === "consistent") metrics.consistentRead.observe(0);
@@ -75,20 +79,46 @@ export class ReadBarrier {
     }
     const consistent = consistency === "consistent";
     const begun = clock.monotonic();
+    const { term } = raft;
+    const electionEndsAt = ends?.at === "once" ? begun + raft.electionTimeLeft() : begun;
+    try {
+      await this.#catchUp(consistent, ends, Math.max(currentConfig().rpcHoldTimeout, readTimeout));
+    } catch (error) {
+      const left = electionEndsAt - clock.monotonic();
+      const hasSameLeader = raft.term === term && this.#hearsLeader();
+      if (!hasErrorCode(error, "no-leader") || hasSameLeader || left <= 0) throw error;
+      await this.#catchUp(consistent, ends, left);
+    }
+    this.#caughtUp = true;
+    if (consistent) metrics.consistentRead.observe(clock.monotonic() - begun);
+  }
+
+  /** Gets a read index from the leader, and waits until it is applied here. */
+  async #catchUp(consistent: boolean, ends: CancelMode | undefined, timeout: Millis): Promise<void> {
+    const { clock, raft, forwarder, requests } = this.#options;
     const round = consistent ? this.#rounds.consistent : this.#rounds.default;
-    await forwarder.forward({
-      here: async () => raft.whenApplied(await this.readIndex(consistent), readTimeout),
+    const applied = forwarder.forward({
+      here: async () => raft.whenApplied(await this.readIndex(consistent), timeout),
       there: async (leader) => {
         const index = await round.send(() =>
           forwarder.sendToLeader(leader, true, () => requests.send(leader, { kind: "readIndex", consistent }, readTimeout)),
         );
-        await raft.whenApplied(asNonNegativeInteger(index) ?? Number.MAX_SAFE_INTEGER, readTimeout);
+        await raft.whenApplied(asNonNegativeInteger(index) ?? Number.MAX_SAFE_INTEGER, timeout);
       },
       repeatable: true,
       ends,
     });
-    this.#caughtUp = true;
-    if (consistent) metrics.consistentRead.observe(clock.monotonic() - begun);
+    try {
+      await withTimeout(pauseAwareClock(clock), timeout, applied);
+    } catch (error) {
+      if (!hasErrorCode(error, "timeout")) throw error;
+      throw this.#hearsLeader() && !raft.isLeader() ? behindLeaderError() : forwarder.noLeaderError();
+    }
+  }
+
+  #hearsLeader(): boolean {
+    const { raft } = this.#options;
+    return raft.leader() !== undefined && raft.lastContact() < behindAfter;
   }
 
   /** Returns an index, as the leader. A catalog that has applied it is fresh enough. */
@@ -103,6 +133,13 @@ export class ReadBarrier {
     // Asks now and not with the first read, because the leader may be gone again by then.
     if (this.#options.raft.leader() !== undefined && !this.#caughtUp) void this.reach("default").catch(() => undefined);
   }
+}
+
+/** Client agents, also Consul's, recognize it by its first words and try another server. */
+export function behindLeaderError(): AgentError {
+  return new AgentError("no-leader", {
+    message: `${noLeader().message} is in sync with this server: it is behind the leader. Use another server`,
+  });
 }
 
 /**

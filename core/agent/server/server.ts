@@ -83,6 +83,7 @@ export class Server implements Role {
       catalog,
       store,
       raft,
+      lag: components.lag,
       files: options.storage.files,
       tls: options.tls,
       members,
@@ -132,6 +133,7 @@ export class Server implements Role {
       onWriteFailure: () => this.#components.store.onLeader(),
       onFatal: (error) => this.#onFatal(error),
     });
+    this.#components.lag.onLeader();
     peers.announce();
     this.#connectServers();
     bootstrap.start(() => this.#connectServers());
@@ -139,7 +141,7 @@ export class Server implements Role {
 
   #addExtensions(): void {
     const { extensions, runtime, tls, config, currentConfig } = this.#options;
-    const { catalog, store, acl, resolver, peers, datacenters, snapshots } = this.#components;
+    const { catalog, store, lag, acl, resolver, peers, datacenters, snapshots } = this.#components;
     store.dependOn(extensions(queryPrerequisites));
     store.refuseRestores(extensions(restoreBlockers)[0]);
     const methods = extensions(rpcMethods);
@@ -154,6 +156,7 @@ export class Server implements Role {
       logger: this.#logger,
       catalog,
       store,
+      lag,
       aclStore: this.store,
       acl,
       resolver,
@@ -233,6 +236,7 @@ export class Server implements Role {
     bootstrap.stop();
     leader.resign();
     endpoints.stop();
+    this.#components.lag.stop();
     this.#components.store.stop();
     queryCache.stop();
     void datacenters.stop(); // awaited by stop()
@@ -258,8 +262,8 @@ export class Server implements Role {
   }
 
   stats(): Readonly<Record<string, StringMap>> {
-    const { raft, cluster, members, leader } = this.#components;
-    return serverStats({ config: this.#options.currentConfig(), raft, cluster, members, leader });
+    const { raft, lag, cluster, members, leader } = this.#components;
+    return serverStats({ config: this.#options.currentConfig(), raft, lag, cluster, members, leader });
   }
 
   /** Keeps a connection to each server known from gossip, the Raft configuration or bootstrap. */
@@ -341,6 +345,7 @@ export class Server implements Role {
 
   #onLeader(leader: NodeId | undefined): void {
     this.#components.store.onLeader();
+    this.#components.lag.onLeader();
     // This server's own leadership is reported later, when it is established.
     if (leader !== this.#options.nodeId) this.#options.onLeaderChanged(this.cluster.leader() || undefined);
     if (leader === undefined || this.#hadLeader) return;

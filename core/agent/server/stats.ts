@@ -4,21 +4,24 @@ import type { RaftStatus } from "../../raft/status.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { Leader } from "../leader/leader.ts";
 import type { Members } from "../members/members.ts";
+import type { LagMonitor } from "./lag.ts";
 import { capitalize } from "./raft/election-log.ts";
 import { describeServers, type RaftNode } from "./raft/raft-node.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
 
 export interface ServerStatsOptions {
   readonly config: AgentConfig;
-  readonly raft: Pick<RaftNode, "status" | "writeFailure">;
+  readonly raft: Pick<RaftNode, "status" | "diskFailure">;
+  readonly lag: Pick<LagMonitor, "lastContact">;
   readonly cluster: Pick<ClusterApi, "datacenters" | "leader">;
   readonly members: Pick<Members, "stats">;
   readonly leader: Pick<Leader, "leading">;
 }
 
 export function serverStats(options: ServerStatsOptions): Readonly<Record<string, StringMap>> {
-  const { config, raft, cluster, members, leader } = options;
+  const { config, raft, lag, cluster, members, leader } = options;
   const status = raft.status();
+  const raftGroup = status && raftStats({ ...status, lastContact: lag.lastContact() });
   return {
     consul: {
       acl: config.acl.isEnabled ? "enabled" : "disabled",
@@ -28,7 +31,7 @@ export function serverStats(options: ServerStatsOptions): Readonly<Record<string
       leader_addr: cluster.leader(),
       server: "true",
     },
-    raft: status === undefined ? {} : { ...raftStats(status), ...(raft.writeFailure && { write_failure: raft.writeFailure }) },
+    raft: status === undefined ? {} : { ...raftGroup, ...(raft.diskFailure && { write_failure: raft.diskFailure }) },
     ...members.stats(),
   };
 }

@@ -44,6 +44,7 @@ import { ReadBarrier, readTimeout } from "./read-barrier.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import { type CancelMode, forwardedErrorPrefix, LeaderForwarder, mayTryAgain } from "./forward.ts";
+import type { LagMonitor } from "./lag.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
 import { QueryCache, type QueryCacheOptions } from "./blocking-queries.ts";
@@ -76,6 +77,7 @@ export interface ServerStoreOptions {
   readonly datacenters: { store(datacenter: string): StoreApi };
   readonly metrics: RequestAndApplyMetrics;
   readonly raft: RaftNode;
+  readonly lag: Pick<LagMonitor, "isBehind" | "lastContact">;
   readonly budget: Pick<MemoryBudget, "admit">;
   readonly sessions: Pick<SessionExpiry, "renew">;
   readonly requests: Pick<PeerRequests, "send">;
@@ -122,7 +124,8 @@ export class ServerStore implements StoreApi {
 
   /** Returns the current metadata for an answer of this index. */
   meta(index: LogIndex): ReadMeta {
-    return metaOf(this.#options.raft, index);
+    const lastContact = Math.min(Math.floor(this.#options.lag.lastContact()), lastContactMax);
+    return { index, knownLeader: this.hasLeader(), lastContact };
   }
 
   async read<Kind extends QueryKind>(
@@ -184,12 +187,19 @@ export class ServerStore implements StoreApi {
     const remote = this.#remote(request.options.datacenter);
     if (remote !== undefined) return remote.readShared(request, blocking);
     const at = blocking !== undefined && blocking.minIndex > 0 ? "once" : "soon";
-    await this.#prepareRead(request.query, request.options.consistency, { cancel: blocking?.cancel, at });
-    const cached = await this.#options.queryCache.read(request, blocking);
+    const ends: CancelMode = { cancel: blocking?.cancel, at };
+    const { query, options } = request;
+    await this.#prepareRead(query, options.consistency, ends);
+    let cached = await this.#options.queryCache.read(request, blocking);
+    // The server has fallen behind during the wait, so it cannot tell that nothing has changed.
+    if (at === "once" && options.consistency !== "stale" && this.#options.lag.isBehind) {
+      await this.#readBarrier.reach(options.consistency, ends);
+      cached = await this.#options.queryCache.read(request, { ...blocking, minIndex: 0, wait: 0 });
+    }
     // The change that ended the wait may be the first of several that belong together.
-    if (at === "once" && this.#blocks(request.query)) return this.readShared(request, { ...blocking, minIndex: 0, wait: 0 });
-    if (request.options.consistency === "stale" || this.#options.raft.isLeader()) return cached;
-    return { meta: this.#metaFor(request.options.consistency, cached.meta), rendered: cached.rendered };
+    if (at === "once" && this.#blocks(query)) return this.readShared(request, { ...blocking, minIndex: 0, wait: 0 });
+    if (options.consistency === "stale" || this.#options.raft.isLeader()) return cached;
+    return { meta: this.#metaFor(options.consistency, cached.meta), rendered: cached.rendered };
   }
 
   sharedNow<Rendered extends object>(key: string, consistency: Consistency): CachedResult<Rendered> | undefined {
@@ -213,6 +223,11 @@ export class ServerStore implements StoreApi {
    */
   fresh(consistency: Consistency, cancel?: Cancel): Promise<void> {
     return this.#readBarrier.reach(consistency, { cancel, at: "soon" });
+  }
+
+  /** Like {@link fresh}, for the default consistency of a blocking query that is waiting. */
+  stillFresh(cancel: Cancel): Promise<void> {
+    return this.#readBarrier.reach("default", { cancel, at: "once" });
   }
 
   isFresh(consistency: Consistency): boolean {
@@ -360,23 +375,17 @@ export class ServerStore implements StoreApi {
 }
 
 interface SharingOptions
-  extends Pick<ServerStoreOptions, "catalog" | "clock" | "raft" | "metrics">,
-    Pick<QueryCacheOptions, "random" | "cacheBudget"> {
+  extends Pick<ServerStoreOptions, "catalog" | "clock" | "metrics">,
+    Pick<QueryCacheOptions, "random" | "cacheBudget" | "meta"> {
   readonly config: AgentConfig;
 }
 
 /** Makes the `queryCache` of {@link ServerStoreOptions}. */
-export function createQueryCache({ raft, metrics, config, random, ...options }: SharingOptions): QueryCache {
+export function createQueryCache({ metrics, config, random, ...options }: SharingOptions): QueryCache {
   return new QueryCache({
     ...options,
     random: random.fork("shared-reads"),
     limits: { defaultWait: config.defaultQueryTime, maxWait: config.maxQueryTime },
-    meta: (index) => metaOf(raft, index),
     onQuery: (query, found) => metrics.onQuery(query, found),
   });
-}
-
-function metaOf(raft: RaftNode, index: LogIndex): ReadMeta {
-  const lastContact = Math.min(Math.floor(raft.lastContact()), lastContactMax);
-  return { index, knownLeader: raft.leader() !== undefined, lastContact };
 }

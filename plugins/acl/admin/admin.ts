@@ -126,17 +126,18 @@ export class AclAdmin implements AclAdminApi {
     const { token: secret = "", consistency = "default", cancel } = options;
     if (blocking !== undefined && blocking.minIndex > 0) {
       const caller = await this.#holder(secret, consistency);
-      if (caller !== undefined) await this.#ownChange(caller, { ...blocking, ...(cancel && { cancel }) });
+      if (caller !== undefined) await this.#ownChange(caller, consistency, { ...blocking, ...(cancel && { cancel }) });
     }
     const token = (await this.grants(secret, consistency))?.token;
     return { token, index: token?.modifyIndex ?? 1 };
   }
 
   /**
-   * Waits until the token passes `minIndex`, changes permissions or ends, or until timeout.
+   * Waits until the token passes `minIndex`, changes permissions or ends, until this server is
+   * behind, or until timeout.
    */
-  async #ownChange(caller: Caller, { minIndex, wait, cancel }: BlockingOptions): Promise<void> {
-    const { catalog, acl, clock, config } = this.#options;
+  async #ownChange(caller: Caller, consistency: Consistency, { minIndex, wait, cancel }: BlockingOptions): Promise<void> {
+    const { catalog, acl, lag, clock, config } = this.#options;
     // A datacenter without tokens of its own learns of changes through the permissions alone.
     const hasPassed = (): boolean =>
       ((findRecord(this.#options, "tokens", caller.accessor) ?? caller.grants?.token)?.modifyIndex ?? 0) > minIndex;
@@ -144,6 +145,7 @@ export class AclAdmin implements AclAdminApi {
     const waiting = new CancelSource();
     const end = (): void => waiting.abort();
     const watches = [acl.watch(caller, end), catalog.watches.watch([topics.acl("tokens")], () => hasPassed() && end())];
+    if (consistency !== "stale") watches.push(lag.watch(end));
     cancel?.addEventListener("abort", end);
     await pause(clock, effectiveWait(config, wait), waiting);
     cancel?.removeEventListener("abort", end);

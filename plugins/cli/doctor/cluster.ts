@@ -1,4 +1,6 @@
 /** The checks of a cluster. The web UI decides by the same rules. */
+import { behindAfter } from "../../../core/api/store.ts";
+import { parseDuration } from "../../../core/go/duration.ts";
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
@@ -70,7 +72,16 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
   const autopilot = hasLeader ? await agent.read<AutopilotHealthResponse>("/v1/operator/autopilot/health", {}) : undefined;
   const health = clusterHealth({ peers: peers === null ? [] : peers, autopilot: autopilot ?? undefined, members });
   const inState = (state: string) => health.servers.filter((server) => server.state === state).map(({ Node }) => Node);
-  const causes = Object.entries({ Failed: inState("failed"), Unhealthy: inState("unhealthy"), Removed: health.removed })
+  const behind = health.servers.flatMap(({ Node, report }) => {
+    const age = parseDuration(report?.LastContact ?? "");
+    return age.kind === "duration" && age.millis >= behindAfter ? [`${Node} by ${durationText(age.millis)}`] : [];
+  });
+  const causes = Object.entries({
+    Failed: inState("failed"),
+    Unhealthy: inState("unhealthy"),
+    Behind: behind,
+    Removed: health.removed,
+  })
     .map(([what, names]) => (names.length > 0 ? ` ${what}: ${formatNames(names)}.` : ""))
     .join("");
   const count = `${health.votersAlive} of ${health.voters} voters are alive, and the quorum is ${health.quorum}.${causes}`;

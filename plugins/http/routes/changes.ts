@@ -17,6 +17,7 @@ import type { Clock } from "../../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { Turns } from "../../../core/time/turns.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import { isServerOutageError, messageOf } from "../../../core/types/errors.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
 import type { Steps } from "../../../core/types/steps.ts";
 import { formatLocalTimestamp, utc } from "../../../core/types/time-zone.ts";
@@ -150,6 +151,13 @@ function* events(changes: Iterable<Change | undefined>): Steps<Bytes> {
   );
 }
 
+const eventHeaders = ["Content-Type", "text/event-stream", "X-Accel-Buffering", "no"];
+
+/** Says why a stream ends, in a line that is no event. */
+function errorComment(error: unknown): Bytes {
+  return utf8(`: ${messageOf(error).replace(/[\r\n]+/g, " ")}\n\n`);
+}
+
 async function stream(
   context: ApiContext,
   request: HttpRequest,
@@ -163,14 +171,24 @@ async function stream(
     render: (items) => batchOf(items, events),
   };
   // The first read comes before the reply, so that its error can have a status.
-  const first = await readChanges(reader, start);
-  const headers = ["Content-Type", "text/event-stream", "X-Accel-Buffering", "no", ...headersOf(first)];
+  let first: CachedResult<Batch>;
+  try {
+    first = await readChanges(reader, start);
+  } catch (error) {
+    if (!request.header("last-event-id") || !isServerOutageError(error)) throw error;
+    // An EventSource that reconnects would give up for good at any other status.
+    return { status: 200, headers: [...eventHeaders, "Cache-Control", "no-store"], body: errorComment(error) };
+  }
+  const headers = [...eventHeaders, ...headersOf(first)];
   const cancel = new CancelSource();
   const end = abortWith(request.cancel, cancel);
   const pieces = piecesOf({ ...reader, cancel }, sendingOf(first, unsent), unsent, context.clock);
   const source = {
     async pull(controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> {
-      const next = await pieces.next().catch((error: unknown) => void logError(context, request, error));
+      const next = await pieces.next().catch((error: unknown) => {
+        logError(context, request, error);
+        if (isServerOutageError(error) && !cancel.aborted) controller.enqueue(errorComment(error));
+      });
       if (next?.done === false) return controller.enqueue(next.value);
       end();
       controller.close();

@@ -23,6 +23,7 @@ import { FakeHost } from "../../support/fake-host.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { platformCrypto } from "../swim/support.ts";
 import { disabledAclApi } from "../../../core/api/acl.ts";
+import { noServerMonitor } from "../../support/current-server.ts";
 
 const random = { uint32: () => 0x80000000, fork: () => random };
 
@@ -175,10 +176,19 @@ export async function clientOf({ world }: ServedCatalog, hosts: readonly string[
         () => false,
       ),
     leaderOf: async () => `${hosts[0]}:8300`,
+    isCurrent: async () => true,
     clusterSize: () => 3,
   });
   servers.set(hosts.map((host) => ({ name: host, address: { host, port: 8300 } })));
-  const calls = new ServerCalls({ client, servers, clock, random, logger, holdTimeout: () => config.rpcHoldTimeout });
+  const calls = new ServerCalls({
+    client,
+    servers,
+    monitor: noServerMonitor,
+    clock,
+    random,
+    logger,
+    holdTimeout: () => config.rpcHoldTimeout,
+  });
   return { store: new ClientStore({ calls, clock, random, config: () => config, probe: async () => true }), servers, lines };
 }
 

@@ -39,6 +39,13 @@ function serverWith({ step = 0, hidden = "" } = {}) {
     allows: (_resource: string, _action: string, name?: string) => name !== hidden,
   };
   const requests: string[] = [];
+  const store = { fresh: async (mode: string) => void requests.push(mode), hasLeader: () => true };
+  const listeners = new Set<() => void>();
+  const watch = (listener: () => void) => {
+    listeners.add(listener);
+    return () => listeners.delete(listener);
+  };
+  const lag = { isBehind: false, watch };
   const method = subscribeMethod({
     clock: { wall: () => 0, monotonic, soon, after: () => assert.fail("a subscription has no timers") },
     acl: {
@@ -46,10 +53,15 @@ function serverWith({ step = 0, hidden = "" } = {}) {
       resolve: async (token) => (token === "" ? unrestrictedCaller : { ...unrestrictedCaller, authorizer }),
     },
     datacenter: "dc1",
-    server: { catalog, store: { fresh: async (mode: string) => void requests.push(mode) } } as never,
+    server: { catalog, lag, store } as never,
   });
   return {
     catalog,
+    fallBehind({ hasLeader }: { readonly hasLeader: boolean }): void {
+      lag.isBehind = true;
+      store.hasLeader = () => hasLeader;
+      for (const listener of listeners) listener();
+    },
     requests,
     apply(command: Command): void {
       catalog.apply(catalog.lastIndex + 1, command);
@@ -237,6 +249,27 @@ describe("gRPC Subscribe", () => {
     for (const Index of [0, 1, 2]) server.subscribe("web", { Index });
     assert.deepEqual(server.requests, ["stale", "stale", "default"]);
   });
+
+  it("gRPC Subscribe ends with the status Unavailable when the server is behind", async () => {
+    const server = serverWith();
+    server.apply(register("n", {}));
+    const client = server.subscribe("web");
+    await server.settled();
+    server.fallBehind({ hasLeader: true });
+    assert.deepEqual(await client.status, { code: 14, message: "No cluster leader" });
+  });
+
+  for (const [hasLeader, modes, name] of [
+    [true, ["default", "default"], "gRPC Subscribe at a server that is behind its leader first catches up"],
+    [false, ["stale", "default"], "gRPC Subscribe at a server without a leader serves only clients that have no state"],
+  ] as const)
+    it(name, () => {
+      const server = serverWith();
+      server.apply(register("n", {}));
+      server.fallBehind({ hasLeader });
+      for (const Index of [0, 1]) server.subscribe("web", { Index });
+      assert.deepEqual(server.requests, modes);
+    });
 });
 
 describe("protobuf", () => {

@@ -56,6 +56,8 @@ const mayBeCopies =
   "refusing to vote with a server at a new address, because half of the voters or more may still run at their old addresses. Make sure that they are stopped, then restart this server";
 /** Raft avoids a stalled disk early. Probes and alerts wait longer, since it may only be slow. */
 const diskStallGrace: Millis = 10_000;
+/** The time for an election itself, and for the new leader's first entry. */
+const electionGrace: Millis = 2000;
 
 export interface RaftNodeOptions {
   readonly runtime: Runtime;
@@ -97,6 +99,8 @@ export class RaftNode {
   #address = "";
   #leading = false;
   #leader: NodeId | undefined;
+  /** True if the process of the last leader has ended. The others then campaign at once. */
+  #isLeaderGone = false;
 
   constructor(options: RaftNodeOptions) {
     this.#options = options;
@@ -213,6 +217,7 @@ export class RaftNode {
 
   /** Called when the process of another server has ended. */
   peerGone(peer: NodeId): void {
+    this.#isLeaderGone ||= peer === this.#leader;
     this.#driver?.feed({ kind: "peerGone", peer });
   }
 
@@ -389,6 +394,12 @@ export class RaftNode {
     return this.#driver?.lastContact() ?? 0;
   }
 
+  /** If the last leader stays silent, an ordinary election has replaced it after this time. */
+  electionTimeLeft(): Millis {
+    if (this.#machine === undefined || this.#isLeaderGone) return 0;
+    return Math.max(0, 2 * this.#machine.timing.heartbeat + electionGrace - this.lastContact());
+  }
+
   /**
    * Returns what the leader knows of another server. Undefined if this server does not lead.
    * `lastContact` is a moment of the monotonic clock, not an age.
@@ -400,6 +411,12 @@ export class RaftNode {
   /** Like {@link RaftDriver.writeFailure}. */
   get writeFailure(): string | undefined {
     return this.#driver?.writeFailure;
+  }
+
+  /** Why this server stores no entries for a majority: a write has failed, or hangs. */
+  get diskFailure(): string | undefined {
+    const hangs = this.#options.runtime.clock.monotonic() >= (this.#machine?.diskStallsAt ?? Number.POSITIVE_INFINITY);
+    return this.writeFailure ?? (hangs ? "A write to the Raft log hangs" : undefined);
   }
 
   /** True if a write has failed or hangs. A sole voter keeps its lease while one hangs. */
@@ -500,6 +517,7 @@ export class RaftNode {
     }
     if (event.leader === this.#leader) return;
     this.#leader = event.leader;
+    if (event.leader !== undefined) this.#isLeaderGone = false;
     this.#warned.clear();
     events.onLeader(event.leader);
   }

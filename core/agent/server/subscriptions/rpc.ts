@@ -20,12 +20,11 @@ import {
   subscribeMethod,
 } from "../../../endpoints/subscribe.ts";
 import { decodeQueryOptions, requestDatacenter } from "../../../endpoints/wire/query-options.ts";
-import type { Timer } from "../../../ports/clock.ts";
 import type { RpcCall } from "../../../rpc/server.ts";
 import type { Cancel } from "../../../types/cancel.ts";
 import { AgentError, rejected } from "../../../types/errors.ts";
 import { FairSemaphore } from "../../../types/fair-semaphore.ts";
-import type { LogIndex, Millis } from "../../../types/ids.ts";
+import type { LogIndex } from "../../../types/ids.ts";
 import { type Steps, visitAll } from "../../../types/steps.ts";
 import { requiredPermissions, mayReadAllRows } from "../../acl/queries.ts";
 import { type InstanceChange, highestIndexOf } from "./feed.ts";
@@ -48,11 +47,6 @@ const subscriptionsMax = 65_536;
 const subscriptionsPerClientMax = 8192;
 /** A client decodes a reply of about this size in one go. */
 const replyBytes = 16_384;
-/**
- * Subscriptions end if the server is without a leader at two checks in a row. So they outlast an
- * election, but no client keeps following a server that is cut off.
- */
-const leaderCheckInterval: Millis = 5000;
 
 export function subscribeHandlers(options: SubscribeOptions): readonly NamedHandler[] {
   const handlers = new SubscribeHandlers(options);
@@ -71,8 +65,6 @@ class SubscribeHandlers {
    * tell the index of its instances without looking at those that have not changed.
    */
   readonly #restricted = new Map<string, Set<() => Promise<ReadMeta | undefined>>>();
-  #count = 0;
-  #leaderCheck: Timer | undefined;
 
   constructor(options: SubscribeOptions) {
     this.#options = options;
@@ -85,15 +77,13 @@ class SubscribeHandlers {
   async subscribe(args: Fields, { from, cancel, push }: RpcCall): Promise<CloseReason> {
     if (push === undefined) throw rejected("Cannot subscribe on a connection without yamux");
     const subject = this.#subjectOf(args);
-    if (!this.#options.store.hasLeader()) return "no-leader";
+    if (!this.#options.store.hasLeader() || this.#options.lag.isBehind) return "no-leader";
     if (!this.#semaphore.take(from.host))
       throw new AgentError("rate-limited", { message: "RPC rate limit exceeded: this server has too many subscriptions" });
-    if (this.#count++ === 0) this.#checkLeaderLater(true);
     try {
       return await this.#serve(subject, { token: args.text("Token"), cancel, push });
     } finally {
       this.#semaphore.leave(from.host);
-      if (--this.#count === 0) this.#leaderCheck?.cancel();
     }
   }
 
@@ -192,14 +182,6 @@ class SubscribeHandlers {
       throw rejected("Cannot subscribe to a service in another datacenter: use a blocking query");
     if (subject.service === "") throw rejected("Must provide service name");
     return subject;
-  }
-
-  #checkLeaderLater(hadLeader: boolean): void {
-    this.#leaderCheck = this.#options.clock.after(leaderCheckInterval, () => {
-      const hasLeader = this.#options.store.hasLeader();
-      this.#checkLeaderLater(hasLeader);
-      if (!hadLeader && !hasLeader) this.#subscriptions.endAll("no-leader");
-    });
   }
 }
 

@@ -11,6 +11,7 @@ import type { AclApi } from "../../../api/acl.ts";
 import type { Catalog } from "../../../catalog/catalog.ts";
 import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
 import type { CloseReason, SubscriptionKey } from "../../../endpoints/subscribe.ts";
+import type { ServerContext } from "../../../plugin/rpc.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { SharedTurns } from "../../../time/turns.ts";
 import { CatalogFeeds } from "./catalog-feeds.ts";
@@ -21,6 +22,7 @@ export interface SubscriptionsOptions {
   readonly clock: Clock;
   readonly acl: AclApi;
   readonly catalog: Catalog;
+  readonly lag: ServerContext["lag"];
   readonly encoding: ChangeEncoding;
 }
 
@@ -48,7 +50,8 @@ export class Subscriptions {
       authorizer.allows("node", "read", node) && authorizer.allows("service", "read", service);
     const subscriber = new Subscriber(writer, feed, { turns: this.#turns, sees });
     const unwatch = this.#options.acl.watch(caller, () => subscriber.end("permissions-changed"));
-    return subscriber.run().finally(unwatch);
+    const unwatchLag = this.#options.lag.watch(() => subscriber.end("no-leader"));
+    return subscriber.run().finally(unwatch).finally(unwatchLag);
   }
 
   /**
@@ -66,11 +69,6 @@ export class Subscriptions {
     const turns = this.#turns;
     const feed = this.#feed(subject, origin, (fresh) => fill(fresh, turns).catch((error: unknown) => fresh.ended.abort(error)));
     return new Subscriber(writer, feed, { turns, sees: () => true }).run();
-  }
-
-  /** Ends all subscriptions. */
-  endAll(closeReason: CloseReason): void {
-    for (const feed of [...this.#feeds.values()]) feed.ended.abort(closeReason);
   }
 
   /** Finds a feed, or starts one. It ends with its last subscriber. */

@@ -24,6 +24,7 @@ import { utf8 } from "../../../../core/types/bytes.ts";
 import { CacheBudget } from "../../../../core/types/cache-budget.ts";
 import { linksTo, putPolicy, putToken } from "../../../support/acl-records.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
+import { noLag } from "../../../support/current-server.ts";
 
 export const crypto = createCrypto();
 export const waitMillis = 1000;
@@ -71,6 +72,7 @@ export class Fixture {
       clock,
       catalog,
       queryCache: this.shared,
+      lag: noLag,
       isNew: () => false,
       currentConfig: () => config,
       metrics: new RequestAndApplyMetrics(noMetrics),

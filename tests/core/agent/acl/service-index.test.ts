@@ -11,13 +11,14 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { settle } from "../../../support/virtual-clock.ts";
 import { register } from "../../catalog/random-commands.ts";
 import { Fixture } from "./fixture.ts";
+import { noLag } from "../../../support/current-server.ts";
 
 /** "web" runs on the nodes "open" and "secret". The token "t" sees only the first. */
 async function subscribed({ isStuck = false } = {}) {
   const fixture = new Fixture();
   fixture.grant("t", "service:web:read node:open:read");
   fixture.apply(register("open", {}), register("secret", {}));
-  const handlers = new Map(subscribeHandlers({ ...fixture, datacenter: "dc1" }));
+  const handlers = new Map(subscribeHandlers({ ...fixture, lag: noLag, datacenter: "dc1" }));
   const sent: number[] = [];
   const sentAsFiltered: boolean[] = [];
   const push = async (body: Encodable): Promise<void> => {

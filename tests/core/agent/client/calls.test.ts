@@ -6,6 +6,7 @@ import { AgentError } from "../../../../core/types/errors.ts";
 import type { Millis } from "../../../../core/types/ids.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
+import { noServerMonitor } from "../../../support/current-server.ts";
 
 const second = 1000;
 
@@ -39,7 +40,16 @@ function createCalls(held: Millis, respondingCall: number, remote = false) {
   const logger = { log: () => {} } as unknown as Logger;
   const random = { uint32: () => 0, fork: () => random };
   const rejectReason = remote ? () => undefined : undefined;
-  const calls = new ServerCalls({ client, servers, clock, random, logger, holdTimeout: () => 7 * second, rejectReason });
+  const calls = new ServerCalls({
+    client,
+    servers,
+    monitor: noServerMonitor,
+    clock,
+    random,
+    logger,
+    holdTimeout: () => 7 * second,
+    rejectReason,
+  });
   const send = (isRead: boolean) =>
     calls
       .call({ method: "KVS.Get", args: {}, isRead, timeout: 60 * second }, () => `answered by ${called.at(-1)}`)
@@ -69,6 +79,7 @@ describe("ServerCalls logging", () => {
     const calls = new ServerCalls({
       client: { receive: () => Promise.reject(new AgentError("rejected", { message })) } as unknown as RpcClient,
       servers: { first: () => ({ name: "s1", address: { host: "s1", port: 8300 } }) } as unknown as ServerList,
+      monitor: noServerMonitor,
       clock: new VirtualClock(),
       random,
       logger: { log: (_level, _message, fields) => void logged.push(fields?.["error"]) } as Logger,

@@ -21,6 +21,7 @@ import { constantRandom, settle, VirtualClock } from "../../../support/virtual-c
 import { anyCommand, anyGatewayCommand, register } from "../../catalog/random-commands.ts";
 import { parseEntry } from "../../../../core/connect/entry-rules.ts";
 import { CacheBudget } from "../../../../core/types/cache-budget.ts";
+import { noLag } from "../../../support/current-server.ts";
 
 type Query = Partial<QueryOf<"checkedInstances">>;
 type Result = CachedResult<{ readonly instances: readonly CheckServiceNode[] }>;
@@ -38,7 +39,9 @@ function clientWith({ limits, cacheBudget, error, meanwhile, hasLeader = true }:
   const meta = (index: number) => ({ index, knownLeader: true, lastContact: 7 });
   const store = { fresh: async () => {}, meta, hasLeader: () => hasLeader };
   const aclStore = { readShared: () => assert.fail("without ACLs, nothing is hidden") };
-  const handlers = new Map(subscribeHandlers({ clock, acl: disabledAclApi, catalog, store, aclStore, datacenter: "dc1" }));
+  const handlers = new Map(
+    subscribeHandlers({ clock, acl: disabledAclApi, catalog, store, lag: noLag, aclStore, datacenter: "dc1" }),
+  );
   const avoided: string[] = [];
   const sent = { calls: [] as string[], bytes: 0, streams: 0 };
   const overWire = (body: Encodable) => {

@@ -16,6 +16,7 @@ function createClient() {
     logger: recordingLogger([]),
     clusterSize: () => 4,
     ping: async () => true,
+    isCurrent: async () => true,
     async leaderOf({ name }) {
       cluster.asked.push(name);
       if (name === cluster.hangs) await new Promise(() => {});

@@ -18,6 +18,7 @@ import { fc } from "../../../support/property.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
+import { noLag } from "../../../support/current-server.ts";
 
 const barrier = { kind: "barrier" } as const;
 
@@ -49,6 +50,7 @@ class Follower {
       isLeader: () => this.leader === "self",
       leaseValid: () => false,
       isSoleVoter: () => false,
+      electionTimeLeft: () => 0,
       propose: () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" })),
       leader: () => this.leader,
       lastContact: () => (this.leader === undefined ? Number.POSITIVE_INFINITY : 12.5),
@@ -73,6 +75,7 @@ class Follower {
       clock,
       queryCache,
       raft: raft as unknown as ServerStoreOptions["raft"],
+      lag: { isBehind: false, lastContact: raft.lastContact },
       sessions: { renew: () => assert.fail("it does not lead") },
       datacenters: {
         store: (datacenter) => {
@@ -433,6 +436,8 @@ describe("a follower whose leader is deposed", () => {
 
   it("a follower returns a deposed leader's result for a forwarded write", async () => {
     const follower = new Follower();
+    follower.responses = [10];
+    await follower.store.fresh("default");
     let respond: (result: unknown) => void = () => {};
     follower.responses = [new Promise((resolve) => (respond = resolve))];
     const write = follower.store.write(barrier);
@@ -487,6 +492,7 @@ describe("a leader whose disk is behind those of its followers", () => {
         clock: follower.clock,
         queryCache: {} as ServerStoreOptions["queryCache"],
         raft: raft as unknown as ServerStoreOptions["raft"],
+        lag: noLag,
         sessions: { renew: () => assert.fail("not asked") },
         datacenters: { store: () => follower.dc2 },
         currentConfig,

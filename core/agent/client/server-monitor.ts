@@ -1,0 +1,155 @@
+/**
+ * Keeps reads from waiting at a server that is behind or silent. While reads wait, their servers
+ * are asked every three seconds how old their state is.
+ *
+ *   it is current                      nothing happens
+ *   another server is better           the reads move there, and so do later calls
+ *   none was current for a long time   the reads that need a leader fail
+ *
+ * A server also ends blocking queries by itself (server/lag.ts), but that does not reach an agent
+ * that is cut off from it. The holder of a lock must get its error before the lock-delay ends.
+ */
+import { behindAfter } from "../../api/store.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import { abortWith, CancelSource } from "../../time/cancel-source.ts";
+import type { Cancel } from "../../types/cancel.ts";
+import type { Millis } from "../../types/ids.ts";
+import type { KnownServer, ServerList } from "./server-list.ts";
+
+const checkInterval: Millis = 3000;
+/** Besides the servers of waiting reads, so many are asked. Gossip can invent thousands. */
+const candidatesMax = 7;
+
+export interface ServerMonitorOptions {
+  readonly clock: Clock;
+  readonly servers: Pick<ServerList, "all" | "sortBy">;
+  /** Resolves with how old a server's state may be, or with undefined if it does not answer. */
+  readonly ageOf: (server: KnownServer) => Promise<Millis | undefined>;
+  readonly holdTimeout: () => Millis;
+}
+
+/** One attempt of a read at one server. */
+export interface MonitoredRead {
+  /** Aborted with the caller's `cancel`, and when the monitor ends the attempt. */
+  readonly cancel: Cancel;
+  /** Set if the monitor has ended it: another server is better, or none can answer. */
+  readonly outcome: "moved" | "failed" | undefined;
+  /** Must be called when the attempt has ended. */
+  release(): void;
+}
+
+interface ReadOptions {
+  readonly needsLeader: boolean;
+  /** The time of the first attempt. */
+  readonly begun: Millis;
+  readonly cancel: Cancel | undefined;
+}
+
+interface Read extends MonitoredRead, Omit<ReadOptions, "cancel"> {
+  readonly server: KnownServer;
+  readonly cancel: CancelSource;
+  outcome: MonitoredRead["outcome"];
+}
+
+type Ages = ReadonlyMap<KnownServer, Millis | undefined>;
+
+export class ServerMonitor {
+  readonly #options: ServerMonitorOptions;
+  readonly #reads = new Set<Read>();
+  /** When some server was last known to be current. */
+  #currentAt: Millis = 0;
+  /** True if all servers must be asked in the next check. */
+  #probesAll = false;
+  #isActive = false;
+  #isStopped = false;
+  #timer: Timer | undefined;
+
+  constructor(options: ServerMonitorOptions) {
+    this.#options = options;
+  }
+
+  add(server: KnownServer, { needsLeader, begun, cancel: parent }: ReadOptions): MonitoredRead {
+    const cancel = new CancelSource();
+    const unlink = abortWith(parent, cancel);
+    const release = (): void => {
+      this.#reads.delete(read);
+      unlink();
+    };
+    const read: Read = { server, needsLeader, begun, cancel, outcome: undefined, release };
+    this.#reads.add(read);
+    this.#activate();
+    return read;
+  }
+
+  /** Called when a stale answer was old. Such reads do not wait, but should move all the same. */
+  suspect(): void {
+    this.#probesAll = true;
+    this.#activate();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  #activate(): void {
+    if (this.#isActive) return;
+    this.#isActive = true;
+    this.#currentAt = this.#options.clock.monotonic();
+    this.#checkAfter(checkInterval);
+  }
+
+  #checkAfter(delay: Millis): void {
+    if (!this.#isStopped) this.#timer = this.#options.clock.after(Math.max(0, delay), () => void this.#check());
+  }
+
+  async #check(): Promise<void> {
+    const { clock, servers, holdTimeout } = this.#options;
+    this.#isActive = this.#reads.size > 0 || this.#probesAll;
+    if (!this.#isActive) return;
+    const begun = clock.monotonic();
+    const used = new Set([...this.#reads].map(({ server }) => server));
+    if (this.#probesAll || ![...(await this.#probe(used)).values()].every(isCurrent)) {
+      const sentAt = clock.monotonic();
+      const ages = await this.#probe(new Set([...used, ...servers.all().slice(0, candidatesMax)]));
+      this.#probesAll = this.#reads.size > 0 && ![...ages.values()].some(isCurrent);
+      servers.sortBy((server) => -rankOf(ages.get(server)));
+      this.#endReads(ages, sentAt - this.#currentAt >= 2 * holdTimeout());
+    }
+    // One check begins exactly when the reads are due to fail.
+    const [nextAt, failsAt] = [begun + checkInterval, this.#currentAt + 2 * holdTimeout()];
+    this.#checkAfter((this.#probesAll && failsAt > begun ? Math.min(nextAt, failsAt) : nextAt) - clock.monotonic());
+  }
+
+  async #probe(servers: ReadonlySet<KnownServer>): Promise<Ages> {
+    const { clock, ageOf } = this.#options;
+    const sentAt = clock.monotonic();
+    const ages = new Map(await Promise.all([...servers].map(async (server) => [server, await ageOf(server)] as const)));
+    for (const age of ages.values()) if (age !== undefined) this.#currentAt = Math.max(this.#currentAt, sentAt - age);
+    return ages;
+  }
+
+  #endReads(ages: Ages, isOutage: boolean): void {
+    const { clock, holdTimeout } = this.#options;
+    const best = Math.max(...[...ages.values()].map(rankOf));
+    const heldSince = clock.monotonic() - holdTimeout();
+    for (const read of [...this.#reads]) {
+      const hasNoServer = best === ranks.silent || (best === ranks.behind && read.needsLeader);
+      if (isOutage && hasNoServer && read.begun <= heldSince) read.outcome = "failed";
+      else if (ages.has(read.server) && rankOf(ages.get(read.server)) < best) read.outcome = "moved";
+      if (read.outcome !== undefined) read.cancel.abort();
+    }
+  }
+}
+
+const ranks = { silent: 0, behind: 1, current: 2 } as const;
+
+/** `age` is a result of {@link ServerMonitorOptions.ageOf}. */
+export function isCurrent(age: Millis | undefined): boolean {
+  return age !== undefined && age < behindAfter;
+}
+
+function rankOf(age: Millis | undefined): number {
+  if (age === undefined) return ranks.silent;
+  return isCurrent(age) ? ranks.current : ranks.behind;
+}

@@ -1,0 +1,112 @@
+/**
+ * Measures how far a server is behind the leader, whatever the cause: its disk, its link, a long
+ * snapshot install, a partition or a lost majority.
+ *
+ *   every second: a default read ──passes──► the catalog was current when the read began
+ *                                └─fails───► all who wait for a change at this server are told
+ *
+ * So a blocking query ends when a new one would fail. Raft's heartbeats cannot tell this: a
+ * follower may hear each of them, late or without the entries.
+ */
+import { behindAfter } from "../../api/store.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
+import type { Cancel } from "../../types/cancel.ts";
+import { type AgentError, hasErrorCode } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
+
+const probeInterval: Millis = 1000;
+
+/** `error` has the code `no-leader`. `isFirst` is false while the failures go on. */
+export type BehindListener = (error: AgentError, isFirst: boolean) => void;
+
+export interface LagMonitorOptions {
+  readonly clock: Clock;
+  readonly raft: Pick<RaftNode, "isLeader" | "leader" | "lastContact">;
+  /** Resolves when the catalog has all that was committed before the call. */
+  readonly probe: (cancel: Cancel) => Promise<void>;
+}
+
+export class LagMonitor {
+  readonly #options: LagMonitorOptions;
+  readonly #listeners = new Set<BehindListener>();
+  readonly #stopping = new CancelSource();
+  /** When the catalog was last known to be current. Undefined while this server leads. */
+  #currentAt: Millis | undefined;
+  #isProbing = false;
+  #hasFailed = false;
+  #timer: Timer | undefined;
+
+  constructor(options: LagMonitorOptions) {
+    this.#options = options;
+  }
+
+  /** True if the catalog was last known to be current {@link behindAfter} ago or earlier. */
+  get isBehind(): boolean {
+    return this.#age() >= behindAfter;
+  }
+
+  /** True if the last probe has failed although there is a leader, which is a better server. */
+  get isBehindLeader(): boolean {
+    return this.#hasFailed && this.#options.raft.leader() !== undefined;
+  }
+
+  /** The `LastContact` of responses and statistics: how old this server's state may be. */
+  lastContact(): Millis {
+    return Math.max(this.#options.raft.lastContact(), this.isBehind ? this.#age() : 0);
+  }
+
+  /** Calls `listener` after each failed probe. Returns a function that removes it. */
+  watch(listener: BehindListener): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /**
+   * Called at the start, and when another server leads, or none. A leader needs no probes, because
+   * it steps down if it hears no majority or its disk hangs.
+   */
+  onLeader(): void {
+    const { clock, raft } = this.#options;
+    this.#timer?.cancel();
+    if (raft.isLeader()) {
+      this.#currentAt = undefined;
+      this.#hasFailed = false;
+      return;
+    }
+    this.#currentAt ??= clock.monotonic();
+    if (!this.#isProbing && !this.#stopping.aborted) void this.#probe();
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+    this.#timer?.cancel();
+  }
+
+  #age(): Millis {
+    return this.#currentAt === undefined ? 0 : this.#options.clock.monotonic() - this.#currentAt;
+  }
+
+  async #probe(): Promise<void> {
+    const { clock, raft, probe } = this.#options;
+    const begun = clock.monotonic();
+    this.#isProbing = true;
+    try {
+      await probe(this.#stopping);
+      this.#hasFailed = false;
+      if (this.#currentAt !== undefined) this.#currentAt = begun;
+    } catch (error) {
+      if (hasErrorCode(error, "no-leader") && !raft.isLeader()) this.#onFailure(error as AgentError);
+    }
+    this.#isProbing = false;
+    if (this.#stopping.aborted || raft.isLeader()) return;
+    this.#timer = clock.after(Math.max(0, begun + probeInterval - clock.monotonic()), () => void this.#probe());
+  }
+
+  #onFailure(error: AgentError): void {
+    const isFirst = !this.#hasFailed;
+    this.#hasFailed = true;
+    for (const listener of [...this.#listeners]) listener(error, isFirst);
+  }
+}

@@ -1,0 +1,10 @@
+/** Monitors for tests of single components, in which no server ever falls behind. */
+import type { ServerCallsOptions } from "../../core/agent/client/calls.ts";
+import { CancelSource } from "../../core/time/cancel-source.ts";
+
+export const noLag = { isBehind: false, lastContact: () => 0, watch: () => () => {} };
+
+export const noServerMonitor: ServerCallsOptions["monitor"] = {
+  add: (_server, { cancel = new CancelSource() }) => ({ cancel, outcome: undefined, release() {} }),
+  suspect() {},
+};
