@@ -34,6 +34,7 @@ export interface AutopilotServerHealth {
   readonly StableSince: string;
   readonly Name?: string;
   readonly WriteFailure?: string;
+  readonly Disk?: Readonly<Record<"TotalBytes" | "FreeBytes" | "NeededBytes", number>>;
 }
 
 /** The answer of /v1/operator/autopilot/health. */
@@ -60,6 +61,7 @@ export interface ClusterHealth {
   readonly servers: readonly PeerWithHealth[];
   readonly leader: PeerWithHealth | undefined;
   readonly voters: number;
+  /** The voters that run, also those that are unhealthy. */
   readonly votersAlive: number;
   readonly quorum: number;
   /** The number of further voters that may fail. Undefined if it is unknown. */
@@ -104,7 +106,7 @@ export function clusterHealth({ peers, autopilot, members = [] }: ClusterHealthI
     if (servers.some(isImpaired)) return "degraded";
     return tolerance === undefined ? "unknown" : "healthy";
   };
-  const votersAlive = voters.filter(({ state }) => state === "alive").length;
+  const votersAlive = voters.filter(({ state }) => state === "alive" || state === "unhealthy").length;
   return { state: stateOf(), servers, leader, voters: voters.length, votersAlive, quorum, tolerance, removed };
 }
 

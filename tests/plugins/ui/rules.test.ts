@@ -126,6 +126,8 @@ describe("the health of the cluster", () => {
   it("clusterHealth is atRisk for a single server with bootstrap_expect 3", () =>
     assert.equal(judge("L", 0, "3").state, "atRisk"));
 
+  it("clusterHealth counts a server that runs but is unhealthy as alive", () => assert.equal(judge("Lau", 0).votersAlive, 3));
+
   it("clusterHealth is unknown until the Raft peers are loaded", () =>
     assert.equal(clusterHealth({ peers: undefined }).state, "unknown"));
 
