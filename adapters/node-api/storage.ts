@@ -22,6 +22,7 @@ import { SnapshotFiles } from "../shared/snapshot-files.ts";
 import { segmentPattern } from "../shared/wal-log.ts";
 import { NodeDirectory } from "./directory.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
+import { diskSpaceMeter } from "./disk-space.ts";
 import {
   type FileSystem,
   writeGatedFileSystem,
@@ -86,6 +87,7 @@ export async function openStorage(options: OpenStorageOptions): Promise<Storage>
       raft,
       snapshots,
       files,
+      measureSpace: diskSpaceMeter({ root, log: join(root, "raft", "wal"), snapshots: join(root, "raft", "snapshots") }),
       close: async () => {
         try {
           await raft.close();

@@ -140,8 +140,14 @@ export class SnapshotFiles implements SnapshotStore {
     const { index, term, configuration, configurationIndex } = head;
     const meta: SnapshotMeta = { id: name, index, term, configuration: configuration.slice(), configurationIndex, size };
     this.#checked.set(name, meta);
-    await this.#removeOld();
+    await this.#removeFrom((names) => names.slice(snapshotsKept));
     return meta;
+  }
+
+  async removeOlder(): Promise<void> {
+    // The newest file may be corrupt, and the one before it is then the only good one.
+    const latest = await this.latest().catch(() => undefined);
+    if (latest !== undefined) await this.#removeFrom((names) => names.slice(names.indexOf(latest.id) + 1 || names.length));
   }
 
   async #check(name: string): Promise<SnapshotMeta> {
@@ -167,10 +173,10 @@ export class SnapshotFiles implements SnapshotStore {
     }
   }
 
-  async #removeOld(): Promise<void> {
+  async #removeFrom(choose: (newestFirst: readonly string[]) => readonly string[]): Promise<void> {
     // Snapshots that cannot be removed only take up space. The next save tries again.
     const names = await this.#names().catch(() => []);
-    for (const name of names.slice(snapshotsKept)) {
+    for (const name of choose(names)) {
       this.#checked.delete(name);
       await this.#options.directory.remove(name).catch(() => undefined);
     }

@@ -13,8 +13,9 @@ export interface SnapshotApi {
   /**
    * Replaces the state of all servers, through the log. Verifies the whole file before it changes
    * anything. Rejects with `rejected` and Consul's text if the file is corrupt or comes from
-   * another program, with `rate-limited` if another restore is running, with `no-leader`, and with
-   * `no-datacenter`. After a rejection the state is unchanged.
+   * another program, with `rate-limited` if another restore is running, with `no-leader`, with
+   * `no-datacenter`, and with `insufficient-memory` or `insufficient-storage` if it does not fit.
+   * After a rejection the state is unchanged.
    */
   restore(file: Bytes, options?: RestoreOptions): Promise<void>;
 }

@@ -1,6 +1,7 @@
 /** Autopilot: how the leader manages the servers of its cluster. */
 import type { AutopilotRecord, AutopilotSettings } from "../catalog/model/records.ts";
 import type { Member } from "./cluster.ts";
+import type { DiskSpace } from "../ports/storage.ts";
 import type { EpochMillis, LogIndex, Millis, Term } from "../types/ids.ts";
 import type { ReadOptions, WriteOptions } from "./store.ts";
 
@@ -28,6 +29,12 @@ export interface ClusterHealth {
   readonly servers: readonly ServerHealth[] | undefined;
 }
 
+/** The disk of a server. */
+export interface ServerDisk extends DiskSpace {
+  /** The free space that the server needs for its log and snapshots before the state may grow. */
+  readonly neededBytes: number;
+}
+
 export interface ServerHealth {
   readonly id: string;
   /** "" if gossip does not know the server. */
@@ -46,6 +53,8 @@ export interface ServerHealth {
   readonly readReplica?: true;
   /** Why the server cannot write to its disk, which makes it unhealthy. Absent if it can. */
   readonly writeFailure?: string;
+  /** Absent if the server does not report its disk. Little space does not make it unhealthy. */
+  readonly disk?: ServerDisk;
   /**
    * The time at which `healthy` last changed. Undefined if the leader has not heard from the
    * server.

@@ -179,7 +179,12 @@ export class Archiver {
 
   async #replay(id: string, archive: ArchiveSource, verified: VerifiedArchive, onlyIfNew: boolean): Promise<void> {
     const condition = onlyIfNew ? { onlyIfNew } : {};
-    await this.#write({ kind: "restoreBegin", id, ...condition });
+    const begin = (bytes: number): Promise<void> => this.#write({ kind: "restoreBegin", id, bytes, ...condition });
+    await begin(verified.meta.size).catch(async (error: unknown) => {
+      if (!(error instanceof AgentError) || error.code !== "insufficient-storage") throw error;
+      // The archive has Consul's format, which may be several times as large as the catalog's.
+      await begin(await readAsCatalogSnapshot(this.#options.crypto, archive, verified, lengthOf));
+    });
     try {
       // The archive was not kept after it was verified, so it is read and its hashes are checked
       // again.
@@ -231,6 +236,12 @@ export class Archiver {
       this.#options.logger.log("warn", "failed to discard an unfinished restore", { error: messageOf(error) }),
     );
   }
+}
+
+async function lengthOf(content: AsyncIterable<Bytes>): Promise<number> {
+  let length = 0;
+  for await (const piece of content) length += piece.length;
+  return length;
 }
 
 export class LocalSnapshotApi implements SnapshotApi {

@@ -55,7 +55,14 @@ import { nextPreparatoryCommands } from "./apply/split.ts";
 import { PreconditionRecorder, preconditionsHold } from "./apply/preconditions.ts";
 import { createSession, endSession } from "./apply/sessions.ts";
 import { PendingRestore } from "./snapshot/restore.ts";
-import { type CatalogSnapshot, SnapshotReader, stateHash, takeSnapshot } from "./snapshot/snapshot.ts";
+import {
+  type CatalogSnapshot,
+  estimateKeyBytes,
+  estimateSnapshotBytes,
+  SnapshotReader,
+  stateHash,
+  takeSnapshot,
+} from "./snapshot/snapshot.ts";
 import { caseInsensitiveKey } from "./tables/table.ts";
 import { Tables } from "./tables/tables.ts";
 import { runTxn, TreeReadBudget } from "./apply/txn.ts";
@@ -229,6 +236,16 @@ export class Catalog {
     const rows = nodes.size + services.size + checks.size + sessions.size;
     const indexes = rows * indexBytesOfRow + (kv.size + kv.tombstoneCount) * indexBytesOfKey + kv.nameLength;
     return { indexes, values: kv.valueBytes + kv.nameLength };
+  }
+
+  /** A rough size of a server's snapshot, with the restore that is under way. */
+  get estimatedSnapshotBytes(): number {
+    return estimateSnapshotBytes(this.#tables) + (this.#restoring?.length ?? 0);
+  }
+
+  /** A rough size of the records that locks consist of. */
+  get keyAndSessionBytes(): number {
+    return estimateKeyBytes(this.#tables) + this.#tables.sessions.bytes;
   }
 
   /** Whether a command would add a record or make one larger. */

@@ -8,6 +8,7 @@ import type { Encodable, Value } from "../codec/msgpack.ts";
 import type { AutopilotApi, ClusterHealth, ServerHealth } from "../api/autopilot.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./dispatch/method.ts";
+import { decodeDiskField, encodeDiskField } from "./status.ts";
 import { decodeQueryOptions, requestDatacenter } from "./wire/query-options.ts";
 import { encodeTime, durationFieldAsMillis, nanoseconds, structsField, timeField } from "./wire/values.ts";
 
@@ -100,6 +101,7 @@ export function encodeClusterHealth({ healthy, failureTolerance, servers }: Clus
 function encodeServerHealth(health: ServerHealth): Encodable {
   return {
     Address: health.address,
+    ...encodeDiskField(health.disk),
     Healthy: health.healthy,
     ID: health.id,
     LastContact: nanoseconds(health.lastContact),
@@ -141,6 +143,7 @@ function decodeServerHealth(fields: Fields): ServerHealth {
     voter: fields.flag("Voter"),
     ...(fields.flag("ReadReplica") && { readReplica: true }),
     ...(fields.text("WriteFailure") && { writeFailure: fields.text("WriteFailure") }),
+    ...decodeDiskField(fields),
     stableSince: timeField(fields, "StableSince"),
   };
 }

@@ -1,13 +1,14 @@
 /**
  * Status.…: questions about the servers themselves. Any server can answer them without a leader.
  */
+import type { ServerDisk } from "../api/autopilot.ts";
 import type { ClusterApi } from "../api/cluster.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { Malformed } from "../codec/msgpack.ts";
 import { formatDuration, parseDuration } from "../go/duration.ts";
 import type { LogIndex, Millis, Term } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall } from "./dispatch/method.ts";
-import { decodeTextList } from "./wire/values.ts";
+import { decodeTextList, optionalStructField } from "./wire/values.ts";
 
 /** The state of a server's log. */
 export interface RaftStats {
@@ -20,6 +21,8 @@ export interface RaftStats {
   readonly lastIndex: LogIndex;
   /** Why the server cannot write to its disk. Absent if it can. Consul does not send it. */
   readonly writeFailure?: string;
+  /** Absent if the server cannot tell. Consul does not send it. */
+  readonly disk?: ServerDisk;
 }
 
 export interface StatusHandlerContext {
@@ -44,8 +47,9 @@ export function statusHandlers({ cluster, raftStats, pingError }: StatusHandlerC
     [
       "Status.RaftStats",
       async () => {
-        const { lastContact, lastIndex, lastTerm, writeFailure } = raftStats();
+        const { lastContact, lastIndex, lastTerm, writeFailure, disk } = raftStats();
         return {
+          ...encodeDiskField(disk),
           LastContact: encodeContact(lastContact),
           LastIndex: lastIndex,
           LastTerm: lastTerm,
@@ -67,12 +71,42 @@ export const raftStatsCall: Call<RaftStats> = readCall("Status.RaftStats", {}, (
   const lastContact = decodeContact(fields.text("LastContact"));
   const writeFailure = fields.text("WriteFailure");
   return {
+    ...decodeDiskField(fields),
     lastContact,
     lastIndex: fields.unsigned("LastIndex"),
     lastTerm: fields.unsigned("LastTerm"),
     ...(writeFailure && { writeFailure }),
   };
 });
+
+/** Returns the field `Disk`, or no field. */
+export function encodeDiskField(disk: ServerDisk | undefined): { readonly Disk?: Readonly<Record<string, number>> } {
+  if (disk === undefined) return {};
+  return {
+    Disk: {
+      FreeBytes: disk.freeBytes,
+      NeededBytes: disk.neededBytes,
+      ReclaimableBytes: disk.reclaimableBytes,
+      TotalBytes: disk.totalBytes,
+      UsedBytes: disk.usedBytes,
+    },
+  };
+}
+
+/** Throws `Malformed`. */
+export function decodeDiskField(fields: Fields): { readonly disk?: ServerDisk } {
+  const disk = optionalStructField(fields, "Disk");
+  if (disk === undefined) return {};
+  return {
+    disk: {
+      freeBytes: disk.unsigned("FreeBytes"),
+      neededBytes: disk.unsigned("NeededBytes"),
+      reclaimableBytes: disk.unsigned("ReclaimableBytes"),
+      totalBytes: disk.unsigned("TotalBytes"),
+      usedBytes: disk.unsigned("UsedBytes"),
+    },
+  };
+}
 
 /** Consul writes "0" for the leader, and "never" for a server that never heard from one. */
 function encodeContact(lastContact: Millis): string {

@@ -114,6 +114,7 @@ const codes: ReadonlySet<string> = new Set<ErrorCode>([
   "rate-limited",
   "not-supported",
   "insufficient-memory",
+  "insufficient-storage",
   "no-leader",
   "leadership-lost",
   "unknown-method",

@@ -95,6 +95,19 @@ export interface SnapshotStore {
    * no trace.
    */
   save(meta: Omit<SnapshotMeta, "size" | "id">, content: AsyncIterable<Bytes>): Promise<SnapshotMeta>;
+  /** Removes the snapshots before the one that `latest` returns, if it can. Never rejects. */
+  removeOlder?(): Promise<void>;
+}
+
+/** The file system that holds the log and the snapshots. */
+export interface DiskSpace {
+  readonly totalBytes: number;
+  /** The space that this process may still use. */
+  readonly freeBytes: number;
+  /** The size of the log and of all snapshots, unfinished ones included. */
+  readonly usedBytes: number;
+  /** The part of `usedBytes` that snapshots other than the newest complete one take. */
+  readonly reclaimableBytes: number;
 }
 
 /** Small files below the data directory. Names are relative paths with `/` and without `..`. */
@@ -126,5 +139,10 @@ export interface Storage {
   readonly raft: RaftStore;
   readonly snapshots: SnapshotStore;
   readonly files: FileStore;
+  /**
+   * Absent, or resolves with undefined, if the space is not known. May reject, and never settles on
+   * a disk that hangs. Not called again before it has settled.
+   */
+  readonly measureSpace?: (() => Promise<DiskSpace | undefined>) | undefined;
   close(): Promise<void>;
 }

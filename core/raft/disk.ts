@@ -38,7 +38,7 @@ export interface TakenWrite {
   readonly ticket: WriteTicket;
 }
 
-export function takeWrite(raft: RaftState, now: Millis): TakenWrite | undefined {
+export function takeWrite(raft: RaftState, now: Millis, bytesMax: number): TakenWrite | undefined {
   assert(raft.inFlight === undefined, "one write in flight");
   const { log, lacksSnapshot, written: after } = raft;
   const truncateFrom = lacksSnapshot ? undefined : raft.truncateFrom;
@@ -48,7 +48,7 @@ export function takeWrite(raft: RaftState, now: Millis): TakenWrite | undefined 
   const entries =
     raft.written === log.last || lacksSnapshot
       ? []
-      : log.slice(raft.written, log.last, Number.POSITIVE_INFINITY, raft.limits.writeBytesMax);
+      : log.slice(raft.written, log.last, Number.POSITIVE_INFINITY, Math.min(bytesMax, raft.limits.writeBytesMax));
   raft.written += entries.length;
   raft.hardStateWritten = raft.hardStateVersion;
   if (!lacksSnapshot) {

@@ -39,6 +39,7 @@ import { RaftMachine, type RaftMachineOptions } from "./raft.ts";
 import type { StoredState, RecoveryRecord } from "./recovery.ts";
 import { PendingRequests, waitMax } from "./requests.ts";
 import { captureFsmSnapshot, type SendingLeader, type SnapshottableFsm, SnapshotTransfer } from "./snapshot-transfer.ts";
+import { isSnapshotDueOnSmallDisk, type SmallDisk, uncoveredBytesOf } from "./snapshots.ts";
 import { addressOf, type RaftStatus, statusOf } from "./status.ts";
 import type { AppliedProposal } from "./waiters.ts";
 import { WriteFailureBackoff } from "./write-failures.ts";
@@ -104,6 +105,8 @@ export interface RaftDriverOptions {
    * only grows.
    */
   readonly content?: SnapshottableFsm;
+  /** The limits that the disk sets now, if any. */
+  readonly smallDisk?: () => SmallDisk | undefined;
 }
 
 /**
@@ -163,6 +166,8 @@ export class RaftDriver {
   /** The machine asked for a snapshot that could not be started yet. */
   #snapshotDue = false;
   #snapshotAgain: Timer | undefined;
+  /** The size of the log when a snapshot failed, until the pause after that has ended. */
+  #snapshotFailedAt: number | undefined;
   #isRenewingLease = false;
   readonly #step = (input: RaftInput): void => this.#machine.step(this.#clock.monotonic(), input);
 
@@ -367,12 +372,20 @@ export class RaftDriver {
    * after the next entries are applied.
    */
   #takeDueSnapshot(): void {
-    const { content } = this.#options;
-    if (!this.#snapshotDue || content === undefined || content.midway?.() === true) return;
+    const { content, smallDisk } = this.#options;
+    const disk = smallDisk?.();
+    const isDue =
+      this.#snapshotDue || (disk !== undefined && isSnapshotDueOnSmallDisk(this.#machine, disk, this.#snapshotFailedAt));
+    if (!isDue || content === undefined || content.midway?.() === true) return;
     // It would take the room that the log is waiting for.
-    if (this.#machine.cannotWrite || !this.#machine.maySaveSnapshot) return;
+    if (this.#machine.cannotWrite || !this.#machine.maySaveSnapshot || disk?.hasRoomForSnapshot === false) return;
     this.#snapshotDue = false;
     void this.takeSnapshot().catch(() => undefined); // has logged it
+  }
+
+  /** Call this when the result of `smallDisk` may have changed, although nothing was applied. */
+  onDiskMeasured(): void {
+    if (this.#running && !this.#replacing) this.#takeDueSnapshot();
   }
 
   /**
@@ -468,13 +481,17 @@ export class RaftDriver {
   /** The disk lane. One write is in flight; whatever arrives meanwhile goes into the next one. */
   #write(): void {
     const begun = this.#clock.monotonic();
-    const next = this.#machine.takeWrite(begun);
+    const share = this.#options.smallDisk?.()?.logShareBytes ?? Number.POSITIVE_INFINITY;
+    const next = this.#machine.takeWrite(begun, share / 2);
     if (next === undefined) return;
     const { store } = this.#options;
     const { write, compactTo, ticket } = next;
     this.#lastWriteEntries = write.entries.length;
     const onProgress = (): void => this.feed({ kind: "writing", ticket });
-    const written = store.write(write, onProgress);
+    const append = (): Promise<void> => store.write(write, onProgress);
+    // The write is in flight while it waits, so a snapshot that hangs counts as a disk that hangs.
+    const mustWait = write.entries.length > 0 && uncoveredBytesOf(this.#machine) >= 2 * share;
+    const written = mustWait && this.#saving !== undefined ? this.#saving.then(append, append) : append();
     const compact = (index: LogIndex): Promise<void> => {
       onProgress();
       return store.compact(index, onProgress);
@@ -574,15 +591,24 @@ export class RaftDriver {
       const savedAt = this.#clock.monotonic();
       this.#metrics.onSnapshotTaken(started, capturedAt, savedAt);
       logger.log("info", "snapshot complete up to", { index: meta.index });
-      this.feed({ kind: "snapshotTaken", index: meta.index, size: meta.size });
+      this.#snapshotFailedAt = undefined;
+      const keptBytesMax = this.#options.smallDisk?.()?.logShareBytes;
+      this.feed({ kind: "snapshotTaken", index: meta.index, size: meta.size, keptBytesMax });
       return meta;
     } catch (error) {
       if (isRetry) throw error;
       logger.log("error", "failed to take snapshot", { error: messageOf(error) });
-      if (this.#running) this.#snapshotAgain = this.#clock.after(snapshotRetry, () => this.feed({ kind: "snapshotFailed" }));
+      this.#snapshotFailedAt = uncoveredBytesOf(this.#machine);
+      this.#snapshotAgain?.cancel();
+      if (this.#running) this.#snapshotAgain = this.#clock.after(snapshotRetry, this.#onSnapshotAgain);
       throw error;
     }
   }
+
+  readonly #onSnapshotAgain = (): void => {
+    this.#snapshotFailedAt = undefined;
+    this.feed({ kind: "snapshotFailed" });
+  };
 
   /**
    * Replaces the state machine by a leader's snapshot. `saved` is undefined if that is not on the

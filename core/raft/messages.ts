@@ -250,6 +250,8 @@ export type RaftInput =
       readonly index: LogIndex;
       /** In bytes; 0 when left out. */
       readonly size?: number;
+      /** The most room on the disk for the entries that the snapshot covers, whoever needs them. */
+      readonly keptBytesMax?: number | undefined;
     }
   /** This server could not save its own state. The machine will ask again. */
   | { readonly kind: "snapshotFailed" }

@@ -221,7 +221,7 @@ export class RaftMachine implements Machine<RaftInput> {
         onSnapshotSent(raft, input);
         break;
       case "snapshotTaken":
-        onSnapshotTaken(raft, input.index, input.size ?? 0);
+        onSnapshotTaken(raft, input.index, input.size ?? 0, input.keptBytesMax);
         break;
       case "snapshotFailed":
         onSnapshotFailed(raft);
@@ -265,8 +265,8 @@ export class RaftMachine implements Machine<RaftInput> {
    * Disk lane: call this when the disk is idle. Returns everything since the last call as one
    * write, which `written` must confirm.
    */
-  takeWrite(now: Millis): TakenWrite | undefined {
-    return takeWrite(this.#raft, now);
+  takeWrite(now: Millis, bytesMax = Number.POSITIVE_INFINITY): TakenWrite | undefined {
+    return takeWrite(this.#raft, now, bytesMax);
   }
 
   /**
@@ -312,6 +312,14 @@ export class RaftMachine implements Machine<RaftInput> {
   get logBytes(): number {
     const { log } = this.#raft;
     return log.bytesBetween(log.purged, log.last, Number.POSITIVE_INFINITY);
+  }
+  /** The size of the applied entries that no snapshot covers. */
+  get appliedBytes(): number {
+    return this.#raft.appliedBytes;
+  }
+  /** The size of the newest snapshot. */
+  get snapshotBytes(): number {
+    return this.#raft.snapshotBytes;
   }
   get lastTerm(): Term {
     return this.#raft.log.lastTerm;

@@ -89,7 +89,7 @@ export function requestSnapshot(raft: RaftState): void {
  * This server's own snapshot up to `index` is durable. Purges entries that are far enough behind
  * it.
  */
-export function onSnapshotTaken(raft: RaftState, index: LogIndex, size: number): void {
+export function onSnapshotTaken(raft: RaftState, index: LogIndex, size: number, keptBytesMax?: number): void {
   const { log } = raft;
   raft.snapshotBytes = size;
   raft.snapshotRequested = false;
@@ -99,7 +99,7 @@ export function onSnapshotTaken(raft: RaftState, index: LogIndex, size: number):
   if (index <= log.snapshot) return; // a newer snapshot from a leader was installed meanwhile
   log.snapshotTo(index);
   raft.appliedBytes = log.bytesBetween(index, log.applied, Number.POSITIVE_INFINITY);
-  purge(raft);
+  purge(raft, keptBytesMax);
 }
 
 /** The driver could not save a snapshot. It will be asked again. */
@@ -107,18 +107,25 @@ export function onSnapshotFailed(raft: RaftState): void {
   raft.snapshotRequested = false;
 }
 
-function purge(raft: RaftState): void {
+function purge(raft: RaftState, keptBytesMax: number | undefined): void {
   const { log, limits } = raft;
-  let target = Math.max(log.snapshot - limits.trailingEntries, log.purged);
-  while (target < log.snapshot && log.bytesBetween(target, log.snapshot, limits.trailingBytesMax) >= limits.trailingBytesMax) {
-    target = Math.ceil((target + log.snapshot) / 2);
-  }
+  let target = trailingFrom(raft, limits.trailingEntries, limits.trailingBytesMax);
   for (const progress of raft.leadership?.progress.values() ?? []) target = Math.min(target, neededBy(raft, progress));
+  if (keptBytesMax !== undefined)
+    target = Math.max(target, trailingFrom(raft, Math.floor(keptBytesMax / 2 / entryOverheadBytes), keptBytesMax / 2));
   target = Math.min(target, raft.written);
   if (target <= log.purged) return;
   log.purge(target);
   raft.membership.compacted(log.purged);
   raft.compactTo = log.purged;
+}
+
+/** The index after which the entries up to the snapshot are within both limits. */
+function trailingFrom({ log }: RaftState, entriesMax: number, bytesMax: number): LogIndex {
+  let from = Math.max(log.snapshot - entriesMax, log.purged);
+  while (from < log.snapshot && log.bytesBetween(from, log.snapshot, bytesMax) >= bytesMax)
+    from = Math.ceil((from + log.snapshot) / 2);
+  return from;
 }
 
 /**
@@ -180,4 +187,53 @@ export function onSnapshotSent(raft: RaftState, input: Extract<RaftInput, { kind
   // Do not send at once: the next answer to a heartbeat shows that the follower is there.
   progress.waiting = true;
   progress.waitingSince = raft.leadership?.round ?? 0;
+}
+
+/**
+ * On a small disk, the room for the log has five equal shares:
+ *
+ *   ├─ trailing ─┼─ applied: a snapshot is due ─┼─ applied: writes wait for it ─┼─ uncommitted ─┼─ writes ─┤
+ *
+ * The leader limits the uncommitted entries (core/agent/server/disk-budget.ts), and the driver the
+ * others.
+ */
+export const logSharesMax = 5;
+/** The most that a store adds to an entry, which is when each write has only one. */
+export const entryOverheadBytes = 96;
+/** A snapshot is renewed if it exceeds the state by this share of it, and by this many bytes. */
+const [shrunkShare, shrunkBytesMin] = [1 / 4, 512 * 1024];
+
+export interface SmallDisk {
+  readonly logShareBytes: number;
+  /** The size that a snapshot would have now. */
+  readonly stateBytes: number;
+  /** A snapshot without room would fail, and take the room of the log until then. */
+  readonly hasRoomForSnapshot: boolean;
+}
+
+/** The figures of `RaftMachine`. */
+interface LogSizes {
+  readonly appliedIndex: LogIndex;
+  readonly snapshotIndex: LogIndex;
+  readonly appliedBytes: number;
+  readonly snapshotBytes: number;
+}
+
+/** The room on the disk of the applied entries that no snapshot covers. */
+export function uncoveredBytesOf({ appliedIndex, snapshotIndex, appliedBytes }: LogSizes): number {
+  return appliedBytes + (appliedIndex - snapshotIndex) * entryOverheadBytes;
+}
+
+/**
+ * Returns true if a snapshot would free enough room. `failedAt` is {@link uncoveredBytesOf} at a
+ * recent failure, after which the log must grow by another share.
+ */
+export function isSnapshotDueOnSmallDisk(
+  machine: LogSizes,
+  { logShareBytes, stateBytes }: SmallDisk,
+  failedAt: number | undefined,
+): boolean {
+  if (uncoveredBytesOf(machine) - (failedAt ?? 0) >= logShareBytes) return true;
+  const hasShrunk = machine.snapshotBytes - stateBytes >= Math.max(shrunkBytesMin, stateBytes * shrunkShare);
+  return hasShrunk && failedAt === undefined && machine.appliedIndex > machine.snapshotIndex;
 }

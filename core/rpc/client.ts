@@ -333,6 +333,7 @@ const codes: readonly (readonly [text: string, code: ErrorCode])[] = [
   ["RPC rate limit exceeded", "rate-limited"],
   ["too many unfinished messages", "rate-limited"],
   ["Insufficient memory on the leader", "insufficient-memory"],
+  ["Insufficient disk space on the servers", "insufficient-storage"],
   ["Query not found", "not-found"],
   ["No join code has this ID", "not-found"],
   ["rpc: can't find", "unknown-method"],

@@ -17,6 +17,7 @@ export type ErrorCode =
   | "not-supported" //        a feature that is left out; HTTP 501
   | "unknown-method" //       the server has no such RPC method; HTTP 501
   | "insufficient-memory" //  the leader has no room for a larger state; HTTP 507
+  | "insufficient-storage" // the disks of a majority have no room for it; HTTP 507
   | "no-leader" //            "No cluster leader"; HTTP 500
   | "leadership-lost" //      a write that the next leader may or may not commit; HTTP 500
   | "no-datacenter" //        "No path to datacenter"; HTTP 500

@@ -85,6 +85,7 @@ const statusOf: Readonly<Partial<Record<ErrorCode, number>>> = {
   "not-supported": 501,
   "unknown-method": 501,
   "insufficient-memory": 507,
+  "insufficient-storage": 507,
 };
 
 /**

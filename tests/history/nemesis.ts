@@ -132,9 +132,10 @@ export class Nemesis {
 
   /** A log has some space set aside, so large writes follow until one of them is refused. */
   async #fillDisks(nodes: readonly Node[], leader: Node): Promise<Fault> {
-    for (const { disk, agent } of nodes) await disk.fill(agent.pid);
     const client = new Client(this.#options.recorder, "nemesis", leader);
     for (let count = 0; count < largeWritesMax; count++) {
+      // A server with little space frees some of its own.
+      for (const { disk, agent } of nodes) await disk.fill(agent.pid);
       const { type } = await client.invoke("write-large", null, put("kv/large", largeValue));
       if (type !== "ok") break;
     }

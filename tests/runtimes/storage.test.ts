@@ -303,6 +303,29 @@ describe("a snapshot on disk", () => {
       await again.close();
     }));
 
+  it("SnapshotStore.removeOlder() frees the older snapshot, unless the newest is corrupt", () =>
+    inTemporary(async (directory) => {
+      const storage = await openAt(directory);
+      const head = (index: number) => ({ index, term: 1, configuration: utf8("m"), configurationIndex: 1 });
+      const save = (index: number) => storage.snapshots.save(head(index), stream(new Uint8Array(index * 100_000)));
+      const sizes = async () => {
+        const { usedBytes = 0, reclaimableBytes = 0 } = (await storage.measureSpace?.()) ?? {};
+        return [usedBytes, reclaimableBytes].map((bytes) => Math.round(bytes / 100_000));
+      };
+      await save(1);
+      await save(2);
+      assert.deepEqual(await sizes(), [3, 1]);
+      await storage.snapshots.removeOlder?.();
+      assert.deepEqual(await sizes(), [2, 0]);
+      const newest = await save(3);
+      await storage.close();
+      await truncate(join(directory, "raft", "snapshots", newest.id), 10);
+      const again = await openAt(directory);
+      await again.snapshots.removeOlder?.();
+      assert.equal((await again.snapshots.latest())?.index, 2);
+      await again.close();
+    }));
+
   it("SnapshotStore.latest() rejects with snapshot-corrupt when no snapshot is intact", () =>
     inTemporary(async (directory) => {
       const storage = await openAt(directory);

@@ -83,8 +83,8 @@ export async function eventually<Result>(world: World, act: () => Promise<Result
 }
 
 /** Creates a session without checks, and returns its ID. */
-export async function createSession({ store }: Agent, node: string, ttl: string): Promise<string> {
-  const session = { id: "", name: "", node, lockDelay: 0, behavior: "release", ttl } as const;
+export async function createSession({ store }: Agent, node: string, ttl: string, id = ""): Promise<string> {
+  const session = { id, name: "", node, lockDelay: 0, behavior: "release", ttl } as const;
   const checks = { checks: undefined, nodeChecks: [], serviceChecks: undefined };
   const created = await store.write({ kind: "sessionCreate", session: { ...session, ...checks }, now: 0 });
   if (created.kind !== "session") throw new Error(`no session was created: ${JSON.stringify(created)}`);

@@ -1,8 +1,9 @@
 import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
-import type { Storage } from "../../core/ports/storage.ts";
+import type { DiskSpace, Storage } from "../../core/ports/storage.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { WalRaftStore } from "../../adapters/shared/raft-store.ts";
+import { snapshotNamesNewestFirst } from "../../adapters/shared/snapshot-file.ts";
 import { SnapshotFiles } from "../../adapters/shared/snapshot-files.ts";
 import type { Machine } from "../../adapters/memory-network/machine.ts";
 import { type DiskPace, SimDirectory } from "./directory.ts";
@@ -14,6 +15,10 @@ export interface DiskFaults {
   /** How long a sync takes. */
   latencyMin: Millis;
   latencyMax: Millis;
+  /** How much longer a sync of a snapshot takes. */
+  snapshotLatency?: Millis;
+  /** How long it takes to measure the free space. */
+  measureLatency?: Millis;
   /** Until then no sync completes: a disk that hangs. */
   stalledUntil: Millis;
   /** Per mille of syncs that take {@link stallMin} to {@link stallMax}. */
@@ -47,6 +52,10 @@ export class SimDisk {
   readonly log: SimFiles;
   readonly snapshots: SimFiles;
   readonly files: SimFiles;
+  /** In bytes. Only a disk that has a size when it is opened reports its space. */
+  size = Number.POSITIVE_INFINITY;
+  /** The bytes that another program takes. */
+  foreignBytes = 0;
   readonly #host: Machine;
   readonly #random: Random;
   #open = false;
@@ -57,6 +66,12 @@ export class SimDisk {
     this.log = new SimFiles(random.fork("log"));
     this.snapshots = new SimFiles(random.fork("snapshots"));
     this.files = new SimFiles(random.fork("files"));
+    for (const files of [this.log, this.snapshots, this.files]) files.freeBytes = () => this.freeBytes;
+  }
+
+  get freeBytes(): number {
+    if (this.size === Number.POSITIVE_INFINITY) return this.size;
+    return Math.max(0, this.size - this.foreignBytes - this.log.bytes - this.snapshots.bytes - this.files.bytes);
   }
 
   async open(): Promise<Storage> {
@@ -66,9 +81,8 @@ export class SimDisk {
       });
     }
     this.#open = true;
-    const pace = this.#pace();
     const directory = (name: string, files: SimFiles): SimDirectory =>
-      new SimDirectory(`${this.#host.name}/${name}`, files, pace);
+      new SimDirectory(`${this.#host.name}/${name}`, files, this.#pace(files));
     const raft = new WalRaftStore({
       directory: directory("wal", this.log),
       randomBytes: (length) => Uint8Array.from({ length }, () => this.#random.uint32() & 255),
@@ -89,6 +103,7 @@ export class SimDisk {
       raft,
       snapshots,
       files,
+      measureSpace: Number.isFinite(this.size) ? () => this.#measureSpace() : undefined,
       close: async () => {
         await raft.close();
         this.#open = false;
@@ -118,7 +133,24 @@ export class SimDisk {
     if (how === "power") for (const files of [this.log, this.snapshots, this.files]) files.powerFailure();
   }
 
-  #pace(): DiskPace {
+  #measureSpace(): Promise<DiskSpace> {
+    const [host, { log, snapshots }] = [this.#host, this];
+    return new Promise((resolve) => {
+      host.plan(this.faults.measureLatency ?? 0, () => {
+        const [newest = ""] = snapshotNamesNewestFirst(snapshots.list());
+        const reclaimableBytes = snapshots.bytes - (snapshots.find(newest)?.seen.length ?? 0);
+        const space = {
+          totalBytes: this.size,
+          freeBytes: this.freeBytes,
+          usedBytes: log.bytes + snapshots.bytes,
+          reclaimableBytes,
+        };
+        host.deliver(() => resolve(space));
+      });
+    });
+  }
+
+  #pace(files: SimFiles): DiskPace {
     const host = this.#host;
     const { bootId } = host;
     return {
@@ -130,7 +162,7 @@ export class SimDisk {
           const { errors } = this.faults;
           const fails = errors > 0 && randomBelow(this.#random, 1000) < errors;
           // The disk works on while the process is paused.
-          host.plan(this.#latency(), () => {
+          host.plan(this.#latency() + (files === this.snapshots ? (this.faults.snapshotLatency ?? 0) : 0), () => {
             if (!fails) act();
             host.deliver(fails ? () => reject(ioError()) : resolve);
           });

@@ -49,6 +49,8 @@ interface MisdirectedWrite extends Write {
 export class SimFiles {
   /** No file may grow. */
   full = false;
+  /** By how much the files may grow. */
+  freeBytes: () => number = () => Number.POSITIVE_INFINITY;
   /** Called when a new name, or a file's other name, has become durable. */
   onNamed: () => void = () => {};
   #names = new Map<string, SimFile>();
@@ -64,6 +66,10 @@ export class SimFiles {
 
   constructor(random: Random) {
     this.#random = random;
+  }
+
+  get bytes(): number {
+    return [...this.#names.values()].reduce((sum, { seen }) => sum + seen.length, 0);
   }
 
   list(): readonly string[] {
@@ -114,7 +120,7 @@ export class SimFiles {
   }
 
   write(file: SimFile, at: number, bytes: Bytes): void {
-    if (this.full && at + bytes.length > file.seen.length) throw noSpace();
+    if (at + bytes.length - file.seen.length > (this.full ? 0 : this.freeBytes())) throw noSpace();
     file.seen.write(at, bytes);
     file.unsynced.push({ at, bytes: bytes.slice() });
   }

@@ -30,10 +30,11 @@ const operationsPerKey = 80;
  */
 const responseTimeout = 4000;
 /**
- * The error of an operation that was certainly not carried out, because there was no leader. After
- * any other error it may have been.
+ * The error of an operation that was certainly not carried out, for lack of a leader or of disk
+ * space. After any other error it may have been.
  */
-export const notCarriedOut = /^(rpc error making call: )*No cluster leader(, and this server cannot write .*)?$/;
+export const notCarriedOut =
+  /^(rpc error making call: )*(No cluster leader(, and this server cannot write .*)?|Insufficient disk space .*)$/;
 
 /**
  * A generator with the seed CLUSTER_SEED or, by default, with a new one each time. The seed is

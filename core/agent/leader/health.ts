@@ -72,6 +72,7 @@ export function computeClusterHealth(view: AutopilotHealthInput): ClusterHealth 
       voter,
       ...(member?.readReplica === true && { readReplica: true }),
       ...(stats?.writeFailure && { writeFailure: stats.writeFailure }),
+      ...(stats?.disk && { disk: stats.disk }),
       // A server that does not answer keeps its time.
       stableSince:
         stats === undefined

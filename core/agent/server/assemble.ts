@@ -1,6 +1,7 @@
 /** Builds a server's components in dependency order. server.ts starts and connects them. */
 import { pauseAwareClock } from "../../ports/clock.ts";
 import { disabledAclApi } from "../../api/acl.ts";
+import type { ClusterHealth } from "../../api/autopilot.ts";
 import type { RoleOptions } from "../role.ts";
 import { Archiver, LocalSnapshotApi } from "../../archive/archive.ts";
 import { SnapshotRouter } from "../../archive/remote.ts";
@@ -25,6 +26,7 @@ import { Members } from "../members/members.ts";
 import { AutopilotOperations } from "./autopilot.ts";
 import { createServerClusterApi } from "./cluster.ts";
 import { DatacenterRouter, type DatacenterRouterOptions } from "./datacenters.ts";
+import { DiskBudget } from "./disk-budget.ts";
 import { InitialRestore } from "./initial-restore.ts";
 import { LagMonitor } from "./lag.ts";
 import { RaftNode } from "./raft/raft-node.ts";
@@ -55,15 +57,15 @@ type Leadership = ReturnType<typeof createLeadership>;
 
 export function assembleServer(options: RoleOptions, logger: Logger, network: ServerNetwork | undefined): ServerComponents {
   const consensus = createConsensus(options, logger, network);
-  const stores = createStores(options, logger, consensus);
-  const leadership = createLeadership(options, logger, consensus, stores);
+  const stores = createStores(options, logger, consensus, () => leadership.health.current);
+  const leadership: Leadership = createLeadership(options, logger, consensus, stores);
   return { ...consensus, ...stores, ...leadership, ...createApis(options, logger, consensus, stores, leadership) };
 }
 
 /** Gossip, the connections to other servers, Raft and its state machine. */
 function createConsensus(options: RoleOptions, logger: Logger, network: ServerNetwork | undefined) {
-  const { runtime, storage, tls, config, currentConfig, nodeId, createPool, onCall, cacheBudget } = options;
-  const { clock, crypto, metrics, random, memory } = runtime;
+  const { runtime, storage, tls, config, currentConfig, nodeId, createPool, onCall } = options;
+  const { clock, crypto, random } = runtime;
   const { datacenter } = config;
   const sockets = createPool !== undefined;
   const plain = sockets && runtime.streams !== undefined ? withSourceAddress(runtime.streams, config.bindAddr) : undefined;
@@ -94,6 +96,30 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
   });
   const requests = new PeerRequests(peers);
 
+  const replica = createReplica(options, logger, peers, sockets);
+  const { catalog, raft, disk } = replica;
+  const identities = new NodeIdentityGuard({ clock, nodeId, config, catalog, raft, members, peers });
+  raft.protect(identities);
+  const client = streams && network?.createRpcClient({ streams, clock });
+  const calls = new PeerCalls({ client, nodeId, config, peers, raft, disk });
+  const bootstrap = new Bootstrap({
+    clock,
+    random: random.fork("bootstrap"),
+    logger,
+    files: storage.files,
+    nodeId,
+    config,
+    members,
+    raft,
+    requests,
+  });
+  return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap };
+}
+
+/** The catalog, its Raft log, and their limits in memory and on the disk. */
+function createReplica(options: RoleOptions, logger: Logger, peers: Peers, sockets: boolean) {
+  const { runtime, storage, config, nodeId, cacheBudget } = options;
+  const { clock, metrics, memory } = runtime;
   const catalog = new Catalog();
   cacheBudget.caches.push({
     get bytes() {
@@ -106,29 +132,38 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
   // The budget limits the Raft log, and leaves that log out of its figures.
   const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, cacheBudget, logBytes: () => raft.logBytes });
   const { logBytesMax } = budget;
-  const raft: RaftNode = new RaftNode({ runtime, storage, config, nodeId, sockets, logger, peers, state, logBytesMax });
-  const identities = new NodeIdentityGuard({ clock, nodeId, config, catalog, raft, members, peers });
-  raft.protect(identities);
-  const calls = new PeerCalls({ client: streams && network?.createRpcClient({ streams, clock }), nodeId, config, peers, raft });
-  const bootstrap = new Bootstrap({
+  const disk = new DiskBudget({
+    storage,
     clock,
-    random: random.fork("bootstrap"),
     logger,
-    files: storage.files,
+    metrics,
     nodeId,
-    config,
-    members,
-    raft,
-    requests,
+    nodeName: config.nodeName,
+    catalog,
+    stateBytes: () => state.snapshotBytes,
+    pendingBytes: () => raft.pendingBytes,
+    onMeasured: () => raft.onDiskMeasured(),
   });
-  return { members, datacenters, peers, requests, catalog, storeMetrics, state, budget, raft, identities, calls, bootstrap };
+  const raft: RaftNode = new RaftNode({
+    runtime,
+    storage,
+    config,
+    nodeId,
+    sockets,
+    logger,
+    peers,
+    state,
+    logBytesMax,
+    smallDisk: () => disk.smallDisk(),
+  });
+  return { catalog, storeMetrics, state, budget, disk, raft };
 }
 
 /** Reads and writes of the catalog: `store` checks no ACLs, `aclStore` in front of it does. */
-function createStores(options: RoleOptions, logger: Logger, consensus: Consensus) {
+function createStores(options: RoleOptions, logger: Logger, consensus: Consensus, health: () => ClusterHealth) {
   const { runtime, config, currentConfig, denials, cacheBudget } = options;
   const { clock, crypto, metrics, random, alarms } = runtime;
-  const { catalog, raft, budget, requests, datacenters, storeMetrics } = consensus;
+  const { catalog, raft, budget, disk, requests, datacenters, storeMetrics } = consensus;
   const meta = (index: LogIndex) => store.meta(index);
   const queryCache = createQueryCache({ config, catalog, clock, random, meta, cacheBudget, metrics: storeMetrics });
   const lag = new LagMonitor({ clock, raft, probe: (cancel) => store.stillFresh(cancel) });
@@ -144,7 +179,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     metrics: storeMetrics,
     raft,
     lag,
-    budget,
+    budget: { admit: (command, bytes) => disk.admit(budget.admit(command, bytes), bytes, health().servers) },
     sessions,
     requests,
   });
@@ -163,7 +198,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
 function createLeadership(options: RoleOptions, logger: Logger, consensus: Consensus, { sessions, store }: Stores) {
   const { runtime, config, currentConfig, nodeId } = options;
   const { clock, crypto, metrics, alarms } = runtime;
-  const { catalog, state, raft, budget, members, identities, peers, requests, calls } = consensus;
+  const { catalog, state, raft, budget, disk, members, identities, peers, requests, calls } = consensus;
   const commonOptions = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
   const autopilot = new Autopilot({ ...commonOptions, members, peers, requests });
   const health = new ClusterHealthMonitor({ ...commonOptions, metrics, calls });
@@ -184,7 +219,7 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
     metrics,
     alarms,
     config,
-    currentConfig: () => ({ ...currentConfig(), retention: budget.limited(currentConfig().retention) }),
+    currentConfig: () => ({ ...currentConfig(), retention: disk.limited(budget.limited(currentConfig().retention)) }),
     catalog,
     raft,
     members,
@@ -222,7 +257,7 @@ function createApis(options: RoleOptions, logger: Logger, consensus: Consensus, 
     cluster,
     autopilot: autopilotOperations,
     keyring,
-    raftStats: () => ({ ...raftStatsOf(raft), lastContact: lag.lastContact() }),
+    raftStats: () => ({ ...raftStatsOf(consensus), lastContact: lag.lastContact() }),
     pingError: () => (lag.isBehindLeader ? behindLeaderError() : undefined),
     fireEvent: (name, payload) => members.fireEvent(name, requireMatchingEventName(name, payload)),
   });

@@ -11,13 +11,13 @@ import { archiveBytesMax } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Retention } from "../../catalog/model/changes.ts";
 import type { Command } from "../../catalog/model/commands.ts";
-import { truncateCheckOutputs } from "../../catalog/apply/growth.ts";
 import type { Memory, MemorySizes } from "../../ports/memory.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { memoryUsageThresholds } from "../../types/thresholds.ts";
 import type { CacheBudget } from "../../types/cache-budget.ts";
+import { BudgetLog, inMebibytes, limitRetention, withoutGrowth } from "./budget.ts";
 
 const { warning: warningShare, full: fullShare } = memoryUsageThresholds;
 /** V8 gives up before its heap is full, when collections free too little. */
@@ -39,7 +39,6 @@ const aclReserveShare = 0.1;
 /** The time between collections, in multiples of the last one's duration. */
 const [urgentSpacing, idleSpacing] = [5, 100];
 const idleSpacingMin: Millis = 2000;
-const warningInterval: Millis = 60_000;
 
 /** These can free memory, so a refusal that follows them needs a new collection. */
 function mayShrink(command: Command): boolean {
@@ -82,7 +81,7 @@ export class MemoryBudget {
   #collectionTook: Millis = 0;
   /** The last time at which the memory in use was low, or at which garbage was collected. */
   #knownAt: Millis;
-  #logged = { level: 0, at: 0 };
+  readonly #stateLog: BudgetLog;
 
   /** Throws `config-invalid`. */
   constructor(options: MemoryBudgetOptions) {
@@ -92,21 +91,19 @@ export class MemoryBudget {
     this.#budget = { heap: heap * budgetOfHeap, total: total * budgetOfTotal };
     this.#least = Math.min(this.#budget.heap, this.#budget.total);
     this.#knownAt = options.clock.monotonic();
+    this.#stateLog = new BudgetLog(options, {
+      ok: "memory is sufficient again",
+      low: `memory is over 70 % full; at 85 % a leader refuses writes that add data. ${remedy}`,
+      full: `memory is over 85 % full, so a leader refuses writes that add data. ${remedy}`,
+    });
   }
 
   get logBytesMax(): number {
     return Math.floor(this.#least * logShare);
   }
 
-  /** History keeps deleted records: if it could fill the budget, deleting would free nothing. */
   limited(retention: Retention): Retention {
-    const bytesMax = Math.floor(this.#least * pastShare);
-    const { changesBytesMax, versionsBytesMax } = retention;
-    return {
-      ...retention,
-      changesBytesMax: Math.min(changesBytesMax, bytesMax),
-      versionsBytesMax: Math.min(versionsBytesMax, bytesMax),
-    };
+    return limitRetention(retention, this.#least * pastShare);
   }
 
   /**
@@ -132,8 +129,8 @@ export class MemoryBudget {
       this.#aclGrown += growth;
       return command;
     }
-    const shortened = truncateCheckOutputs(command);
-    if (shortened !== command && !catalog.isGrownBy(shortened)) return shortened;
+    const shortened = withoutGrowth(catalog, command, "memory");
+    if (shortened !== undefined) return shortened;
     throw insufficient(this.#refuse());
   }
 
@@ -259,17 +256,9 @@ export class MemoryBudget {
   }
 
   #log(): void {
-    const { logger, clock } = this.#options;
     const { used, limit } = this.#tightest();
-    const level = [warningShare, fullShare].filter((share) => used / limit >= share).length;
-    const now = clock.monotonic();
-    if (level === this.#logged.level && (level === 0 || now - this.#logged.at < warningInterval)) return;
-    this.#logged = { level, at: now };
-    const fields = { used: inMebibytes(used), limit: inMebibytes(limit) };
-    if (level === 0) logger.log("info", "memory is sufficient again", fields);
-    else if (level === 1)
-      logger.log("warn", `memory is over 70 % full; at 85 % a leader refuses writes that add data. ${remedy}`, fields);
-    else logger.log("error", `memory is over 85 % full, so a leader refuses writes that add data. ${remedy}`, fields);
+    const state = used / limit >= fullShare ? "full" : used / limit >= warningShare ? "low" : "ok";
+    this.#stateLog.note(state, { used: inMebibytes(used), limit: inMebibytes(limit) });
   }
 }
 
@@ -279,10 +268,6 @@ function growthOf(bytes: number): number {
 
 function shareOf(used: MemorySizes, limits: MemorySizes): number {
   return Math.max(used.heap / limits.heap, used.total / limits.total);
-}
-
-function inMebibytes(bytes: number): string {
-  return `${Math.round(bytes / 2 ** 20)} MiB`;
 }
 
 /** Client agents find the code by the first words (core/rpc/client.ts). */

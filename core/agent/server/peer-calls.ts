@@ -12,6 +12,7 @@ import type { Peers } from "../../peers/peers.ts";
 import type { RpcClient } from "../../rpc/client.ts";
 import { AgentError, noLeader } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
+import type { DiskBudget } from "./disk-budget.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 
 const leaderTimeout: Millis = 5000;
@@ -23,6 +24,7 @@ export interface PeerCallsOptions {
   readonly config: Pick<AgentConfig, "datacenter">;
   readonly peers: Pick<Peers, "addressOf">;
   readonly raft: Pick<RaftNode, "leader" | "lastContact" | "lastIndex" | "lastTerm" | "diskFailure">;
+  readonly disk: Pick<DiskBudget, "report">;
 }
 
 export class PeerCalls {
@@ -37,8 +39,7 @@ export class PeerCalls {
    * answer.
    */
   async raftStats({ id }: { readonly id: NodeId }, timeout: Millis): Promise<RaftStats> {
-    const { nodeId, raft } = this.#options;
-    return id === nodeId ? raftStatsOf(raft) : this.at(id, raftStatsCall, timeout);
+    return id === this.#options.nodeId ? raftStatsOf(this.#options) : this.at(id, raftStatsCall, timeout);
   }
 
   /**
@@ -67,7 +68,8 @@ export class PeerCalls {
   }
 }
 
-export function raftStatsOf(raft: Pick<RaftNode, "lastContact" | "lastIndex" | "lastTerm" | "diskFailure">): RaftStats {
+export function raftStatsOf({ raft, disk: budget }: Pick<PeerCallsOptions, "raft" | "disk">): RaftStats {
   const { lastTerm, lastIndex, diskFailure: writeFailure } = raft;
-  return { lastContact: raft.lastContact(), lastTerm, lastIndex, ...(writeFailure && { writeFailure }) };
+  const disk = budget.report();
+  return { lastContact: raft.lastContact(), lastTerm, lastIndex, ...(writeFailure && { writeFailure }), ...(disk && { disk }) };
 }

@@ -126,6 +126,7 @@ export class Server implements Role {
       port,
       tags,
     );
+    await this.#components.disk.start();
     await raft.start(this.#report().address, {
       onLeading: (leading) => this.#onLeading(leading),
       onLeader: (leader) => this.#onLeader(leader),
@@ -244,6 +245,7 @@ export class Server implements Role {
 
   async stop(): Promise<void> {
     const { datacenters, raft, calls, peers, members } = this.#components;
+    this.#components.disk.stop();
     await datacenters.stop();
     await raft.stop();
     peers.stop();
@@ -258,6 +260,7 @@ export class Server implements Role {
     this.#emitGauges();
     this.#emitServiceGauges(this.#components.leader.leading);
     this.#components.budget.emitMetrics();
+    this.#components.disk.emitMetrics();
     this.#components.members.emitMetrics();
   }
 

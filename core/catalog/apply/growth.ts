@@ -1,6 +1,6 @@
 /**
- * Tells the commands that make the state larger from those that a cluster needs while its memory is
- * full. The answer is for the leader alone, and may be outdated when the command is applied.
+ * Tells the commands that make the state larger from those that a cluster needs while its memory or
+ * disk is full. The answer is for the leader alone, and may be outdated when a command is applied.
  */
 import { findEntry } from "./config-entries.ts";
 import { toWellFormed } from "../../go/text.ts";
@@ -63,8 +63,9 @@ export function growsState(tables: Tables, rows: RowLookup, command: Command): b
   }
 }
 
-/** Shortens the outputs of the checks in a command, so that their status fits a full memory. */
-export function truncateCheckOutputs(command: Command): Command {
+/** Shortens the outputs of the checks in a command, so that their status fits a full server. */
+export function truncateCheckOutputs(command: Command, full: "memory" | "disk"): Command {
+  const cutMark = ` ... (cut: the servers' ${full} is full)`;
   const shortened = <Check extends CheckFields>(check: Check): Check =>
     check.output.length > memoryFullCheckOutputMax
       ? { ...check, output: toWellFormed(check.output.slice(0, memoryFullCheckOutputMax - cutMark.length)) + cutMark }
@@ -73,8 +74,6 @@ export function truncateCheckOutputs(command: Command): Command {
   if (command.kind !== "txn") return command;
   return { ...command, ops: command.ops.map((op) => (op.on === "check" ? { ...op, check: shortened(op.check) } : op)) };
 }
-
-const cutMark = " ... (cut: the servers' memory is full)";
 
 function growsKey(tables: Tables, { key, value }: { readonly key: string; readonly value: Uint8Array }): boolean {
   return value.length > (tables.kv.get(key)?.value.length ?? -1);

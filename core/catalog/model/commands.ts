@@ -103,8 +103,11 @@ export interface AutopilotCommand {
  * and the restore is forgotten. The current state stays in use until `restoreEnd` succeeds.
  */
 export type RestoreCommand =
-  /** An earlier restore is forgotten. `onlyIfNew` refuses the step unless `Catalog.isNew` holds. */
-  | { readonly kind: "restoreBegin"; readonly id: string; readonly onlyIfNew?: true }
+  /**
+   * An earlier restore is forgotten. `onlyIfNew` refuses the step unless `Catalog.isNew` holds.
+   * `bytes` is the expected size of all chunks, by which the leader can refuse the restore at once.
+   */
+  | { readonly kind: "restoreBegin"; readonly id: string; readonly bytes?: number; readonly onlyIfNew?: true }
   /** `at` is the number of bytes before this chunk. */
   | { readonly kind: "restoreChunk"; readonly id: string; readonly at: number; readonly bytes: Bytes }
   /** `length` is the number of bytes in all chunks together. */

@@ -36,6 +36,11 @@ export class PendingRestore {
     this.#reader = new SnapshotReader(emptyTables, "untrusted", replaced);
   }
 
+  /** The number of bytes that have arrived. */
+  get length(): number {
+    return this.#length;
+  }
+
   /**
    * Rebuilds a restore from its {@link rows}. They arrive a few at a time, and `before` is the
    * result for the earlier ones.

@@ -168,6 +168,26 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
   return { lastIndex, kvIndex, tables: rows, release, [Symbol.iterator]: frames };
 }
 
+/** The bytes of a key's row besides its name and value, and those of a change without values. */
+const [keyRowBytes, keyChangeBytes] = [32, 128];
+
+/** Estimates the part of a snapshot that keys and their tombstones take. */
+export function estimateKeyBytes({ kv }: Tables): number {
+  return kv.valueBytes + kv.nameLength + (kv.size + kv.tombstoneCount) * keyRowBytes;
+}
+
+/** Estimates the size of a snapshot in O(1). It is close for keys, and too high for other rows. */
+export function estimateSnapshotBytes(tables: Tables): number {
+  const { history, changes, acl } = tables;
+  let bytes = estimateKeyBytes(tables) + tables.joinCodes.bytes;
+  for (const name of plainTables) bytes += tables[name].bytes;
+  for (const name of aclTableNames) bytes += acl[name].bytes;
+  // The change log counts the values of keys, but keeps them only if the history does.
+  const keyChanges = changes.tracks.key.queue;
+  const keepsValues = history.rules.length > 0 || changes.retention.isOnByDefault === true;
+  return bytes + history.bytes + changes.bytes - (keepsValues ? 0 : keyChanges.bytes - keyChanges.length * keyChangeBytes);
+}
+
 function* enabledBy(rules: readonly KvHistoryRule[], versions: Iterable<KvRecord>): Generator<KvRecord> {
   for (const version of versions) if (isHistoryEnabled(rules, version.key) === true) yield version;
 }

@@ -6,6 +6,7 @@
  * finds them.
  */
 import { OrderedMap } from "../../structures/ordered-map.ts";
+import { sizeOf } from "../model/size.ts";
 import type { Journal } from "./journal.ts";
 import { foldCase } from "../../types/names.ts";
 
@@ -27,6 +28,7 @@ export class Table<Row, Index extends string = never> {
   /** The latest lookup. A command's preconditions, checks and write ask for the same row. */
   #latestKey: string | undefined;
   #latestRow: Row | undefined;
+  #bytes = 0;
 
   constructor(
     journal: Journal,
@@ -46,6 +48,11 @@ export class Table<Row, Index extends string = never> {
 
   get size(): number {
     return this.#rows.size;
+  }
+
+  /** The sum of `sizeOf` over all rows. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   get(key: string): Row | undefined {
@@ -121,6 +128,7 @@ export class Table<Row, Index extends string = never> {
   copy(other: Table<Row, Index>): void {
     this.#latestKey = undefined;
     this.#rows = other.#rows.clone();
+    this.#bytes = other.#bytes;
     this.#indexes.forEach((index, at) => {
       index.rows = (other.#indexes[at] as { readonly rows: OrderedMap<Row> }).rows.clone();
     });
@@ -138,6 +146,7 @@ export class Table<Row, Index extends string = never> {
   #change(key: string, before: Row | undefined, after: Row | undefined): void {
     this.#latestKey = key;
     this.#latestRow = after;
+    this.#bytes += (after === undefined ? 0 : sizeOf(after)) - (before === undefined ? 0 : sizeOf(before));
     this.#onChange?.(before, after);
     if (after === undefined) this.#rows.delete(key);
     else this.#rows.set(key, after);

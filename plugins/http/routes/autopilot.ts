@@ -151,7 +151,15 @@ function serverJson(server: ServerHealth): string {
     `"SerfStatus":${jsonString(server.status)},"Version":${jsonString(server.version)},"Leader":${server.leader},` +
     `"LastContact":${durationJson(server.lastContact)},"LastTerm":${server.lastTerm},"LastIndex":${server.lastIndex},` +
     `"Healthy":${server.healthy},"Voter":${server.voter},"StableSince":${jsonString(timeOf(server.stableSince))}` +
-    `${server.writeFailure === undefined ? "" : `,"WriteFailure":${jsonString(server.writeFailure)}`}}`
+    `${server.writeFailure === undefined ? "" : `,"WriteFailure":${jsonString(server.writeFailure)}`}${diskJson(server)}}`
+  );
+}
+
+function diskJson({ disk }: ServerHealth): string {
+  if (disk === undefined) return "";
+  return (
+    `,"Disk":{"TotalBytes":${disk.totalBytes},"FreeBytes":${disk.freeBytes},"NeededBytes":${disk.neededBytes},` +
+    `"UsedBytes":${disk.usedBytes},"ReclaimableBytes":${disk.reclaimableBytes}}`
   );
 }
 
@@ -184,7 +192,7 @@ function stateJson(server: ServerHealth, meta: StringMap): string {
     `"NodeStatus":${jsonString(server.status)},"Version":${jsonString(server.version)},` +
     `"LastContact":${durationJson(server.lastContact)},"LastTerm":${server.lastTerm},"LastIndex":${server.lastIndex},` +
     `"Healthy":${server.healthy},"StableSince":${jsonString(timeOf(server.stableSince))},"ReadReplica":${isReplica},` +
-    `"Status":"${status}","Meta":${jsonStringMap(meta)},"NodeType":"${isReplica ? "read-replica" : "voter"}"}`
+    `"Status":"${status}","Meta":${jsonStringMap(meta)},"NodeType":"${isReplica ? "read-replica" : "voter"}"${diskJson(server)}}`
   );
 }
 

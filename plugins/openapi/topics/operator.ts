@@ -60,6 +60,16 @@ const server: Fields = {
   ...fieldsOfType("LastTerm LastIndex", int64),
   Healthy: boolean,
   StableSince: time,
+  "Disk?": [
+    object({
+      FreeBytes: int64,
+      NeededBytes: [int64, "If a majority has less free space than it needs, writes that add data are refused."],
+      ReclaimableBytes: [int64, "The size of the snapshots besides the newest one."],
+      TotalBytes: int64,
+      UsedBytes: [int64, "The size of the log and the snapshots."],
+    }),
+    "The file system of the server's data directory. Only Proconsul has it.",
+  ],
 };
 
 const verdict: Fields = {

@@ -51,6 +51,11 @@ Servers:
   memory.limit_bytes: The server's budget for its heap or for all its memory, whichever is closer to
     being used up.
   memory.refused_writes: Writes that were refused because the state has no room to grow.
+  disk.total_bytes: The size of the file system of a server's data directory.
+  disk.free_bytes: The space on that file system that the server may still use.
+  disk.needed_bytes: The free space that the server needs for its log and snapshots. If a majority has
+    less, the leader refuses writes that add data.
+  disk.refused_writes: Writes and restores that the leader refused for lack of disk space.
   state.nodes: The nodes in the catalog.
   state.services: The different names of services in the catalog.
   state.service_instances: The service instances in the catalog.

@@ -206,6 +206,18 @@ describe("snapshot save and restore", () => {
     assert.equal(world.value("a"), "1");
   });
 
+  it("a snapshot restore that is refused for the size of its archive asks again with its exact size", async () => {
+    const world = new World();
+    const archive = await world.archive();
+    const sizes: (number | undefined)[] = [];
+    world.allow = (command) => {
+      if (command.kind === "restoreBegin" && sizes.push(command.bytes) === 1)
+        throw new AgentError("insufficient-storage", { message: "no room" });
+    };
+    await world.restore(archive);
+    assert.equal(sizes[1], world.written.find((command) => command.kind === "restoreEnd")?.length);
+  });
+
   it("a new leader discards an unfinished snapshot restore", async () => {
     const world = new World();
     world.apply({ kind: "restoreBegin", id: "of a leader that is gone" });

@@ -65,6 +65,8 @@ export class StateMachine implements SnapshottableFsm {
   readonly #listeners: AppliedListener[] = [];
   #sweeping = false;
   #waking = false;
+  /** By how much the last snapshot was larger than the catalog's estimate of it. */
+  #estimateError = 0;
 
   constructor({ catalog, clock, metrics }: StateMachineOptions) {
     this.catalog = catalog;
@@ -119,14 +121,28 @@ export class StateMachine implements SnapshottableFsm {
     return this.#assembler.midway;
   }
 
+  /** About the size that a snapshot would have now. It is exact just after one. */
+  get snapshotBytes(): number {
+    const { catalog } = this;
+    return Math.max(catalog.estimatedSnapshotBytes + this.#estimateError, catalog.unsharedBytes.values);
+  }
+
   capture(): AsyncIterable<Bytes> {
-    return givingWay(this.#clock, this.catalog.snapshot());
+    const estimate = this.catalog.estimatedSnapshotBytes;
+    return givingWay(this.#clock, this.catalog.snapshot(), (bytes) => {
+      this.#estimateError = bytes - estimate;
+    });
   }
 
   async restore(content: AsyncIterable<Bytes>): Promise<void> {
     const restoring = this.catalog.restore();
-    for await (const chunk of givingWay(this.#clock, content)) restoring.push(chunk);
+    let bytes = 0;
+    for await (const chunk of givingWay(this.#clock, content)) {
+      restoring.push(chunk);
+      bytes += chunk.length;
+    }
     restoring.finish();
+    this.#estimateError = bytes - this.catalog.estimatedSnapshotBytes;
     this.#assembler.reset();
     if (!this.#waking) this.#wake();
   }
@@ -134,15 +150,21 @@ export class StateMachine implements SnapshottableFsm {
 
 /**
  * Gives others a turn now and then. A store in memory never waits by itself, even for a million
- * keys.
+ * keys. `onEnd` gets the size of the whole content.
  */
-async function* givingWay(clock: Clock, content: Iterable<Bytes> | AsyncIterable<Bytes>): AsyncGenerator<Bytes> {
-  let since = 0;
+async function* givingWay(
+  clock: Clock,
+  content: Iterable<Bytes> | AsyncIterable<Bytes>,
+  onEnd?: (bytes: number) => void,
+): AsyncGenerator<Bytes> {
+  let [bytes, since] = [0, 0];
   for await (const piece of content) {
     yield piece;
+    bytes += piece.length;
     since += piece.length;
     if (since < bytesBetween) continue;
     since = 0;
     await new Promise<void>((resolve) => runSoon(clock, resolve));
   }
+  onEnd?.(bytes);
 }

@@ -16,6 +16,7 @@ import type { Command, CommandResult } from "../../../catalog/model/commands.ts"
 import type { AgentConfig } from "../../../config/config.ts";
 import type { Peers } from "../../../peers/peers.ts";
 import type { Logger, Runtime, Storage } from "../../../ports/mod.ts";
+import type { SnapshotStore } from "../../../ports/storage.ts";
 import { type LeaderEvent, loadRaft, RaftDriver } from "../../../raft/driver.ts";
 import {
   defaultLimits,
@@ -30,6 +31,7 @@ import { commandBytesMax, splitIntoPieces, unsplitBytesMax } from "../../../raft
 import { hasUnconfirmedAddress } from "../../../raft/quorum.ts";
 import type { RaftMachine } from "../../../raft/raft.ts";
 import type { StoredState } from "../../../raft/recovery.ts";
+import { entryOverheadBytes, type SmallDisk } from "../../../raft/snapshots.ts";
 import type { RaftStatus } from "../../../raft/status.ts";
 import { decodeMessage, encodeMessage } from "../../../raft/wire.ts";
 import { Turns } from "../../../time/turns.ts";
@@ -71,6 +73,8 @@ export interface RaftNodeOptions {
   readonly state: StateMachine;
   /** The most bytes of entries between two snapshots, and also behind the newest one. */
   readonly logBytesMax?: number;
+  /** The limits that the disk sets now, if any. */
+  readonly smallDisk?: () => SmallDisk | undefined;
 }
 
 export interface RaftNodeEvents {
@@ -96,6 +100,7 @@ export class RaftNode {
   readonly #acknowledged = new Map<NodeId, LogIndex>();
   /** The warnings about moved voters since the last leader. */
   readonly #warned = new Set<string>();
+  #pendingBytes = 0;
   #address = "";
   #leading = false;
   #leader: NodeId | undefined;
@@ -114,7 +119,7 @@ export class RaftNode {
 
   /** `address` is the advertised address. Rejects with `config-invalid` or `storage-failed`. */
   async start(address: string, events: RaftNodeEvents): Promise<void> {
-    const { runtime, storage, nodeId, peers, state } = this.#options;
+    const { runtime, storage, nodeId, peers, state, smallDisk = () => undefined } = this.#options;
     const { machine, writeFailure } = await this.#load(address);
     this.#address = address;
     this.#machine = machine;
@@ -123,7 +128,8 @@ export class RaftNode {
       machine,
       clock: runtime.clock,
       store: storage.raft,
-      snapshots: storage.snapshots,
+      snapshots: makingRoom(storage.snapshots, smallDisk),
+      smallDisk,
       logger: this.#logger,
       metrics: runtime.metrics,
       content: state,
@@ -253,13 +259,25 @@ export class RaftNode {
     const conflict = this.#identities?.rejectReasonOf(command);
     if (conflict !== undefined) return { kind: "rejected", message: conflict };
     const release = this.#identities?.reserve(command);
+    this.#pendingBytes += data.length + entryOverheadBytes;
     try {
       const first = catalog.splitCommand(command);
       if (first.length > 0) await this.#writeSplit(command, first);
       return (await this.propose(data)).result as CommandResult;
     } finally {
+      this.#pendingBytes -= data.length + entryOverheadBytes;
       release?.();
     }
+  }
+
+  /** The room in the log of the commands that wait in {@link write}. */
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  /** Like {@link RaftDriver.onDiskMeasured}. */
+  onDiskMeasured(): void {
+    this.#driver?.onDiskMeasured();
   }
 
   async #writeSplit(command: Command, first: readonly Command[]): Promise<void> {
@@ -521,6 +539,18 @@ export class RaftNode {
     this.#warned.clear();
     events.onLeader(event.leader);
   }
+}
+
+/** The same store, but on a small disk a save first removes all snapshots but the newest. */
+function makingRoom(snapshots: SnapshotStore, smallDisk: () => SmallDisk | undefined): SnapshotStore {
+  return {
+    latest: () => snapshots.latest(),
+    read: (meta) => snapshots.read(meta),
+    save: (meta, content) =>
+      smallDisk() === undefined || snapshots.removeOlder === undefined
+        ? snapshots.save(meta, content)
+        : snapshots.removeOlder().then(() => snapshots.save(meta, content)),
+  };
 }
 
 function limitsOf(
