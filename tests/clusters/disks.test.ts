@@ -8,6 +8,7 @@ import { waitForResponse, Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Load, seededRandom } from "../support/load.ts";
 import { consulPath, RunningAgent, request, run } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const between = 150;
 const random = seededRandom("disks");
@@ -70,11 +71,92 @@ const cannotWrite = /this server cannot write to its disk/;
 const writesAgain = /this server can write to its disk again/;
 const database = JSON.stringify({ Node: "db", Address: "10.1.2.3", Service: { Service: "db" } });
 
-/** Writes large values, which use up the space that the log has reserved, until each has failed. */
-async function exhaust(through: RunningAgent, agents: readonly RunningAgent[], from: readonly number[]): Promise<void> {
-  const haveFailed = () => agents.every(({ output }, at) => cannotWrite.test(output.slice(from[at])));
-  while (!haveFailed()) await request(through.ports.http, "PUT", "/v1/kv/large", "x".repeat(200_000));
+/** A large entry of the log that the leader never refuses, because it deletes. */
+const largeDeletion = JSON.stringify([{ KV: { Verb: "delete", Key: "x".repeat(200_000) } }]);
+
+/** Uses up the space that the log of `full` has reserved, and all that it frees, until it fails. */
+async function exhaust(through: RunningAgent, full: RunningAgent, disk: FullDisk, from: number): Promise<void> {
+  while (!cannotWrite.test(full.output.slice(from))) {
+    await disk.fill(full.pid);
+    await request(through.ports.http, "PUT", "/v1/txn", largeDeletion);
+  }
 }
+
+/** The leader refuses new keys until the servers have reported that they have room again. */
+const untilWritten = (agent: RunningAgent, key: string) =>
+  waitFor(
+    () => request(agent.ports.http, "PUT", `/v1/kv/${key}`, "x"),
+    ({ body }) => body.trim() === "true",
+  );
+
+describe("servers with small disks", () => {
+  let group: Group;
+  const disks: FullDisk[] = [];
+  const value = "x".repeat(500_000);
+  const doctor = async ({ ports }: Server) => (await run(consulPath, ["doctor", `-http-addr=127.0.0.1:${ports.http}`])).stdout;
+
+  before(async () => {
+    for (let server = 0; server < 3; server++) disks.push(await FullDisk.make(24));
+    group = await Group.start({ folders: disks.map(({ folder }) => join(folder, "data")) });
+  });
+  after(async () => {
+    await group.stop();
+    for (const disk of disks) disk.remove();
+  });
+
+  it("the leader refuses a restore by its uncompressed size, and takes one that fits", async (test) => {
+    if (!disks.every(({ isMounted }) => isMounted)) return test.skip("needs a tmpfs");
+    const source = await RunningAgent.start();
+    test.after(() => source.stop());
+    const file = join(group.root, "backup.snap");
+    const restore = async (keys: number) => {
+      await source.request("DELETE", "/v1/kv/restored?recurse");
+      for (let key = 0; key < keys; key++) await source.request("PUT", `/v1/kv/restored/${key}`, value);
+      await run(consulPath, ["snapshot", "save", `-http-addr=127.0.0.1:${source.ports.http}`, file]);
+      return run(consulPath, ["snapshot", "restore", `-http-addr=127.0.0.1:${(await group.follower()).ports.http}`, file]);
+    };
+    assert.match((await restore(60)).stderr, /507.*Insufficient disk space on the servers: .* needs 7\d MiB more to restore/);
+    assert.equal((await restore(8)).code, 0);
+    const { agent } = await group.leader();
+    assert.equal((await agent.request("GET", "/v1/kv/restored/7?raw")).body, value);
+    await agent.request("DELETE", "/v1/kv/restored?recurse");
+  });
+
+  it("the leader refuses growth before a disk fills, `consul doctor` says so, and a deletion ends it", async (test) => {
+    if (!disks.every(({ isMounted }) => isMounted)) return test.skip("needs a tmpfs");
+    const follower = await group.follower();
+    const grow = (key: number) => follower.agent.request("PUT", `/v1/kv/grown/${key}`, value);
+    await waitFor(
+      () => doctor(follower),
+      (report) => !report.includes("(disk)"),
+    );
+    for (let key = 0; key < 9; key++) assert.equal((await grow(key)).status, 200);
+    const refused = await grow(9);
+    assert.deepEqual(
+      [refused.status, /Insufficient disk space on the servers: .* needs 1 MiB more/.test(refused.body)],
+      [507, true],
+    );
+    for (let count = 0; count < 80; count++) assert.equal((await grow(0)).status, 200);
+    await waitFor(
+      () => doctor(follower),
+      (report) => /WARNING \(disk\): The server \S+ has \d+ MiB of free disk space, and needs \d+ MiB/.test(report),
+    );
+    const state = await follower.agent.request("GET", "/v1/operator/autopilot/state");
+    assert.equal(state.body.split(/"TotalBytes":\s*25165824/).length, 4);
+    assert.equal((await follower.agent.request("DELETE", "/v1/kv/grown?recurse")).status, 200);
+    assert.equal((await grow(9)).status, 200);
+    for (const { agent } of group.servers) assert.doesNotMatch(agent.output, /no space left/);
+  });
+
+  it("`consul doctor` reports a disk that another program has filled, before a write fails", async (test) => {
+    if (!disks.every(({ isMounted }) => isMounted)) return test.skip("needs a tmpfs");
+    const [first] = group.servers as [Server];
+    await waitFor(
+      () => (disks[0] as FullDisk).fill(0).then(() => doctor(first)),
+      (report) => report.includes(`CRITICAL (disk): The server ${first.name} has`),
+    );
+  });
+});
 
 describe("a server whose disk is full", () => {
   let group: Group;
@@ -101,8 +183,7 @@ describe("a server whose disk is full", () => {
       const full = role === "leader" ? await group.leader() : await group.follower();
       const [other] = group.others(full) as [Server];
       const from = full.agent.output.length;
-      await diskOf(full).fill(full.agent.pid);
-      await exhaust(other.agent, [full.agent], [from]);
+      await exhaust(other.agent, full.agent, diskOf(full), from);
       assert.match(full.agent.output.slice(from), diskOf(full).failure);
       // These are more entries than it keeps in memory, so it needs a snapshot to go on.
       await load.acknowledged(2 * between);
@@ -116,6 +197,8 @@ describe("a server whose disk is full", () => {
         "/v1/operator/autopilot/health",
         ({ status, body }) => status === 429 && diskOf(full).failure.test(body),
       );
+      const { stdout } = await run(consulPath, ["doctor", `-http-addr=127.0.0.1:${other.ports.http}`]);
+      assert.match(stdout, new RegExp(`3 of 3 voters are alive.*Unhealthy: ${full.name}`));
       await diskOf(full).clear(full.agent.pid);
       await group.said(writesAgain, [full], from);
       assert.equal(full.agent.output.slice(from).split(cannotWrite).length, 2, "it says so once");
@@ -150,9 +233,11 @@ describe("a server whose disk is full", () => {
     assert.equal((await request(first.ports.http, "PUT", "/v1/catalog/register", database)).status, 200);
     await group.fresh();
     const from = group.servers.map(({ agent }) => agent.output.length);
-    for (const disk of disks) await disk.fill(0);
     const failed = () => group.servers.filter(({ agent }, at) => cannotWrite.test(agent.output.slice(from[at])));
-    while (failed().length < 2) await request(first.ports.http, "PUT", "/v1/kv/large", "x".repeat(200_000));
+    while (failed().length < 2) {
+      for (const disk of disks) await disk.fill(0);
+      await request(first.ports.http, "PUT", "/v1/txn", largeDeletion);
+    }
     const resolveEverywhere = async () => {
       for (const { agent } of group.servers) assert.deepEqual(await lookUp(agent, "db.service.consul"), ["10.1.2.3"]);
     };
@@ -177,6 +262,7 @@ describe("a server whose disk is full", () => {
       assert.doesNotMatch(agent.output, /entering candidate state/);
     }
     for (const disk of disks) await disk.clear(0);
+    await untilWritten(first.agent, "accepted");
     await group.fresh();
     assert.equal((await group.sameEverywhere()).has("refused"), false);
   });
@@ -217,12 +303,12 @@ describe("a single server", () => {
       assert.match((await request(agent.ports.http, "PUT", "/v1/kv/a", "x")).body, words);
       await disk.clear(0);
       await agent.said(writesAgain);
-      assert.equal((await request(agent.ports.http, "PUT", "/v1/kv/a", "x")).body.trim(), "true");
+      await untilWritten(agent, "a");
       // It has taken the lock meanwhile, which a full disk does not hide.
       await disk.fill(0);
       const second = await run(consulPath, ["agent", ...args]);
       assert.match(second.stdout + second.stderr, /The data directory is in use by process/);
-      await exhaust(agent, [agent], [agent.output.length]);
+      await exhaust(agent, agent, disk, agent.output.length);
       agent.signal("SIGTERM");
       await agent.ended();
       assert.match(agent.output, /Exit code/);

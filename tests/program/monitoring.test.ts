@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { load } from "js-yaml";
 import { testAuthority } from "../support/certificates.ts";
+import { createAgent } from "../support/embedded.ts";
 import { Group } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { findPromtool } from "../support/peer.ts";
@@ -70,6 +71,14 @@ async function startFullAgent(hcl: string): Promise<RunningAgent> {
   return agent;
 }
 
+/** Returns the metrics of a server that has refused a restore, which no disk could hold. */
+async function metricsAfterRefusedRestore(): Promise<string> {
+  const config = { telemetry: { prometheus_retention_time: "1m", disable_hostname: true } };
+  await using agent = await createAgent({ listen: "none", dataDir: temporaryFolder(), config });
+  await assert.rejects(agent.store.write({ kind: "restoreBegin", id: "r", bytes: 2 ** 51 }), { code: "insufficient-storage" });
+  return await (await agent.fetch("/v1/agent/metrics?format=prometheus")).text();
+}
+
 /** Starts a client agent, and makes it answer a DNS query after its server has stopped. */
 async function startStaleClient(hcl: string): Promise<RunningAgent> {
   const server = await RunningAgent.start();
@@ -92,6 +101,7 @@ describe("the alert rules and the dashboard", () => {
     test.after(() => Promise.all([group.stop(), client.stop(), full.stop()]));
     const missing = new Set([...rules.map(({ expr }) => expr), dashboard].join(" ").match(/\bconsul_\w+/g));
     assert.ok(missing.has("consul_autopilot_healthy") && missing.has("consul_state_nodes"));
+    for (const name of (await metricsAfterRefusedRestore()).match(/^\w+/gm) ?? []) missing.delete(name);
     const scrape = async (): Promise<string[]> => {
       for (const agent of [full, client, ...group.servers.map((server) => server.agent)]) {
         const { body } = await agent.request("GET", "/v1/agent/metrics?format=prometheus");

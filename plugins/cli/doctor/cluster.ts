@@ -23,6 +23,7 @@ import {
   type SnapshotSchedule,
 } from "../../ui/extension.ts";
 import { isPortOpen } from "../port-probe.ts";
+import { checkDiskSpace } from "./disk-space.ts";
 import { type AgentReader, tokenRequiredHint } from "./reader.ts";
 import { formatNames, type Report, sanitizeText, durationText } from "./report.ts";
 import { services } from "./health.ts";
@@ -270,6 +271,7 @@ async function disk(agent: AgentReader, report: Report): Promise<void> {
         `The server ${sanitizeText(name ?? "")} cannot write, so it does not count for the quorum. ${sanitizeText(failure)}`,
         fix,
       );
+  checkDiskSpace(autopilot?.Servers ?? [], report);
   const unwritten = self?.Stats.agent?.write_failure;
   if (!unwritten) return;
   const problem = `This agent cannot write changes of its services and checks, so a restart may undo them. ${sanitizeText(unwritten)}`;

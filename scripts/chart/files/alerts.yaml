@@ -85,6 +85,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes because its memory is full."
 
+      - alert: ConsulDiskSpaceLow
+        expr: consul_disk_free_bytes - consul_disk_needed_bytes < clamp_max(consul_disk_total_bytes * 0.2, 2 ^ 30)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has little disk space to spare for its log and snapshots."
+
+      - alert: ConsulDiskSpaceExhausted
+        expr: >-
+          consul_disk_free_bytes < consul_disk_needed_bytes
+          or increase(consul_disk_refused_writes[5m]) > 0
+          or (consul_disk_refused_writes unless consul_disk_refused_writes offset 5m)
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} lacks disk space, or refuses writes because a majority does."
+
       # A client agent's certificate from auto_encrypt lives three days, and renews itself.
       - alert: ConsulCertificateExpiresSoon
         expr: >-

@@ -144,6 +144,29 @@ tests:
           - exp_labels: { severity: critical, job: consul, instance: s1 }
             exp_annotations: { summary: "s1 refuses writes because its memory is full." }
 
+  - name: a disk fills up, and a leader with room refuses writes for the others
+    interval: 1m
+    input_series:
+      - { series: 'consul_disk_total_bytes{job="consul", instance="s1"}', values: "100x30" }
+      - { series: 'consul_disk_needed_bytes{job="consul", instance="s1"}', values: "10x30" }
+      - { series: 'consul_disk_free_bytes{job="consul", instance="s1"}', values: "35x9 25x9 5x10" }
+      - { series: 'consul_disk_refused_writes{job="consul", instance="s2"}', values: "_x25 1x5" }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: ConsulDiskSpaceLow, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: ConsulDiskSpaceLow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: consul, instance: s1 }
+            exp_annotations: { summary: "s1 has little disk space to spare for its log and snapshots." }
+      - { eval_time: 19m, alertname: ConsulDiskSpaceExhausted, exp_alerts: [] }
+      - eval_time: 26m
+        alertname: ConsulDiskSpaceExhausted
+        exp_alerts:
+          - exp_labels: { severity: critical, job: consul, instance: s1 }
+            exp_annotations: { summary: "s1 lacks disk space, or refuses writes because a majority does." }
+          - exp_labels: { severity: critical, job: consul, instance: s2 }
+            exp_annotations: { summary: "s2 lacks disk space, or refuses writes because a majority does." }
+
   - name: certificates expire, but one of auto_encrypt is an alert only in its last hours
     interval: 1m
     input_series:
