@@ -10,24 +10,42 @@ import { durableMarkFileName } from "../shared/wal-mark.ts";
 import { saltBytes } from "../shared/wal.ts";
 import { defaultSectorBytes } from "../shared/wal-tear.ts";
 import { lazyBuiltin } from "../node-api/builtin.ts";
+import { cLibrary } from "../node-api/c-library.ts";
 import { type DirectoryLock, lockDirectory, requireUnlocked } from "../node-api/directory-lock.ts";
 import { withFileHandle, nodeFileSystem, openRegularFile } from "../node-api/file-system.ts";
 import { isGranted, readOptionalText } from "../node-api/permissions.ts";
-import { lockName } from "../node-api/storage.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
+
+/** The values of LOCK_SH | LOCK_NB and of EWOULDBLOCK on Linux. */
+const sharedWithoutWaiting = 1 | 4;
+const wouldBlock = 11;
 
 /** Implements `DataDirectoryAccess` of the command line. */
 export function createDataDirInspector({ host, clock }: { readonly host: Host; readonly clock: Clock }) {
   return {
     async lock(dataDirectory: string, { isDryRun }: { readonly isDryRun: boolean }): Promise<DirectoryLock> {
-      const path = join(resolve(dataDirectory), lockName);
+      const path = resolve(dataDirectory);
       if (!isDryRun) return lockDirectory(path, { clock, fileSystem: nodeFileSystem, onTakenOver: () => {} });
       await requireUnlocked(path, nodeFileSystem);
       return { release: async () => {} };
     },
 
-    /** No runtime offers flock(2), but Linux lists the locks of the processes that it shows. */
+    async isLocked(path: string): Promise<boolean | undefined> {
+      if ((await host.stat(path)) === undefined) return false;
+      if (process.platform !== "linux" || !isGranted({ name: "ffi" })) return undefined;
+      return withFileHandle(await openRegularFile(nodeFileSystem, path, "read"), async ({ fd }) => {
+        try {
+          const { flock, errno } = cLibrary();
+          if (flock(fd, sharedWithoutWaiting) === 0) return false;
+          return errno() === wouldBlock ? true : undefined;
+        } catch {
+          return undefined; // Node without koffi
+        }
+      });
+    },
+
+    /** Linux lists the locks of the processes that it shows. */
     async lockHolder(path: string): Promise<string | undefined> {
       if ((await host.stat(path)) === undefined) return undefined;
       const { dev, ino } = await fs().promises.stat(path, { bigint: true });

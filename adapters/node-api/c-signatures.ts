@@ -8,6 +8,7 @@ export interface CFunctions {
   bind(descriptor: number, address: Uint8Array, length: number): number;
   sendto(descriptor: number, bytes: Uint8Array, length: number, flags: number, to: Uint8Array, toLength: number): number | bigint;
   close(descriptor: number): number;
+  flock(descriptor: number, operation: number): number;
   clock_gettime(clock: number, time: BigInt64Array): number;
 }
 
@@ -32,5 +33,6 @@ export const signatures: Readonly<Record<keyof CFunctions, Signature>> = {
   bind: { parameters: ["i32", "buffer", "u32"], result: "i32" },
   sendto: { parameters: ["i32", "buffer", "usize", "i32", "buffer", "u32"], result: "isize" },
   close: { parameters: ["i32"], result: "i32" },
+  flock: { parameters: ["i32", "i32"], result: "i32" },
   clock_gettime: { parameters: ["i32", "buffer"], result: "i32" },
 };

@@ -1,296 +1,222 @@
 /**
- * Prevents two agents from using the same data directory. The lock file names the process that
- * holds it:
+ * Prevents two agents from using the same data directory. The lock is a liveness socket in it
+ * (liveness-socket.ts), so the kernel holds the lock, and releases it when the process ends.
  *
- *   PROCESS-ID BOOT:TICKS NAMESPACE BEACON
+ *   probe all sockets ──all dead──► listen ──► probe all others ──all dead──► locked
  *
- * The file is written under another name and then linked to its own. So it appears with its whole
- * content, or the link fails because there is a lock already. A lock that a dead process left
- * behind is taken over.
+ * Each process listens before its last probe. So of two that start together, at least one sees the
+ * other. If both do, the socket with the greater name gives way. A socket counts as dead only if
+ * the kernel says that nobody listens. Any other failure keeps this process out.
  *
- * The process id alone does not tell whether the holder is alive, because after a reboot or in a
- * container another process may have the same id. So the file also has the time at which the
- * process started, where the system reports it (Linux). Ids from another PID namespace mean nothing
- * here. That is the case for another container, and for this one before it was restarted. Then the
- * liveness socket decides (liveness-socket.ts). It also decides where Deno's permissions hide other
- * processes.
+ * The holder then writes the file proconsul.lock, which names it in error messages, and keeps out
+ * release 1.0.0-rc.1:
  *
- * If a directory is shared over a network, a living process on another machine cannot be
- * recognised.
+ *   PROCESS-ID BOOT:TICKS NAMESPACE SOCKET        "-" stands for a missing field
+ *
+ * A kernel knows only its own sockets, so the lock does not keep out another machine that shares
+ * the directory over a network.
  */
 import { readlinkSync } from "node:fs";
-import { dirname } from "node:path";
+import { join } from "node:path";
 import type { Clock } from "../../core/ports/clock.ts";
 import { directoryInUseCause } from "../../core/ports/storage.ts";
-import type { Millis } from "../../core/types/ids.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import { utf8 } from "../../core/types/bytes.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
 import { isDiskFailure } from "../shared/directory.ts";
-import { canProbe, removeLivenessSocket, isOwnerAlive, openLivenessSocket } from "./liveness-socket.ts";
-import { withFileHandle, type FileSystem, openRegularFile, storageFailed } from "./file-system.ts";
-import { errnoOf } from "./go-errors.ts";
-import { ifReadable, isGranted, readOptionalText } from "./permissions.ts";
+import { bootId } from "./boot-id.ts";
+import { type FileSystem, openRegularFile, storageFailed, withFileHandle } from "./file-system.ts";
+import { errnoOf, goErrorText } from "./go-errors.ts";
+import { isLivenessSocketName, type LivenessSocket, type LivenessSockets, withLivenessSockets } from "./liveness-socket.ts";
+import { ifReadable, isGranted } from "./permissions.ts";
 
-const attemptsMax = 10;
-/**
- * A lock file that does not end with a line break may not be complete yet. This is how long to wait
- * before it is read again.
- */
-const unfinishedWait: Millis = 50;
-const unfinishedWaitsMax = 5;
-/**
- * Time between two checks whether the holder of the lock has ended. A killed process with much
- * memory still exists for a moment.
- */
-const exitPollInterval: Millis = 50;
-const exitPollsMax = 20;
+export const lockName = "proconsul.lock";
+
+/** The waits between attempts. A killed process with much memory still exists for a moment. */
+const retryDelays: readonly Millis[] = [20, 50, 150, 300, 600];
 const contentBytesMax = 200;
-/** Error codes of `link` on file systems without hard links. */
-const noLinks = new Set(["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EMLINK", "EINVAL"]);
-/**
- * The locks that this process holds. The lock file alone cannot tell this process from a dead one
- * that had the same id.
- */
-const held = new Set<string>();
-let written = 0;
-
-/** Is called after the file has been created, which shows that the disk is writable. */
-type LockContent = () => Promise<string>;
+/** The errors of `listen` on a file system that has no sockets. */
+const noSocketCodes = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL"];
 
 export interface DirectoryLock {
-  /** Only the first call has an effect. */
+  /** Only the first call has an effect. Never rejects. */
   release(): Promise<void>;
 }
 
 export interface LockOptions {
   readonly clock: Pick<Clock, "after">;
   readonly fileSystem: FileSystem;
-  readonly onTakenOver: (holder: string) => void;
+  readonly onTakenOver: (pid: string) => void;
 }
 
-/** Rejects with `storage-failed` if another process, or this one, is using the directory. */
-export async function lockDirectory(path: string, { clock, fileSystem, onTakenOver }: LockOptions): Promise<DirectoryLock> {
-  let beacon = await openLivenessSocket(dirname(path), fileSystem);
-  const identity = `${process.pid} ${startOf(process.pid) ?? "-"} ${namespace() ?? "-"}`;
-  const self = (): string => `${identity} ${beacon.name ?? "-"}\n`;
-  const content: LockContent = async () => {
-    // The disk may have just recovered, and other containers take over a lock that has no socket.
-    if (beacon.name === undefined) beacon = await openLivenessSocket(dirname(path), fileSystem);
-    return self();
-  };
+interface Place {
+  readonly directory: string;
+  readonly fileSystem: FileSystem;
+  readonly sockets: LivenessSockets;
+}
+
+/** The fields of the lock file. */
+interface Holder {
+  readonly pid: string;
+  readonly start: string;
+  readonly namespace: string;
+  readonly socket: string;
+}
+
+interface Survey {
+  readonly holder: Holder | undefined;
+  /** The names of the other sockets that are dead, and of those that may be alive. */
+  readonly dead: readonly string[];
+  readonly rivals: readonly string[];
+  /** Undefined if no other process uses the directory. */
+  readonly refusal: AgentError | undefined;
+}
+
+/** Rejects with `storage-failed` if another process, or this one, may be using the directory. */
+export function lockDirectory(directory: string, options: LockOptions): Promise<DirectoryLock> {
+  return atPlace(directory, options.fileSystem, async (place) => {
+    const socket = await take(place, options);
+    const release = async (): Promise<void> => {
+      await remove(place, lockName);
+      await socket.close();
+    };
+    let released: Promise<void> | undefined;
+    return { release: () => (released ??= release()) };
+  });
+}
+
+/** Rejects like {@link lockDirectory}, but changes nothing. */
+export async function requireUnlocked(directory: string, fileSystem: FileSystem): Promise<void> {
+  const { refusal } = await atPlace(directory, fileSystem, (place) => survey(place));
+  if (refusal !== undefined) throw refusal;
+}
+
+function atPlace<Result>(directory: string, fileSystem: FileSystem, use: (place: Place) => Promise<Result>): Promise<Result> {
+  return withLivenessSockets(directory, (sockets) => use({ directory, fileSystem, sockets })).catch((error: unknown) => {
+    throw storageFailed(`lock the data directory ${directory}`, error);
+  });
+}
+
+async function take(place: Place, { clock, onTakenOver }: LockOptions): Promise<LivenessSocket> {
+  let own: LivenessSocket | undefined;
   try {
-    await take(path, content, { clock, fileSystem, onTakenOver });
-  } catch (error) {
-    await beacon.close();
-    throw error;
-  }
-  let released: Promise<void> | undefined;
-  return { release: () => (released ??= release(fileSystem, path, self()).then(() => beacon.close())) };
-}
-
-/** Rejects like {@link lockDirectory} if a living process holds the lock. Changes nothing. */
-export async function requireUnlocked(path: string, fileSystem: FileSystem): Promise<void> {
-  const holder = await readHolder(fileSystem, path);
-  if (holder !== undefined && (await isAlive(holder.trim(), path))) throw inUse(path, pidOf(holder));
-}
-
-async function take(path: string, content: LockContent, { clock, fileSystem, onTakenOver }: LockOptions): Promise<void> {
-  const wait = (time: Millis): Promise<void> => new Promise((resolve) => void clock.after(time, resolve));
-  let waits = 0;
-  let exitPolls = 0;
-  for (let attempt = 0; attempt < attemptsMax + unfinishedWaitsMax + exitPollsMax; attempt++) {
-    if (held.has(path)) throw inUse(path, String(process.pid));
-    let failure: AgentError | undefined;
-    try {
-      if (await createLockFile(fileSystem, path, content)) {
-        held.add(path);
-        return;
+    for (let attempt = 0; ; attempt++) {
+      let found = await survey(place, own);
+      if (own === undefined && found.refusal === undefined) {
+        // This makes room on a disk without free inodes.
+        if (found.holder !== undefined && found.dead.includes(found.holder.socket)) await remove(place, found.holder.socket);
+        own = await listen(place);
+        found = await survey(place, own);
       }
-    } catch (error) {
-      failure = storageFailed(`lock the data directory with ${path}`, error);
-      // A disk that is full must not hide that another agent is using it.
-      if (!isDiskFailure(failure)) throw failure;
+      if (own !== undefined && found.refusal === undefined && (await claim(place, own, found))) {
+        if (found.holder !== undefined) onTakenOver(found.holder.pid);
+        return own;
+      }
+      const name = own?.name ?? "";
+      if (found.refusal === undefined || found.rivals.some((rival) => rival < name)) {
+        await own?.close();
+        own = undefined;
+      }
+      const delay = retryDelays[attempt];
+      if (delay === undefined) throw found.refusal ?? cannotTell(place, "its own socket does not answer. Use a local disk");
+      await new Promise<void>((resolve) => void clock.after(delay, resolve));
     }
-    const holder = await readHolder(fileSystem, path);
-    if (holder === undefined && failure !== undefined) throw failure;
-    if (holder === undefined) continue; // it was released just now
-    if (!holder.endsWith("\n") && waits++ < unfinishedWaitsMax) {
-      await wait(unfinishedWait);
-      continue;
-    }
-    if (await isAlive(holder.trim(), path)) {
-      if (exitPolls++ === exitPollsMax) throw inUse(path, pidOf(holder));
-      await wait(exitPollInterval);
-      continue;
-    }
-    if (!(await remove(fileSystem, path, holder))) continue;
-    await removeLivenessSocket(dirname(path), holder.trim().split(" ")[3] ?? "", fileSystem);
-    onTakenOver(pidOf(holder));
-    // The liveness socket may have failed, too. The next attempt has the room of the old one.
-    if (failure !== undefined) throw failure;
-  }
-  throw inUse(path, "unknown");
-}
-
-/** Creates the lock file. False if there is one already. */
-async function createLockFile(fileSystem: FileSystem, path: string, content: LockContent): Promise<boolean> {
-  const aside = `${path}.${process.pid}-${++written}.new`;
-  try {
-    await write(fileSystem, aside, content);
-    try {
-      await fileSystem.link(aside, path);
-      return true;
-    } catch (error) {
-      const code = errnoOf(error) ?? "";
-      if (code === "EEXIST") return false;
-      if (!noLinks.has(code)) throw error;
-    }
-  } finally {
-    await fileSystem.unlink(aside).catch(() => undefined); // it is missing, or only takes up space
-  }
-  // Without links, another process may see the file before it is complete. That process then waits
-  // a moment.
-  try {
-    await write(fileSystem, path, content);
-    return true;
   } catch (error) {
-    if (errnoOf(error) === "EEXIST") return false;
+    await own?.close();
     throw error;
   }
 }
 
-/** Creates a file. If that fails, no partial file remains. */
-async function write(fileSystem: FileSystem, path: string, content: LockContent): Promise<void> {
-  const handle = await openRegularFile(fileSystem, path, "new");
-  try {
-    await withFileHandle(handle, async (file) => file.writeFile(utf8(await content())));
-  } catch (error) {
-    await fileSystem.unlink(path).catch(() => undefined);
-    throw error;
-  }
+function listen({ sockets }: Place): Promise<LivenessSocket> {
+  return sockets.listen().catch((cause: unknown) => {
+    if (!noSocketCodes.includes(errnoOf(cause) ?? "")) throw cause;
+    throw new Error(`its file system has no Unix sockets (${goErrorText(cause)}). Use a local disk`, { cause });
+  });
 }
 
-/**
- * Removes the lock, unless another process has taken it over. Never rejects, because a leftover
- * lock counts as stale.
- */
-async function release(fileSystem: FileSystem, path: string, self: string): Promise<void> {
-  if (!held.delete(path)) return;
-  try {
-    if ((await readHolder(fileSystem, path)) === self) await fileSystem.unlink(path);
-  } catch {}
+async function survey(place: Place, own?: LivenessSocket): Promise<Survey> {
+  const { directory, fileSystem, sockets } = place;
+  const names = (await fileSystem.readdir(directory)).filter((name) => isLivenessSocketName(name) && name !== own?.name);
+  const holder = await readHolder(place);
+  const [dead, rivals]: [string[], string[]] = [[], []];
+  let refusal: AgentError | undefined;
+  for (const name of names) {
+    const liveness = await sockets.probe(name);
+    (liveness.kind === "dead" ? dead : rivals).push(name);
+    if (liveness.kind === "unknown")
+      refusal ??= cannotTell(place, `${name} does not answer: ${goErrorText(liveness.error)}. ${removalHint}`);
+    else if (liveness.kind === "alive" && name === holder?.socket) refusal = inUse(place, `process ${holder.pid}`);
+    else if (liveness.kind === "alive") refusal ??= inUse(place, "another process");
+  }
+  if (holder?.socket === "-" && !(await hasEnded(holder)))
+    refusal ??= cannotTell(place, `${lockName} names process ${holder.pid} of an earlier release. ${removalHint}`);
+  return { holder, dead, rivals, refusal };
 }
 
-/**
- * Removes a stale lock. The file is renamed first, so that only one of several processes gets it.
- * If that was a new lock, which had replaced the stale one, it is put back. False if the stale lock
- * was gone.
- */
-async function remove(fileSystem: FileSystem, path: string, holder: string): Promise<boolean> {
-  const aside = `${path}.${process.pid}.stale`;
+/** Replaces what earlier processes have left. False if the attempt has to begin again. */
+async function claim(place: Place, own: LivenessSocket, { holder, dead }: Survey): Promise<boolean> {
+  // A socket looks dead between bind and listen, so an earlier holder may have removed this one.
+  if ((await place.sockets.probe(own.name)).kind !== "alive") return false;
+  for (const name of holder === undefined ? dead : [...dead, lockName]) await remove(place, name);
   try {
-    await fileSystem.rename(path, aside);
+    const file = await openRegularFile(place.fileSystem, join(place.directory, lockName), "new");
+    await withFileHandle(file, () => file.writeFile(utf8(`${process.pid} - - ${own.name}\n`)));
   } catch (error) {
-    if (errnoOf(error) === "ENOENT") return false;
-    throw storageFailed(`take over ${path}`, error);
-  }
-  const taken = await readHolder(fileSystem, aside);
-  try {
-    if (taken !== undefined && taken !== holder) {
-      await fileSystem.rename(aside, path);
-      return false;
-    }
-    await fileSystem.unlink(aside);
-  } catch (error) {
-    if (errnoOf(error) !== "ENOENT") throw storageFailed(`take over ${path}`, error);
+    // The socket is the lock, so a full disk may go without the file.
+    if (isDiskFailure(storageFailed("write", error))) return true;
+    if (errnoOf(error) !== "EEXIST") throw error;
+    // Either the old file could not be removed, or release 1.0.0-rc.1 has started just now.
+    return (await survey(place, own)).refusal === undefined;
   }
   return true;
 }
 
-async function readHolder(fileSystem: FileSystem, path: string): Promise<string | undefined> {
+/** Never rejects, because a leftover only takes up space. */
+function remove({ directory, fileSystem }: Place, name: string): Promise<void> {
+  return fileSystem.unlink(join(directory, name)).catch(() => undefined);
+}
+
+async function readHolder({ directory, fileSystem }: Place): Promise<Holder | undefined> {
   try {
-    return await withFileHandle(await openRegularFile(fileSystem, path, "read"), async (file) => {
-      const bytes = new Uint8Array(contentBytesMax);
-      const { bytesRead } = await file.read(bytes, 0, contentBytesMax, 0);
-      return String.fromCharCode(...bytes.subarray(0, bytesRead));
+    return await withFileHandle(await openRegularFile(fileSystem, join(directory, lockName), "read"), async (file) => {
+      const { buffer, bytesRead } = await file.read(Buffer.alloc(contentBytesMax), 0, contentBytesMax, 0);
+      const [pid = "", start = "", namespace = "", socket = ""] = buffer.toString("latin1", 0, bytesRead).trim().split(" ");
+      return { pid, start, namespace, socket };
     });
   } catch (error) {
     if (errnoOf(error) === "ENOENT") return undefined;
-    throw storageFailed(`read ${path}`, error);
+    throw error;
   }
 }
 
-function pidOf(holder: string): string {
-  return holder.trim().split(" ")[0] ?? holder;
-}
-
-async function isAlive(holder: string, path: string): Promise<boolean> {
-  const [pid, start, itsNamespace, beacon = ""] = holder.split(" ");
-  const number = Number(pid);
-  if (!Number.isSafeInteger(number) || number <= 0) return false; // its writer was interrupted and never held the lock
-  // The liveness socket comes first, because one of the two processes may not know its namespace.
-  if (await isOwnerAlive(dirname(path), beacon)) return true;
-  const ours = namespace();
-  if (itsNamespace !== undefined && itsNamespace !== "-" && ours !== undefined && itsNamespace !== ours) return false;
-  if (hasEnded(number)) return false;
-  const now = startOf(number);
-  // The lock has the id of this process, which does not hold it. So an earlier process had the same
-  // id, unless the start times are the same too.
-  if (number === process.pid) return now !== undefined && now === start;
-  if (now !== undefined && start !== undefined && start !== "-") return now === start;
-  if (!isGranted({ name: "run" })) {
-    if (canProbe(beacon)) return false;
-    throw new AgentError("storage-failed", {
-      cause: directoryInUseCause,
-      message: `Cannot tell whether process ${pid} still uses the data directory. Run again with the --allow-run flag, or remove ${path} if that process has ended`,
-    });
-  }
+/**
+ * Release 1.0.0-rc.1 had no socket on Windows and at long paths. Such a holder has certainly ended
+ * if the machine has rebooted, or if no other process of its namespace has its ID.
+ */
+async function hasEnded({ pid, start, namespace }: Holder): Promise<boolean> {
+  const boot = await bootId();
+  if (boot !== undefined && start !== "-" && !start.startsWith(boot)) return true;
+  if (namespace !== (ifReadable("/proc/self/ns/pid", (path) => readlinkSync(path)) ?? "-")) return false;
   try {
-    process.kill(number, 0);
-    return true;
+    if (isGranted({ name: "run" })) process.kill(Number(pid), 0);
+    return Number(pid) === process.pid;
   } catch (error) {
-    return errnoOf(error) === "EPERM";
+    return errnoOf(error) !== "EPERM";
   }
 }
 
-/**
- * True for a process that has ended but whose parent has not asked for its exit status. If the
- * first process of a container never does that, such processes remain forever. A process that
- * still has threads counts as alive, because they may write.
- */
-function hasEnded(pid: number): boolean {
-  const stat = statOf(pid);
-  return stat?.[0] === "Z" && Number(stat[17]) <= 1;
-}
+const removalHint = "If no agent runs on the directory, remove that file";
 
-/**
- * The fields of /proc/PID/stat from the third on. Undefined if the process is gone or the system
- * does not report it.
- */
-function statOf(pid: number): readonly string[] | undefined {
-  const stat = readOptionalText(`/proc/${pid}/stat`);
-  // The second field is the program's name in parentheses, which may contain anything.
-  return stat?.slice(stat.lastIndexOf(")") + 2).split(" ");
-}
-
-/**
- * When a process started, as a text that differs between any two processes with the same id.
- * Undefined if the process is gone or the system does not report it.
- */
-function startOf(pid: number): string | undefined {
-  const ticks = statOf(pid)?.[19];
-  const boot = readOptionalText("/proc/sys/kernel/random/boot_id")?.trim();
-  return ticks === undefined || boot === undefined ? undefined : `${boot}:${ticks}`;
-}
-
-/** The PID namespace of this process. Undefined if the system does not report it. */
-function namespace(): string | undefined {
-  return ifReadable("/proc/self/ns/pid", (path) => readlinkSync(path));
-}
-
-function inUse(path: string, pid: string): AgentError {
+function inUse({ directory }: Place, user: string): AgentError {
   return new AgentError("storage-failed", {
     cause: directoryInUseCause,
-    message: `The data directory is in use by process ${pid} (${path}). Stop that agent, or give this one another data directory`,
+    message: `The data directory is in use by ${user} (${directory}). Stop that agent, or give this one another data directory`,
+  });
+}
+
+function cannotTell({ directory }: Place, reason: string): AgentError {
+  return new AgentError("storage-failed", {
+    cause: directoryInUseCause,
+    message: `Cannot tell whether the data directory ${directory} is in use: ${reason}`,
   });
 }

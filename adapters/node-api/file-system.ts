@@ -10,7 +10,7 @@ import { errnoOf, goErrorText } from "./go-errors.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 import { isGranted } from "./permissions.ts";
 
-export type FileSystem = Pick<typeof fs, "link" | "mkdir" | "open" | "readdir" | "rename" | "unlink"> & {
+export type FileSystem = Pick<typeof fs, "mkdir" | "open" | "readdir" | "rename" | "unlink"> & {
   readonly readSmall: typeof readSmall;
 };
 export type FileHandle = Awaited<ReturnType<FileSystem["open"]>>;
@@ -23,7 +23,6 @@ export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: E
     return (...args: Args) => resourceExhaustion.outlast(() => call.apply(fileSystem, args));
   };
   return {
-    link: retrying(fileSystem.link),
     mkdir: retrying(fileSystem.mkdir) as FileSystem["mkdir"],
     open: retrying(fileSystem.open),
     readdir: retrying(fileSystem.readdir) as unknown as FileSystem["readdir"],
@@ -42,7 +41,6 @@ export function writeGatedFileSystem(fileSystem: FileSystem, permit: () => Promi
   const onlyReads = (flags: unknown): boolean => flags === "r" || flags === (openFlags.read | (constants.O_NONBLOCK ?? 0));
   return {
     ...fileSystem,
-    link: guarded(fileSystem.link),
     mkdir: guarded(fileSystem.mkdir) as FileSystem["mkdir"],
     open: (path, flags, mode) => (onlyReads(flags) ? fileSystem.open(path, flags, mode) : open(path, flags, mode)),
     rename: guarded(fileSystem.rename),

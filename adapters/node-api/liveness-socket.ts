@@ -1,47 +1,43 @@
 /**
- * A liveness socket shows all other processes of this machine that its owner is alive, even across
- * containers that share a volume, where process ids mean nothing. It is a Unix socket in the shared
- * directory, at which the owner listens. The system closes it when the process ends.
+ * A liveness socket shows all processes that share a directory that its owner is alive. The owner
+ * listens at a Unix socket in the directory, and the kernel closes it when the process ends. It is
+ * found through the file system, so namespaces do not matter, and child processes do not inherit
+ * it. On Windows, the directory has an empty file, and the socket is the named pipe of that name.
  *
- * There is no liveness socket where a socket cannot be created: on file systems without sockets, if
- * the path would be too long, and on Deno without --allow-net.
+ * Each name is used once. So a socket whose owner has ended stays dead, and can be removed.
  */
 import { randomBytes } from "node:crypto";
-import { connect, createServer } from "node:net";
+import { existsSync, promises as fs } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { FileSystem } from "./file-system.ts";
-import { isGranted } from "./permissions.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import { errnoOf, goErrorText } from "./go-errors.ts";
+import { ifReadable, requestPermission } from "./permissions.ts";
+import { type Liveness, probeSocket } from "./stale-socket.ts";
 
 /** Longest path of a socket that works everywhere. Some runtimes silently truncate longer ones. */
-const pathBytesMax = 100;
+const pathBytesMax = 103;
 const namePattern = /^proconsul\.[0-9a-f]{16}\.alive$/;
+const isWindows = process.platform === "win32";
+
+/** The part of Deno's own API that is used here. No installed package declares it. */
+interface DenoSockets {
+  listen(options: { transport: "unix"; path: string }): { accept(): Promise<{ close(): void }>; unref(): void; close(): void };
+}
+
+const deno = (globalThis as { readonly Deno?: DenoSockets }).Deno;
 
 export interface LivenessSocket {
-  /** Name of the socket in its directory. Undefined if none could be created. */
-  readonly name: string | undefined;
+  readonly name: string;
+  /** Never rejects, because a leftover socket is dead. */
   close(): Promise<void>;
 }
 
-/** Creates a liveness socket. Never rejects. */
-export async function openLivenessSocket(directory: string, fileSystem: FileSystem): Promise<LivenessSocket> {
-  const name = `proconsul.${randomBytes(8).toString("hex")}.alive`;
-  const path = join(directory, name);
-  const none: LivenessSocket = { name: undefined, close: async () => {} };
-  if (process.platform === "win32" || Buffer.byteLength(path) > pathBytesMax || !isGranted({ name: "net" })) return none;
-  const server = createServer((socket) => socket.destroy());
-  const listens = await new Promise<boolean>((resolve) => {
-    server.on("error", () => resolve(false));
-    server.listen(path, () => resolve(true));
-  });
-  if (!listens) return none;
-  server.unref();
-  return {
-    name,
-    close: async () => {
-      await new Promise<void>((resolve) => server.close(() => resolve()));
-      await fileSystem.unlink(path).catch(() => undefined); // some runtimes have removed it already
-    },
-  };
+/** The liveness sockets of one directory. */
+export interface LivenessSockets {
+  listen(): Promise<LivenessSocket>;
+  probe(name: string): Promise<Liveness>;
 }
 
 /** True for the name of a liveness socket, which is not one of the agent's files. */
@@ -49,28 +45,84 @@ export function isLivenessSocketName(name: string): boolean {
   return namePattern.test(name);
 }
 
-/** True if the name is a liveness socket's, and this process may connect to it. */
-export function canProbe(name: string): boolean {
-  return namePattern.test(name) && isGranted({ name: "net" });
+/** Only a socket that `use` has opened may be used after it has ended. */
+export async function withLivenessSockets<Result>(
+  directory: string,
+  use: (sockets: LivenessSockets) => Promise<Result>,
+): Promise<Result> {
+  // Deno would throw its own refusal in a later turn, where it ends the process.
+  if (!requestPermission({ name: "net" }))
+    throw new Error("its lock is a socket, which requires net access. Run again with the --allow-net flag, without hosts");
+  const { path, close } = isWindows ? { path: "\\\\.\\pipe", close: async () => {} } : await shortPathTo(directory);
+  try {
+    return await use({ listen: () => listen(directory, path), probe: (name) => probeSocket(join(path, name), name) });
+  } finally {
+    await close();
+  }
 }
 
-/** Tells whether the socket's owner is alive. Never rejects. False unless {@link canProbe}. */
-export function isOwnerAlive(directory: string, name: string): Promise<boolean> {
-  if (!canProbe(name)) return Promise.resolve(false);
-  return new Promise((resolve) => {
-    const socket = connect(join(directory, name));
-    socket.on("connect", () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.on("error", () => resolve(false));
+function newName(): string {
+  return `proconsul.${randomBytes(8).toString("hex")}.alive`;
+}
+
+async function listen(directory: string, shortPath: string): Promise<LivenessSocket> {
+  const name = newName();
+  const file = join(directory, name);
+  const stop = await (deno === undefined || isWindows ? listenWithNodeApi : listenOnDeno)(join(shortPath, name));
+  const close = async (): Promise<void> => {
+    await stop();
+    await fs.unlink(file).catch(() => undefined); // some runtimes have removed it already
+  };
+  // Another user must be able to see that the socket is dead. The directory decides who gets to it.
+  if (!isWindows) await fs.chmod(file, 0o666).catch(() => undefined);
+  else await fs.writeFile(file, "").catch((error: unknown) => close().then(() => Promise.reject(error)));
+  return { name, close };
+}
+
+/** Resolves with a function that stops listening. */
+async function listenWithNodeApi(path: string): Promise<() => Promise<void>> {
+  const server = createServer((socket) => socket.destroy());
+  await new Promise<void>((resolve, reject) => {
+    server.on("error", reject);
+    // In a worker of node:cluster, the primary process would otherwise own the socket.
+    server.listen({ path, exclusive: true }, resolve);
   });
+  server.unref();
+  return () => new Promise((resolve) => server.close(() => resolve()));
 }
 
-/**
- * Removes the socket of a dead process. Never rejects, because a leftover socket only takes up
- * space.
- */
-export async function removeLivenessSocket(directory: string, name: string, fileSystem: FileSystem): Promise<void> {
-  if (namePattern.test(name)) await fileSystem.unlink(join(directory, name)).catch(() => undefined);
+/** Child processes would inherit a Unix socket of Deno's node:net, and keep it alive. */
+async function listenOnDeno(path: string): Promise<() => Promise<void>> {
+  const listener = (deno as DenoSockets).listen({ transport: "unix", path });
+  listener.unref();
+  const accept = async (): Promise<void> => {
+    for (;;) (await listener.accept()).close();
+  };
+  accept().catch(() => undefined); // a socket that accepts no more is still alive
+  return async () => listener.close();
+}
+
+/** Returns a path of the directory that leaves room for the name of a socket, until `close`. */
+async function shortPathTo(directory: string): Promise<{ readonly path: string; close(): Promise<void> }> {
+  const fits = (path: string): boolean => Buffer.byteLength(join(path, newName())) <= pathBytesMax;
+  if (fits(directory)) return { path: directory, close: async () => {} };
+  // A container often has no temporary folder that it can write.
+  if (ifReadable("/proc/self/fd", existsSync) === true) {
+    const handle = await fs.open(directory, "r");
+    return { path: `/proc/self/fd/${handle.fd}`, close: () => handle.close() };
+  }
+  try {
+    const name = `consul-${randomBytes(6).toString("hex")}`;
+    const path = join(fits(join(tmpdir(), name)) ? tmpdir() : "/tmp", name);
+    await fs.symlink(directory, path);
+    return { path, close: () => fs.unlink(path).catch(() => undefined) };
+  } catch (cause) {
+    const room = pathBytesMax - newName().length - 1;
+    // Go's text would make a full temporary folder look like a full data directory.
+    const reason = errnoOf(cause) ?? goErrorText(cause);
+    throw new AgentError("storage-failed", {
+      cause,
+      message: `Cannot lock the data directory ${directory}: a path of more than ${room} bytes needs a link in the temporary folder, which cannot be created (${reason}). Set TMPDIR, or give the agent a shorter path, such as a symbolic link`,
+    });
+  }
 }

@@ -7,8 +7,13 @@ import { link, lstat, rename, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf } from "./go-errors.ts";
+import { outputOf } from "./system-program.ts";
+import { isStreamSocketBound } from "./unix-datagrams.ts";
 
 const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
+
+/** The errors for a socket without a listener. macOS has the last for a file of another kind. */
+const absentCodes = process.platform === "win32" ? ["ENOENT"] : ["ECONNREFUSED", "ENOTSOCK"];
 
 /**
  * Removes the socket at `path` if nobody listens there. Resolves with whether it did. Leaves all
@@ -37,14 +42,40 @@ export async function removeStaleSocket(path: string): Promise<boolean> {
   return !alive;
 }
 
-/** Only a refused connection proves that nobody listens. Other failures say nothing. */
-function hasListener(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(path);
-    socket.on("connect", () => {
-      socket.destroy();
-      resolve(true);
+async function hasListener(path: string): Promise<boolean> {
+  return (await probeSocket(path)).kind !== "dead";
+}
+
+export type Liveness = { readonly kind: "alive" | "dead" } | { readonly kind: "unknown"; readonly error: unknown };
+
+/**
+ * Tells whether a process listens at a Unix socket, or at a named pipe of Windows. Never rejects.
+ * `ending` is the end of the path that the listener has used, if it may have used another one.
+ */
+export async function probeSocket(path: string, ending = ` ${path}`): Promise<Liveness> {
+  try {
+    await new Promise<void>((resolve, reject) => {
+      const socket = connect(path, () => resolve(void socket.destroy())).on("error", reject);
     });
-    socket.on("error", (error) => resolve(errnoOf(error) !== "ECONNREFUSED"));
-  });
+    return { kind: "alive" };
+  } catch (error) {
+    const code = errnoOf(error) ?? "";
+    if (code === "EAGAIN") return { kind: "alive" };
+    if (!absentCodes.includes(code)) return { kind: "unknown", error };
+    return hasFullQueue(path, ending).then(
+      (isFull) => ({ kind: isFull ? "alive" : "dead" }),
+      (cause: unknown) => ({ kind: "unknown", error: cause }),
+    );
+  }
+}
+
+/**
+ * The connections to a process that is paused fill its queue. Linux then says EAGAIN, but Bun and
+ * macOS report a refused connection, as for a dead socket.
+ */
+async function hasFullQueue(path: string, ending: string): Promise<boolean> {
+  if (process.platform === "linux") return "Bun" in globalThis && isStreamSocketBound(path);
+  if (process.platform !== "darwin") return false;
+  const lines = (await outputOf("/usr/sbin/netstat", ["-n", "-f", "unix"]))?.split("\n") ?? [];
+  return lines.some((line) => line.endsWith(ending));
 }

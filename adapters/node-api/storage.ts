@@ -1,8 +1,8 @@
 /**
  * All durable data, below one data directory. It uses node:fs, which Node, Bun and Deno share.
  *
- *   DATA/proconsul.lock             the process that uses the directory: directory-lock.ts
- *   DATA/proconsul.*.alive          a socket that shows that this process is alive: liveness-socket.ts
+ *   DATA/proconsul.*.alive          the lock, a socket of the process that uses the directory: directory-lock.ts
+ *   DATA/proconsul.lock             the ID of that process
  *   DATA/proconsul.version          the format of all the rest: adapters/shared/data-format.ts
  *   DATA/raft/wal/*.wal             the log, the term and the vote: adapters/shared/raft-store.ts
  *   DATA/raft/snapshots/*.snap      the newest two snapshots: adapters/shared/snapshot-files.ts
@@ -21,7 +21,7 @@ import { WalRaftStore } from "../shared/raft-store.ts";
 import { SnapshotFiles } from "../shared/snapshot-files.ts";
 import { segmentPattern } from "../shared/wal-log.ts";
 import { NodeDirectory } from "./directory.ts";
-import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
+import { type DirectoryLock, lockDirectory, lockName } from "./directory-lock.ts";
 import { diskSpaceMeter } from "./disk-space.ts";
 import {
   type FileSystem,
@@ -35,8 +35,6 @@ import { NodeFileStore } from "./files.ts";
 import { errnoOf } from "./go-errors.ts";
 import { ExhaustionRetrier } from "./resource-exhaustion.ts";
 
-export const lockName = "proconsul.lock";
-
 export interface OpenStorageOptions {
   /** Created if it is missing. Undefined: everything is kept in memory. */
   readonly dataDirectory: string | undefined;
@@ -49,8 +47,8 @@ export interface OpenStorageOptions {
 
 /**
  * Rejects with `storage-failed` if the directory cannot be used, if another agent is using it, or
- * if it has the format of a later release. A directory on a disk that is full or read-only is
- * opened without its lock. Each write then tries to take the lock first, and fails without it.
+ * if it has the format of a later release. A directory on a disk that has no room for the lock, or
+ * is read-only, is opened without it. Each write then tries to take the lock first.
  */
 export async function openStorage(options: OpenStorageOptions): Promise<Storage> {
   const { dataDirectory, clock, crypto, logger } = options;
@@ -150,7 +148,7 @@ class DirectoryClaim {
       storageFailed(`use ${root} as data directory`, error),
     );
     if (unmade !== undefined && !isDiskFailure(unmade)) throw unmade;
-    this.#lock ??= await lockDirectory(join(root, lockName), {
+    this.#lock ??= await lockDirectory(root, {
       clock,
       fileSystem,
       onTakenOver: (holder) => {

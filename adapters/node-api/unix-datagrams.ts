@@ -16,6 +16,8 @@ const closeOnExec = 0o2000000;
 const dontWait = 0x40;
 const noSignal = 0x4000;
 const monotonicClock = 1;
+const wrongSocketType = 91;
+const connectionRefused = 111;
 
 /** Never waits. Throws `not-supported` if nobody listens at the path, or takes nothing now. */
 export function sendToSocket(path: string, text: string): void {
@@ -28,6 +30,17 @@ export function sendToSocket(path: string, text: string): void {
   close(descriptor);
   if (errorCode !== undefined)
     throw new AgentError("not-supported", { message: `cannot write to ${path}: ${util().getSystemErrorName(-errorCode)}` });
+}
+
+/** Asks with a datagram socket, which the kernel rejects for its type without using the queue. */
+export function isStreamSocketBound(path: string): boolean {
+  const { socket, connect, close, errno } = cLibrary();
+  const address = socketAddress(path);
+  const descriptor = socket(unixFamily, datagramSocket | closeOnExec, 0);
+  const errorCode = descriptor >= 0 && connect(descriptor, address, address.length) === 0 ? wrongSocketType : errno();
+  close(descriptor);
+  if (errorCode === wrongSocketType || errorCode === connectionRefused) return errorCode === wrongSocketType;
+  throw new AgentError("not-supported", { message: `cannot connect to ${path}: ${util().getSystemErrorName(-errorCode)}` });
 }
 
 /** The system's monotonic clock, which other programs have, too. */

@@ -134,7 +134,7 @@ export interface FileStore {
 /** The `cause` of the `storage-failed` for a data directory that another process has open. */
 export const directoryInUseCause = "directory-in-use";
 
-/** The three stores of one data directory. A lock file keeps it from being opened twice. */
+/** The three stores of one data directory. A lock keeps it from being opened twice. */
 export interface Storage {
   readonly raft: RaftStore;
   readonly snapshots: SnapshotStore;

@@ -61,6 +61,8 @@ export interface CliContext {
 export interface DataDirectoryAccess {
   /** Keeps Proconsul out. Rejects if it runs there. A dry run only checks, and writes nothing. */
   lock(dataDirectory: string, options: { readonly isDryRun: boolean }): Promise<{ release(): Promise<void> }>;
+  /** Whether any process has locked the file with flock(2). Undefined if that cannot be asked. */
+  isLocked(path: string): Promise<boolean | undefined>;
   /** The ID of a process that has locked the file with flock(2), if the system shows one. */
   lockHolder(path: string): Promise<string | undefined>;
   /** Whether the file is known to belong to another user. */

@@ -1,17 +1,22 @@
-/** Tries a TCP port, for `consul doctor` and `consul troubleshoot ports`. */
+/** Tries a TCP port, for `consul doctor`, `consul migrate` and `consul troubleshoot ports`. */
 import type { Address } from "../../core/ports/net.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { CliContext } from "./context.ts";
 
 const connectTimeout: Millis = 5000;
 
-export async function isPortOpen({ streams }: CliContext, address: Address): Promise<boolean> {
+export async function isPortOpen(context: CliContext, address: Address): Promise<boolean> {
+  return (await probePort(context, address)) === "open";
+}
+
+/** A port is "closed" only if its machine refuses the connection. */
+export async function probePort({ streams }: CliContext, address: Address): Promise<"open" | "closed" | "unreachable"> {
   try {
     const stream = await streams.connect(address, { timeout: connectTimeout });
     stream.abort(new AgentError("closed", { message: "Probe connection closed after finding the port open" }));
-    return true;
-  } catch {
-    return false;
+    return "open";
+  } catch (error) {
+    return messageOf(error).endsWith("connection refused") ? "closed" : "unreachable";
   }
 }

@@ -140,7 +140,7 @@ describe("the CLI with the permissions of docs/guides/deno.md", () => {
     await assert.rejects(startAgent(flags, args), /The data directory is in use/);
     // This one may not connect to the socket of the first.
     const blind = await runModule(flags.slice(1), writesKey({ dataDir: directory, listen: "none" }));
-    assert.match(blind.stderr, /Cannot tell whether process \d+ still uses the data directory.*--allow-run/);
+    assert.match(blind.stderr, /Cannot lock the data directory .*--allow-net/);
     await first.stop();
     const second = await startAgent(flags, args);
     assert.equal((await second.request("GET", "/v1/kv/a?raw")).body, "kept");

@@ -268,9 +268,6 @@ describe("small files and snapshots on a disk with faults", () => {
           await storage.close().catch(() => assert.ok(!disk.isWell, where));
         }
         assert.equal(disk.stillOpen, 0, `${where}: a file stays open`);
-        // A lock that could not be removed remains. To the next process, it is the lock of a dead
-        // one.
-        await rm(join(options.dataDirectory, "proconsul.lock"), { force: true });
         const again = await openStorage({ ...options, fileSystem: wellFileSystem() });
         await again.raft.load();
         compare(await held(again), may, where);

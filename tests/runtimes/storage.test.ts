@@ -393,12 +393,13 @@ describe("a data directory that was opened on a read-only disk", () => {
   async function recoverDuringWrite(directory: string, act: (storage: Storage) => Promise<unknown>): Promise<void> {
     let isReadOnly = true;
     let onFailure = () => {};
-    const link: FileSystem["link"] = async (from, to) => {
-      if (!isReadOnly) return nodeFileSystem.link(from, to);
+    // The last step of taking the directory is to write its format.
+    const rename: FileSystem["rename"] = async (from, to) => {
+      if (!isReadOnly) return nodeFileSystem.rename(from, to);
       onFailure();
       throw Object.assign(new Error("EROFS"), { code: "EROFS" });
     };
-    const fileSystem = { ...nodeFileSystem, link };
+    const fileSystem = { ...nodeFileSystem, rename };
     const storage = await openStorage({ dataDirectory: directory, clock, crypto, logger: silent, fileSystem });
     const acted = new Promise((resolve) => {
       onFailure = () => {

@@ -65,7 +65,6 @@ export class FaultyFileSystem implements FileSystem {
   }) as unknown as FileSystem["readdir"];
   readonly readSmall: FileSystem["readSmall"] = (path, bytesMax) =>
     this.#call("look", () => nodeFileSystem.readSmall(path, bytesMax));
-  readonly link: FileSystem["link"] = (from, to) => this.#call("change", () => nodeFileSystem.link(from, to));
   readonly rename: FileSystem["rename"] = (from, to) => this.#call("change", () => nodeFileSystem.rename(from, to));
   readonly unlink: FileSystem["unlink"] = (path) => this.#call("free", () => nodeFileSystem.unlink(path));
   readonly open: FileSystem["open"] = async (path, flags, mode) => {

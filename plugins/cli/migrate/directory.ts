@@ -15,7 +15,7 @@ import { type Bytes, text, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { CommandError, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
-import { isPortOpen } from "../port-probe.ts";
+import { probePort } from "../port-probe.ts";
 import { findWriteAfterSnapshot } from "./last-state.ts";
 import { consulLogStoreFiles, type Disk, listDirectory, type ConsulOrProconsul, detectLogOwner } from "./logs.ts";
 
@@ -104,10 +104,23 @@ async function requireStopped(disk: Disk, { dataDir, to }: MigrationOptions): Pr
       `${dataDir}/raft holds a log of ${to} already. If ${to} was started by mistake, or is to begin again, stop it, and move that folder out of the data directory`,
     );
   for (const store of program === "Consul" ? consulLogStoreFiles : []) {
-    const pid = await disk.files.lockHolder(`${dataDir}/raft/${store}`);
-    if (pid !== undefined) throw new CommandError(`The data directory is in use by process ${pid}. Stop that server first`);
+    const path = `${dataDir}/raft/${store}`;
+    const pid = await disk.files.lockHolder(path);
+    const user = pid === undefined ? "another process" : `process ${pid}`;
+    if (pid !== undefined || (await disk.files.isLocked(path)))
+      throw new CommandError(`The data directory is in use by ${user}. Stop that server first`);
   }
   return program;
+}
+
+/** Returns why Consul may still run on the directory, although no lock of it was found. */
+async function checkAddress(context: CliContext, { files }: Disk, dataDir: string, written: string): Promise<string | undefined> {
+  const address = parseAddress(written);
+  const port = address === undefined ? "unreachable" : await probePort(context, address);
+  if (port === "open") return `This server still seems to run: its address ${written} accepts connections. Stop it first`;
+  const locks = await Promise.all(consulLogStoreFiles.map((store) => files.isLocked(`${dataDir}/raft/${store}`)));
+  if (port === "closed" || !locks.includes(undefined)) return undefined;
+  return `Cannot tell whether this server still runs: its lock cannot be seen from here, and its address ${written} does not answer. If it has stopped, use -force`;
 }
 
 /** Returns why the move could lose data, as one or more sentences. */
@@ -128,10 +141,9 @@ async function checkMove(
   const self = snapshot.meta.servers.find((server) => server.id === id);
   if (id !== undefined && self === undefined)
     return `The node ${id} of ${dataDir} is not among the servers in the snapshot. Use a new snapshot of its cluster. If this server was removed from that cluster, leave it stopped, or use -force to let it join again`;
-  // The lock of a Consul in another container cannot be seen.
-  const address = current === "Consul" && self !== undefined ? parseAddress(self.address) : undefined;
-  if (address !== undefined && (await isPortOpen(context, address)))
-    return `This server still seems to run: its address ${self?.address} accepts connections. Stop it first`;
+  const mayRun =
+    current === "Consul" && self !== undefined ? await checkAddress(context, disk, dataDir, self.address) : undefined;
+  if (mayRun !== undefined) return mayRun;
   const outdated = (what: string): string =>
     `The snapshot is not the cluster's last state: ${what}. Start the servers again, and save a new one with "consul migrate save". To give up the later writes instead, use -force`;
   // The indexes of a log say nothing about a snapshot from before an earlier move.

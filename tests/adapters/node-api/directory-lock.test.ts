@@ -2,16 +2,17 @@
  * Tests who gets a data directory if several processes want it, and what else may be in the place
  * of its files.
  */
-import { execFile, spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { execFile } from "node:child_process";
+import { constants } from "node:fs";
+import { link, mkdir, mkdtemp, readdir, readlink, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { bootId } from "../../../adapters/node-api/boot-id.ts";
 import { createClock } from "../../../adapters/node-api/clock.ts";
 import { NodeDirectory } from "../../../adapters/node-api/directory.ts";
-import { isOwnerAlive, openLivenessSocket } from "../../../adapters/node-api/liveness-socket.ts";
-import { lockDirectory } from "../../../adapters/node-api/directory-lock.ts";
+import { withLivenessSockets } from "../../../adapters/node-api/liveness-socket.ts";
+import { lockDirectory, lockName, type LockOptions, requireUnlocked } from "../../../adapters/node-api/directory-lock.ts";
 import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/file-system.ts";
 import { NodeFileStore } from "../../../adapters/node-api/files.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
@@ -28,106 +29,125 @@ async function inTemporary(body: (directory: string) => Promise<void>): Promise<
   }
 }
 
-const failing = (call: "link" | "sync", code: string): FileSystem => {
-  const fail = async (): Promise<never> => {
-    throw Object.assign(new Error(`${code}: not here`), { code });
-  };
-  if (call === "link") return { ...nodeFileSystem, link: fail };
+const failingSync = (code: string): FileSystem => {
   const open: FileSystem["open"] = async (path, flags, mode) => {
     const handle = await nodeFileSystem.open(path, flags, mode);
-    if ((await handle.stat()).isDirectory()) handle.sync = fail;
+    if ((await handle.stat()).isDirectory()) handle.sync = () => Promise.reject(Object.assign(new Error(code), { code }));
     return handle;
   };
   return { ...nodeFileSystem, open };
 };
 
 describe("the lock of a data directory", () => {
-  const take = (path: string, fileSystem: FileSystem = nodeFileSystem) =>
-    lockDirectory(path, { clock, fileSystem, onTakenOver: () => {} });
+  const quickClock = { after: (_delay: number, fire: () => void) => clock.after(1, fire) };
+  const take = (directory: string, options: Partial<LockOptions> = {}) =>
+    lockDirectory(directory, { clock: quickClock, fileSystem: nodeFileSystem, onTakenOver: () => {}, ...options });
+  const inUse = { code: "storage-failed", message: new RegExp(`in use by process ${process.pid} `) };
+  const deadName = "proconsul.0123456789abcdef.alive";
 
-  it("lockDirectory grants the lock to exactly one concurrent caller, also without hard links", () =>
-    inTemporary(async (directory) => {
-      for (const fileSystem of [nodeFileSystem, failing("link", "EPERM"), failing("link", "ENOTSUP")]) {
-        const path = join(directory, "lock");
-        const tried = await Promise.allSettled(Array.from({ length: 10 }, () => take(path, fileSystem)));
-        const got = tried.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
-        assert.equal(got.length, 1);
-        const [alive, lock] = (await readdir(directory)).sort().toReversed();
-        assert.match(`${alive} ${lock}`, /^proconsul\.[0-9a-f]{16}\.alive lock$/);
-        await got[0]?.release();
-        assert.deepEqual(await readdir(directory), []);
-      }
-    }));
+  /** A second name of a socket stays when its listener closes, as after a kill. */
+  const leaveDeadSocket = (directory: string): Promise<void> =>
+    withLivenessSockets(directory, async (sockets) => {
+      const socket = await sockets.listen();
+      await link(join(directory, socket.name), join(directory, deadName));
+      await socket.close();
+    });
 
-  it("lockDirectory does not take over a lock file that another process is still writing", () =>
+  it("lockDirectory grants the lock to exactly one of ten concurrent callers", () =>
     inTemporary(async (directory) => {
-      const path = join(directory, "lock");
-      await writeFile(path, "");
-      const waiting = take(path);
-      // The lock of a living process that is not this one.
-      clock.after(60, () => void writeFile(path, `${process.ppid} -\n`));
-      await assert.rejects(waiting, { code: "storage-failed", message: new RegExp(`in use by process ${process.ppid} `) });
-    }));
-
-  it("lockDirectory waits for an exiting holder and takes over from a zombie process", () =>
-    inTemporary(async (directory) => {
-      const path = join(directory, "lock");
-      for (const script of ["sleep 0.3 & echo $!; wait", "true & echo $!; exec sleep 5"]) {
-        const shell = spawn("sh", ["-c", script], { stdio: ["ignore", "pipe", "ignore"] });
-        const [pid] = (await once(shell.stdout, "data")) as [Buffer];
-        await writeFile(path, `${String(pid).trim()} -\n`);
-        await (await take(path)).release();
-        shell.kill("SIGKILL");
-      }
-    }));
-
-  it("lockDirectory takes over another container's lock only after its liveness socket closes", () =>
-    inTemporary(async (directory) => {
-      const path = join(directory, "lock");
-      const other = await openLivenessSocket(directory, nodeFileSystem);
-      // The lock has our own process id, but another namespace and another start time. Without the
-      // liveness socket, it would count as left by an earlier process.
-      await writeFile(path, `${process.pid} boot:1 pid:[1] ${other.name}\n`);
-      await assert.rejects(take(path), { code: "storage-failed", message: new RegExp(`in use by process ${process.pid} `) });
-      await other.close();
-      const takenOver: string[] = [];
-      const onTakenOver = (holder: string) => void takenOver.push(holder);
-      const lock = await lockDirectory(path, { clock, fileSystem: nodeFileSystem, onTakenOver });
-      assert.deepEqual(takenOver, [String(process.pid)]);
-      await lock.release();
+      await leaveDeadSocket(directory);
+      const tried = await Promise.allSettled(Array.from({ length: 10 }, () => take(directory, { clock })));
+      const got = tried.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
+      assert.equal(got.length, 1);
+      assert.match((await readdir(directory)).sort().join(" "), /^proconsul\.[0-9a-f]{16}\.alive proconsul\.lock$/);
+      await got[0]?.release();
       assert.deepEqual(await readdir(directory), []);
     }));
 
-  it("lockDirectory has a liveness socket even if the directory becomes usable only during the call", () =>
+  it("lockDirectory keeps out a caller that reaches the directory by a path of another length", () =>
     inTemporary(async (parent) => {
-      const directory = join(parent, "late");
-      const open: FileSystem["open"] = (...args) =>
-        mkdir(directory, { recursive: true }).then(() => nodeFileSystem.open(...args));
-      const lock = await take(join(directory, "lock"), { ...nodeFileSystem, open });
-      const socket = (await readFile(join(directory, "lock"), "utf8")).trim().split(" ")[3] ?? "";
-      assert.equal(await isOwnerAlive(directory, socket), true);
+      const [long, short] = [join(parent, "x".repeat(200)), join(parent, "s")];
+      await mkdir(long);
+      await symlink(long, short);
+      for (const [first, second] of [
+        [long, long],
+        [long, short],
+        [short, long],
+      ] as const) {
+        const lock = await take(first);
+        await assert.rejects(take(second), inUse);
+        await assert.rejects(requireUnlocked(second, nodeFileSystem), inUse);
+        await lock.release();
+        assert.deepEqual(await readdir(long), []);
+      }
+    }));
+
+  it("lockDirectory keeps out a second caller after the file proconsul.lock was deleted", () =>
+    inTemporary(async (directory) => {
+      const lock = await take(directory);
+      await rm(join(directory, lockName));
+      await assert.rejects(take(directory), /in use by another process/);
       await lock.release();
-      assert.deepEqual(await readdir(directory), []);
+    }));
+
+  it("lockDirectory holds the lock on a disk that has no space for the file proconsul.lock", () =>
+    inTemporary(async (directory) => {
+      const full = Object.assign(new Error("ENOSPC"), { code: "ENOSPC" });
+      const open: FileSystem["open"] = (path, flags, mode) =>
+        Number(flags) & constants.O_CREAT ? Promise.reject(full) : nodeFileSystem.open(path, flags, mode);
+      const lock = await take(directory, { fileSystem: { ...nodeFileSystem, open } });
+      await assert.rejects(take(directory), /in use by another process/);
+      await lock.release();
+    }));
+
+  it("lockDirectory waits for a holder that is about to end", () =>
+    inTemporary(async (directory) => {
+      const first = await take(directory);
+      const after = (_delay: number, fire: () => void) => clock.after(0, () => void first.release().then(fire));
+      await (await take(directory, { clock: { after } })).release();
+    }));
+
+  it("lockDirectory takes over from a dead holder whose process ID belongs to a living process", () =>
+    inTemporary(async (directory) => {
+      await leaveDeadSocket(directory);
+      await writeFile(join(directory, lockName), `${process.ppid} - - ${deadName}\n`);
+      const takenOver: string[] = [];
+      await (await take(directory, { onTakenOver: (pid) => void takenOver.push(pid) })).release();
+      assert.deepEqual([takenOver, await readdir(directory)], [[String(process.ppid)], []]);
+    }));
+
+  it("lockDirectory refuses the directory if a socket in it fails with another error than a refusal", () =>
+    inTemporary(async (directory) => {
+      await symlink(deadName, join(directory, deadName));
+      await assert.rejects(
+        take(directory),
+        /Cannot tell whether .* is in use: proconsul\.0123456789abcdef\.alive does not answer/,
+      );
+      assert.deepEqual(await readdir(directory), [deadName]);
+    }));
+
+  it("lockDirectory takes over a lock of 1.0.0-rc.1 that has no socket only if its process has certainly ended", () =>
+    inTemporary(async (directory) => {
+      const namespace = await readlink("/proc/self/ns/pid").catch(() => "-");
+      const boot = await bootId();
+      const start = boot === undefined ? "-" : `${boot}:1`;
+      for (const holder of [`${process.ppid} ${start} ${namespace}`, `999999999 ${start} pid:[1]`]) {
+        await writeFile(join(directory, lockName), `${holder} -\n`);
+        await assert.rejects(take(directory), /Cannot tell whether .* of an earlier release.* remove that file/);
+      }
+      const ofEarlierBoot = boot === undefined ? [] : [`${process.ppid} another-boot:1 pid:[1]`];
+      for (const holder of [`999999999 ${start} ${namespace}`, `${process.pid} ${start} ${namespace}`, ...ofEarlierBoot]) {
+        await writeFile(join(directory, lockName), `${holder} -\n`);
+        await (await take(directory)).release();
+      }
     }));
 
   it("lockDirectory does not delete an unrelated file that a stale lock names as its liveness socket", () =>
     inTemporary(async (directory) => {
-      const path = join(directory, "lock");
       await writeFile(join(directory, "precious"), "x");
-      await writeFile(path, "1 boot:1 pid:[1] ../precious\n");
-      await (await take(path)).release();
-      await writeFile(path, "1 boot:1 pid:[1] precious\n");
-      await (await take(path)).release();
+      await writeFile(join(directory, lockName), "1 - - precious\n");
+      await (await take(directory)).release();
       assert.deepEqual(await readdir(directory), ["precious"]);
-    }));
-
-  it("releasing the data directory lock keeps a lock file that another process has taken over", () =>
-    inTemporary(async (directory) => {
-      const path = join(directory, "lock");
-      const lock = await take(path);
-      await writeFile(path, "somebody else\n");
-      await lock.release();
-      assert.equal(await readFile(path, "utf8"), "somebody else\n");
     }));
 });
 
@@ -135,11 +155,11 @@ describe("a data directory", () => {
   it("NodeFileStore.put tolerates unsupported directory fsync, but fails on EIO", () =>
     inTemporary(async (directory) => {
       for (const code of ["EINVAL", "EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EBADF", "EISDIR"]) {
-        const files = new NodeFileStore(directory, [], failing("sync", code));
+        const files = new NodeFileStore(directory, [], failingSync(code));
         await files.put(`below/${code}`, utf8("x"));
         assert.equal(text((await files.get(`below/${code}`)) ?? utf8("")), "x");
       }
-      const files = new NodeFileStore(directory, [], failing("sync", "EIO"));
+      const files = new NodeFileStore(directory, [], failingSync("EIO"));
       await assert.rejects(files.put("x", utf8("x")), { code: "storage-failed", message: /input\/output error/ });
     }));
 

@@ -153,6 +153,20 @@ describe("consul migrate in", () => {
     assert.match((await consul(argv, { context: { dataFiles: foreign } })).output, /belongs to another user/);
   });
 
+  it("`consul migrate in` needs -force if neither Consul's lock nor its address tells whether it runs", async () => {
+    const argv = ["migrate", "in", "-dry-run", `-data-dir=${ofConsul()}`, plain];
+    const unreachable = { connect: () => Promise.reject(new Error("i/o timeout")) };
+    const seeing = (locked: boolean | undefined) => async () => ({
+      ...createDataDirInspector(runtime),
+      isLocked: async () => locked,
+    });
+    const blind = await consul(argv, { context: { dataFiles: seeing(undefined), streams: unreachable } });
+    assert.match(blind.output, /Cannot tell whether this server still runs.*-force/);
+    assert.equal((await consul(argv, { context: { dataFiles: seeing(undefined) } })).code, 0);
+    assert.equal((await consul(argv, { context: { dataFiles: seeing(false), streams: unreachable } })).code, 0);
+    assert.match((await consul(argv, { context: { dataFiles: seeing(true) } })).output, /in use by another process/);
+  });
+
   it("`consul migrate in -dry-run` explains what to do if the raft directory is a mount point", async () => {
     const mounted = async () => ({ ...createDataDirInspector(runtime), isMountPoint: async () => true });
     const argv = ["migrate", "in", "-dry-run", `-data-dir=${ofConsul()}`, plain];

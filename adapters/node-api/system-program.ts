@@ -1,0 +1,18 @@
+/** Asks a program of the operating system for a fact that no runtime reports. */
+import type { Millis } from "../../core/types/ids.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { isGranted } from "./permissions.ts";
+
+const processes = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
+
+const programTimeout: Millis = 5000;
+
+/** Undefined if the program fails, prints nothing or may not be run. Never rejects. */
+export async function outputOf(program: string, args: readonly string[]): Promise<string | undefined> {
+  if (!isGranted({ name: "run" }) || !isGranted({ name: "env" })) return undefined;
+  return new Promise<string | undefined>((resolve) => {
+    processes().execFile(program, args, { timeout: programTimeout, windowsHide: true }, (error, output) =>
+      resolve(error === null ? output.trim() || undefined : undefined),
+    );
+  }).catch(() => undefined); // Node's permission model refuses by throwing
+}
