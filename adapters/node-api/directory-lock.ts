@@ -67,9 +67,9 @@ interface Survey {
   readonly holder: Holder | undefined;
   /** The names of the other sockets that are dead, and of those that may be alive. */
   readonly dead: readonly string[];
-  readonly rivals: readonly string[];
+  readonly contenders: readonly string[];
   /** Undefined if no other process uses the directory. */
-  readonly refusal: AgentError | undefined;
+  readonly conflict: AgentError | undefined;
 }
 
 /** Rejects with `storage-failed` if another process, or this one, may be using the directory. */
@@ -87,8 +87,8 @@ export function lockDirectory(directory: string, options: LockOptions): Promise<
 
 /** Rejects like {@link lockDirectory}, but changes nothing. */
 export async function requireUnlocked(directory: string, fileSystem: FileSystem): Promise<void> {
-  const { refusal } = await atPlace(directory, fileSystem, (place) => survey(place));
-  if (refusal !== undefined) throw refusal;
+  const { conflict } = await atPlace(directory, fileSystem, (place) => survey(place));
+  if (conflict !== undefined) throw conflict;
 }
 
 function atPlace<Result>(directory: string, fileSystem: FileSystem, use: (place: Place) => Promise<Result>): Promise<Result> {
@@ -102,23 +102,23 @@ async function take(place: Place, { clock, onTakenOver }: LockOptions): Promise<
   try {
     for (let attempt = 0; ; attempt++) {
       let found = await survey(place, own);
-      if (own === undefined && found.refusal === undefined) {
+      if (own === undefined && found.conflict === undefined) {
         // This makes room on a disk without free inodes.
         if (found.holder !== undefined && found.dead.includes(found.holder.socket)) await remove(place, found.holder.socket);
         own = await listen(place);
         found = await survey(place, own);
       }
-      if (own !== undefined && found.refusal === undefined && (await claim(place, own, found))) {
+      if (own !== undefined && found.conflict === undefined && (await claim(place, own, found))) {
         if (found.holder !== undefined) onTakenOver(found.holder.pid);
         return own;
       }
       const name = own?.name ?? "";
-      if (found.refusal === undefined || found.rivals.some((rival) => rival < name)) {
+      if (found.conflict === undefined || found.contenders.some((other) => other < name)) {
         await own?.close();
         own = undefined;
       }
       const delay = retryDelays[attempt];
-      if (delay === undefined) throw found.refusal ?? cannotTell(place, "its own socket does not answer. Use a local disk");
+      if (delay === undefined) throw found.conflict ?? cannotTell(place, "its own socket does not answer. Use a local disk");
       await new Promise<void>((resolve) => void clock.after(delay, resolve));
     }
   } catch (error) {
@@ -138,19 +138,19 @@ async function survey(place: Place, own?: LivenessSocket): Promise<Survey> {
   const { directory, fileSystem, sockets } = place;
   const names = (await fileSystem.readdir(directory)).filter((name) => isLivenessSocketName(name) && name !== own?.name);
   const holder = await readHolder(place);
-  const [dead, rivals]: [string[], string[]] = [[], []];
-  let refusal: AgentError | undefined;
+  const [dead, contenders]: [string[], string[]] = [[], []];
+  let conflict: AgentError | undefined;
   for (const name of names) {
     const liveness = await sockets.probe(name);
-    (liveness.kind === "dead" ? dead : rivals).push(name);
+    (liveness.kind === "dead" ? dead : contenders).push(name);
     if (liveness.kind === "unknown")
-      refusal ??= cannotTell(place, `${name} does not answer: ${goErrorText(liveness.error)}. ${removalHint}`);
-    else if (liveness.kind === "alive" && name === holder?.socket) refusal = inUse(place, `process ${holder.pid}`);
-    else if (liveness.kind === "alive") refusal ??= inUse(place, "another process");
+      conflict ??= cannotTell(place, `${name} does not answer: ${goErrorText(liveness.error)}. ${removalHint}`);
+    else if (liveness.kind === "alive" && name === holder?.socket) conflict = inUse(place, `process ${holder.pid}`);
+    else if (liveness.kind === "alive") conflict ??= inUse(place, "another process");
   }
   if (holder?.socket === "-" && !(await hasEnded(holder)))
-    refusal ??= cannotTell(place, `${lockName} names process ${holder.pid} of an earlier release. ${removalHint}`);
-  return { holder, dead, rivals, refusal };
+    conflict ??= cannotTell(place, `${lockName} names process ${holder.pid} of an earlier release. ${removalHint}`);
+  return { holder, dead, contenders, conflict };
 }
 
 /** Replaces what earlier processes have left. False if the attempt has to begin again. */
@@ -166,7 +166,7 @@ async function claim(place: Place, own: LivenessSocket, { holder, dead }: Survey
     if (isDiskFailure(storageFailed("write", error))) return true;
     if (errnoOf(error) !== "EEXIST") throw error;
     // Either the old file could not be removed, or release 1.0.0-rc.1 has started just now.
-    return (await survey(place, own)).refusal === undefined;
+    return (await survey(place, own)).conflict === undefined;
   }
   return true;
 }

@@ -153,6 +153,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
       connect: async (to, options) =>
         new SocketStream(await resourceExhaustion.outlast(() => connectSocket(clock, names, to, options), options.waitMax)),
     }),
+    bootId: () => import("./boot-id.ts").then(({ bootId }) => bootId()),
     async openStorage(dataDirectory) {
       const { openStorage } = await import("./storage.ts");
       return openStorage({ dataDirectory, clock, crypto, logger });

@@ -53,6 +53,7 @@ import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
 import { AgentStore } from "./store.ts";
 import { LocalState } from "./local/local.ts";
 import { createLocalPersistence, type LocalPersistence } from "./local/persisted.ts";
+import { Reboot } from "./local/reboot.ts";
 import { Registrations } from "./local/registrations.ts";
 import type { AutoJoinSource, AutoJoinResult } from "../api/discovery.ts";
 import { addressSources, type ExtensionPoint, metricSinks } from "../plugin/plugin.ts";
@@ -129,6 +130,7 @@ export class Agent implements AgentApi {
   readonly #registrations: Registrations;
   readonly #central: CentralConfig | undefined;
   readonly #antiEntropy: AntiEntropy;
+  readonly #reboot: Reboot;
   readonly #coordinateSender: CoordinateSender;
   readonly #joins: ConfiguredJoins;
   readonly #plugins: PluginHost;
@@ -163,9 +165,8 @@ export class Agent implements AgentApi {
     this.#readiness = new Readiness(clock, this.#role);
     const { cluster, rpc, server, client } = this.#role;
     const { autopilot, snapshots, keyring } = aclCheckedOperatorApis(this, this.#role);
-    // The servers of a client may have ACLs although the client has not.
-    const sent = config.acl.isEnabled || !config.server ? tokens : undefined;
-    const store = new AgentStore({ store: this.#role.store, clock, limits: () => this.#config.limits, metrics, tokens: sent });
+    this.#reboot = this.#createReboot();
+    const store = this.#createStore();
     const acl = config.acl.isEnabled
       ? withDefaultAndRecoveryTokens(this.#role.acl, { clock, crypto, config, tokens })
       : disabledAclApi;
@@ -245,6 +246,8 @@ export class Agent implements AgentApi {
       this.#configureMetrics(this.#plugins.extensions(metricSinks));
       await this.#central?.load();
       await this.#registrations.loadAll();
+      const { bootId } = this.#dependencies.runtime;
+      if (bootId !== undefined && !this.#config.snapshotCopy) await this.#reboot.load(await bootId());
       await this.#role.start();
       this.#central?.start();
       this.#metrics.start();
@@ -273,6 +276,7 @@ export class Agent implements AgentApi {
     if (this.#config.acl.issuesAgentTokens && this.tokens.get("agent") === "")
       void this.#antiEntropy.pausedFor(() => new Promise((resolve) => (this.#onTokenSet = resolve)));
     this.#antiEntropy.start();
+    this.#reboot.start();
     if (!this.#config.disableCoordinates) this.#coordinateSender.start();
   }
 
@@ -414,6 +418,7 @@ export class Agent implements AgentApi {
     this.tls.stop();
     this.#joins.stop();
     this.#metrics.stop();
+    this.#reboot.stop();
     this.#antiEntropy.stop();
     this.#coordinateSender.stop();
     const written = this.#registrations.stop();
@@ -437,6 +442,30 @@ export class Agent implements AgentApi {
       this.#central?.refresh();
     };
     return new AgentTokens({ config: () => this.#config.acl, files, logger, onSet });
+  }
+
+  #createStore(): AgentStore {
+    const { runtime, config } = this.#dependencies;
+    const { clock, metrics } = runtime;
+    // The servers of a client may have ACLs although the client has not.
+    const tokens = config.acl.isEnabled || !config.server ? this.tokens : undefined;
+    const limits = () => this.#config.limits;
+    return new AgentStore({ store: this.#role.store, clock, limits, metrics, tokens, reboot: this.#reboot });
+  }
+
+  /** A server needs no token for its own node. */
+  #createReboot(): Reboot {
+    const { runtime, storage, config } = this.#dependencies;
+    const { server, store } = this.#role;
+    return new Reboot({
+      clock: runtime.clock,
+      logger: this.#logger,
+      files: storage.files,
+      node: () => this.#nodeInfo(),
+      store: server?.store ?? store,
+      token: () => (server === undefined ? this.tokens.toSend(this.tokens.get("agent")) : ""),
+      mayHideSessions: server === undefined && config.acl.isEnabled,
+    });
   }
 
   #createJoins(): ConfiguredJoins {

@@ -4,6 +4,7 @@
  * - A request without a token gets the default one. The methods that wait reject with
  *   `permission-denied` for the recovery token, which is never sent.
  * - `limits.rpc_rate` applies. Consul limits what an agent asks of the servers, even if it is one.
+ * - After a reboot, a new session waits until the old ones have ended (local/reboot.ts).
  */
 import type { AgentTokensApi } from "../api/acl.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
@@ -23,6 +24,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Counter, Metrics } from "../ports/telemetry.ts";
 import { AgentError } from "../types/errors.ts";
 import { RateLimit } from "../time/rate-limit.ts";
+import type { Reboot } from "./local/reboot.ts";
 
 export interface AgentStoreOptions {
   /** The store of the server or client role. */
@@ -32,20 +34,23 @@ export interface AgentStoreOptions {
   readonly metrics: Metrics;
   /** Undefined if no server has ACLs. Tokens are then passed on as they are. */
   readonly tokens?: Pick<AgentTokensApi, "get" | "toSend"> | undefined;
+  readonly reboot?: Pick<Reboot, "admit">;
 }
 
 export class AgentStore implements StoreApi {
   readonly #store: StoreApi;
   readonly #tokens: AgentStoreOptions["tokens"];
+  readonly #reboot: AgentStoreOptions["reboot"];
   readonly #clock: Clock;
   readonly #limits: () => AgentConfig["limits"];
   readonly #limit: RateLimit;
   readonly #calls: Counter;
   readonly #exceeded: Counter;
 
-  constructor({ store, clock, limits, metrics, tokens }: AgentStoreOptions) {
+  constructor({ store, clock, limits, metrics, tokens, reboot }: AgentStoreOptions) {
     this.#store = store;
     this.#tokens = tokens;
+    this.#reboot = reboot;
     this.#clock = clock;
     this.#limits = limits;
     this.#calls = metrics.counter("client.rpc");
@@ -88,7 +93,9 @@ export class AgentStore implements StoreApi {
   write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
     try {
       this.#take();
-      return this.#store.write(command, this.#withToken(options));
+      const sent = this.#withToken(options);
+      const admitted = command.kind === "sessionCreate" ? this.#reboot?.admit(command.session, options.datacenter) : undefined;
+      return admitted === undefined ? this.#store.write(command, sent) : admitted.then(() => this.#store.write(command, sent));
     } catch (error) {
       return Promise.reject(error);
     }

@@ -56,6 +56,11 @@ export interface Runtime {
   readonly certificates?: Certificates;
   /** Opens the stores in a data directory or, if undefined, in memory. */
   readonly openStorage?: (dataDirectory: string | undefined) => Promise<Storage>;
+  /**
+   * Resolves with a text that changes when the machine boots, and only then, or with undefined if
+   * the system does not tell. Left out where an agent has no machine of its own.
+   */
+  readonly bootId?: () => Promise<string | undefined>;
   readonly processes?: ProcessRunner;
   readonly httpServer?: HttpServer;
   readonly httpClient?: HttpClient;

@@ -56,7 +56,8 @@ const rows = [
   // This one asserts a duration, which a busy machine can exceed.
   { files: /^program\/turns$/, once: "long", only: "node", runsAlone: true },
   {
-    files: /^program\/(?:server|process|lock|log|plugins|shortage|hostile-tls|every-address|other-user|unix-socket|dig)$/,
+    files:
+      /^program\/(?:server|process|lock|log|plugins|shortage|hostile-tls|every-address|other-user|data-directory|unix-socket|dig)$/,
     once: "all",
     everywhere: "all",
   },
@@ -108,7 +109,7 @@ const ownNetwork =
   /^(?:clusters\/partition|history\/(?:proconsul|consul|upgrade)|program\/(?:mdns|data-format)|targets\/(?:container|compose)|kubernetes\/.*)$/;
 
 /** These tests also run with single executables. They cover what such a file could lack. */
-const ofExecutables = /^program\/(?:server|plugins|console-page|process)$/;
+const ofExecutables = /^program\/(?:server|plugins|console-page|process|data-directory)$/;
 
 /** These tests start `consul` on all three runtimes at once. */
 const mixesRuntimes = /^(?:history\/(?:proconsul|upgrade)|soak\/short-run)$/;

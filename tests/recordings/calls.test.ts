@@ -83,6 +83,7 @@ describe("the recorded calls of Consul 1.21", () => {
     await using client = await recordedClient(server);
     const replay = new Replay({
       "*: body.*Tags.proconsul": "our agents know each other by it",
+      "*: body.*Tags.proconsul_start": "a new leader learns by it that an agent has restarted",
       "*: body.*Tags.grpc_tls_port": "there is no gRPC port for Envoy",
       "*: body.*Tags.*port": "the agents have free ports",
       "*: body.*Port": "the agents have free ports",

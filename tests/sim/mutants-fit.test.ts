@@ -11,14 +11,15 @@ import {
   logMutations,
   mutated,
   mutations,
+  rebootMutations,
   timeoutMutations,
   viewMutations,
   watchMutations,
 } from "./mutants.ts";
 
 const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations, identityMutations, viewMutations];
+const furtherLists = [copyMutations, timeoutMutations, watchMutations, rebootMutations, bootstrapMutations, gossipMutations];
 
 it("the source text that each mutation test replaces occurs exactly once in its file", () => {
-  for (const mutation of [...lists, copyMutations, timeoutMutations, watchMutations, bootstrapMutations, gossipMutations].flat())
-    assert.doesNotThrow(() => mutated(mutation));
+  for (const mutation of [...lists, ...furtherLists].flat()) assert.doesNotThrow(() => mutated(mutation));
 });

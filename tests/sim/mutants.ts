@@ -503,6 +503,29 @@ export const agentMutations: readonly Mutation[] = [
   ),
 ];
 
+/** Errors that keep the lock of a machine that has died or rebooted (reboot-swarm.ts). */
+export const rebootMutations: readonly Mutation[] = [
+  one(
+    "an agent ignores the boot ID",
+    "core/agent/local/reboot.ts",
+    "(before !== bootId && before !== unknownBoot && bootId !== unknownBoot)",
+    "false",
+  ),
+  one(
+    "a new data directory is taken for an upgrade",
+    "core/agent/local/reboot.ts",
+    "? unknownBoot : noBoot",
+    "? unknownBoot : unknownBoot",
+  ),
+  one("a rebooted agent tries only once", "core/agent/local/reboot.ts", "again(retryDelayMax);", ""),
+  one(
+    "a leader waits for missing nodes for ever",
+    "core/agent/leader/reconcile.ts",
+    "if (this.#awaitsMembers) return;",
+    "if (this.#leading) return;",
+  ),
+];
+
 /** Errors that let forged gossip or a clone take an identity (identity-swarm.ts). */
 export const identityMutations: readonly Mutation[] = [
   one("a link follows a clone", "core/peers/locator.ts", '"the server is still reachable at its first address"', "undefined"),

@@ -46,6 +46,8 @@ export class SimHost implements Machine {
   readonly #network: Network;
   readonly #options: HostOptions;
   #bootId = 1;
+  /** Unlike `#bootId`, this does not count crashes of the process alone. */
+  #powerFailures = 0;
   #up = true;
   #runtime: SimRuntime;
   /** The timers that have become due during a pause. Undefined while the process runs. */
@@ -131,6 +133,7 @@ export class SimHost implements Machine {
     this.#up = false;
     this.#overdue = undefined;
     this.#unread = undefined;
+    if (how === "power") this.#powerFailures++;
     this.disk.crash(how);
     this.#network.forget(this, how === "process");
   }
@@ -169,6 +172,7 @@ export class SimHost implements Machine {
         },
       }),
       openStorage: () => this.disk.open(),
+      bootId: async () => `${this.name}-${this.#powerFailures}`,
       fileWatch: createPollingFileWatch(clock, async (path) => {
         const inside = Object.entries(this.files).filter(([name]) => name === path || isDirectlyIn(name, path));
         return JSON.stringify(inside.sort());

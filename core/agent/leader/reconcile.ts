@@ -15,6 +15,7 @@
  * rejects waits until the reason is gone, or newer news replaces it.
  */
 import type { Member } from "../../api/cluster.ts";
+import { dependsOnNodeHealth } from "../../catalog/apply/sessions.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { serfHealth } from "../../catalog/model/check-ids.ts";
 import type { CheckFields, CheckStatus, NodeRecord, ServiceFields } from "../../catalog/model/records.ts";
@@ -23,10 +24,10 @@ import type { Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { omit } from "../../schema/table.ts";
 import { Turns } from "../../time/turns.ts";
 import { messageOf } from "../../types/errors.ts";
-import type { Millis } from "../../types/ids.ts";
+import type { LogIndex, Millis } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, isConsulAgentRole } from "../members/servers.ts";
-import { standaloneMember } from "../members/tags.ts";
+import { standaloneMember, startTag } from "../members/tags.ts";
 import { networkSegmentMetaKey, type NodeIdentityGuard, isSameHost } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 import { foldCase, sameName } from "../../types/names.ts";
@@ -77,6 +78,12 @@ export class Reconciliation {
    * everyone yet.
    */
   #unknown: ReadonlySet<string> = new Set();
+  /** The names, in folded case, that were in `#unknown`, until their members come back. */
+  readonly #missed = new Set<string>();
+  /** The catalog's index at {@link start}. */
+  #startIndex: LogIndex = 0;
+  /** When this server started, on the monotonic clock. */
+  readonly #createdAt: Millis;
   readonly #postponed = new Map<string, { readonly rejectReason: string; readonly timer: Timer }>();
   #firstLedAt: Millis = Number.POSITIVE_INFINITY;
   #leading = false;
@@ -84,7 +91,8 @@ export class Reconciliation {
 
   constructor(options: ReconciliationOptions) {
     this.#options = options;
-    const { metrics } = options;
+    const { metrics, clock } = options;
+    this.#createdAt = clock.monotonic();
     this.#passTime = metrics.sample("leader.reconcile");
     this.#memberTime = metrics.sample("leader.reconcileMember");
   }
@@ -92,6 +100,8 @@ export class Reconciliation {
   /** Begins the work, because this server leads, or because a restore has brought other nodes. */
   start(): void {
     this.#unknown = new Set();
+    this.#missed.clear();
+    this.#startIndex = this.#options.catalog.lastIndex;
     this.#leading = true;
     this.#firstLedAt = Math.min(this.#firstLedAt, this.#options.clock.monotonic());
   }
@@ -186,6 +196,9 @@ export class Reconciliation {
       if (!this.#leading) return;
     }
     this.#unknown = new Set(unknown);
+    // Agents may be restarted to make them find the servers that a snapshot was moved to.
+    if (!this.#options.initialRestore.awaitsMembers)
+      for (const node of unknown) if (!overtaken.has(node)) this.#missed.add(foldCase(node));
     if (this.#awaitsMembers) return;
     for (const node of unknown) {
       if (!this.#leading) return;
@@ -268,6 +281,7 @@ export class Reconciliation {
   /** Returns the reason why all or a part of the news must wait, or undefined. */
   async #markAlive(member: Member): Promise<string | undefined> {
     const { catalog, config, identities, logger } = this.#options;
+    if (this.#missed.has(foldCase(member.name))) await this.#endSessionsUnlessOutlived(member);
     const node = catalog.nodeNamed(member.name);
     // A registration with a known ID removes the node that has it.
     for (const other of [node, idOf(member) === "" ? undefined : catalog.nodeWithId(idOf(member))])
@@ -296,6 +310,27 @@ export class Reconciliation {
     return member.tags["role"] === "consul" && !isServer ? unconfirmedServer : undefined;
   }
 
+  /**
+   * The grace period keeps the sessions of an agent that has outlived the servers. An agent that
+   * started after this server, and was missing at the election, has failed while nobody could see
+   * it. This compares two wall clocks, but the sessions of a reboot do not depend on it
+   * (local/reboot.ts), and Consul ends those of every missing node.
+   */
+  async #endSessionsUnlessOutlived({ name, tags }: Member): Promise<void> {
+    const { catalog, clock, logger, raft } = this.#options;
+    const serverStart = clock.wall() - (clock.monotonic() - this.#createdAt);
+    if (Number(tags[startTag]) * 1000 > serverStart)
+      for (const session of catalog.evaluate({ kind: "nodeSessions", node: name }).result) {
+        if (session.createIndex > this.#startIndex || !dependsOnNodeHealth(session)) continue;
+        logger.log("info", "member failed while the servers were down, ending its session", {
+          member: name,
+          session: session.id,
+        });
+        await raft.write({ kind: "sessionDestroy", id: session.id, now: clock.wall() });
+      }
+    this.#missed.delete(foldCase(name));
+  }
+
   async #markFailed(member: Member): Promise<void> {
     if (!this.#isKnown(member.name) || this.#healthOf(member.name) === "critical") return;
     this.#options.logger.log("info", "member failed, marking health critical", { member: member.name });
@@ -312,6 +347,7 @@ export class Reconciliation {
     logger.log("info", "deregistering member", { member: name, reason });
     const removal = { kind: "deregister", node: name, serviceId: undefined, checkId: undefined } as const;
     await raft.write({ ...removal, recordsOutage: true, now: clock.wall() });
+    this.#missed.delete(foldCase(name));
   }
 
   /** Whether a member has a node. To gossip, a name in another case is another member. */

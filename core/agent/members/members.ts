@@ -36,7 +36,7 @@ import { type Keyrings, openKeyrings } from "./keyring-files.ts";
 import type { GossipPoolOptions } from "./pool.ts";
 import { joinOnce } from "./retry-join.ts";
 import { type ServerMember, serverOf, serversAmong } from "./servers.ts";
-import { clientTags, standaloneMember, nameInPool, defaultCoordinate, serverTags } from "./tags.ts";
+import { clientTags, standaloneMember, nameInPool, defaultCoordinate, serverTags, startTag } from "./tags.ts";
 
 /** The prefix of user events' names in the pool. */
 const userEventPrefix = "consul:event:";
@@ -306,11 +306,12 @@ export class Members {
   }
 
   #poolOptions(kind: PoolKind): GossipPoolOptions {
+    const start = String(Math.floor(this.#options.runtime.clock.wall() / 1000));
     return {
       ...this.#options,
       kind,
       files: this.#files,
-      tags: this.#tags(kind),
+      tags: { ...this.#tags(kind), ...(kind === "lan" && { [startTag]: start }) },
       keys: this.#keyrings[kind],
       onEvent: (event) => (kind === "lan" ? this.#onLanEvent(event) : this.#onWanEvent(event)),
     };

@@ -11,6 +11,9 @@ import { proconsulVersion } from "../../version.ts";
 /** The coordinate of an agent that has no pool to measure in. */
 export const defaultCoordinate: Coordinate = { vec: [0, 0, 0, 0, 0, 0, 0, 0], error: 1.5, adjustment: 0, height: 1e-5 };
 
+/** The tag with the time at which an agent joined the LAN pool, in seconds since 1970. */
+export const startTag = "proconsul_start";
+
 export interface BoundPorts {
   readonly server: number;
   readonly serfWan: number;

@@ -9,6 +9,8 @@
  * node, and is critical when it has ended.
  */
 import type { LogIndex } from "../../types/ids.ts";
+import { sameName } from "../../types/names.ts";
+import { serfHealth } from "../model/check-ids.ts";
 import type { NewSession } from "../model/commands.ts";
 import { deleteKey, releaseLockOfEndedSession, findSession } from "./kv.ts";
 import { invalidateCheck } from "../tables/invalidation.ts";
@@ -116,6 +118,10 @@ export function endSessionsOfNode(tables: Tables, index: LogIndex, node: string)
 export function sessionCheckIds(session: NewSession): readonly string[] {
   const services = session.serviceChecks?.map((check) => check.id) ?? [];
   return [...(session.checks ?? []), ...session.nodeChecks, ...services];
+}
+
+export function dependsOnNodeHealth(session: NewSession): boolean {
+  return sessionCheckIds(session).some((id) => sameName(id, serfHealth));
 }
 
 function markSession(tables: Tables, session: SessionRecord, index: LogIndex): void {

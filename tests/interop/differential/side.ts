@@ -27,8 +27,8 @@ const openMax = 2000;
  */
 export const secondSync = /(?:(?:failed to sync remote state|Node info in sync)[\s\S]*){2}/;
 
-/** Only Proconsul has this tag and this row of its statistics (docs/reference/differences.md). */
-const ownRelease = /(?:\n *)?"proconsul": ?"[^"]*",|proconsul=[^,]*,|\tproconsul(?: = .*)?\n/g;
+/** Only Proconsul has these tags and this row of its statistics (docs/reference/differences.md). */
+const ownRelease = /(?:\n *)?"proconsul(?:_start)?": ?"[^"]*",|proconsul(?:_start)?=[^,]*,|\tproconsul(?: = .*)?\n/g;
 
 export class Side {
   readonly agent: RunningAgent;
