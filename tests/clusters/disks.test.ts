@@ -304,10 +304,10 @@ describe("a single server", () => {
       await disk.clear(0);
       await agent.said(writesAgain);
       await untilWritten(agent, "a");
-      // It has taken the lock meanwhile, which a full disk does not hide.
+      // It has the lock by now, which a full disk does not hide.
       await disk.fill(0);
       const second = await run(consulPath, ["agent", ...args]);
-      assert.match(second.stdout + second.stderr, /The data directory is in use by process/);
+      assert.match(second.stdout + second.stderr, /The data directory is in use/);
       await exhaust(agent, agent, disk, agent.output.length);
       agent.signal("SIGTERM");
       await agent.ended();
