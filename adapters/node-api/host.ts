@@ -1,7 +1,7 @@
 import type { PathLike } from "node:fs";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Host, SystemdNotifyState } from "../../core/ports/host.ts";
-import { type Bytes, concat, text, utf8 } from "../../core/types/bytes.ts";
+import { type ByteContent, type Bytes, concat, piecesOf, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { BackgroundOutput } from "./background-output.ts";
 import { lazyBuiltin } from "./builtin.ts";
@@ -43,9 +43,9 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
     profiler: () => import("./profiler.ts").then(({ profiler }) => profiler),
     machineUuid: () => import("./host-report.ts").then(({ machineUuid }) => machineUuid()),
     readFile: (path) => inGoWords("open", path, async () => plain(await fs().promises.readFile(path))),
-    writeFile: (path, content, mode) =>
-      inGoWords("open", path, () => fs().promises.writeFile(path, content, mode === undefined ? {} : { mode })),
-    createFile: (path, content, mode) => inGoWords("open", path, () => create(path, content, mode)),
+    readPieces: (path) => readPieces(path, inGoWords),
+    writeFile: (path, content, mode) => writeFile(path, content, { flag: "w", mode }, inGoWords),
+    createFile: (path, content, mode) => writeFile(path, content, { flag: "wx", mode }, inGoWords),
     isLink: (path) => inGoWords("lstat", path, () => isLink(path)),
     removeFile: (path) => inGoWords("remove", path, () => fs().promises.unlink(path)),
     renameFile: (from, to) => inGoWords("rename", from, () => rename(from, to)),
@@ -196,8 +196,36 @@ async function isLink(path: string): Promise<boolean> {
   }
 }
 
-function create(path: string, content: Bytes, mode: number): Promise<void> {
-  return fs().promises.writeFile(path, content, { mode, flag: "wx" });
+const filePieceBytes = 256 * 1024;
+
+async function* readPieces(path: string, opening: typeof wordedLikeGo): AsyncGenerator<Bytes> {
+  const file = await opening("open", path, () => fs().promises.open(path, "r"));
+  try {
+    for (;;) {
+      const piece = new Uint8Array(filePieceBytes);
+      const { bytesRead } = await wordedLikeGo("read", path, () => file.read(piece, 0, piece.length, null));
+      if (bytesRead === 0) return;
+      yield piece.subarray(0, bytesRead);
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+async function writeFile(
+  path: string,
+  content: ByteContent,
+  { flag, mode }: { readonly flag: "w" | "wx"; readonly mode: number | undefined },
+  opening: typeof wordedLikeGo,
+): Promise<void> {
+  const file = await opening("open", path, () => fs().promises.open(path, flag, mode));
+  try {
+    for await (const piece of piecesOf(content))
+      for (let at = 0; at < piece.length; )
+        at += (await wordedLikeGo("write", path, () => file.write(piece, at, piece.length - at))).bytesWritten;
+  } finally {
+    await wordedLikeGo("close", path, () => file.close());
+  }
 }
 
 /**

@@ -29,6 +29,9 @@ export const webHost: Host = {
   fileDescriptorsMax: () => undefined,
   memory: () => ({ residentBytes: 0, heapUsedBytes: 0, heapTotalBytes: 0 }),
   readFile: noFiles,
+  async *readPieces(path) {
+    yield await this.readFile(path);
+  },
   writeFile: noFiles,
   createFile: noFiles,
   removeFile: noFiles,

@@ -1,5 +1,5 @@
 /** Saving the whole state to a file for operators, and restoring it. */
-import type { Bytes } from "../types/bytes.ts";
+import type { ByteContent, Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { ReadMeta } from "./store.ts";
 
@@ -17,7 +17,7 @@ export interface SnapshotApi {
    * `no-datacenter`, and with `insufficient-memory` or `insufficient-storage` if it does not fit.
    * After a rejection the state is unchanged.
    */
-  restore(file: Bytes, options?: RestoreOptions): Promise<void>;
+  restore(file: ByteContent, options?: RestoreOptions): Promise<void>;
 }
 
 export interface SaveOptions {
@@ -47,7 +47,10 @@ export interface RestoreOptions {
 
 export interface SavedSnapshot {
   readonly meta: ReadMeta;
-  /** The bytes of the file. They can be read only once. */
+  /**
+   * The bytes of the file, which are made while they are read. They can be read only once. Throws
+   * if the file cannot be completed, if no piece is taken for a minute, and after an hour.
+   */
   readonly content: AsyncIterable<Bytes>;
   /**
    * Must be called after the file was read, or if it is not needed. May be called more than once.

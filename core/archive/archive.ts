@@ -18,13 +18,15 @@ import type { Catalog } from "../catalog/catalog.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import { restoreChunkBytesMax } from "../catalog/snapshot/restore.ts";
 import type { CatalogSnapshot } from "../catalog/snapshot/snapshot.ts";
+import { inBlocks } from "../codec/byte-transform.ts";
 import type { Compression } from "../ports/compression.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../ports/mod.ts";
+import { withTransferLimits } from "../time/transfer.ts";
 import { piecesInTurns } from "../time/turns.ts";
-import { type Bytes, concat } from "../types/bytes.ts";
+import { type ByteContent, type Bytes, concat, piecesOf } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import { proconsulVersion } from "../version.ts";
-import { stateBytesMax, writeArchive } from "./format.ts";
+import { archiveBytesMax, stateBytesMax, writeArchive } from "./format.ts";
 import {
   type ArchiveSource,
   openArchive,
@@ -37,10 +39,12 @@ import {
 import { writeState } from "./write-state.ts";
 
 /**
- * How many archives may be created at the same time. Each holds two snapshots of the catalog, and
- * its reader may hold the whole file.
+ * How many archives may be created at the same time. Each holds up to two of the catalog's eight
+ * snapshots, and Raft needs the others.
  */
-const savesMax = 2;
+const savesMax = 3;
+/** An upload is kept in blocks of this size, whatever pieces it arrives in. */
+const uploadBlockBytes = 1024 * 1024;
 
 /**
  * Consul's text, followed by the reason. Without this error an empty file would look like a backup.
@@ -112,8 +116,10 @@ export class Archiver {
       const archiveMeta = { version: 1, id, index, logIndex, term, servers: raft.servers(), size, release: proconsulVersion };
       return {
         meta: stale ? store.meta(index) : { index, knownLeader: true, lastContact: 0 },
-        content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, this.#inTurns(content)),
-        release,
+        ...withTransferLimits(clock, {
+          content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, this.#inTurns(content)),
+          release,
+        }),
       };
     } catch (error) {
       release();
@@ -127,8 +133,7 @@ export class Archiver {
    * it is refused, unless `partial` is set; then that data is left out.
    */
   async restore(source: ArchiveSource, { partial, onlyIfNew = false }: ArchiveRestore): Promise<void> {
-    if (this.#restoring !== undefined)
-      throw new AgentError("rate-limited", { message: "Cannot restore a snapshot: another is being restored" });
+    if (this.#restoring !== undefined) throw anotherRestore();
     const { clock, logger, crypto } = this.#options;
     const archive = () => piecesInTurns(clock, source());
     const id = uuid(crypto);
@@ -247,8 +252,12 @@ async function lengthOf(content: AsyncIterable<Bytes>): Promise<number> {
 export class LocalSnapshotApi implements SnapshotApi {
   readonly #archives: Archiver;
   readonly #compression: Compression;
+  readonly #admitUpload: () => void;
+  #isRestoring = false;
 
-  constructor(archives: Archiver, compression: Compression) {
+  /** `admitUpload` throws if the memory has no room for more of a file to restore. */
+  constructor(archives: Archiver, compression: Compression, admitUpload: () => void = () => {}) {
+    this.#admitUpload = admitUpload;
     this.#archives = archives;
     this.#compression = compression;
   }
@@ -258,7 +267,27 @@ export class LocalSnapshotApi implements SnapshotApi {
     return { ...saved, content: this.#compression.gzip(saved.content) };
   }
 
-  async restore(file: Bytes, { partial = false }: RestoreOptions = {}): Promise<void> {
-    await this.#archives.restore(openArchive(file, this.#compression), { partial });
+  /** The file is read twice, so it is held in memory. Only one is received at a time. */
+  async restore(file: ByteContent, { partial = false }: RestoreOptions = {}): Promise<void> {
+    if (this.#isRestoring) throw anotherRestore();
+    this.#isRestoring = true;
+    const blocks: Bytes[] = [];
+    async function* held(): AsyncGenerator<Bytes> {
+      yield* blocks;
+    }
+    try {
+      for await (const block of inBlocks(piecesOf(file), uploadBlockBytes)) {
+        if (blocks.push(block) * uploadBlockBytes > archiveBytesMax)
+          throw new AgentError("too-large", { message: `the snapshot exceeds ${archiveBytesMax} bytes` });
+        this.#admitUpload();
+      }
+      await this.#archives.restore(openArchive(held, this.#compression), { partial });
+    } finally {
+      this.#isRestoring = false;
+    }
   }
+}
+
+function anotherRestore(): AgentError {
+  return new AgentError("rate-limited", { message: "Cannot restore a snapshot: another is being restored" });
 }

@@ -8,13 +8,15 @@
  * Archives are written and read as streams. The caller compresses and decompresses them with what
  * its platform offers. This file handles the bytes inside, and reports errors with Consul's texts.
  */
+import { splitIntoChunks } from "../codec/byte-transform.ts";
+import type { Compression } from "../ports/compression.ts";
 import type { Crypto } from "../ports/crypto.ts";
-import { type Bytes, emptyBytes, equalBytes, concat, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
+import { type ByteContent, type Bytes, emptyBytes, equalBytes, concat, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { JsonObject } from "../types/json.ts";
 import { type TarEntry, tarEnd, tarHeader, TarError, tarPadding, TarReader } from "./tar.ts";
 
-/** The largest compressed archive file. It is held in memory. */
+/** The largest compressed archive file. The server that restores it holds it in memory. */
 export const archiveBytesMax = 512 * 1024 * 1024;
 /** The largest state. Its records repeat their field names, so it is larger than its rows. */
 export const stateBytesMax = 4 * 1024 * 1024 * 1024;
@@ -287,35 +289,53 @@ async function inWords<Result>(words: (message: string) => string, act: () => Pr
 }
 
 const gzipHeaderBytes = 10;
+const gzipLengthBytes = 4;
 const invalidChecksum = "gzip: invalid checksum";
 
 /**
  * Decompresses a gzip file, and reports errors of the platform's decompression with Go's texts.
- * Throws `rejected` if the first bytes are not those of a gzip file.
+ * Throws `rejected` if the first bytes are not those of a gzip file, and whatever `file` throws.
  */
-export async function* decompressArchive(file: Bytes, gunzip: (file: Bytes) => AsyncIterable<Bytes>): AsyncGenerator<Bytes> {
-  const error = validateGzipHeader(file);
-  if (error !== undefined) throw rejected(`failed to decompress snapshot: ${error}`);
+export async function* decompressArchive(file: ByteContent, gunzip: Compression["gunzip"]): AsyncGenerator<Bytes> {
+  let [head, tail] = [emptyBytes, emptyBytes];
+  /** An error of the file's source or header, which the platform must not word. */
+  let failure: { readonly error: unknown } | undefined;
+  async function* checked(): AsyncGenerator<Bytes> {
+    try {
+      for await (const piece of splitIntoChunks(file)) {
+        tail = concat([tail, piece.subarray(-gzipLengthBytes)]).subarray(-gzipLengthBytes);
+        if (head.length >= gzipHeaderBytes) yield piece;
+        else {
+          head = concat([head, piece]);
+          if (head.length >= gzipHeaderBytes) yield requireGzipHeader(head);
+        }
+      }
+      requireGzipHeader(head);
+    } catch (error) {
+      failure = { error };
+      throw error;
+    }
+  }
   let length = 0;
   try {
-    for await (const piece of gunzip(file)) {
+    for await (const piece of gunzip(checked())) {
       length += piece.length;
       yield piece;
     }
   } catch (error) {
-    throw new GzipError(gzipText(messageOf(error), length === claimedLength(file)));
+    throw failure === undefined ? new GzipError(gzipText(messageOf(error), length === claimedLength(tail))) : failure.error;
   }
 }
 
 /** The length of the content modulo 2^32, as the last four bytes of a gzip file state it. */
-function claimedLength(file: Bytes): number {
-  return new DataView(file.buffer, file.byteOffset, file.length).getUint32(file.length - 4, true);
+function claimedLength(tail: Bytes): number {
+  return new DataView(tail.buffer, tail.byteOffset, tail.length).getUint32(0, true);
 }
 
-function validateGzipHeader(file: Bytes): string | undefined {
-  if (file.length === 0) return "EOF";
-  if (file.length < gzipHeaderBytes) return "unexpected EOF";
-  return file[0] === 0x1f && file[1] === 0x8b && file[2] === 8 ? undefined : "gzip: invalid header";
+function requireGzipHeader(head: Bytes): Bytes {
+  if (head.length >= gzipHeaderBytes && head[0] === 0x1f && head[1] === 0x8b && head[2] === 8) return head;
+  const reason = head.length === 0 ? "EOF" : head.length < gzipHeaderBytes ? "unexpected EOF" : "gzip: invalid header";
+  throw rejected(`failed to decompress snapshot: ${reason}`);
 }
 
 /**

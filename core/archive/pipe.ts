@@ -1,4 +1,5 @@
 import type { Bytes } from "../types/bytes.ts";
+import { cancelledError } from "../types/cancel.ts";
 import type { ByteSource } from "../codec/value-stream.ts";
 
 /**
@@ -65,4 +66,45 @@ export class Pipe implements ByteSource {
     this.#piece?.refuse(reason);
     this.#piece = undefined;
   }
+}
+
+/**
+ * Yields what `produce` writes, and throws if that rejects. If the reader stops early, the next
+ * write rejects.
+ */
+export async function* piecesWrittenBy(
+  produce: (write: (piece: Bytes) => Promise<void>) => Promise<unknown>,
+): AsyncGenerator<Bytes> {
+  const pipe = new Pipe();
+  produce((piece) => pipe.write(piece)).then(
+    () => pipe.end(),
+    (error: unknown) => pipe.fail(error),
+  );
+  try {
+    for (let piece = await pipe.read(); piece !== undefined; piece = await pipe.read()) yield piece;
+  } finally {
+    pipe.abandon(cancelledError());
+  }
+}
+
+/**
+ * Passes `file` on while `verify` reads it to its end. The last piece follows only if that
+ * resolves, so a file that is refused never arrives whole.
+ */
+export function passVerified(
+  file: AsyncIterable<Bytes>,
+  verify: (file: AsyncIterable<Bytes>) => Promise<unknown>,
+): AsyncGenerator<Bytes> {
+  return piecesWrittenBy(async (write) => {
+    let last: Bytes | undefined;
+    async function* passing(): AsyncGenerator<Bytes> {
+      for await (const piece of file) {
+        if (last !== undefined) await write(last);
+        last = piece;
+        yield piece;
+      }
+    }
+    await verify(passing());
+    if (last !== undefined) await write(last);
+  });
 }

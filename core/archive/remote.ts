@@ -3,13 +3,20 @@
  * another datacenter.
  */
 import type { RestoreOptions, SavedSnapshot, SaveOptions, SnapshotApi } from "../api/archive.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Compression } from "../ports/compression.ts";
 import type { ByteStream } from "../ports/streams.ts";
-import type { Bytes } from "../types/bytes.ts";
+import { withTransferLimits } from "../time/transfer.ts";
+import type { ByteContent, Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError, messageOf } from "../types/errors.ts";
+import { decompressArchive } from "./format.ts";
+import { passVerified } from "./pipe.ts";
 import { fetchSnapshot, pushSnapshot } from "./stream.ts";
 
 export interface RemoteSnapshotApiOptions {
+  readonly clock: Clock;
+  readonly compression: Compression | undefined;
   /** Opens a new connection to a server. */
   readonly connect: () => Promise<ByteStream>;
   /** The datacenter that is used if the caller names none. */
@@ -24,12 +31,16 @@ export class RemoteSnapshotApi implements SnapshotApi {
   }
 
   async save({ stale, datacenter, cancel, token = "" }: SaveOptions): Promise<SavedSnapshot> {
-    const { datacenter: own } = this.#options;
-    return fetchSnapshot(await this.#connect(cancel), { datacenter: datacenter ?? own, stale, token });
+    const { datacenter: own, clock, compression } = this.#options;
+    const saved = await fetchSnapshot(await this.#connect(cancel), { datacenter: datacenter ?? own, stale, token });
+    // The file ends with its connection. Only the end of the gzip stream tells it from the file of
+    // a server that was killed.
+    const content = compression ? passVerified(saved.content, (file) => readToGzipEnd(file, compression)) : saved.content;
+    return { meta: saved.meta, ...withTransferLimits(clock, { content, release: saved.release }) };
   }
 
   /** Does not support `partial`, because Consul's protocol has no field for it. */
-  async restore(file: Bytes, { datacenter, cancel, token = "", partial = false }: RestoreOptions = {}): Promise<void> {
+  async restore(file: ByteContent, { datacenter, cancel, token = "", partial = false }: RestoreOptions = {}): Promise<void> {
     if (partial)
       throw new AgentError("not-supported", {
         message: "A partial restore must be sent directly to a server of the target datacenter",
@@ -48,6 +59,14 @@ export class RemoteSnapshotApi implements SnapshotApi {
     cancel?.addEventListener("abort", abort);
     if (cancel?.aborted === true) abort();
     return stream;
+  }
+}
+
+async function readToGzipEnd(file: AsyncIterable<Bytes>, compression: Compression): Promise<void> {
+  try {
+    for await (const _ of decompressArchive(file, (content) => compression.gunzip(content)));
+  } catch (cause) {
+    throw new AgentError("connection-closed", { message: `The server's snapshot is incomplete: ${messageOf(cause)}`, cause });
   }
 }
 
@@ -74,7 +93,7 @@ export class SnapshotRouter implements SnapshotApi {
     return this.#of(datacenter).save(options);
   }
 
-  async restore(file: Bytes, { datacenter, ...options }: RestoreOptions = {}): Promise<void> {
+  async restore(file: ByteContent, { datacenter, ...options }: RestoreOptions = {}): Promise<void> {
     await this.#of(datacenter).restore(file, options);
   }
 

@@ -5,6 +5,7 @@
  *   save     ► first byte 5, request, end     ◄ response, the gzip file, end
  *   restore  ► first byte 5, request, the gzip file, end          ◄ response
  */
+import { splitIntoChunks } from "../codec/byte-transform.ts";
 import { encode } from "../codec/msgpack.ts";
 import { Fields } from "../codec/fields.ts";
 import { ValueReader } from "../codec/value-stream.ts";
@@ -12,7 +13,8 @@ import type { SavedSnapshot, SnapshotApi } from "../api/archive.ts";
 import type { ReadMeta } from "../api/store.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
-import { type Bytes, concat } from "../types/bytes.ts";
+import { transferStallMax } from "../time/transfer.ts";
+import { type ByteContent, type Bytes, concat } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { decodeQueryMeta, encodeQueryMeta } from "../endpoints/wire/query-options.ts";
@@ -21,8 +23,6 @@ import { firstByte } from "../rpc/first-byte.ts";
 const operation = { save: 0, restore: 1 } as const;
 const headBytesMax = 64 * 1024;
 const requestTimeout: Millis = 5000;
-const stallMax: Millis = 60_000;
-const pieceBytes = 64 * 1024;
 const nothing: ReadMeta = { index: 0, knownLeader: false, lastContact: 0 };
 
 export interface SnapshotRequest {
@@ -43,28 +43,13 @@ export interface SnapshotServerOptions {
 
 /**
  * Returns a function that answers one connection, whose first byte was already read, and resolves
- * when the connection has ended. A file to restore is held in memory, so only one is received at a
- * time.
+ * when the connection has ended.
  */
 export function snapshotStreamHandler(options: SnapshotServerOptions): (stream: ByteStream) => Promise<void> {
-  let receiving = false;
-  return (stream) =>
-    serve(stream, options, async (receive) => {
-      if (receiving) throw new AgentError("rate-limited", { message: "Cannot restore a snapshot: another is being restored" });
-      receiving = true;
-      try {
-        await receive();
-      } finally {
-        receiving = false;
-      }
-    });
+  return (stream) => serve(stream, options);
 }
 
-async function serve(
-  stream: ByteStream,
-  options: SnapshotServerOptions,
-  inTurn: (receive: () => Promise<void>) => Promise<void>,
-): Promise<void> {
+async function serve(stream: ByteStream, options: SnapshotServerOptions): Promise<void> {
   const reader = new ValueReader(stream);
   /**
    * Aborts the connection if `act` takes too long, so that a client that has stalled does not hold
@@ -85,13 +70,14 @@ async function serve(
     switch (request.unsigned("Op")) {
       case operation.save:
         await sendSaved(stream, await snapshots.save({ stale: request.flag("AllowStale"), token }), (piece) =>
-          within(stallMax, send(stream, piece)),
+          within(transferStallMax, send(stream, piece)),
         );
         break;
       case operation.restore:
-        await inTurn(async () => {
-          await snapshots.restore(await wholeOf(() => within(stallMax, reader.rest()), options.fileBytesMax), { token });
-        });
+        await snapshots.restore(
+          upTo(options.fileBytesMax, () => within(transferStallMax, reader.rest())),
+          { token },
+        );
         await send(stream, response("", nothing));
         break;
       default:
@@ -104,7 +90,7 @@ async function serve(
   // A client that is still sending a refused file reads the error only after it has sent
   // everything. So the rest of the file is read and dropped.
   for (let left = options.fileBytesMax; left > 0; ) {
-    const unwanted = await within(stallMax, reader.rest());
+    const unwanted = await within(transferStallMax, reader.rest());
     if (unwanted === undefined) return;
     left -= unwanted.length;
   }
@@ -147,10 +133,10 @@ export async function fetchSnapshot(stream: ByteStream, request: SnapshotRequest
  * Sends a snapshot to be restored over a new connection. Rejects with `rejected` and the server's
  * text.
  */
-export async function pushSnapshot(stream: ByteStream, request: SnapshotRequest, file: Bytes): Promise<void> {
+export async function pushSnapshot(stream: ByteStream, request: SnapshotRequest, file: ByteContent): Promise<void> {
   try {
     await send(stream, requestHead(operation.restore, request));
-    for (let at = 0; at < file.length; at += pieceBytes) await send(stream, file.slice(at, at + pieceBytes));
+    for await (const piece of splitIntoChunks(file)) await send(stream, piece.slice());
     await stream.closeWrite();
     await readResponse(new ValueReader(stream));
   } finally {
@@ -180,15 +166,13 @@ async function* pieces(reader: ValueReader): AsyncGenerator<Bytes> {
   for (let piece = await reader.rest(); piece !== undefined; piece = await reader.rest()) yield piece;
 }
 
-async function wholeOf(next: () => Promise<Bytes | undefined>, bytesMax: number): Promise<Bytes> {
-  const parts: Bytes[] = [];
+async function* upTo(bytesMax: number, next: () => Promise<Bytes | undefined>): AsyncGenerator<Bytes> {
   let length = 0;
   for (let piece = await next(); piece !== undefined; piece = await next()) {
     length += piece.length;
     if (length > bytesMax) throw new AgentError("too-large", { message: `the snapshot exceeds ${bytesMax} bytes` });
-    parts.push(piece);
+    yield piece;
   }
-  return concat(parts);
 }
 
 async function send(stream: ByteStream, bytes: Bytes): Promise<void> {

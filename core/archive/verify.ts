@@ -2,11 +2,10 @@
 import { SnapshotReader } from "../catalog/snapshot/snapshot.ts";
 import { Tables } from "../catalog/tables/tables.ts";
 import { Watches } from "../catalog/tables/watch.ts";
-import { splitIntoChunks } from "../codec/byte-transform.ts";
 import type { ByteSource } from "../codec/value-stream.ts";
 import type { Compression } from "../ports/compression.ts";
 import type { Clock, Crypto, Runtime } from "../ports/mod.ts";
-import { type Bytes, concat } from "../types/bytes.ts";
+import { type ByteContent, type Bytes, piecesOf, readWhole } from "../types/bytes.ts";
 import { messageOf, rejected } from "../types/errors.ts";
 import { entryUnsupportedByConsul18 } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
@@ -17,9 +16,12 @@ import { type StateSummary, scanState, translateState } from "./read-state.ts";
 /** Returns the uncompressed archive from its start, each time that it is called. */
 export type ArchiveSource = () => AsyncIterable<Bytes>;
 
-/** The archive in a file, which is compressed with gzip. */
-export function openArchive(file: Bytes, compression: Compression): ArchiveSource {
-  return () => decompressArchive(file, (content) => compression.gunzip(splitIntoChunks(content)));
+/** A file in memory, or a function that reads it from its start. It is compressed with gzip. */
+export type ArchiveFile = Bytes | (() => ByteContent);
+
+/** The archive in a file. */
+export function openArchive(file: ArchiveFile, compression: Compression): ArchiveSource {
+  return () => decompressArchive(typeof file === "function" ? file() : file, (content) => compression.gunzip(content));
 }
 
 /** An archive whose checksums are right. */
@@ -47,18 +49,31 @@ export async function verifyArchive(crypto: Crypto, archive: ArchiveSource): Pro
 }
 
 /**
- * Verifies the checksums and the structure of a file of `consul snapshot save`, and never rejects.
+ * Verifies the checksums and the structure of a file of `consul snapshot save`, in constant memory.
  * `error` says why a restore would refuse the file. `meta` is undefined if the file is corrupt.
+ * Rejects only if `file` throws, because a file that cannot be read now may be intact.
  */
 export async function verifySnapshotFile(
   { crypto, compression }: Pick<Runtime, "crypto" | "compression">,
-  file: Bytes,
+  file: ByteContent,
 ): Promise<{ readonly meta: ArchiveMeta | undefined; readonly error: string | undefined }> {
   if (compression === undefined) return { meta: undefined, error: "this runtime cannot decompress it" };
-  return verifyArchive(crypto, openArchive(file, compression)).then(
-    ({ meta, restoreError }) => ({ meta, error: restoreError === undefined ? undefined : messageOf(restoreError) }),
-    (error: unknown) => ({ meta: undefined, error: messageOf(error) }),
-  );
+  let isUnreadable = false;
+  async function* read(): AsyncGenerator<Bytes> {
+    try {
+      yield* piecesOf(file);
+    } catch (error) {
+      isUnreadable = true;
+      throw error;
+    }
+  }
+  try {
+    const { meta, restoreError } = await verifyArchive(crypto, openArchive(read, compression));
+    return { meta, error: restoreError === undefined ? undefined : messageOf(restoreError) };
+  } catch (error) {
+    if (isUnreadable) throw error;
+    return { meta: undefined, error: messageOf(error) };
+  }
 }
 
 /**
@@ -120,10 +135,8 @@ export async function rewriteArchiveMeta(
   const hash = crypto.sha256();
   const meta = await readArchive(crypto, archive(), { onState: (piece) => void hash.update(piece) });
   const { result } = await readState(crypto, archive(), async (state) => {
-    const pieces: Bytes[] = [];
     const content = writeArchive(crypto, { ...meta, ...changes }, hash.digest(), clock.wall() / 1000, allOf(state));
-    for await (const piece of compression.gzip(content)) pieces.push(piece);
-    return concat(pieces);
+    return readWhole(compression.gzip(content));
   });
   return result;
 }

@@ -3,7 +3,7 @@
  * compression. The caller creates the transform, because core uses no class of a platform. The
  * interface below is all that core needs of it.
  */
-import type { Bytes } from "../types/bytes.ts";
+import { type ByteContent, type Bytes, piecesOf } from "../types/bytes.ts";
 
 export interface ByteTransform {
   readonly writable: {
@@ -66,6 +66,25 @@ export async function* pipeThrough(transform: ByteTransform, content: AsyncItera
 const pieceBytes = 16 * 1024;
 
 /** Cuts `content` into pieces that can be transformed one by one. */
-export async function* splitIntoChunks(content: Bytes): AsyncGenerator<Bytes> {
-  for (let at = 0; at < content.length; at += pieceBytes) yield content.subarray(at, at + pieceBytes);
+export async function* splitIntoChunks(content: ByteContent): AsyncGenerator<Bytes> {
+  for await (const piece of piecesOf(content))
+    for (let at = 0; at < piece.length; at += pieceBytes) yield piece.subarray(at, at + pieceBytes);
+}
+
+/** Copies `content` into blocks of `blockBytes`. Only the last one may be shorter. */
+export async function* inBlocks(content: AsyncIterable<Bytes>, blockBytes: number): AsyncGenerator<Bytes> {
+  let block: Bytes | undefined;
+  let length = 0;
+  for await (const piece of content)
+    for (let at = 0; at < piece.length; ) {
+      block ??= new Uint8Array(blockBytes);
+      const part = piece.subarray(at, at + blockBytes - length);
+      block.set(part, length);
+      at += part.length;
+      length += part.length;
+      if (length < blockBytes) continue;
+      yield block;
+      [block, length] = [undefined, 0];
+    }
+  if (block !== undefined) yield block.subarray(0, length);
 }

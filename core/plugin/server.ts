@@ -120,10 +120,14 @@ export const memberCallHandlers: ExtensionPoint<(request: Bytes, callerAddress: 
 export interface SnapshotTarget {
   /** The names that begin with `prefix`, in any order. */
   list(prefix: string, cancel: Cancel): Promise<readonly string[]>;
-  /** Creates or replaces a file, wholly or not at all. Resolves when it is durable. */
-  write(name: string, content: Bytes, cancel: Cancel): Promise<void>;
-  /** Returns what is stored, and not a copy from a cache: the schedule verifies this. */
-  read(name: string, cancel: Cancel): Promise<Bytes>;
+  /**
+   * Creates or replaces a file, wholly or not at all: if `content` throws, nothing may be stored.
+   * Resolves when it is durable. `content` is as large as the state, so it must not be collected.
+   * It can be read once, and throws if no piece is taken for a minute.
+   */
+  write(name: string, content: AsyncIterable<Bytes>, cancel: Cancel): Promise<void>;
+  /** Yields what is stored, and not a copy from a cache: the schedule verifies this. */
+  read(name: string, cancel: Cancel): AsyncIterable<Bytes>;
   /** Rejects with the code `rejected` while the target retains the file. That is no failure. */
   remove(name: string, cancel: Cancel): Promise<void>;
 }

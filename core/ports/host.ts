@@ -1,4 +1,4 @@
-import type { Bytes } from "../types/bytes.ts";
+import type { ByteContent, Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Profiler } from "./profiler.ts";
 
@@ -34,12 +34,15 @@ export interface Host {
 
   /** Rejects with Go's error text: "open nope.json: no such file or directory". */
   readFile(path: string): Promise<Bytes>;
-  writeFile(path: string, content: Bytes, mode?: number): Promise<void>;
+  /** Like `readFile`, for a file of any size. The file is open until the loop ends. */
+  readPieces(path: string): AsyncIterable<Bytes>;
+  /** If `content` throws, rejects with that error, and leaves what was written. */
+  writeFile(path: string, content: ByteContent, mode?: number): Promise<void>;
   /**
    * Like `writeFile`, but rejects if anything has this name, even a link that leads nowhere.
    * Secrets are written this way, because another user may have prepared the name.
    */
-  createFile(path: string, content: Bytes, mode: number): Promise<void>;
+  createFile(path: string, content: ByteContent, mode: number): Promise<void>;
   removeFile(path: string): Promise<void>;
   /**
    * Replaces the file at `to` atomically and durably. The content of `from` is on disk before that.

@@ -77,6 +77,11 @@ export interface DirectRequest {
    * the client disconnects.
    */
   body(bytesMax: number): Promise<Bytes>;
+  /**
+   * Replaces `body` for an upload of any size. The client must wait while no piece is taken.
+   * Throws as `body` rejects. Left out where the body is in memory already.
+   */
+  bodyPieces?(bytesMax: number): AsyncIterable<Bytes>;
   /** Aborted when the client disconnects. Created on first use. */
   readonly cancel: Cancel;
 }
@@ -87,7 +92,10 @@ export interface DirectResponse {
   readonly headers: readonly string[];
   /** For HEAD, only its length is sent. */
   readonly body: Bytes;
-  /** Replaces the body. It is read as fast as the client reads, and cancelled if that is gone. */
+  /**
+   * Replaces the body. It is read as fast as the client reads, and cancelled if that is gone.
+   * If it fails, the response is broken off in a way that the client can tell from its end.
+   */
   readonly stream?: BodyStream;
 }
 

@@ -3,6 +3,9 @@
 /** Binary data. It may be a view of a larger buffer, so do not change bytes that you were given. */
 export type Bytes = Uint8Array;
 
+/** Content that is in memory, or that comes in pieces and can be read once. */
+export type ByteContent = Bytes | AsyncIterable<Bytes>;
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -222,4 +225,16 @@ export function utf8BinaryString(value: string): string {
 /** For text that is kept: a slice of a request would keep all of that request in memory. */
 export function copyOfText(slice: string): string {
   return JSON.parse(JSON.stringify(slice));
+}
+
+export async function* piecesOf(content: ByteContent): AsyncGenerator<Bytes> {
+  if (Symbol.asyncIterator in content) yield* content;
+  else yield content;
+}
+
+/** Holds all of `content` in memory. */
+export async function readWhole(content: ByteContent): Promise<Bytes> {
+  const pieces: Bytes[] = [];
+  for await (const piece of piecesOf(content)) pieces.push(piece);
+  return concat(pieces);
 }

@@ -1,7 +1,7 @@
 /** Adapts the web's Request and Response to `HttpApp.handle`, for the edge and for embedding. */
 import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
+import { type Bytes, emptyBytes, readWhole } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { HttpReply } from "./route.ts";
@@ -48,25 +48,28 @@ export class FetchRequest implements DirectRequest {
       if (whole.length > bytesMax) throw bodyTooLargeError(whole.length, bytesMax);
       return whole;
     }
-    return readBounded(stream, bytesMax);
+    return readWhole(readBounded(stream, bytesMax));
+  }
+
+  async *bodyPieces(bytesMax: number): AsyncGenerator<Bytes> {
+    const stream = this.#request.body;
+    yield* stream ? readBounded(stream, bytesMax) : [await this.body(bytesMax)];
   }
 }
 
 /** Reads a body of unknown length. Stops as soon as it is too large. */
-async function readBounded(stream: ReadableStream<Uint8Array>, bytesMax: number): Promise<Bytes> {
+async function* readBounded(stream: ReadableStream<Uint8Array>, bytesMax: number): AsyncGenerator<Bytes> {
   const reader = stream.getReader();
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  for (;;) {
+  for (let length = 0; ; ) {
     const { done, value } = await reader.read().catch(gone);
-    if (done) return chunks.length === 1 ? (chunks[0] as Uint8Array) : concat(chunks);
+    if (done) return;
     length += value.length;
     if (length > bytesMax) {
       // The rest of the body is not needed, so errors do not matter.
       void reader.cancel().catch(() => {});
       throw bodyTooLargeError(length, bytesMax);
     }
-    chunks.push(value);
+    yield value;
   }
 }
 

@@ -118,8 +118,9 @@ export function withMiddleware(context: ApiContext, api: Api, middleware: readon
     const returned = await fetchFrom(request, path, read, (converted) => hono.fetch(converted, exchange));
     const { inner, response = returned } = exchange;
     const reply = await fromResponse(response, true);
-    if (inner === undefined || inner.reply.stream !== undefined || response.body !== inner.body) return reply;
+    if (inner === undefined || response.body !== inner.body) return reply;
     const headers = reply.headers.map((text, at) => (at % 2 === 0 ? spelledAsIn(inner.reply.headers, text) : text));
+    if (inner.reply.stream !== undefined) return { ...reply, headers };
     return gzipIfAccepted({ ...inner.reply, status: reply.status }, headers, request, context.compression);
   };
   const matches = matcherOf(middleware);
@@ -146,6 +147,7 @@ function afterMiddleware(exchange: Exchange, headers: Headers): DirectRequest {
     // `Headers` joins repeated headers, whereas the API takes the first.
     header: (name) => (headers.get(name) === sent.get(name) ? request.header(name) : (headers.get(name) ?? undefined)),
     headers: () => headers,
+    ...(exchange.body === undefined && request.bodyPieces && { bodyPieces: request.bodyPieces.bind(request) }),
     async body(bytesMax) {
       const body = await (exchange.body ?? request.body(bytesMax));
       if (body.length > bytesMax) throw bodyTooLargeError(body.length, bytesMax);

@@ -19,7 +19,7 @@ import { CancelSource } from "../../core/time/cancel-source.ts";
 import { clientConnectionLimit, type ListenAddress } from "../../core/config/config.ts";
 import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse, HttpListener, HttpServer } from "../../core/ports/http.ts";
-import { emptyBytes } from "../../core/types/bytes.ts";
+import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { HttpApp } from "./app.ts";
@@ -78,6 +78,7 @@ class HttpService implements Lifecycle {
     if (this.#app === undefined) throw new AgentError("closed", { message: "The agent's HTTP API is not running" });
     const response = await this.#app.handle(request);
     if (response.stream === undefined) return request.method === "HEAD" ? { ...response, body: emptyBytes } : response;
+    if (response.isFinite) return { status: response.status, headers: response.headers, body: await bodyOf(response.stream) };
     await response.stream.cancel();
     throw new AgentError("not-supported", {
       message: `${redactUrlTokens(request.target)} has a streaming response, which this call does not support`,
@@ -100,6 +101,10 @@ class HttpService implements Lifecycle {
     this.#listeners.push(listener);
     return listener.local;
   }
+}
+
+async function bodyOf(stream: ReadableStream<Uint8Array>): Promise<Bytes> {
+  return new Uint8Array(await new Response(stream).arrayBuffer());
 }
 
 /** Creates the API without a listener. */

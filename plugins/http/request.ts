@@ -63,6 +63,12 @@ export class ParsedRequest implements HttpRequest {
     const declared = Number(this.#request.header("content-length") ?? 0);
     return declared > bytesMax ? Promise.reject(bodyTooLargeError(declared, bytesMax)) : this.#request.body(bytesMax);
   }
+
+  async *bodyPieces(bytesMax: number): AsyncGenerator<Bytes> {
+    const declared = Number(this.#request.header("content-length") ?? 0);
+    if (declared > bytesMax) throw bodyTooLargeError(declared, bytesMax);
+    yield* this.#request.bodyPieces?.(bytesMax) ?? [await this.#request.body(bytesMax)];
+  }
 }
 
 export function bodyTooLargeError(length: number, bytesMax: number): AgentError {

@@ -33,6 +33,8 @@ export interface HttpRequest {
    * `connection-closed` if the client disconnects.
    */
   body(bytesMax: number): Promise<Bytes>;
+  /** @unstable Like `body`, but in pieces. The client must wait while none is taken. */
+  bodyPieces(bytesMax: number): AsyncIterable<Bytes>;
   /** Aborted when the client disconnects. */
   readonly cancel: Cancel;
 }
@@ -48,6 +50,8 @@ export interface HttpReply {
    * `streams` may use it.
    */
   readonly stream?: ReadableStream<Uint8Array>;
+  /** @unstable The stream is only a large body. Such a reply needs no `streams`. */
+  readonly isFinite?: true;
 }
 
 /**

@@ -24,9 +24,9 @@ export function folderTarget(host: Host, crypto: Crypto, folder: string): Snapsh
         throw error;
       }
     },
-    async read(name) {
+    async *read(name) {
       const found = await host.stat(pathOf(name));
-      if (found?.kind === "file" && found.size <= archiveBytesMax) return host.readFile(pathOf(name));
+      if (found?.kind === "file" && found.size <= archiveBytesMax) return yield* host.readPieces(pathOf(name));
       throw new AgentError("storage-failed", { message: `${pathOf(name)} is not a file of at most ${archiveBytesMax} bytes` });
     },
     remove: (name) => host.removeFile(pathOf(name)),

@@ -2,18 +2,22 @@
 import { md5 } from "@noble/hashes/legacy.js";
 import { AwsV4Signer } from "aws4fetch";
 import { SaxesParser } from "saxes";
-import { archiveBytesMax, type SnapshotTarget } from "../../core/agent/extension.ts";
+import { archiveBytesMax, inBlocks, piecesWrittenBy, type SnapshotTarget } from "../../core/agent/extension.ts";
 import {
   AgentError,
   awsCredentialSources,
   type Bytes,
   type Cancel,
+  CancelSource,
+  type HttpClientResponse,
   type Millis,
+  messageOf,
   type PluginContext,
   piecesInTurns,
   text,
   toBase64,
   toHex,
+  utf8,
 } from "../../core/plugin/mod.ts";
 import { describeError } from "./s3-errors.ts";
 import { throwInvalidSetting, type Settings } from "./settings.ts";
@@ -22,6 +26,8 @@ type Context = Pick<PluginContext<unknown>, "runtime" | "extensions">;
 
 const requestTimeMax: Millis = 30_000;
 const transferTimeMax: Millis = 10 * 60_000;
+/** A larger file is uploaded in parts of this size. S3 demands 5 MiB of all but the last. */
+const partBytes = 5 * 1024 * 1024;
 /** A page has 1,000 keys. */
 const pageBytesMax = 2 * 1024 * 1024;
 const pagesMax = 1000;
@@ -29,13 +35,16 @@ const pagesMax = 1000;
 const retained = /object ?lock|\bWORM\b|retention|legal hold|active .*hold/i;
 
 interface S3Request {
-  readonly method: "GET" | "PUT" | "DELETE";
+  readonly method: "GET" | "PUT" | "POST" | "DELETE";
   readonly url: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Bytes;
   readonly timeout?: Millis;
   readonly responseBytesMax?: number;
+  readonly receive?: (piece: Bytes) => Promise<void>;
 }
+
+type Call = (request: S3Request, cancel: Cancel) => Promise<HttpClientResponse>;
 
 export function s3Target(context: Context, { path, s3 }: Settings): SnapshotTarget {
   const env = context.runtime.host?.env ?? {};
@@ -46,27 +55,72 @@ export function s3Target(context: Context, { path, s3 }: Settings): SnapshotTarg
   const base = bucketUrl({ bucket, region, endpoint: s3.endpoint });
   const keyOf = (name: string): string => [...folders, name].join("/");
   const urlOf = (name: string): string => [base, ...[...folders, name].map(encodeURIComponent)].join("/");
-  const call = (request: S3Request, cancel: Cancel) => send(context, { ...s3, region }, request, cancel);
+  const call: Call = (request, cancel) => send(context, { ...s3, region }, request, cancel);
   return {
     async list(prefix, cancel) {
       const names: string[] = [];
       const first = `${base}/?list-type=2&delimiter=%2F&prefix=${encodeURIComponent(keyOf(prefix))}`;
       for (let count = 0, url = first; count < pagesMax; count++) {
-        const { keys, next } = parsePage(await call({ method: "GET", url }, cancel));
+        const { keys, next } = parsePage((await call({ method: "GET", url }, cancel)).body);
         for (const key of keys) if (key.startsWith(keyOf(prefix))) names.push(key.slice(keyOf("").length));
         if (next === undefined) return names;
         url = `${first}&continuation-token=${encodeURIComponent(next)}`;
       }
       throw new AgentError("too-large", { message: `the list of ${path} has more than ${pagesMax} pages` });
     },
-    async write(name, body, cancel) {
-      const headers = { ...(await checksumHeaders(context, body)), ...encryptionHeaders(s3) };
-      await call({ method: "PUT", url: urlOf(name), headers, body, timeout: transferTimeMax }, cancel);
-    },
+    write: (name, content, cancel) =>
+      upload({ context, call, url: urlOf(name), encryption: encryptionHeaders(s3) }, content, cancel),
     read: (name, cancel) =>
-      call({ method: "GET", url: urlOf(name), timeout: transferTimeMax, responseBytesMax: archiveBytesMax }, cancel),
+      piecesWrittenBy((receive) =>
+        call({ method: "GET", url: urlOf(name), timeout: transferTimeMax, responseBytesMax: archiveBytesMax, receive }, cancel),
+      ),
     remove: async (name, cancel) => void (await call({ method: "DELETE", url: urlOf(name) }, cancel)),
   };
+}
+
+interface Upload {
+  readonly context: Context;
+  readonly call: Call;
+  readonly url: string;
+  readonly encryption: Readonly<Record<string, string>>;
+}
+
+/** Holds one part at a time. The object appears only after `content` has ended without an error. */
+async function upload(target: Upload, content: AsyncIterable<Bytes>, cancel: Cancel): Promise<void> {
+  const { context, call, url, encryption } = target;
+  const withBody = async (method: "PUT" | "POST", to: string, body: Bytes, more = {}) =>
+    call(
+      { method, url: to, headers: { ...(await checksumHeaders(context, body)), ...more }, body, timeout: transferTimeMax },
+      cancel,
+    );
+  let uploadUrl: string | undefined;
+  let parts = "";
+  let count = 0;
+  try {
+    for await (const part of inBlocks(content, partBytes)) {
+      if (uploadUrl === undefined && part.length < partBytes) return void (await withBody("PUT", url, part, encryption));
+      if (uploadUrl === undefined) {
+        const begun = await call({ method: "POST", url: `${url}?uploads=`, headers: encryption }, cancel);
+        const [id = ""] = parseXml(begun.body, "InitiateMultipartUploadResult")("UploadId");
+        uploadUrl = `${url}?uploadId=${encodeURIComponent(id)}`;
+      }
+      const { headers } = await withBody("PUT", `${uploadUrl}&partNumber=${++count}`, part);
+      const tag = (headers["etag"] ?? "").replace(/[<&]/g, (character) => `&#${character.charCodeAt(0)};`);
+      parts += `<Part><PartNumber>${count}</PartNumber><ETag>${tag}</ETag></Part>`;
+    }
+    if (uploadUrl === undefined) return;
+    const list = utf8(`<CompleteMultipartUpload>${parts}</CompleteMultipartUpload>`);
+    // S3 may report a failure of this request with the status 200.
+    parseXml((await withBody("POST", uploadUrl, list)).body, "CompleteMultipartUploadResult");
+  } catch (error) {
+    if (uploadUrl === undefined) throw error;
+    // The parts would cost money for ever, so they are removed even after a cancellation.
+    await call({ method: "DELETE", url: uploadUrl }, new CancelSource()).catch((cause: unknown) => {
+      const message = `${messageOf(error)}. Its uploaded parts were not removed: ${messageOf(cause)}`;
+      throw new AgentError("storage-failed", { message, cause });
+    });
+    throw error;
+  }
 }
 
 function bucketUrl({ bucket, region, endpoint }: { bucket: string; region: string; endpoint: string | undefined }): string {
@@ -114,7 +168,7 @@ async function send(context: Context, s3: Settings["s3"] & { region: string }, r
   });
   const requestLine = `${method} ${url.split("?")[0]}`;
   if (response.status >= 200 && response.status <= 299) {
-    if (!response.truncated) return response.body;
+    if (!response.truncated) return response;
     throw new AgentError("storage-failed", { message: `${requestLine}: the response is too long` });
   }
   const { accessKeyId, secretAccessKey, sessionToken = "" } = credentials;
@@ -139,10 +193,15 @@ async function credentialsOf({ extensions }: Context, s3: Settings["s3"] & { reg
 }
 
 function parsePage(xml: Bytes): { keys: readonly string[]; next: string | undefined } {
+  const textsOf = parseXml(xml, "ListBucketResult");
+  return { keys: textsOf("Key"), next: textsOf("NextContinuationToken").at(-1) || undefined };
+}
+
+/** Returns a function that gives the texts of all elements with a name. Throws for another root. */
+function parseXml(xml: Bytes, expectedRoot: keyof typeof responseNames): (name: string) => readonly string[] {
   const parser = new SaxesParser();
-  const keys: string[] = [];
+  const elements: { readonly name: string; readonly content: string }[] = [];
   let [content, root] = ["", ""];
-  let next: string | undefined;
   parser.on("opentag", ({ name }) => {
     root ||= name;
     content = "";
@@ -150,17 +209,21 @@ function parsePage(xml: Bytes): { keys: readonly string[]; next: string | undefi
   parser.on("text", (piece) => {
     content += piece;
   });
-  parser.on("closetag", ({ name }) => {
-    if (name === "Key") keys.push(content);
-    if (name === "NextContinuationToken" && content !== "") next = content;
-  });
+  parser.on("closetag", ({ name }) => elements.push({ name, content }));
   try {
-    parser.write(text(xml)).close();
+    // Blanks keep the connection alive while S3 joins the parts of an upload.
+    parser.write(text(xml).trimStart()).close();
   } catch {
     root = "";
   }
-  if (root === "ListBucketResult") return { keys, next };
+  if (root === expectedRoot) return (name) => elements.filter((each) => each.name === name).map((each) => each.content);
   throw new AgentError("storage-failed", {
-    message: "the response is not a bucket listing. Check snapshot_schedule.s3.endpoint",
+    message: `the response is not ${responseNames[expectedRoot]}. Check snapshot_schedule.s3.endpoint`,
   });
 }
+
+const responseNames = {
+  ListBucketResult: "a bucket listing",
+  InitiateMultipartUploadResult: "the start of a multipart upload",
+  CompleteMultipartUploadResult: "the confirmation of a multipart upload",
+} as const;

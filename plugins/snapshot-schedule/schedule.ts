@@ -1,7 +1,7 @@
 /**
  * The leader saves one snapshot in each interval:
  *
- *   ask the servers ──► list ──► save ──► write ──► read back and verify ──► tell the servers ──► prune
+ *   ask the servers ──► list ──► save and write ──► read back and verify ──► tell the servers ──► prune
  *
  * Intervals count from 1970 in UTC, and a snapshot is named after the start of its interval. So two
  * leaders that share a target cannot leave two files for one interval. The name also has the ID of
@@ -15,7 +15,6 @@ import {
   type Cancel,
   CancelSource,
   cancelledError,
-  concat,
   type EpochMillis,
   hasErrorCode,
   type Logger,
@@ -147,7 +146,7 @@ export class Schedule {
     for (const unfinished of this.#filesOf(cluster, names, /^\.[0-9a-f-]{36}\.tmp$/))
       await target.remove(unfinished, cancel).catch(() => undefined);
     // An earlier leader may have stored this snapshot, and ended before it told anybody.
-    const isStored = names.includes(name) && (await this.#isCurrent(await target.read(name, cancel), start));
+    const isStored = names.includes(name) && (await this.#isCurrent(target.read(name, cancel), start));
     const at = isStored ? start : Math.max(start, Math.floor(runtime.clock.wall()));
     if (!isStored) await this.#store(target, name, cancel);
     await this.#confirmLeadership(cancel);
@@ -165,7 +164,7 @@ export class Schedule {
       const now = this.#nameAt(runtime.clock.wall(), known);
       const unknown = this.#filesOf(known, names).findLast((name) => name > (success?.name ?? "") && name <= now);
       if (unknown === undefined) return known;
-      const { meta } = await verifySnapshotFile(this.#options.runtime, await target.read(unknown, cancel));
+      const { meta } = await verifySnapshotFile(this.#options.runtime, target.read(unknown, cancel));
       if (!this.#areOthers(meta?.servers)) return known;
       logger.log("warn", "other servers save snapshots with the ID of this cluster; taking a new ID", { name: unknown });
     }
@@ -194,15 +193,18 @@ export class Schedule {
   }
 
   /** Whether the file is good, and was saved in this interval. */
-  async #isCurrent(file: Bytes, start: EpochMillis): Promise<boolean> {
+  async #isCurrent(file: AsyncIterable<Bytes>, start: EpochMillis): Promise<boolean> {
     const { meta, error: damage } = await verifySnapshotFile(this.#options.runtime, file);
     const savedAt = Number(meta?.id.split("-")[2]);
     return damage === undefined && savedAt >= start && savedAt <= this.#options.runtime.clock.wall() + clockSkewMax;
   }
 
   async #store(target: SnapshotTarget, name: string, cancel: Cancel): Promise<void> {
-    await target.write(name, await this.#save(cancel), cancel);
-    const { meta, error: damage } = await verifySnapshotFile(this.#options.runtime, await target.read(name, cancel));
+    const { snapshots } = this.#options.server;
+    if (snapshots === undefined) throw new AgentError("not-supported", { message: "this runtime cannot compress a snapshot" });
+    const saved = await snapshots.save({ stale: false, cancel });
+    await target.write(name, this.#whileLeading(saved.content, cancel), cancel).finally(() => saved.release());
+    const { meta, error: damage } = await verifySnapshotFile(this.#options.runtime, target.read(name, cancel));
     // Both have listed the target before either wrote. The next attempt takes a new ID.
     if (this.#areOthers(meta?.servers))
       throw new AgentError("storage-failed", { message: `a copy of this cluster has replaced ${name}` });
@@ -216,25 +218,17 @@ export class Schedule {
     throw new AgentError("storage-failed", { message: `failed to verify the stored snapshot ${name}: ${damage}${kept}` });
   }
 
-  async #save(cancel: Cancel): Promise<Bytes> {
-    const { snapshots } = this.#options.server;
-    if (snapshots === undefined) throw new AgentError("not-supported", { message: "this runtime cannot compress a snapshot" });
-    const saved = await snapshots.save({ stale: false, cancel });
-    const parts: Bytes[] = [];
+  /** Passes a file on, but throws at its end unless it may be stored. */
+  async *#whileLeading(file: AsyncIterable<Bytes>, cancel: Cancel): AsyncGenerator<Bytes> {
     let length = 0;
-    try {
-      for await (const part of saved.content) {
-        if (cancel.aborted) throw cancelledError();
-        length += part.length;
-        if (length > archiveBytesMax)
-          throw new AgentError("too-large", { message: `the snapshot exceeds ${archiveBytesMax} bytes` });
-        parts.push(part);
-      }
-    } finally {
-      saved.release();
+    for await (const piece of file) {
+      if (cancel.aborted) throw cancelledError();
+      length += piece.length;
+      if (length > archiveBytesMax)
+        throw new AgentError("too-large", { message: `the snapshot exceeds ${archiveBytesMax} bytes` });
+      yield piece;
     }
     await this.#confirmLeadership(cancel);
-    return concat(parts);
   }
 
   /** A leader that was paused or cut off does not know yet that it was deposed. */

@@ -3,6 +3,7 @@ import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { type SnapshotTarget, snapshotTargets } from "../../core/agent/extension.ts";
 import { AgentError, type Bytes, type Plugin } from "../../core/plugin/mod.ts";
+import { piecesOf, readWhole } from "../../core/types/bytes.ts";
 import type { SnapshotSchedule } from "../../plugins/ui/rules/backup.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -47,9 +48,9 @@ class Targets {
   #open(server: string, files: Map<string, Bytes>): SnapshotTarget {
     return {
       list: async (prefix) => [...files.keys()].filter((name) => name.startsWith(prefix)),
-      read: async (name) => files.get(name) as Bytes,
+      read: (name) => piecesOf(files.get(name) as Bytes),
       write: async (name, content) => {
-        files.set(name, this.onWrite(content));
+        files.set(name, this.onWrite(await readWhole(content)));
         this.writes.push(server);
         await this.afterWrite();
       },

@@ -9,6 +9,9 @@ import { AwsClient } from "aws4fetch";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { folderTarget } from "../../plugins/snapshot-schedule/folder.ts";
 import { CancelSource } from "../../core/plugin/mod.ts";
+import { equalBytes, piecesOf, readWhole } from "../../core/types/bytes.ts";
+import { s3Target } from "../../plugins/snapshot-schedule/s3.ts";
+import { parseSettings, type Settings } from "../../plugins/snapshot-schedule/settings.ts";
 import type { SnapshotSchedule } from "../../plugins/ui/rules/backup.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { FullDisk } from "../support/full-disk.ts";
@@ -178,7 +181,7 @@ describe("scheduled snapshots in a folder", () => {
     const target = folderTarget(host, crypto, join(top, "a/b"));
     await target.list("", new CancelSource());
     assert.deepEqual(synced, [join(top, "a"), top]);
-    await target.write("one.snap", new Uint8Array(1), new CancelSource());
+    await target.write("one.snap", piecesOf(new Uint8Array(1)), new CancelSource());
     assert.equal(synced.at(-1), join(top, "a/b"));
   });
 
@@ -227,8 +230,7 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
     return { folder, address, server };
   }
 
-  it("scheduled snapshots in an S3 bucket with Object Lock are encrypted, and pruning keeps locked versions", async (test) => {
-    const { address } = await startMinio(test);
+  async function lockedBucket(address: string): Promise<string> {
     const bucket = `http://${address}/vault`;
     await waitFor(
       () => s3.fetch(bucket, { method: "PUT", headers: { "x-amz-bucket-object-lock-enabled": "true" } }).catch(() => undefined),
@@ -238,6 +240,12 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
     const body = `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>${rule}</ObjectLockConfiguration>`;
     const headers = { "content-md5": createHash("md5").update(body).digest("base64") };
     assert.equal((await s3.fetch(`${bucket}?object-lock`, { method: "PUT", headers, body })).status, 200);
+    return bucket;
+  }
+
+  it("scheduled snapshots in an S3 bucket with Object Lock are encrypted, and pruning keeps locked versions", async (test) => {
+    const { address } = await startMinio(test);
+    const bucket = await lockedBucket(address);
     const credentials = `access_key_id = "${keys.accessKeyId}" secret_access_key = "${keys.secretAccessKey}"`;
     const startWith = (settings: string) =>
       start({
@@ -268,6 +276,33 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
     const refused = await startWith('enable_kms = true kms_key = "other-key"');
     await until<SnapshotSchedule>(refused, path, ({ LastError }) => /^PUT .*status \d+ \S+: .*key/i.test(LastError));
     await refused.stop();
+  });
+
+  it("the S3 target stores a large file in parts under Object Lock, and leaves nothing of a file that fails", async (test) => {
+    const { address } = await startMinio(test);
+    const bucket = await lockedBucket(address);
+    const access = { access_key_id: keys.accessKeyId, secret_access_key: keys.secretAccessKey };
+    const settings = parseSettings({
+      path: "s3://vault",
+      s3: { endpoint: `http://${address}`, server_side_encryption: true, ...access },
+    });
+    const target = s3Target({ runtime: createRuntime({}), extensions: () => [] }, settings as Settings);
+    const [file, cancel] = [randomBytes(11_000_000), new CancelSource()];
+    await target.write("whole.snap", piecesOf(file), cancel);
+    assert.ok(equalBytes(await readWhole(target.read("whole.snap", cancel)), file));
+    const { headers } = await s3.fetch(`${bucket}/whole.snap`, { method: "HEAD" });
+    assert.deepEqual(
+      [headers.get("x-amz-object-lock-mode"), headers.get("x-amz-server-side-encryption")],
+      ["COMPLIANCE", "AES256"],
+    );
+
+    async function* failing() {
+      yield file;
+      throw new Error("the leader was deposed");
+    }
+    await assert.rejects(target.write("half.snap", failing(), cancel), /^Error: the leader was deposed$/);
+    assert.deepEqual(await target.list("", cancel), ["whole.snap"]);
+    assert.doesNotMatch(await (await s3.fetch(`${bucket}?uploads&prefix=half.snap`)).text(), /<UploadId>/);
   });
 
   it("scheduled snapshots in S3 are pruned and restorable, and S3 errors are reported without the secret key", async (test) => {

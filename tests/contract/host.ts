@@ -1,5 +1,6 @@
 import { statSync, symlinkSync } from "node:fs";
-import { text, utf8 } from "../../core/types/bytes.ts";
+import { splitIntoChunks } from "../../core/codec/byte-transform.ts";
+import { equalBytes, readWhole, text, utf8 } from "../../core/types/bytes.ts";
 import { assert, describe } from "../support/harness.ts";
 import { ample, claim, deferred, pattern, rejection, type Subject } from "./subject.ts";
 
@@ -44,6 +45,16 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.equal(await host.stat(path("deep/B")), undefined);
       await host.renameFile(path("deep/er"), path("deep/est"));
       assert.deepEqual(await host.readDirectory(path("deep")), ["est"]);
+    });
+
+    claim(subject, "Host writes and reads a file in pieces, and passes on the error of its content", async () => {
+      const content = pattern(1_000_000);
+      await host.createFile(path("pieces"), splitIntoChunks(content), 0o600);
+      assert.ok(equalBytes(await readWhole(host.readPieces(path("pieces"))), content));
+      await assert.rejects(
+        host.writeFile(path("pieces"), host.readPieces(path("absent"))),
+        /^AgentError: open \S+absent: no such/,
+      );
     });
 
     claim(subject, "Host.createFile rejects an existing name and never follows a symlink", async () => {

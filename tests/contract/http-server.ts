@@ -97,6 +97,56 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
   const last = "Connection: close\r\n\r\n";
 
   describe(`http server of ${subject.name}`, () => {
+    for (const version of ["1.1", "1.0"])
+      claim(subject, `HttpServer breaks off a stream that fails, so that a client of HTTP/${version} can tell`, async () => {
+        const failure = deferred<void>();
+        const stream = new ReadableStream<Uint8Array>({
+          start: (queue) => queue.enqueue(utf8("first")),
+          pull: (queue) => failure.promise.then(() => queue.error(new Error("a mistake"))),
+        });
+        await withServer(
+          async (listener) => {
+            const client = await dial(listener);
+            client.write(utf8(`GET / HTTP/${version}\r\nHost: x\r\n\r\n`));
+            for (let said = ""; !said.includes("first"); ) said += text((await client.read()) as Uint8Array);
+            failure.resolve();
+            const end = await readAll(client).then(text, () => "reset");
+            client.abort(new Error("done"));
+            assert.match(end, version === "1.0" ? /^reset$/ : /^(reset|\r\n)?$/);
+          },
+          { direct: () => ({ status: 200, headers: [], body: utf8(""), stream }) },
+        );
+      });
+
+    claim(subject, "HttpServer passes a body on in pieces before it has ended, and enforces its limit", async () => {
+      const first = deferred<void>();
+      const direct = async (request: DirectRequest): Promise<DirectResponse> => {
+        let said = "";
+        try {
+          for await (const piece of request.bodyPieces?.(10) ?? []) {
+            said += text(piece);
+            first.resolve();
+          }
+        } catch (error) {
+          said = String(error);
+        }
+        return { status: 200, headers: [], body: utf8(said) };
+      };
+      await withServer(
+        async (listener) => {
+          const client = await dial(listener);
+          client.write(utf8(`PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 8\r\n${last}one, `));
+          await first.promise;
+          client.write(utf8("two"));
+          assert.match(text(await readAll(client)), /\r\n\r\none, two$/);
+          client.abort(new Error("done"));
+          const chunked = `PUT / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n${last}b\r\n12345678901\r\n0\r\n\r\n`;
+          assert.match(await say(listener, chunked), /too large/);
+        },
+        { direct },
+      );
+    });
+
     claim(subject, "HttpServer writes the handler's headers, then Date and Content-Length, and no keep-alive header", () =>
       withServer(async (listener) => {
         const said = await say(listener, "GET /v1/kv/a?raw HTTP/1.1\r\nHost: x\r\n\r\n", `GET /b HTTP/1.1\r\nHost: x\r\n${last}`);

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { streamsPerConnectionMax } from "../../adapters/node-api/http-server.ts";
 import type { DirectRequest, DirectResponse, HttpServeOptions } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { emptyBytes, text, utf8 } from "../../core/types/bytes.ts";
+import { emptyBytes, readWhole, text, utf8 } from "../../core/types/bytes.ts";
 import { tlsOptions } from "../contract/certificates.ts";
 import { readAll } from "../contract/streams.ts";
 import { ample, deferred, pattern } from "../contract/subject.ts";
@@ -152,6 +152,32 @@ describe("the streams of an HTTP/2 connection", () => {
     await client.until(() => text(client.stream(1).body) === "first");
     client.send(frame(frameType.reset, 0, 1, word(8)));
     await isCancelled.promise;
+  });
+
+  it("the HTTP/2 server resets a stream whose source fails, and does not end it", async (test) => {
+    const failure = deferred<void>();
+    const source = new ReadableStream({
+      start: (queue) => queue.enqueue(utf8("first")),
+      pull: (queue) => failure.promise.then(() => queue.error(new Error("the source broke"))),
+    });
+    const client = await (await serving(test, { direct: () => ({ ...plain(emptyBytes), stream: source }) })).peer();
+    client.send(requestFrame(1));
+    await client.until(() => text(client.stream(1).body) === "first");
+    failure.resolve();
+    const { hasEnded, reset } = await client.response(1);
+    assert.deepEqual([hasEnded, Boolean(reset)], [false, true]);
+    assert.match(errors.splice(0).join(), /the source broke/);
+  });
+
+  it("the HTTP/2 server passes a request body on in pieces", async (test) => {
+    const direct = async (request: DirectRequest) => plain(await readWhole(request.bodyPieces?.(100) ?? emptyBytes));
+    const client = await (await serving(test, { direct })).peer();
+    client.send(
+      requestFrame(1, put, 0),
+      frame(frameType.data, 0, 1, utf8("one, ")),
+      frame(frameType.data, flag.endStream, 1, utf8("two")),
+    );
+    assert.equal(text((await client.response(1)).body), "one, two");
   });
 
   it("the HTTP/2 server returns 429 while a client leaves too many distinct large responses unread", async (test) => {

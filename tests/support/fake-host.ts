@@ -1,7 +1,7 @@
 /** A terminal, a file system and an HTTP peer in memory, for tests of the command line. */
 import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/http.ts";
-import { type Bytes, concat, text, utf8 } from "../../core/types/bytes.ts";
+import { type ByteContent, type Bytes, readWhole, concat, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 
 export interface FakeHostOptions {
@@ -64,10 +64,13 @@ export class FakeHost implements Host {
     const reason = (await this.stat(path)) === undefined ? "no such file or directory" : "is a directory";
     throw new AgentError("not-found", { message: `open ${path}: ${reason}` });
   }
-  async writeFile(path: string, content: Bytes): Promise<void> {
-    this.#files.set(path, content);
+  async *readPieces(path: string): AsyncGenerator<Bytes> {
+    yield await this.readFile(path);
   }
-  async createFile(path: string, content: Bytes): Promise<void> {
+  async writeFile(path: string, content: ByteContent): Promise<void> {
+    this.#files.set(path, content instanceof Uint8Array ? content : await readWhole(content));
+  }
+  async createFile(path: string, content: ByteContent): Promise<void> {
     if (this.#files.has(path)) throw new AgentError("rejected", { message: `open ${path}: file exists` });
     await this.writeFile(path, content);
   }
@@ -144,7 +147,8 @@ export class ScriptedHttpClient implements HttpClient {
     if ("error" in response) throw new AgentError("connection-refused", { message: response.error });
     const body = utf8(response.body);
     const streamed = request.receive !== undefined && response.status < 300;
-    if (streamed) for (let at = 0; at < body.length; at += 7) request.receive?.(body.slice(at, at + 7));
+    if (streamed) request.receiveHead?.({ status: response.status, statusText: "", headers: response.headers ?? {} });
+    if (streamed) for (let at = 0; at < body.length; at += 7) await request.receive?.(body.slice(at, at + 7));
     return {
       status: response.status,
       statusText: "",

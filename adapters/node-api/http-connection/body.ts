@@ -1,5 +1,6 @@
 import type { ByteAllowance } from "../../../core/codec/byte-budget.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
+import { cancelledError } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { ChunkReader } from "./chunks.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
@@ -14,8 +15,7 @@ const readAheadBytesMax = 65_536;
 const droppedBytesMax = 262_144;
 /**
  * Bodies count against the allowance of their client, except where the handler accepts more than
- * this. Such a handler, of which there is one for archives, must limit the number of these requests
- * itself.
+ * this. Such a handler must limit the number of these requests itself.
  */
 const ordinaryBytesMax = 16_777_216;
 
@@ -40,7 +40,7 @@ const unlimited: ByteAllowance = { take: () => true, give: () => {} };
 /**
  * The body of a request that had not arrived completely when the request began.
  *
- *   unasked ──read()──► asked ──all there──► ended
+ *   unasked ──read()──► asked ──all there──► ended      `pieces` takes the bytes of an unasked body
  *      └──── drop() ─────┴────► dropped ─────► ended
  */
 export class RequestBody {
@@ -54,6 +54,8 @@ export class RequestBody {
   #bytesMax = 0;
   #failure: AgentError | undefined;
   #waiter: { readonly resolve: (body: Bytes) => void; readonly reject: (error: Error) => void } | undefined;
+  /** Wakes `pieces`. */
+  #whenArrived: (() => void) | undefined;
 
   constructor(head: RequestHead, allowance: ByteAllowance, source: BodyFlowControl, framing?: Framing) {
     this.#source = source;
@@ -86,6 +88,7 @@ export class RequestBody {
     if (this.#chunks === undefined) this.#take(bytes.subarray(0, length));
     this.#left = Math.max(this.#left - length, 0);
     if (this.ended) this.#finish();
+    this.#whenArrived?.();
     return length === bytes.length ? emptyBytes : bytes.subarray(length);
   }
 
@@ -98,10 +101,7 @@ export class RequestBody {
     if (this.#bytes.length + this.#left > bytesMax) return Promise.reject(bodyTooLargeError(bytesMax));
     this.#state = "requested";
     this.#bytesMax = bytesMax;
-    if (this.#awaitsContinue) {
-      this.#awaitsContinue = false;
-      this.#source.sendContinue();
-    }
+    this.#continue();
     if (this.ended) return Promise.resolve(this.#content());
     if (bytesMax > ordinaryBytesMax) this.#countNoLonger();
     return new Promise((resolve, reject) => {
@@ -110,10 +110,31 @@ export class RequestBody {
     });
   }
 
+  /** Yields the body as it arrives, and holds only what was read ahead. Throws as `read` rejects. */
+  async *pieces(bytesMax: number): AsyncGenerator<Bytes> {
+    for (let length = 0; ; ) {
+      if (this.#state === "dropped") throw this.#failure ?? cancelledError();
+      if (length + this.#bytes.length + this.#left > bytesMax) throw bodyTooLargeError(bytesMax);
+      this.#continue();
+      const piece = this.#content();
+      if (piece.length > 0) {
+        length += piece.length;
+        this.#bytes.release();
+        this.#source.flowChanged();
+        yield piece;
+      } else if (this.ended) return;
+      else
+        await new Promise<void>((resolve) => {
+          this.#whenArrived = resolve;
+        });
+    }
+  }
+
   /** The rest is read only to find its end. */
   drop(): void {
     this.#state = "dropped";
     this.#bytes.release();
+    this.#whenArrived?.();
   }
 
   /** Nothing more will arrive. A body that is complete can still be read. */
@@ -151,6 +172,12 @@ export class RequestBody {
     this.#bytes = new GrowingBytes(unlimited);
     this.#bytes.add(counted.bytes);
     counted.release();
+  }
+
+  #continue(): void {
+    if (!this.#awaitsContinue) return;
+    this.#awaitsContinue = false;
+    this.#source.sendContinue();
   }
 }
 

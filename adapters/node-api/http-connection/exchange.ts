@@ -84,6 +84,8 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
       else await this.#send(response, head.method === "HEAD").finally(() => this.#client.unsent.release(whole));
     } catch (error) {
       this.#failure(error);
+      // The head may have been sent, so only a reset can show that the answer is incomplete.
+      this.destroy();
     } finally {
       request.release();
       allowance.give(head.length);

@@ -131,6 +131,8 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   }
 
   destroy(): void {
+    // A client of HTTP/1.0 would take an orderly close for the end of the body.
+    if (this.#isStreaming && this.#request?.isOld === true) reset(this.#socket);
     this.#socket.destroy();
   }
 
@@ -342,8 +344,8 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
       await this.#sendPieces(request, encodeChunkedHead(response, { close, isOld: request.isOld }), body);
     } catch (error) {
       // The head has been sent already, so the error can only be shown by cutting the answer short.
-      this.#owner.failed(error);
-      this.#socket.destroy();
+      if (this.#request === request) this.#owner.failed(error);
+      this.destroy();
       return;
     }
     if (this.#request !== request) return;
@@ -497,6 +499,14 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     else this.#advance();
     this.flowChanged();
   };
+}
+
+function reset(socket: Socket): void {
+  try {
+    socket.resetAndDestroy();
+  } catch {
+    // Only plain TCP has a reset. TLS shows the break by its missing alert.
+  }
 }
 
 /** The answer to a request that is about the server itself, and not about one of its paths. */

@@ -61,6 +61,11 @@ export class IncomingRequest implements DirectRequest {
     return body.length > bytesMax ? Promise.reject(bodyTooLargeError(bytesMax)) : Promise.resolve(alone(body));
   }
 
+  async *bodyPieces(bytesMax: number): AsyncGenerator<Bytes> {
+    const body = this.#body;
+    yield* body instanceof Uint8Array ? [await this.body(bytesMax)] : body.pieces(bytesMax);
+  }
+
   /** Gives back what the body holds. Called when the handler has ended, whatever the outcome. */
   release(): void {
     if (!(this.#body instanceof Uint8Array)) this.#body.drop();

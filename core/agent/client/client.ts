@@ -100,7 +100,13 @@ export class Client implements Role {
       configure: (settings, where) => store.call(configureAutopilotCall(settings, where.index), where),
       health: (where) => store.call(clusterHealthCall, where),
     };
-    this.snapshots = new RemoteSnapshotApi({ connect: () => servers.connect(), datacenter: config.datacenter });
+    const { compression } = runtime;
+    this.snapshots = new RemoteSnapshotApi({
+      clock,
+      compression,
+      connect: () => servers.connect(),
+      datacenter: config.datacenter,
+    });
     const transfer = () => options.extensions(leadershipTransfers)[0];
     this.#cluster = new ClientCluster({ clock, config, logger, members, servers, transfer });
     this.cluster = this.#cluster.api;

@@ -78,6 +78,7 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
 
   const members = new Members({ runtime, storage, config, nodeId, createPool, onCall, logger, agentLogger: options.logger });
   const datacenters = new DatacenterRouter({
+    compression: runtime.compression,
     clock,
     random: random.fork("datacenters"),
     logger,
@@ -245,7 +246,8 @@ function createApis(options: RoleOptions, logger: Logger, consensus: Consensus, 
   const cluster = createServerClusterApi({ nodeId, members, identities, datacenters, raft, store, autopilot, health, calls });
   const autopilotOperations = new AutopilotOperations({ config, catalog, store, health, raft, calls, datacenters });
   const keyring = new KeyringOperations({ acl, config, members, datacenters });
-  const snapshots = compression && new SnapshotRouter({ config, here: new LocalSnapshotApi(archives, compression), datacenters });
+  const here = compression && new LocalSnapshotApi(archives, compression, () => consensus.budget.admitUpload());
+  const snapshots = here && new SnapshotRouter({ config, here, datacenters });
   const endpoints = rpcEndpoints({
     clock,
     crypto,

@@ -31,6 +31,7 @@ import { type AgentError, noPathToDatacenter, rejected } from "../../types/error
 import type { Millis } from "../../types/ids.ts";
 import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
 import { type ClientStore, blockingCallTimeout } from "../client/store.ts";
+import type { Compression } from "../../ports/compression.ts";
 import { RemoteSnapshotApi } from "../../archive/remote.ts";
 import { serverOf } from "../members/servers.ts";
 
@@ -38,6 +39,7 @@ export interface DatacenterRouterOptions {
   /** Returns undefined if other datacenters cannot be reached. */
   readonly serversOf: (datacenter: string, options: Omit<ClientRpcStackOptions, "streams">) => ClientRpcStack | undefined;
   readonly clock: Clock;
+  readonly compression?: Compression | undefined;
   readonly random: Random;
   readonly logger: Logger;
   readonly currentConfig: () => AgentConfig;
@@ -92,7 +94,8 @@ export class DatacenterRouter {
   /** Returns the archives of another datacenter. Throws like {@link store}. */
   snapshots(datacenter: string): SnapshotApi {
     const servers = this.#servers(datacenter);
-    return new RemoteSnapshotApi({ connect: () => servers.connect(), datacenter });
+    const { clock, compression } = this.#options;
+    return new RemoteSnapshotApi({ clock, compression, connect: () => servers.connect(), datacenter });
   }
 
   /**

@@ -63,7 +63,7 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
     snapshots: (of) => snapshotsOf(of, options),
     async admit({ datacenter: of, token, isRestore }) {
       const isHere = of === "" || of === datacenter;
-      // A file for another datacenter passes through this server's memory, too.
+      // A file for another datacenter takes this server's bandwidth, too.
       if (isRestore || isHere) await requirePermissions(options.acl, token, permissionsTo.archive);
       return isHere ? token : tokenForRemote(options.acl, token);
     },

@@ -147,6 +147,11 @@ export class MemoryBudget {
       throw new AgentError("insufficient-memory", { message: `Insufficient memory on this server: ${this.#refuse()}` });
   }
 
+  /** Call this while a snapshot arrives for a restore. Throws `insufficient-memory`. */
+  admitUpload(): void {
+    if (this.#least !== Number.POSITIVE_INFINITY) this.#admitRestore();
+  }
+
   /** Call this once a second, on every server. */
   emitMetrics(): void {
     if (this.#least === Number.POSITIVE_INFINITY) return;

@@ -1,12 +1,13 @@
 /** `consul snapshot`: saves, inspects and restores the servers' state. */
 import { archiveBytesMax, type ArchiveMeta } from "../../../core/archive/format.ts";
-import { type Bytes, toHex } from "../../../core/types/bytes.ts";
-import { openApi } from "../api/api.ts";
+import { type ByteContent, type Bytes, toHex } from "../../../core/types/bytes.ts";
+import { passVerified, piecesWrittenBy } from "../../../core/archive/pipe.ts";
+import { type Api, type ApiRequest, openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { isPipeOrDevice } from "../output-path.ts";
-import { openArchive, dryRunRestore, verifyArchive } from "../../../core/archive/verify.ts";
+import { type ArchiveFile, openArchive, dryRunRestore, verifyArchive } from "../../../core/archive/verify.ts";
 import { switchFlag } from "../flags.ts";
 
 /** Only the owner may read the file, because it contains all data. */
@@ -16,11 +17,11 @@ const save = defineCommand({
   usage: "consul snapshot save [options] FILE",
   description: `
 Writes everything the servers hold at one moment to FILE: keys, nodes, services, checks, sessions. The file is written beside
-it first, read back and verified, and only then takes the name: FILE is never half a snapshot. A pipe or a device is written to.
-A symbolic link is replaced, not followed.
+it first, read back and verified, and only then takes the name: FILE is never half a snapshot. A symbolic link is replaced, not
+followed. A pipe or a device gets the snapshot while it arrives, and its end only if it was verified: check the exit status.
 
 There is one format, Consul's. Consul restores the file, and ignores what only Proconsul keeps in it: the history of keys, and
-who wrote them when. Consul 1.8 must not be given config entries of later versions; the command says so if there are any.
+who wrote them when. Consul 1.8 must not be given config entries of later versions; the command says so if a file has any.
 
 The leader answers, so that nothing acknowledged is missing; with -stale any server does, even without a leader.`,
   examples: [
@@ -34,17 +35,12 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
     const { host } = context;
     const file = fileArgument(call.args);
     const api = await openApi(call);
-    const { body, headers } = await orFail(
-      "Error saving snapshot",
-      api.request({ method: "GET", path: "/v1/snapshot", responseBytesMax: archiveBytesMax }),
-    );
-    if (!(await isPipeOrDevice(host, file))) warnOfUnsupportedEntries(context, await saveVerifiedSnapshot(context, file, body));
-    else {
-      warnOfUnsupportedEntries(context, await orFail("Error verifying snapshot", verifySnapshot(context, body)));
-      if (file === standardOutput) host.stdout(body);
-      else await orFail("Error writing snapshot", host.writeFile(file, body));
-    }
-    const index = headers["x-consul-index"];
+    let index: string | undefined;
+    const content = download(api, ({ headers }) => {
+      index = headers["x-consul-index"];
+    });
+    if (await isPipeOrDevice(host, file)) await writeToDevice(context, file, content);
+    else warnOfUnsupportedEntries(context, await saveVerifiedSnapshot(context, file, content));
     if (index === undefined) throw new CommandError("Error saving snapshot: the response has no index");
     // Standard output may be the snapshot itself.
     (file === standardOutput ? printError : printLine)(context, `Saved and verified snapshot to index ${index}`);
@@ -54,8 +50,29 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
 
 const standardOutput = "/dev/stdout";
 
+/** Yields the agent's snapshot as it arrives. */
+function download(api: Api, receiveHead: NonNullable<ApiRequest["receiveHead"]>): AsyncIterable<Bytes> {
+  return piecesWrittenBy((receive) =>
+    orFail("Error saving snapshot", api.request({ method: "GET", path: "/v1/snapshot", receive, receiveHead })),
+  );
+}
+
+/** A device cannot be read back, so the file is verified on its way. */
+async function writeToDevice({ host, crypto, compression }: CliContext, file: string, content: AsyncIterable<Bytes>) {
+  const verify = async (passing: AsyncIterable<Bytes>): Promise<void> => {
+    const { meta, restoreError } = await verifyArchive(
+      crypto,
+      openArchive(() => passing, compression),
+    );
+    if (meta.release !== undefined && restoreError !== undefined) throw restoreError;
+  };
+  const verified = passVerified(content, (passing) => orFail("Error verifying snapshot", verify(passing)));
+  if (file === standardOutput) for await (const piece of verified) host.stdout(piece);
+  else await orFail("Error writing snapshot", host.writeFile(file, verified));
+}
+
 /** The new file takes the name only when it is complete and verified. */
-export async function saveVerifiedSnapshot(context: CliContext, file: string, content: Bytes): Promise<CheckedSnapshot> {
+export async function saveVerifiedSnapshot(context: CliContext, file: string, content: ByteContent): Promise<CheckedSnapshot> {
   const { host, crypto } = context;
   // Nobody can foresee this name, so it meets no other file, and none can be put in its way.
   const unverified = `${file}.${toHex(crypto.randomBytes(8))}.unverified`;
@@ -63,7 +80,7 @@ export async function saveVerifiedSnapshot(context: CliContext, file: string, co
     await orFail("Error writing unverified snapshot file", host.createFile(unverified, content, ownerOnlyMode));
     const verified = await orFail(
       "Error verifying snapshot file",
-      readSnapshotFile(context, unverified).then((saved) => verifySnapshot(context, saved)),
+      verifySnapshot(context, () => host.readPieces(unverified)),
     );
     await orFail(`Error renaming ${JSON.stringify(unverified)} to ${JSON.stringify(file)}`, host.renameFile(unverified, file));
     return verified;
@@ -84,7 +101,10 @@ agent. Snapshots of the original Consul can be inspected as well.`,
   flags: {},
   async run({ context, args }) {
     const file = fileArgument(args);
-    const content = await readSnapshotFile(context, file);
+    const { host } = context;
+    // Verifying reads twice, which only a regular file allows.
+    const isFile = (await orFail("Error opening snapshot file", host.stat(file)))?.kind === "file";
+    const content = isFile ? () => host.readPieces(file) : await readSnapshotFile(context, file);
     const verified = await orFail("Error verifying snapshot", verifySnapshot(context, content));
     const { meta } = verified;
     warnOfUnsupportedEntries(context, verified);
@@ -151,7 +171,7 @@ export async function readSnapshotFile(context: CliContext, file: string): Promi
  * is corrupt. Of a file that Consul wrote, only the checksums count: it is a good backup of Consul,
  * even if Proconsul cannot restore it.
  */
-export async function verifySnapshot({ crypto, compression }: CliContext, file: Bytes): Promise<CheckedSnapshot> {
+export async function verifySnapshot({ crypto, compression }: CliContext, file: ArchiveFile): Promise<CheckedSnapshot> {
   const archive = openArchive(file, compression);
   const verified = await verifyArchive(crypto, archive);
   const isOurs = verified.meta.release !== undefined;

@@ -1,5 +1,5 @@
 /** Files in memory, with the methods and error texts of `Host`. A folder exists by its content. */
-import { type Bytes, concat, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import { type ByteContent, type Bytes, readWhole, concat, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 
 /** Of all files together, and of the content of one pipe. */
@@ -17,13 +17,17 @@ export function createFiles(initial: Readonly<Record<string, string>>) {
       if (content === undefined) throw new AgentError("not-found", { message: `open ${path}: no such file or directory` });
       return content;
     },
-    async writeFile(path: string, content: Bytes): Promise<void> {
+    async *readPieces(path: string): AsyncGenerator<Bytes> {
+      yield await files.readFile(path);
+    },
+    async writeFile(path: string, written: ByteContent): Promise<void> {
+      const content = await readWhole(written);
       const others = [...contents].reduce((sum, [name, { length }]) => (name === nameOf(path) ? sum : sum + length), 0);
       if (others + content.length > diskBytesMax)
         throw new AgentError("too-large", { message: `write ${path}: no space left on device` });
       contents.set(nameOf(path), content);
     },
-    async createFile(path: string, content: Bytes): Promise<void> {
+    async createFile(path: string, content: ByteContent): Promise<void> {
       if (contents.has(nameOf(path))) throw new AgentError("rejected", { message: `open ${path}: file exists` });
       await files.writeFile(path, content);
     },

@@ -2,17 +2,19 @@
  * How a server saves and restores archives: limits, failures in the middle of an operation, and
  * leaving restores of earlier leaders behind.
  */
+import { compression } from "../../../adapters/node-api/compression.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import type { Leader } from "../../../core/agent/leader/leader.ts";
 import { createLeader } from "../../support/leader.ts";
-import { Archiver } from "../../../core/archive/archive.ts";
+import { Archiver, LocalSnapshotApi } from "../../../core/archive/archive.ts";
 import type { ServerStore } from "../../../core/agent/server/store.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
 import type { SavedSnapshot } from "../../../core/api/archive.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
-import { type Bytes, concat, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, piecesOf, readWhole, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { transferStallMax, transferTimeMax } from "../../../core/time/transfer.ts";
 import { turnMax } from "../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration } from "../../support/registration.ts";
@@ -89,11 +91,11 @@ class World {
 }
 
 describe("snapshot save and restore", () => {
-  it("snapshot save allows two at a time and frees a slot on release", async () => {
+  it("snapshot save allows three at a time and frees a slot on release", async () => {
     const world = new World();
     const open: SavedSnapshot[] = [];
-    for (let at = 0; at < 2; at++) open.push(await world.snapshots.save({ stale: false }));
-    await assert.rejects(world.snapshots.save({ stale: false }), /2 snapshots are already in progress/);
+    for (let at = 0; at < 3; at++) open.push(await world.snapshots.save({ stale: false }));
+    await assert.rejects(world.snapshots.save({ stale: false }), /3 snapshots are already in progress/);
     for (let at = 0; at < 20; at++) {
       open.shift()?.release();
       open.push(await world.snapshots.save({ stale: false }));
@@ -104,6 +106,42 @@ describe("snapshot save and restore", () => {
     }
     // If a catalog snapshot had not been released, the catalog would refuse some of these.
     for (let at = 0; at < 8; at++) world.catalog.snapshot();
+  });
+
+  it("a snapshot save whose reader stalls gives up its slot, and its file never ends as if it were whole", async () => {
+    const world = new World();
+    const stalled = await Promise.all([1, 2, 3].map(() => world.snapshots.save({ stale: false })));
+    await world.clock.advance(transferStallMax);
+    await world.archive();
+    for (const { content } of stalled) await assert.rejects(readWhole(content), /made no progress for 60 s/);
+  });
+
+  it("a snapshot save whose reader takes a piece now and then ends after an hour", async () => {
+    const world = new World();
+    for (let at = 0; at < 100; at++) world.apply(set(`key-${at}`, "x".repeat(40_000)));
+    const { content } = await world.snapshots.save({ stale: false });
+    const begun = world.clock.monotonic();
+    await assert.rejects(async () => {
+      for await (const _ of content) await world.clock.advance(transferStallMax - 1000);
+    }, /took more than 60 minutes/);
+    assert.ok(world.clock.monotonic() - begun >= transferTimeMax);
+  });
+
+  it("LocalSnapshotApi receives one file at a time, and stops receiving when the memory has no room", async () => {
+    const world = new World();
+    world.apply(set("a", "1"));
+    const file = await readWhole(compression.gzip(piecesOf(await world.archive())));
+    let blocks = 0;
+    const api = new LocalSnapshotApi(world.snapshots, compression, () => {
+      if (++blocks === 3) throw new AgentError("insufficient-memory", { message: "no room" });
+    });
+    async function* endless(): AsyncGenerator<Bytes> {
+      for (;;) yield new Uint8Array(100_000);
+    }
+    const first = api.restore(endless());
+    await assert.rejects(api.restore(file), /another is being restored/);
+    await assert.rejects(first, /no room/);
+    await api.restore(file);
   });
 
   it("snapshot restore yields to the event loop while it verifies an archive that is already in memory", async () => {

@@ -2,7 +2,7 @@ import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { fc } from "../../support/property.ts";
 import { type ArchiveMeta, decompressArchive, readArchive, writeArchive } from "../../../core/archive/format.ts";
 import { tarEnd, tarHeader, tarPadding } from "../../../core/archive/tar.ts";
-import { type Bytes, concat, equalBytes, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, equalBytes, piecesOf, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -143,7 +143,7 @@ describe("an archive of a snapshot", () => {
       errorOf(
         readArchive(
           crypto,
-          decompressArchive(file, (inner) => pieces(inner, 100)),
+          decompressArchive(file, (inner) => piecesOf(inner)),
         ),
       );
     assert.equal(await opened(utf8("")), "failed to decompress snapshot: EOF");

@@ -1,4 +1,10 @@
-/** A caller can cancel while a server hangs that should create or restore a snapshot. */
+/** Snapshots at a server that hangs, or that ends in the middle of the file. */
+import { randomBytes } from "node:crypto";
+import { gzipSync } from "node:zlib";
+import { compression } from "../../../adapters/node-api/compression.ts";
+import { encode } from "../../../core/codec/msgpack.ts";
+import { type Bytes, equalBytes, readWhole } from "../../../core/types/bytes.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
 import { RemoteSnapshotApi } from "../../../core/archive/remote.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
@@ -34,7 +40,12 @@ describe("RemoteSnapshotApi cancellation", () => {
   ] as const)
     it(`RemoteSnapshotApi stops ${what} a snapshot and closes the connection when the caller cancels`, async () => {
       const { stream, aborted } = silentStream();
-      const snapshots = new RemoteSnapshotApi({ connect: async () => stream, datacenter: "dc1" });
+      const snapshots = new RemoteSnapshotApi({
+        clock: new VirtualClock(),
+        compression,
+        connect: async () => stream,
+        datacenter: "dc1",
+      });
       const client = new CancelSource();
       const pending = act(snapshots, client);
       await new Promise((resolve) => setImmediate(resolve));
@@ -43,4 +54,24 @@ describe("RemoteSnapshotApi cancellation", () => {
       await assert.rejects(pending, /The client disconnected/);
       assert.equal(aborted(), true);
     });
+});
+
+describe("RemoteSnapshotApi at a connection that ends", () => {
+  const file = new Uint8Array(gzipSync(randomBytes(100_000)));
+  async function saved(length: number): Promise<Bytes> {
+    const pieces = [encode({ Error: "" })];
+    for (let at = 0; at < length; at += 30_000) pieces.push(file.slice(at, Math.min(length, at + 30_000)));
+    const stream = { ...silentStream().stream, read: async () => pieces.shift() };
+    const api = new RemoteSnapshotApi({ clock: new VirtualClock(), compression, connect: async () => stream, datacenter: "dc1" });
+    return readWhole((await api.save({ stale: false })).content);
+  }
+
+  it("RemoteSnapshotApi passes a whole file on unchanged", async () => {
+    assert.ok(equalBytes(await saved(file.length), file));
+  });
+
+  it("RemoteSnapshotApi fails a save whose connection ends before the last byte of the file", async () => {
+    for (const length of [0, 5, 60_000, file.length - 8, file.length - 1])
+      await assert.rejects(saved(length), /The server's snapshot is incomplete/, `${length} bytes`);
+  });
 });

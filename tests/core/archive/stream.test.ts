@@ -7,7 +7,7 @@ import { firstByte, readFirstByte } from "../../../core/rpc/first-byte.ts";
 import { fetchSnapshot, pushSnapshot, snapshotStreamHandler } from "../../../core/archive/stream.ts";
 import type { SnapshotApi } from "../../../core/api/archive.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
-import { concat, text, utf8 } from "../../../core/types/bytes.ts";
+import { concat, readWhole, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
@@ -72,7 +72,7 @@ describe("snapshot RPC through a forwarding follower", () => {
     const api: SnapshotApi = {
       save: () => Promise.reject(new AgentError("rejected", { message: "not asked for" })),
       async restore(file) {
-        restored = text(file);
+        restored = text(await readWhole(file));
       },
     };
     await through(api, (stream) => pushSnapshot(stream, request, utf8("the state")));
@@ -112,19 +112,18 @@ describe("snapshotStreamHandler restores", () => {
     await assert.rejects(world.settle(pushed), /No path to datacenter/);
   });
 
-  it("snapshotStreamHandler accepts one restore at a time and times out a stalled upload", async () => {
+  it("snapshotStreamHandler times out a stalled upload", async () => {
     const world = new VirtualWorld();
     const restored: number[] = [];
     const connect = await listening(world, () => ({
       save: () => Promise.reject(new AgentError("rejected", { message: "not asked for" })),
-      restore: async (file) => void restored.push(file.length),
+      restore: async (file) => void restored.push((await readWhole(file)).length),
     }));
     const stuck = await connect();
     stuck.write(concat([Uint8Array.of(firstByte.snapshot), encode({ Datacenter: "dc1", Op: 1 }), utf8("the beginning")]));
     await world.pass(100);
-    const second = pushSnapshot(await connect(), request, utf8("second"));
-    await assert.rejects(world.settle(second), /another is being restored/);
     await world.pass(60_000);
+    await assert.rejects(world.settle(stuck.read().then((end) => end ?? Promise.reject(new Error("closed")))));
     await world.settle(pushSnapshot(await connect(), request, utf8("third")));
     assert.deepEqual(restored, [5]);
   });

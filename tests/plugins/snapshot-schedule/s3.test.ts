@@ -4,6 +4,7 @@ import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { CancelSource, utf8 } from "../../../core/plugin/mod.ts";
+import { piecesOf, readWhole } from "../../../core/types/bytes.ts";
 import { s3Target } from "../../../plugins/snapshot-schedule/s3.ts";
 import { describeError } from "../../../plugins/snapshot-schedule/s3-errors.ts";
 import { parseSettings, type Settings } from "../../../plugins/snapshot-schedule/settings.ts";
@@ -17,9 +18,9 @@ const keys = {
 const cancel = new CancelSource();
 const xml = (message: string) => `<Error><Code>AccessDenied</Code><Message>${message}</Message><Request>all</Request></Error>`;
 
-async function bucket(test: TestContext, respond: (headers: IncomingHttpHeaders) => readonly [number, string]) {
+async function bucket(test: TestContext, respond: (headers: IncomingHttpHeaders, line: string) => readonly [number, string]) {
   const server = createServer((request, response) => {
-    const [status, body] = respond(request.headers);
+    const [status, body] = respond(request.headers, `${request.method} ${request.url}`);
     request.resume().on("end", () => response.writeHead(status, { connection: "close" }).end(body));
   });
   await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
@@ -37,9 +38,17 @@ describe("the S3 target", () => {
       return [200, ""];
     });
     const content = new Uint8Array(200_000).map((_, at) => at % 251);
-    await target.write("a.snap", content, cancel);
+    await target.write("a.snap", piecesOf(content), cancel);
     assert.equal(seen["content-md5"], createHash("md5").update(content).digest("base64"));
     assert.equal(seen["x-amz-content-sha256"], createHash("sha256").update(content).digest("hex"));
+  });
+
+  it("the S3 snapshot target fails a multipart upload whose completion has an error behind the status 200", async (test) => {
+    const lines: string[] = [];
+    const begun = "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>";
+    const target = await bucket(test, (_, line) => [200, lines.push(line) === 1 ? begun : xml("no")]);
+    await assert.rejects(target.write("a.snap", piecesOf(new Uint8Array(6_000_000)), cancel), /not the confirmation/);
+    assert.equal(lines.at(-1), "DELETE /backups/a.snap?uploadId=u");
   });
 
   it("the S3 snapshot target reports the server's error with echoed credentials redacted", async (test) => {
@@ -48,7 +57,7 @@ describe("the S3 target", () => {
       xml(`Bad: ${authorization?.replace(/SignedHeaders=\S+ /, "")} ${token} ${keys.secret_access_key} &#34;end&quot;`),
     ]);
     const message = /a\.snap: status 403 AccessDenied: Bad: AWS4-HMAC-SHA256( \[hidden\]){4} "end"$/;
-    await assert.rejects(target.read("a.snap", cancel), { message });
+    await assert.rejects(readWhole(target.read("a.snap", cancel)), { message });
   });
 
   it("the S3 snapshot target distinguishes object lock from access denied when a delete fails", async (test) => {
