@@ -25,7 +25,7 @@ import { AgentError, type ErrorCode, isServerOutageError } from "../types/errors
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { finish, type Steps } from "../types/steps.ts";
 import { readCacheKey } from "./read-key.ts";
-import type { ReadOptions, CachedResult, StoreApi } from "./store.ts";
+import type { ReadOptions, CachedResult, SharedRead, StoreApi } from "./store.ts";
 
 export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOptions, "cancel" | "maxStale">> {
   /**
@@ -65,7 +65,7 @@ export async function readChanges<Rendered extends object>(
   reader: ChangeReadContext<Rendered>,
   start: StartPosition,
   wait?: Millis,
-): Promise<CachedResult<Rendered>> {
+): Promise<ChangeBatch<Rendered>> {
   if (start === "oldest") return readBatch(reader, {});
   if (start === "now") return readBatch(reader, { last: 0 });
   if (start === "state") return readBatch(reader, { resets: true });
@@ -88,22 +88,29 @@ async function waitForChanges<Rendered extends object>(
   reader: ChangeReadContext<Rendered>,
   cursor: Cursor,
   wait: Millis,
-): Promise<CachedResult<Rendered>> {
-  const { meta, rendered } = await readBatch(reader, { after: cursor }, { minIndex: cursor.index, wait });
-  return { meta: { ...meta, index: Math.max(meta.index, cursor.index) }, rendered };
+): Promise<ChangeBatch<Rendered>> {
+  const { meta, ...batch } = await readBatch(reader, { after: cursor }, { minIndex: cursor.index, wait });
+  return { meta: { ...meta, index: Math.max(meta.index, cursor.index) }, ...batch };
 }
 
-function readBatch<Rendered extends object>(
+/** `request` is the read that has led to the batch, for `readAsStream`. */
+export type ChangeBatch<Rendered extends object> = CachedResult<Rendered> & { readonly request: SharedRead<"changes", Rendered> };
+
+async function readBatch<Rendered extends object>(
   { store, selection, options, cancel, renderKey, render }: ChangeReadContext<Rendered>,
   from: Pick<QueryOf<"changes">, "after" | "last" | "resets">,
   blocking = { minIndex: 0, wait: 0 },
-): Promise<CachedResult<Rendered>> {
+): Promise<ChangeBatch<Rendered>> {
   const query = { kind: "changes", ...selection, ...from } as const;
   const key = readCacheKey(query, options, renderKey);
-  return store.readShared<"changes", Rendered>(
-    { key, query, options, render: (items) => finish(render(items)), renderLong: render },
-    { ...blocking, cancel },
-  );
+  const request: SharedRead<"changes", Rendered> = {
+    key,
+    query,
+    options,
+    render: (items) => finish(render(items)),
+    renderLong: render,
+  };
+  return { ...(await store.readShared(request, { ...blocking, cancel })), request };
 }
 
 /**
@@ -115,7 +122,7 @@ export async function nextChanges<Rendered extends object>(
   reader: ChangeReadContext<Rendered>,
   cursor: Cursor,
   clock: Pick<Clock, "after">,
-): Promise<CachedResult<Rendered> | undefined> {
+): Promise<ChangeBatch<Rendered> | undefined> {
   // A read that does not block may fail before an election has ended, so it gets a second chance.
   let mayRetry = true;
   for (let delay = retryFirst; !reader.cancel.aborted; delay = Math.min(2 * delay, retryMax)) {

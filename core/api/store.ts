@@ -9,6 +9,7 @@ import type {
   QueryKind,
   QueryOf,
 } from "../catalog/model/queries.ts";
+import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 
@@ -160,6 +161,19 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
     items: Iterable<ResultItemOf<Kind> | undefined>,
     meta: () => ReadMeta,
   ) => Generator<undefined, Rendered, undefined>;
+  /** Only `readAsStream` (large-results.ts) sets this. Such a read is not shared, and never blocks. */
+  readonly stream?: StreamOptions<ResultItemOf<Kind>>;
+}
+
+export interface StreamOptions<Item> {
+  /** Of the read that was too large. A server of Consul tells the index only after the list. */
+  readonly earlier: ReadMeta;
+  /** Adds pieces to `out`, and yields as {@link SharedRead.renderLong} does. */
+  encode(
+    items: Iterable<Item | undefined>,
+    out: Bytes[],
+    list: { readonly meta: ReadMeta; readonly count: number },
+  ): Generator<undefined, unknown, undefined>;
 }
 
 /** The catalog as readers with certain permissions see it. The methods are those of the catalog. */

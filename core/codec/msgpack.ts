@@ -148,9 +148,25 @@ export interface ListEncodingOptions<Item> {
  */
 export function* encodeListInSteps<Item>(
   items: Iterable<Item | undefined>,
-  { encodeItem, encodeLongItem, isMap: hasKeys = false }: ListEncodingOptions<Item>,
+  options: ListEncodingOptions<Item>,
+  pieces: Bytes[] = [],
 ): Generator<undefined, { readonly length: number; readonly list: Encoded }, undefined> {
-  const pieces: Bytes[] = [];
+  const length = yield* encodeItemsInSteps(items, options, pieces);
+  return { length, list: new Encoded([encodeListHead(length, options.isMap === true), ...pieces]) };
+}
+
+export function encodeListHead(length: number, hasKeys: boolean): Bytes {
+  const head = new Writer(false);
+  head.listHead(length, hasKeys);
+  return head.finish();
+}
+
+/** The part of {@link encodeListInSteps} after the head. Adds to `pieces`, and returns the count. */
+export function* encodeItemsInSteps<Item>(
+  items: Iterable<Item | undefined>,
+  { encodeItem, encodeLongItem, isMap: hasKeys = false }: ListEncodingOptions<Item>,
+  pieces: Bytes[],
+): Steps<number> {
   const writer = new Writer(false);
   let length = 0;
   for (const item of items) {
@@ -163,9 +179,8 @@ export function* encodeListInSteps<Item>(
     }
     yield;
   }
-  const head = new Writer(false);
-  head.listHead(length, hasKeys);
-  return { length, list: new Encoded([head.finish(), ...pieces, writer.finish()]) };
+  pieces.push(writer.finish());
+  return length;
 }
 
 /** Takes the head off an encoded list. The items remain, one after the other. */

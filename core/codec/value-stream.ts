@@ -157,13 +157,19 @@ export class ValueReader {
    */
   async encoded(bytesMax: number): Promise<Encoded> {
     const pieces: Bytes[] = [];
+    for await (const piece of this.pieces(bytesMax)) pieces.push(piece);
+    return new Encoded(pieces);
+  }
+
+  /** Like {@link encoded}, but yields each piece when it has arrived. */
+  async *pieces(bytesMax: number): AsyncGenerator<Bytes> {
     const scan = new Scan();
     for (let left = bytesMax; ; ) {
       const isWhole = scan.advance(this.#buffer.subarray(this.#start, this.#end), left);
       if (scan.lengthMin > left) throw new Malformed(`value is larger than ${bytesMax} bytes`);
       const arrived = Math.min(scan.at, this.#end - this.#start);
-      if (arrived > 0) pieces.push(this.#cut(arrived));
-      if (isWhole) return new Encoded(pieces);
+      if (arrived > 0) yield this.#cut(arrived);
+      if (isWhole) return;
       scan.at -= arrived;
       left -= arrived;
       if (!this.#add(await this.#source.read())) throw new Malformed("connection ended within a value");

@@ -64,8 +64,12 @@ const pieceLengthMin = 32 * 1024;
 
 /** Text that becomes long, encoded piece by piece. */
 class Pieces {
-  readonly #pieces: Bytes[] = [];
+  readonly #pieces: Bytes[];
   #text = "";
+
+  constructor(out: Bytes[] = []) {
+    this.#pieces = out;
+  }
 
   /** True if that completed a piece, which is the time for other work. */
   add(text: string): boolean {
@@ -84,14 +88,16 @@ class Pieces {
 
 /**
  * As {@link jsonArray}, encoded in pieces, for lists too long to be made in one go. Yields after
- * each piece, and wherever an item is undefined.
+ * each piece, and wherever an item is undefined. The pieces are added to `out`, which the caller
+ * may empty at each pause.
  */
 export function* jsonArrayPieces<Item>(
   items: Iterable<Item | undefined>,
   { write, brackets = "[]", level = 1 }: JsonListEncoding<Item>,
   pretty: boolean,
+  out?: Bytes[],
 ): Generator<undefined, Bytes[], undefined> {
-  const pieces = new Pieces();
+  const pieces = new Pieces(out);
   const [open, close] = brackets === "[]" ? ["[", "]"] : ["{", "}"];
   const indent = "    ".repeat(level);
   let isEmpty = true;
@@ -115,8 +121,9 @@ export function* jsonArrayPieces<Item>(
 export function* concatenatedItemPieces<Item>(
   items: Iterable<Item | undefined>,
   write: (item: Item) => string,
+  out?: Bytes[],
 ): Generator<undefined, Bytes[], undefined> {
-  const pieces = new Pieces();
+  const pieces = new Pieces(out);
   for (const item of items) if (item === undefined || pieces.add(write(item))) yield;
   return pieces.finish();
 }

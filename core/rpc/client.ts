@@ -90,7 +90,7 @@ export class RpcClient {
           );
     options.cancel?.addEventListener("abort", onCancel);
     try {
-      const { error, body } = await this.#exchange(lane, method, args, readBody);
+      const { error, body } = await this.#exchange(lane, method, args, (reader) => readBody(reader, () => timer?.cancel()));
       // Go's server closes the stream after a call to an unknown method.
       if (error.startsWith("rpc: ")) void release(lane.stream);
       else session.giveBack(lane);

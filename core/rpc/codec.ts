@@ -3,7 +3,7 @@
  * call at a time. A failed call also has a body, an empty map, which must be read.
  */
 import { Fields } from "../codec/fields.ts";
-import { type Encodable, encodeAll, type Encoded, encodePieces, Malformed, type Value } from "../codec/msgpack.ts";
+import { type Encodable, encodeAll, encodePieces, Malformed, type Value } from "../codec/msgpack.ts";
 import type { ValueLimits, ValueReader } from "../codec/value-stream.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { fromWireArgs, toWireArgs } from "./packed.ts";
@@ -14,8 +14,6 @@ const headerBytesMax = 64 * 1024;
 const requestHeaderBytesMax = 4096;
 /** The limit for an answer that is decoded. Answers can be large lists. */
 export const responseBodyBytesMax: number = 64 * 1024 * 1024;
-/** The limit for an answer that is forwarded without being decoded. */
-const passedBytesMax = 256 * 1024 * 1024;
 /**
  * The limit for a request's arguments. The largest requests are transactions, limited by
  * `txn_max_req_len` and by the size of a log entry.
@@ -46,8 +44,8 @@ export interface RpcResponse<Body = Value> {
   readonly body: Body;
 }
 
-/** Reads the whole body of an answer. Throws `Malformed`. */
-export type ReadBody<Body> = (reader: ValueReader) => Promise<Body>;
+/** Reads the whole body of an answer. Throws `Malformed`. `cancelTimeout` lets it take longer. */
+export type ReadBody<Body> = (reader: ValueReader, cancelTimeout?: () => void) => Promise<Body>;
 
 export function encodeRequest(request: { readonly sequence: number; readonly method: string; readonly args: Encodable }): Bytes {
   return encodeAll({ Seq: request.sequence, ServiceMethod: request.method }, toWireArgs(request.method, request.args));
@@ -114,11 +112,6 @@ export async function readStreamedReplies(reader: ValueReader, take: (body: Valu
     return take(reply.body);
   };
   while (hasMore) hasMore = await readResponse(reader).then(takeNext);
-}
-
-/** Reads a body without decoding it, to forward it. */
-export function readRawBody(reader: ValueReader): Promise<Encoded> {
-  return reader.encoded(passedBytesMax);
 }
 
 /** Reads and decodes a whole body. */

@@ -9,7 +9,7 @@
  */
 import { type ByteAllowance, ByteBudget, ByteReservation } from "../codec/byte-budget.ts";
 import { Fields } from "../codec/fields.ts";
-import { type Encodable, Malformed } from "../codec/msgpack.ts";
+import { type Encodable, Encoded, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
@@ -33,6 +33,7 @@ import {
 import { SharedTurns } from "../time/turns.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";
+import { StreamedBody } from "./streamed-body.ts";
 import type { AcceptedConnection, TlsAcceptor } from "./tls-acceptor.ts";
 import { YamuxSession } from "./yamux.ts";
 
@@ -41,7 +42,7 @@ import { YamuxSession } from "./yamux.ts";
  * The exception is `closed`, which ends the stream without an answer. Reading a field of `args`
  * follows the rules by which Go decodes into a struct, and throws `Malformed`.
  */
-export type RpcHandler = (args: Fields, call: RpcCall) => Promise<Encodable>;
+export type RpcHandler = (args: Fields, call: RpcCall) => Promise<Encodable | StreamedBody>;
 
 export interface RpcCall {
   readonly method: string;
@@ -381,7 +382,7 @@ class Server implements RpcServer {
         ? encodeResponse(request, this.#missing(request.method, handlers), {})
         : await this.#handleRequest(handler, request, stream, cancel);
     if (response === undefined) return false;
-    await send(stream, response);
+    await (response instanceof StreamedBody ? sendStreamed(stream, request, response) : send(stream, response));
     return handler !== undefined;
   }
 
@@ -394,11 +395,11 @@ class Server implements RpcServer {
     request: RpcRequest,
     stream: ByteStream,
     cancel: Cancel,
-  ): Promise<readonly Bytes[] | undefined> {
+  ): Promise<readonly Bytes[] | StreamedBody | undefined> {
     try {
       const push = "cancel" in stream ? (reply: Encodable) => send(stream, encodeResponse(request, "", reply)) : undefined;
       const body = await handler(new Fields(request.args), { method: request.method, from: stream.remote, cancel, push });
-      return encodeResponse(request, "", body);
+      return body instanceof StreamedBody ? body : encodeResponse(request, "", body);
     } catch (error) {
       this.#requestErrors.add(1);
       if (error instanceof AgentError && error.code === "closed") return undefined;
@@ -445,6 +446,15 @@ const rejectReasons: ReadonlyMap<number, string> = new Map([
  */
 async function send(stream: ByteStream, pieces: readonly Bytes[]): Promise<void> {
   for (const piece of pieces) if (!stream.write(piece)) await stream.drained();
+}
+
+async function sendStreamed(stream: ByteStream, request: RpcRequest, { transfer }: StreamedBody): Promise<void> {
+  try {
+    await send(stream, encodeResponse(request, "", new Encoded([])));
+    for await (const piece of transfer.content) await send(stream, [piece]);
+  } finally {
+    transfer.release();
+  }
 }
 
 /**

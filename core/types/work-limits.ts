@@ -19,6 +19,9 @@ export const singleTurnRowsMax = 2000;
 export const singleTurnBytesMax = 1024 * 1024;
 export const singleTurnGatewayLinksMax = 500;
 
+/** A list whose encoding is larger is not held, but streamed (core/api/large-results.ts). */
+export const heldResponseBytesMax = 16 * 1024 * 1024;
+
 /** An answer with the changes after a cursor ends at this size. A slow reader holds on to it. */
 export const changesPageBytes = 4 * 1024 * 1024;
 
@@ -33,7 +36,7 @@ export interface KvTreeLimits {
 
 /**
  * The trees that a transaction may read if it does not write. It could name the whole table 64
- * times, and the answer is held in memory.
+ * times.
  */
 export const readTxnTreesMax: KvTreeLimits = { rows: 1_000_000, bytes: 256 * 1024 * 1024 };
 

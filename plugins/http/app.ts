@@ -137,8 +137,11 @@ export class HttpApp {
     const begun = this.#context.clock.monotonic();
     try {
       const found = await read.read({ minIndex: index, wait, cancel: request.cancel }, headerToken(request));
-      this.#record(request, read, found.rendered.status, begun);
-      return this.#finish("api", replyWithCurrentIndex(found), request);
+      const reply = found.rendered.isTooLarge
+        ? await read.stream(found, request, headerToken(request))
+        : replyWithCurrentIndex(found);
+      this.#record(request, read, reply.status, begun);
+      return this.#finish("api", reply, request);
     } catch (error) {
       logError(this.#context, request, error);
       const reply = isCancelled(request, error) ? cancelledResponse : read.onError(error);

@@ -13,7 +13,7 @@ import type { LogMonitor, Logger, Metrics } from "../../core/ports/telemetry.ts"
 import { AgentError } from "../../core/types/errors.ts";
 import type { HttpReply, HttpRequest } from "./route.ts";
 import type { PluginContext } from "../../core/plugin/plugin.ts";
-import type { JsonListEncoding, JsonTextParts } from "../../core/go/json-write.ts";
+import { jsonArrayPieces, type JsonListEncoding, type JsonTextParts } from "../../core/go/json-write.ts";
 import { logError } from "./log.ts";
 import { isPretty, type ReadParameters } from "./query.ts";
 import { errorReply, jsonBody } from "./reply.ts";
@@ -21,7 +21,7 @@ import {
   effectiveConsistency,
   buildRenderedReply,
   type RenderedReply,
-  renderListReply,
+  renderListReplyUnlessLarge,
   renderObjectReply,
   type SharedReplyRead,
   createSharedReplyRead,
@@ -115,7 +115,7 @@ export async function serveShared<Kind extends QueryKind>(
   const isCached = options.cacheable === true && parameters.cached;
   // A cached answer may be old, so any server may give it, even without a leader.
   const consistency = isCached ? "stale" : parameters.consistency;
-  const read = sharedRead(context, request, options, { consistency, said: parameters.consistency, isCached });
+  let read = sharedRead(context, request, options, { consistency, said: parameters.consistency, isCached });
   const blocking = parameters.blocking ?? nonBlockingOptions(request);
   const mayFallBack = options.staleWithoutLeader === true && consistency !== "stale";
   // This comes before the wait, so that the next thousand watchers of the target skip the route.
@@ -123,9 +123,11 @@ export async function serveShared<Kind extends QueryKind>(
     request.remember?.(read);
   try {
     let cached = await read.read(blocking, token);
-    if (parameters.maxStale > 0 && stalenessOf(cached) > parameters.maxStale)
-      cached = await sharedRead(context, request, options, fromLeader).read(blocking, token);
-    return replyWithCurrentIndex(cached);
+    if (parameters.maxStale > 0 && stalenessOf(cached) > parameters.maxStale) {
+      read = sharedRead(context, request, options, fromLeader);
+      cached = await read.read(blocking, token);
+    }
+    return cached.rendered.isTooLarge ? await read.stream(cached, request, token) : replyWithCurrentIndex(cached);
   } catch (error) {
     if (mayFallBack && error instanceof AgentError && error.code === "no-leader")
       return serveShared(context, request, {
@@ -169,8 +171,12 @@ function sharedRead<Kind extends QueryKind>(
   const route = request.path.slice(0, request.path.length - request.rest.length);
   const onError = (error: unknown): HttpReply => errorReply(error, errorsCarryIndex ? errorMetaHeaders : []);
   return createSharedReplyRead<Kind>(
-    context.agent,
-    { onError, isCached },
+    context,
+    {
+      onError,
+      isCached,
+      encode: (items, out) => jsonArrayPieces(items, list as JsonListEncoding<ResultItemOf<Kind>>, pretty, out),
+    },
     {
       key: readCacheKey(query, readOptions, ["http", route, layout, shown ?? "", pretty]),
       query,
@@ -186,7 +192,7 @@ function sharedRead<Kind extends QueryKind>(
         ),
       ...(renderLong && { renderLong: (items, meta) => renderLong(items, meta, pretty, shown) }),
       ...(parts && { renderLong: (items, meta) => renderObjectReply(items, meta, parts, { pretty, consistency: shown }) }),
-      ...(list && { renderLong: (items, meta) => renderListReply(items, meta, list, { pretty, consistency: shown }) }),
+      ...(list && { renderLong: (items, meta) => renderListReplyUnlessLarge(items, meta, list, { pretty, consistency: shown }) }),
     },
   );
 }

@@ -1,19 +1,27 @@
 /** Replies whose body may be as large as the state. It is made as fast as the client reads. */
+import type { Compression } from "../../core/ports/compression.ts";
 import type { Transfer } from "../../core/time/transfer.ts";
 import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
 import { singleTurnBytesMax } from "../../core/types/work-limits.ts";
-import type { HttpReply } from "./route.ts";
+import { acceptsGzip } from "./gzip.ts";
+import type { HttpReply, HttpRequest } from "./route.ts";
 
 /**
  * Rejects if the body fails near its start, so that the error can have a status. A later error
  * fails the stream, and the server then breaks the response off. Releases `body` in every case.
+ * With `compression`, a stream is compressed if the client accepts that.
  */
-export async function largeReply(headers: readonly string[], body: Transfer<Bytes>): Promise<HttpReply> {
-  const pieces = body.content[Symbol.asyncIterator]();
+export async function largeReply(
+  request: Pick<HttpRequest, "header">,
+  headers: readonly string[],
+  body: Transfer<Bytes>,
+  compression?: Compression,
+): Promise<HttpReply> {
+  const source = body.content[Symbol.asyncIterator]();
   const next = async (): Promise<Bytes | undefined> => {
     let piece: Bytes | undefined;
     try {
-      piece = (await pieces.next()).value;
+      piece = (await source.next()).value;
       return piece;
     } finally {
       if (piece === undefined) body.release();
@@ -26,16 +34,31 @@ export async function largeReply(headers: readonly string[], body: Transfer<Byte
     early.push(piece);
     length += piece.length;
   }
-  const source: UnderlyingDefaultSource<Uint8Array> = {
-    async pull(controller) {
-      const piece = early.shift() ?? (await next());
-      if (piece === undefined) controller.close();
-      else controller.enqueue(piece);
+  async function* plain(): AsyncGenerator<Bytes> {
+    for (let piece = early.shift(); piece !== undefined; piece = early.shift() ?? (await next())) yield piece;
+  }
+  const isZipped = compression !== undefined && acceptsGzip(request.header("accept-encoding"));
+  const pieces = isZipped ? compression.gzip(plain()) : plain();
+  const stream = new ReadableStream<Uint8Array>(
+    {
+      async pull(controller) {
+        const { done, value } = await pieces.next();
+        if (done === true) controller.close();
+        else controller.enqueue(value);
+      },
+      async cancel() {
+        body.release();
+        await pieces.return(undefined);
+        await source.return?.();
+      },
     },
-    async cancel() {
-      body.release();
-      await pieces.return?.();
-    },
+    { highWaterMark: 0 },
+  );
+  return {
+    status: 200,
+    headers: isZipped ? [...headers, "Content-Encoding", "gzip"] : headers,
+    body: emptyBytes,
+    stream,
+    isFinite: true,
   };
-  return { status: 200, headers, body: emptyBytes, stream: new ReadableStream(source, { highWaterMark: 0 }), isFinite: true };
 }

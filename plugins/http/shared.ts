@@ -3,14 +3,17 @@
  * between two changes get the same bytes. Only the index headers are checked for each reply,
  * because they also show how fresh the server is.
  */
-import type { QueryKind } from "../../core/catalog/model/queries.ts";
+import type { QueryKind, ResultItemOf } from "../../core/catalog/model/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { AgentCacheResult } from "../../core/api/cache.ts";
-import type { BlockingOptions, Consistency, ReadMeta, CachedResult, SharedRead } from "../../core/api/store.ts";
+import type { BlockingOptions, Consistency, ReadMeta, CachedResult, SharedRead, StreamOptions } from "../../core/api/store.ts";
+import { encodeUnlessLarge, readAsStream } from "../../core/api/large-results.ts";
+import type { Compression } from "../../core/ports/compression.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { finish, type Steps } from "../../core/types/steps.ts";
 import { cacheHeaders } from "./cache.ts";
-import type { HttpReply } from "./route.ts";
+import { largeReply } from "./large-reply.ts";
+import type { HttpReply, HttpRequest } from "./route.ts";
 import type { SharedBody } from "./gzip.ts";
 import type { SharedReply } from "./reply.ts";
 import type { RouteMetrics } from "./request-metrics.ts";
@@ -29,6 +32,8 @@ export interface RenderedReply extends SharedBody {
   readonly fixedHeaders?: boolean;
   /** The headers without the index headers. */
   readonly ownHeaders: readonly string[];
+  /** The list was too large to be held. {@link SharedReplyRead.stream} makes the real reply. */
+  readonly isTooLarge?: true;
 }
 
 /** A reply from the store or from the cache. */
@@ -39,25 +44,48 @@ export interface SharedReplyRead {
   /** Returns the reply if it is ready. */
   now(token: string | undefined): FoundBody | undefined;
   read(blocking: BlockingOptions, token: string | undefined): Promise<FoundBody>;
+  /** Makes the reply to a read whose result `isTooLarge`. */
+  stream(found: FoundBody, request: Pick<HttpRequest, "header" | "cancel">, token: string | undefined): Promise<HttpReply>;
   onError(error: unknown): HttpReply;
   /** The metrics of its route, once app.ts has looked them up. */
   metrics: RouteMetrics | undefined;
 }
 
+interface SharedReplyOptions<Kind extends QueryKind> {
+  readonly onError: SharedReplyRead["onError"];
+  readonly isCached: boolean;
+  /** Encodes a list that is too large to be held. */
+  readonly encode: StreamOptions<ResultItemOf<Kind>>["encode"];
+}
+
 export function createSharedReplyRead<Kind extends QueryKind>(
-  { store, cache }: AgentApi,
-  { onError, isCached }: { readonly onError: SharedReplyRead["onError"]; readonly isCached: boolean },
+  { agent: { store, cache }, compression }: { readonly agent: AgentApi; readonly compression: Compression | undefined },
+  { onError, isCached, encode }: SharedReplyOptions<Kind>,
   sharedRead: SharedRead<Kind, RenderedReply>,
 ): SharedReplyRead {
   const { key, options } = sharedRead;
+  const withToken = (token: string | undefined) =>
+    token === undefined ? sharedRead : { ...sharedRead, options: { ...options, token } };
   return {
     onError,
     metrics: undefined,
-    now: (token) =>
-      isCached ? cache.sharedNow<RenderedReply>(key, token) : store.sharedNow<RenderedReply>(key, options.consistency, token),
-    read(blocking, token) {
-      const request = token === undefined ? sharedRead : { ...sharedRead, options: { ...options, token } };
-      return isCached ? cache.readShared(request, blocking) : store.readShared(request, blocking);
+    now(token) {
+      const found = isCached
+        ? cache.sharedNow<RenderedReply>(key, token)
+        : store.sharedNow<RenderedReply>(key, options.consistency, token);
+      return found?.rendered.isTooLarge ? undefined : found;
+    },
+    read: (blocking, token) =>
+      isCached ? cache.readShared(withToken(token), blocking) : store.readShared(withToken(token), blocking),
+    async stream(found, request, token) {
+      const { meta, rendered } = await readAsStream(store, withToken(token), {
+        earlier: found.meta,
+        cancel: request.cancel,
+        encode,
+      });
+      if (!("streamed" in rendered)) return replyWithCurrentIndex({ meta, rendered });
+      const headers = [...found.rendered.ownHeaders, ...metaHeaders(meta), ...(isCached ? ["X-Cache", "MISS"] : [])];
+      return largeReply(request, headers, rendered.streamed, compression);
     },
   };
 }
@@ -106,6 +134,23 @@ export function* renderListReply<Item>(
   { pretty, consistency }: { readonly pretty: boolean; readonly consistency: string | undefined },
 ): Generator<undefined, RenderedReply, undefined> {
   return buildRenderedReply(200, yield* encodeJsonListInSteps(items, list, pretty), meta(), consistency);
+}
+
+/** Like {@link renderListReply}, but the result `isTooLarge` instead of having a large body. */
+export function* renderListReplyUnlessLarge<Item>(
+  items: Iterable<Item | undefined>,
+  meta: () => ReadMeta,
+  list: JsonListEncoding<Item>,
+  { pretty, consistency }: { readonly pretty: boolean; readonly consistency: string | undefined },
+): Steps<RenderedReply> {
+  const pieces = yield* encodeUnlessLarge(items, (all, out) => jsonArrayPieces(all, list, pretty, out));
+  const reply = buildRenderedReply(200, yield* concatInTurns(pieces ?? []), meta(), consistency);
+  // The pipeline adds `Vary` to a reply that is not shared.
+  return pieces === undefined ? { ...reply, ownHeaders: withoutVary(reply.ownHeaders), isTooLarge: true } : reply;
+}
+
+function withoutVary(headers: readonly string[]): readonly string[] {
+  return headers.filter((text) => !varyAlone.includes(text));
 }
 
 /** Renders a reply with one object that has long lists. It is the only item. */

@@ -5,18 +5,21 @@
  *   reply ──short──► decoded ──► rendered
  *         └─long───► item, item, … ──► rendered as they come     or kept, where all of them are needed at once
  *
- * If a list is rendered while it arrives, only the encoded response is kept in memory.
+ * If a list is rendered while it arrives, only the encoded response is kept in memory. If that is
+ * too large, the list is read again and streamed (core/api/large-results.ts).
  */
 import type { QueryResults, Query, QueryKind } from "../../catalog/model/queries.ts";
 import { ByteBudget, ByteReservation } from "../../codec/byte-budget.ts";
 import { Fields, textOf } from "../../codec/fields.ts";
 import { encode, type Value } from "../../codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../codec/value-stream.ts";
-import type { ReadMeta, CachedResult, SharedRead } from "../../api/store.ts";
+import { encodeAsRead } from "../../api/large-results.ts";
+import { type ReadMeta, type CachedResult, type SharedRead, type StreamOptions, withFilteredFlag } from "../../api/store.ts";
 import type { ListCall } from "../../endpoints/dispatch/method.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { responseBodyBytesMax, type ReadBody, readDecodedBody } from "../../rpc/codec.ts";
 import { Unpacker } from "../../rpc/packed.ts";
+import { receiveStreamed } from "../../rpc/streamed-body.ts";
 import { decodeQueryMeta } from "../../endpoints/wire/query-options.ts";
 import type { ListField, ReadMethod } from "../../endpoints/dispatch/read-method.ts";
 import { AgentError, assert } from "../../types/errors.ts";
@@ -77,6 +80,42 @@ export class ResponseDecoder {
       const steps = renderLong([result], () => meta);
       return { meta, rendered: await inTurns(this.#clock, steps) };
     });
+  }
+
+  /**
+   * Reads the answer to a read with `stream`. A long list is handed over before it has arrived, and
+   * read as fast as its encoding is taken.
+   */
+  streamed(
+    method: ReadMethod,
+    request: SharedRead<QueryKind, object>,
+    stream: StreamOptions<unknown>,
+    call: (readBody: ReadBody<unknown>) => Promise<unknown>,
+  ): Promise<CachedResult<object>> {
+    const { query } = request;
+    const render = request.render as (result: unknown, meta: ReadMeta) => object;
+    return receiveStreamed(this.#clock, call, (packed, handOver) =>
+      this.#unpacking(method, query, async (reader) => {
+        const list = (await isLong(method, reader)) ? method.list : undefined;
+        const encoded = (batches: Parameters<typeof encodeAsRead>[1], meta: ReadMeta, count: number) => {
+          const content = encodeAsRead(this.#clock, batches, (items, out) => stream.encode(items, out, { meta, count }));
+          return { meta, rendered: { streamed: handOver(content) } };
+        };
+        if (list === undefined || list.arrange?.(query) !== undefined) {
+          const { meta, result } = await this.#whole(reader, method, query, list);
+          const isStreamed = list !== undefined && Array.isArray(result) && result.length > 0;
+          return isStreamed ? encoded([result], meta, result.length) : { meta, rendered: render(result, meta) };
+        }
+        const reply = new ListReply(reader, list);
+        const count = await reply.begin();
+        // Consul sorts the fields by name. An earlier index costs a watcher only one more query.
+        const { earlier } = stream;
+        const meta = reply.others.has("LastContact")
+          ? withFilteredFlag(earlier.isFiltered, decodeQueryMeta(reply.others))
+          : earlier;
+        return encoded(batchesOf(reply, meta), meta, count);
+      })(packed),
+    );
   }
 
   /** Reads the reply to a call that is no query of the store. Rejects like {@link whole}. */
@@ -152,30 +191,15 @@ export class ResponseDecoder {
 
   /** Reads a reply to its end, and hands over each item of its list. Returns the other fields. */
   async #items<Item>(reader: ValueReader, list: Items<Item>, take: (item: Item) => void, charge: Charge): Promise<Fields> {
-    const others = new Map<string, Value>();
+    const reply = new ListReply(reader, list);
     const turns = new Turns(this.#clock);
-    for (let { length } = await reader.head(); length > 0; length--) {
-      const name = textOf(await next(reader), "a field's name");
-      if (name !== list.field) {
-        others.set(name, await next(reader));
-        continue;
-      }
-      const { length: count, isMap } = await reader.head();
-      for (let left = count; left > 0; ) {
-        const before = reader.taken;
-        const countMax = Math.min(left, togetherMax);
-        const items = await (isMap
-          ? reader.entries(countMax, responseBodyBytesMax)
-          : reader.values(countMax, responseBodyBytesMax));
-        for (const item of items) take(list.decodeItem(item));
-        left -= items.length;
-        charge(reader.taken - before);
-        if (turns.over) await turns.next();
-      }
+    await reply.begin();
+    for (let before = reader.taken; reply.hasItems; before = reader.taken) {
+      for (const item of await reply.batch()) take(item);
+      charge(reader.taken - before);
+      if (turns.over) await turns.next();
     }
-    const fields = new Fields(others);
-    list.refuse?.(fields);
-    return fields;
+    return reply.end();
   }
 
   /** Runs `act`. Everything that it charges counts until it has ended. */
@@ -187,6 +211,72 @@ export class ResponseDecoder {
       held.settle();
     }
   }
+}
+
+/** Reads a reply in three parts: the fields before its list, the items, and the further fields. */
+class ListReply<Item> {
+  readonly #reader: ValueReader;
+  readonly #list: Items<Item>;
+  readonly #others = new Map<string, Value>();
+  #fieldsLeft = 0;
+  #itemsLeft = 0;
+  #isMap = false;
+
+  constructor(reader: ValueReader, list: Items<Item>) {
+    this.#reader = reader;
+    this.#list = list;
+  }
+
+  /** The fields that were read so far. */
+  get others(): Fields {
+    return new Fields(this.#others);
+  }
+
+  get hasItems(): boolean {
+    return this.#itemsLeft > 0;
+  }
+
+  /** Returns the number of items. */
+  async begin(): Promise<number> {
+    this.#fieldsLeft = (await this.#reader.head()).length;
+    if (await this.#readFields(this.#list.field)) ({ length: this.#itemsLeft, isMap: this.#isMap } = await this.#reader.head());
+    return this.#itemsLeft;
+  }
+
+  async batch(): Promise<readonly Item[]> {
+    const countMax = Math.min(this.#itemsLeft, togetherMax);
+    const items = await (this.#isMap
+      ? this.#reader.entries(countMax, responseBodyBytesMax)
+      : this.#reader.values(countMax, responseBodyBytesMax));
+    this.#itemsLeft -= items.length;
+    return items.map((item) => this.#list.decodeItem(item));
+  }
+
+  /** Returns all other fields, or throws the error that they contain. */
+  async end(): Promise<Fields> {
+    await this.#readFields(undefined);
+    const { others } = this;
+    this.#list.refuse?.(others);
+    return others;
+  }
+
+  /** Returns true if it has stopped after the name `until`. */
+  async #readFields(until: string | undefined): Promise<boolean> {
+    while (this.#fieldsLeft > 0) {
+      this.#fieldsLeft--;
+      const name = textOf(await next(this.#reader), "a field's name");
+      if (name === until) return true;
+      this.#others.set(name, await next(this.#reader));
+    }
+    return false;
+  }
+}
+
+/** Throws at the end if the list is older than `announced`, because a watcher would miss changes. */
+async function* batchesOf<Item>(reply: ListReply<Item>, announced: ReadMeta): AsyncGenerator<readonly Item[]> {
+  while (reply.hasItems) yield await reply.batch();
+  if (decodeQueryMeta(await reply.end()).index < announced.index)
+    throw new AgentError("connection-closed", { message: "The server's list is older than the index that was sent before it" });
 }
 
 /** True if the reply is too long to be decoded and rendered in one go. */

@@ -18,6 +18,7 @@ import type {
   CachedResult,
   SharedRead,
   StoreApi,
+  StreamOptions,
   WriteOptions,
 } from "../../api/store.ts";
 import type { TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
@@ -120,6 +121,7 @@ export class ClientStore implements StoreApi {
     const any = request as unknown as SharedRead<QueryKind, object>;
     const cancel = blocking?.cancel ?? request.options.cancel;
     const blockingOptions = { minIndex: 0, wait: 0, ...blocking, ...(cancel && { cancel }) };
+    if (any.stream !== undefined) return (await this.#streamed(any, any.stream, blockingOptions)) as CachedResult<Rendered>;
     const send = () => this.views.read(any, blockingOptions) ?? this.#readShared(any, blockingOptions);
     return (await (request.servesStale ? this.views.stale.read(any, send) : send())) as CachedResult<Rendered>;
   }
@@ -195,6 +197,18 @@ export class ClientStore implements StoreApi {
     }
     const method = methodOf(query);
     return this.#read(method, query, options, blocking, this.#decoder.rendered(method, request));
+  }
+
+  #streamed(
+    request: SharedRead<QueryKind, object>,
+    stream: StreamOptions<unknown>,
+    blocking: BlockingOptions,
+  ): Promise<CachedResult<object>> {
+    const query = request.query as Exclude<Query, QueryOf<"byAddress">>;
+    const method = methodOf(query);
+    return this.#decoder.streamed(method, request, stream, (readBody) =>
+      this.#read(method, query, request.options, blocking, readBody),
+    );
   }
 
   async #query<Kind extends QueryKind>(query: Query, options: ReadOptions): Promise<Found<Kind>> {

@@ -26,6 +26,7 @@ import { type AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
 import { LargeReadQueue, type RenderedResult } from "./long-reads.ts";
+import { ResultStreams } from "./result-streams.ts";
 import { LruCache } from "../../types/lru-cache.ts";
 import type { CacheBudget } from "../../types/cache-budget.ts";
 
@@ -87,10 +88,12 @@ export class QueryCache {
   readonly #negative = new LruCache<string, Entry>(negativeMax, { onEvicted: (entry) => this.#evict(entry) });
   readonly #waiters: Waiters<Entry, WaitOptions, CachedResult<object>>;
   readonly #long: LargeReadQueue;
+  readonly #streams: ResultStreams;
 
   constructor(options: QueryCacheOptions) {
     this.#options = options;
     this.#long = new LargeReadQueue({ ...options, onMade: (request, made) => this.#keep(request, made) });
+    this.#streams = new ResultStreams(options);
     this.#waiters = new Waiters({
       clock: options.clock,
       waitersMax: options.limits.waitersMax,
@@ -141,6 +144,8 @@ export class QueryCache {
     // Not `async`, because that would add two promises to each of thousands of waiters.
     try {
       const any = request as unknown as SharedRead<QueryKind, object>;
+      if (any.stream !== undefined)
+        return this.#streams.open(any, any.stream, blocking?.cancel) as Promise<CachedResult<Rendered>>;
       const minIndex = blocking?.minIndex ?? 0;
       if (minIndex > 0 && any.view !== undefined) this.#invalidateBelow(any, minIndex);
       if (this.#takesLong(any, minIndex))

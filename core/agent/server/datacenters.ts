@@ -21,7 +21,8 @@ import type { SnapshotApi } from "../../api/archive.ts";
 import type { KeyringResponse, KeyringRequest } from "../../api/keyring.ts";
 import { decodeKeyringResponses, encodeKeyringRequest } from "../../endpoints/keyring.ts";
 import type { Clock, Logger, Random } from "../../ports/mod.ts";
-import { readRawBody } from "../../rpc/codec.ts";
+import { receiveStreamed, StreamedBody } from "../../rpc/streamed-body.ts";
+import { singleTurnBytesMax } from "../../types/work-limits.ts";
 import { decodeQueryOptions } from "../../endpoints/wire/query-options.ts";
 import { distance } from "../../serf/coordinates.ts";
 import type { MemberEventKind } from "../../serf/members.ts";
@@ -102,13 +103,21 @@ export class DatacenterRouter {
    * Passes on a call to another datacenter, and returns the answer. Neither is changed. Rejects
    * like {@link store}, and with the server's refusal.
    */
-  async forward(datacenter: string, method: string, args: Fields, cancel?: Cancel): Promise<Encodable> {
+  async forward(datacenter: string, method: string, args: Fields, cancel?: Cancel): Promise<Encodable | StreamedBody> {
     const { minIndex, wait } = decodeQueryOptions(args);
     const { defaultQueryTime, maxQueryTime } = this.#options.currentConfig();
     const blocks = minIndex === 0 ? 0 : wait === 0 ? defaultQueryTime : Math.min(wait, maxQueryTime);
     const isRead = args.has("AllowStale") && !notRepeatable.has(method);
     const timeout = blockingCallTimeout(blocks);
-    return this.#servers(datacenter).calls.receive({ method, args: args.map, isRead, timeout, cancel }, readRawBody);
+    const { calls } = this.#servers(datacenter);
+    return receiveStreamed<Encodable | StreamedBody>(
+      this.#options.clock,
+      (readBody) => calls.receive({ method, args: args.map, isRead, timeout, cancel }, readBody),
+      async (reader, handOver) =>
+        ((await reader.measure(singleTurnBytesMax)) ?? 0) > singleTurnBytesMax
+          ? new StreamedBody(handOver(reader.pieces(Number.POSITIVE_INFINITY)))
+          : reader.encoded(singleTurnBytesMax),
+    );
   }
 
   /** Lists or changes the keys of another datacenter's LAN pool. Rejects like {@link forward}. */

@@ -9,6 +9,7 @@ import { withAclCheck } from "../../endpoints/dispatch/needs.ts";
 import type { Rpc } from "../../plugin/rpc.ts";
 import type { RpcMethod } from "../../plugin/server.ts";
 import type { RpcHandler } from "../../rpc/server.ts";
+import { wholeBody } from "../../rpc/streamed-body.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { Bytes } from "../../types/bytes.ts";
@@ -56,7 +57,7 @@ export class ServerRpc implements Rpc {
     // socket.
     const args = new Fields(decode(encode(argsOf(call, { ...options, datacenter }))));
     const reply = await handler(args, { method, from: members.serverAddress(), cancel: options.cancel ?? new CancelSource() });
-    return call.result(decode(encode(reply)));
+    return call.result(decode(encode(await wholeBody(reply))));
   }
 
   async callForList<Item, Reply>(call: ListCall<Item, Reply>, options: ReadOptions): Promise<Reply> {

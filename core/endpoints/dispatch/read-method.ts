@@ -6,13 +6,25 @@
  *
  * `Datacenter` and the options are the same for all methods, so they are written elsewhere.
  */
+import { encodeUnlessLarge, readAsStream, type StreamedResult } from "../../api/large-results.ts";
 import { readCacheKey } from "../../api/read-key.ts";
-import type { ReadMeta, ReadOptions, SharedRead } from "../../api/store.ts";
+import type { CachedResult, ReadMeta, ReadOptions, SharedRead } from "../../api/store.ts";
 import type { QueryResults, ResultItemOf, Query, QueryKind, QueryOf, FilterAndSortOptions } from "../../catalog/model/queries.ts";
 import { Fields } from "../../codec/fields.ts";
-import { type Encodable, Encoded, encode, encodeListInSteps, type ListEncodingOptions, type Value } from "../../codec/msgpack.ts";
+import {
+  type Encodable,
+  Encoded,
+  encode,
+  encodeItemsInSteps,
+  encodeListHead,
+  encodeListInSteps,
+  type ListEncodingOptions,
+  type Value,
+} from "../../codec/msgpack.ts";
 import type { Unpacker } from "../../rpc/packed.ts";
 import type { RpcCall, RpcHandler } from "../../rpc/server.ts";
+import { StreamedBody } from "../../rpc/streamed-body.ts";
+import type { Bytes } from "../../types/bytes.ts";
 import { assert } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
 import type { NamedHandler, HandlerContext } from "./method.ts";
@@ -114,7 +126,7 @@ async function handleRead(
   method: ReadMethod,
   args: Fields,
   call: RpcCall,
-): Promise<Encodable> {
+): ReturnType<RpcHandler> {
   const { consistency, token, minIndex, wait } = decodeQueryOptions(args);
   const options: ReadOptions = { consistency, datacenter: requestDatacenter(args), token };
   const query = method.decode(requireNoPeer(args), config().datacenter);
@@ -127,10 +139,30 @@ async function handleRead(
     ...(encodeLong && { renderLong: (items) => encodedWhole(encodeLong, items) }),
     ...(list && { renderLong: (items) => encodedList(method, list, query, items) }),
   };
-  const { meta, rendered } = await store.readShared(request, { minIndex, wait, cancel: call.cancel });
-  const said: ReadMeta = method.withoutIndex === true ? { ...meta, index: 0 } : meta;
-  return method.pack?.(rendered.fields, encodeQueryMeta(said), query) ?? { ...encodeQueryMeta(said), ...rendered.fields };
+  const said = (meta: ReadMeta): Struct => encodeQueryMeta(method.withoutIndex === true ? { ...meta, index: 0 } : meta);
+  let found: CachedResult<EncodedReply | StreamedResult> = await store.readShared(request, {
+    minIndex,
+    wait,
+    cancel: call.cancel,
+  });
+  if (found.rendered === tooLarge && list !== undefined)
+    found = await readAsStream(store, request, {
+      earlier: found.meta,
+      cancel: call.cancel,
+      encode(items, out, { meta, count }) {
+        // The metadata come first, so that a client agent can send its headers before the list.
+        const fields = new Map(Object.entries(said(meta)));
+        out.push(encode(fields.set(list.field, new Encoded([encodeListHead(count, list.isMap === true)]))));
+        return encodeItemsInSteps(items, list, out);
+      },
+    });
+  const { meta, rendered } = found;
+  if ("streamed" in rendered) return new StreamedBody(rendered.streamed);
+  return method.pack?.(rendered.fields, said(meta), query) ?? { ...said(meta), ...rendered.fields };
 }
+
+/** Stands for a list that each reader must stream. */
+const tooLarge: EncodedReply = { fields: {}, bytes: 0 };
 
 function encodedReply(fields: Struct): EncodedReply {
   const encoded = Object.entries(fields).map(([name, value]): [string, Encoded] => [name, new Encoded([encode(value)])]);
@@ -144,7 +176,11 @@ function* encodedList(
   query: QueryOf<QueryKind>,
   items: Iterable<unknown>,
 ): Generator<undefined, EncodedReply, undefined> {
-  const { length, list } = yield* encodeListInSteps(items as Iterable<never>, field);
+  const encodeList = (all: Iterable<unknown>, out?: Bytes[]) => encodeListInSteps(all as Iterable<never>, field, out);
+  // A packed reply begins with its length in bytes, so it cannot be streamed.
+  const encoded = yield* method.pack === undefined ? encodeUnlessLarge(items, encodeList) : encodeList(items);
+  if (encoded === undefined) return tooLarge;
+  const { length, list } = encoded;
   // An empty list may have to be nil, which `encodeResult` decides.
   return length === 0 ? encodedReply(method.encodeResult([], query)) : measured({ [field.field]: list });
 }

@@ -3,7 +3,6 @@
  * stay as they are. So a call works even if only the other server knows its method.
  */
 import type { Fields } from "../../codec/fields.ts";
-import type { Encodable } from "../../codec/msgpack.ts";
 import type { RpcHandler } from "../../rpc/server.ts";
 import type { Cancel } from "../../types/cancel.ts";
 
@@ -11,7 +10,7 @@ export interface ForwardingOptions {
   /** The datacenter of this server. */
   readonly datacenter: string;
   /** Rejects with the text that the caller gets. */
-  readonly forward: (datacenter: string, method: string, args: Fields, cancel: Cancel) => Promise<Encodable>;
+  readonly forward: (datacenter: string, method: string, args: Fields, cancel: Cancel) => ReturnType<RpcHandler>;
 }
 
 /** These methods are about all datacenters, so any server can answer them. */

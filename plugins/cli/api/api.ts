@@ -196,7 +196,7 @@ function remedyFor(reason: string, tls: ClientSettings["tls"]): string {
     : "\nIf the agent has verify_incoming, the client's certificate must be valid, and come from the agent's CA.";
 }
 
-export function parseJsonBody(response: HttpClientResponse): ExactJson {
+export function parseJsonBody(response: Pick<HttpClientResponse, "body">): ExactJson {
   const body = strictText(response.body);
   if (body === undefined) throw new ApiError("The response is not valid UTF-8: is this the address of a Consul agent?");
   try {

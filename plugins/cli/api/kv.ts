@@ -5,7 +5,8 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import { type Api, ApiError, parseJsonBody, unexpectedResponseError } from "./api.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
-import { type Fields, recordListOf } from "./fields.ts";
+import { type Fields, fieldsOf, recordListOf } from "./fields.ts";
+import { JsonObjectSplitter } from "./json-objects.ts";
 
 export interface KvPair {
   readonly key: string;
@@ -23,6 +24,16 @@ export interface KvPair {
 export async function readPairs(api: Api, key: string, query: QueryParameters): Promise<readonly KvPair[]> {
   const response = await readKv(api, key, query);
   return response === undefined ? [] : recordListOf(parseJsonBody(response)).map(pairOf);
+}
+
+/** Like {@link readPairs} for a tree of any size: calls `take` with each pair when it has arrived. */
+export async function receivePairs(api: Api, prefix: string, take: (pair: KvPair) => void): Promise<void> {
+  const splitter = new JsonObjectSplitter((body) => take(pairOf(fieldsOf(parseJsonBody({ body })))));
+  const receive = async (piece: Bytes): Promise<void> => splitter.push(piece);
+  const response = await api.send({ method: "GET", path: `/v1/kv/${prefix}`, query: { recurse: "" }, receive });
+  if (response.status === 404) return;
+  if (response.status !== 200) throw unexpectedResponseError(response);
+  if (!splitter.hasEnded) throw new ApiError("The response is not a complete JSON list: is this the address of a Consul agent?");
 }
 
 export interface WatchPairsResult {

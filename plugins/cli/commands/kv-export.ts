@@ -4,7 +4,7 @@ import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { defineCommand, keyArgument, orFail, printLine, withoutLeadingSlash } from "../command.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import { readPairs } from "../api/kv.ts";
+import { type KvPair, receivePairs } from "../api/kv.ts";
 
 export const command = defineCommand({
   usage: "consul kv export [options] [PREFIX]",
@@ -20,9 +20,15 @@ PREFIX all of them. Sessions and indexes are not part of it.`,
     const { context, args } = call;
     const prefix = withoutLeadingSlash(keyArgument(args));
     const api = await openApi(call);
-    const pairs = await orFail("Error querying Consul agent", readPairs(api, prefix, { recurse: "" }));
-    const entries = pairs.map((pair) => ({ key: pair.key, flags: pair.flags, value: toBase64(pair.value) }));
-    printLine(context, indentJson(jsonInInsertionOrder(entries), "\t"));
+    let before = "[";
+    const print = ({ key, flags, value }: KvPair): void => {
+      const entry = jsonInInsertionOrder({ key, flags, value: toBase64(value) });
+      context.host.stdout(`${before}\n\t${indentJson(entry, "\t", 1)}`);
+      before = ",";
+    };
+    await orFail("Error querying Consul agent", receivePairs(api, prefix, print));
+    // After a failure, the list stays open, so that no reader takes it for a whole one.
+    printLine(context, before === "[" ? "[]" : "\n]");
     return 0;
   },
 });

@@ -1,5 +1,6 @@
 /** /v1/changes: the stream of changes, as a blocking query or as server-sent events. */
-import { type ChangeReadContext, nextChanges, readChanges } from "../../../core/api/changes.ts";
+import { encodeUnlessLarge, readAsStream } from "../../../core/api/large-results.ts";
+import { type ChangeBatch, type ChangeReadContext, nextChanges, readChanges } from "../../../core/api/changes.ts";
 import type { CachedResult } from "../../../core/api/store.ts";
 import {
   type Change,
@@ -10,7 +11,7 @@ import {
 } from "../../../core/catalog/model/changes.ts";
 import type { ResultItemOf } from "../../../core/catalog/model/queries.ts";
 import type { LeaderTime } from "../../../core/catalog/model/records.ts";
-import { concatenatedItemPieces } from "../../../core/go/json-write.ts";
+import { concatenatedItemPieces, jsonArrayPieces } from "../../../core/go/json-write.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
@@ -26,11 +27,12 @@ import { changeJson } from "../change-shapes.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import type { SharedBody } from "../gzip.ts";
+import { largeReply } from "../large-reply.ts";
 import { logError } from "../log.ts";
 import { isPretty, parseWait, readParameters, refuseNamespace } from "../query.ts";
 import { parseQueryString, type QueryValues } from "../query-string.ts";
 import { jsonHeaders, HttpError, type SharedReply } from "../reply.ts";
-import { concatInTurns, encodeJsonListInSteps, metaHeaders } from "../shared.ts";
+import { concatInTurns, metaHeaders } from "../shared.ts";
 import { UnsentBodyMemoryLimiter, type UnsentBodyReader } from "../unsent-bodies.ts";
 
 export function changesRoutes(context: ApiContext): readonly Route[] {
@@ -90,22 +92,37 @@ function readSelection(query: QueryValues): ChangeSelection {
 interface Batch extends SharedBody {
   readonly bytes: number;
   readonly horizon: LeaderTime;
+  /** The body is empty then, and each reader streams the changes. */
+  readonly isTooLarge: boolean;
 }
+/** Adds the encoded changes to `out`, and returns that. */
+type Write = (changes: Iterable<Change | undefined>, out: Bytes[]) => Steps<Bytes[]>;
+type Items = Iterable<ResultItemOf<"changes"> | undefined>;
 type ReaderOptions = Omit<ChangeReadContext<Batch>, "renderKey" | "render">;
 
-function* batchOf(
-  items: Iterable<ResultItemOf<"changes"> | undefined>,
-  write: (changes: Iterable<Change | undefined>) => Steps<Bytes>,
-): Steps<Batch> {
+function* batchOf(items: Items, write: Write): Steps<Batch> {
   let horizon = 0;
-  function* changes(): Generator<Change | undefined> {
-    for (const item of items) {
-      if (item?.kind === "horizon") horizon = item.time;
-      else yield item;
-    }
+  const changes = changesIn(items, (time) => {
+    horizon = time;
+  });
+  const pieces = yield* encodeUnlessLarge(changes, write);
+  const body = yield* concatInTurns(pieces ?? []);
+  return { body, gzip: undefined, bytes: 2 * body.length, horizon, isTooLarge: pieces === undefined };
+}
+
+function* changesIn(items: Items, onHorizon?: (time: LeaderTime) => void): Generator<Change | undefined> {
+  for (const item of items) {
+    if (item?.kind === "horizon") onHorizon?.(item.time);
+    else yield item;
   }
-  const body = yield* write(changes());
-  return { body, gzip: undefined, bytes: 2 * body.length, horizon };
+}
+
+/**
+ * Reads a batch that `isTooLarge` again. Its cursor is that of the new result, which is held only
+ * if it has become short.
+ */
+function streamBatch({ store, cancel }: ReaderOptions, { request, meta }: ChangeBatch<Batch>, write: Write) {
+  return readAsStream(store, request, { earlier: meta, cancel, encode: (items, out) => write(changesIn(items), out) });
 }
 
 function headersOf({ meta, rendered: { horizon } }: CachedResult<Batch>): readonly string[] {
@@ -114,16 +131,17 @@ function headersOf({ meta, rendered: { horizon } }: CachedResult<Batch>): readon
 }
 
 async function list(
-  { agent }: ApiContext,
+  { agent, compression }: ApiContext,
   request: HttpRequest,
   readerOptions: ReaderOptions,
   start: StartPosition,
-): Promise<SharedReply> {
+): Promise<HttpReply | SharedReply> {
   const pretty = isPretty(request, agent);
+  const write: Write = (changes, out) => jsonArrayPieces(changes, { write: changeJson }, pretty, out);
   const reader: ChangeReadContext<Batch> = {
     ...readerOptions,
     renderKey: ["http", "changes", pretty],
-    render: (items) => batchOf(items, (changes) => encodeJsonListInSteps(changes, { write: changeJson }, pretty)),
+    render: (items) => batchOf(items, write),
   };
   const blocks = request.query.has("index") || request.query.has("wait");
   // The read reports the errors of the token. Without ACLs, the digest is empty.
@@ -134,22 +152,16 @@ async function list(
     );
   const before = await permissions();
   const result = await readChanges(reader, start, blocks ? parseWait(request.query.get("wait")) : undefined);
+  const { meta, rendered } = result.rendered.isTooLarge ? await streamBatch(reader, result, write) : result;
   const digest = before === (await permissions()) ? before : "changed";
-  const { rendered } = result;
-  return {
-    status: 200,
-    headers: [...jsonHeaders, "Vary", "Accept-Encoding", ...headersOf(result), "X-Consul-Permissions", digest],
-    body: rendered.body,
-    rendered,
-  };
+  const own = [...headersOf({ meta, rendered: result.rendered }), "X-Consul-Permissions", digest];
+  if ("streamed" in rendered) return largeReply(request, [...jsonHeaders, ...own], rendered.streamed, compression);
+  return { status: 200, headers: [...jsonHeaders, "Vary", "Accept-Encoding", ...own], body: rendered.body, rendered };
 }
 
 /** The events have no names, so that `onmessage` of an EventSource gets them all. */
-function* events(changes: Iterable<Change | undefined>): Steps<Bytes> {
-  return yield* concatInTurns(
-    yield* concatenatedItemPieces(changes, (change) => `id: ${change.id}\ndata: ${changeJson(change)}\n\n`),
-  );
-}
+const events: Write = (changes, out) =>
+  concatenatedItemPieces(changes, (change) => `id: ${change.id}\ndata: ${changeJson(change)}\n\n`, out);
 
 const eventHeaders = ["Content-Type", "text/event-stream", "X-Accel-Buffering", "no"];
 
@@ -198,14 +210,41 @@ async function stream(
   return { status: 200, headers, body: emptyBytes, stream: new ReadableStream<Uint8Array>(source, { highWaterMark: 0 }) };
 }
 
-/** A batch on its way to one client, and the cursor after it. */
-interface Sending {
-  readonly body: UnsentBodyReader;
-  readonly index: LogIndex;
+/** A batch on its way to one client and the cursor after it, or a batch that must be streamed. */
+type Sending = { readonly body: UnsentBodyReader; readonly index: LogIndex } | ChangeBatch<Batch>;
+
+function sendingOf(result: ChangeBatch<Batch> | undefined, unsent: UnsentBodyMemoryLimiter): Sending | undefined {
+  if (result === undefined || result.rendered.isTooLarge) return result;
+  return { body: unsent.add(result.rendered.body), index: result.meta.index };
 }
 
-function sendingOf(result: CachedResult<Batch> | undefined, unsent: UnsentBodyMemoryLimiter): Sending | undefined {
-  return result && { body: unsent.add(result.rendered.body), index: result.meta.index };
+/** Yields the pieces of a batch. Returns the cursor after it, or undefined if the reader is gone. */
+async function* piecesOfBatch(
+  reader: ReaderOptions,
+  sending: Sending,
+  unsent: UnsentBodyMemoryLimiter,
+  clock: Clock,
+): AsyncGenerator<Bytes, LogIndex | undefined> {
+  if ("request" in sending) {
+    const { meta, rendered } = await streamBatch(reader, sending, events);
+    if (!("streamed" in rendered))
+      return yield* piecesOfBatch(reader, { body: unsent.add(rendered.body), index: meta.index }, unsent, clock);
+    const release = abortWith(reader.cancel, { abort: rendered.streamed.release });
+    yield* rendered.streamed.content;
+    release();
+    return meta.index;
+  }
+  const { body, index } = sending;
+  const release = abortWith(reader.cancel, { abort: body.release });
+  const turns = new Turns(clock);
+  for (let piece = body.next(); piece !== "sent"; piece = body.next()) {
+    if (reader.cancel.aborted) return undefined;
+    if (piece === "dropped") throw new Error("Ended a stream of changes, because too many large responses are unread");
+    yield piece;
+    if (turns.over) await turns.next();
+  }
+  release();
+  return index;
 }
 
 /**
@@ -219,16 +258,8 @@ async function* piecesOf(
   clock: Clock,
 ): AsyncGenerator<Bytes> {
   while (sending !== undefined) {
-    const { body, index } = sending;
-    const release = abortWith(reader.cancel, { abort: body.release });
-    const turns = new Turns(clock);
-    for (let piece = body.next(); piece !== "sent"; piece = body.next()) {
-      if (reader.cancel.aborted) return;
-      if (piece === "dropped") throw new Error("Ended a stream of changes, because too many large responses are unread");
-      yield piece;
-      if (turns.over) await turns.next();
-    }
-    release();
+    const index: LogIndex | undefined = yield* piecesOfBatch(reader, sending, unsent, clock);
+    if (index === undefined) return;
     // An ID without data moves the client's cursor past the changes that it has not selected.
     yield utf8(`id: ${index}\n\n`);
     // An answer that was awaited here could stay in the generator's frame, with its whole body.

@@ -32,7 +32,7 @@ export function snapshotRoutes(context: ApiContext): readonly Route[] {
 
 async function save(snapshots: SnapshotApi, request: HttpRequest, where: WriteOptions): Promise<HttpReply> {
   const saved = await snapshots.save({ stale: request.query.has("stale"), ...where });
-  return largeReply(["Content-Type", "application/x-gzip", ...metaHeaders(saved.meta)], saved);
+  return largeReply(request, ["Content-Type", "application/x-gzip", ...metaHeaders(saved.meta)], saved);
 }
 
 async function restore(snapshots: SnapshotApi, request: HttpRequest, where: WriteOptions): Promise<HttpReply> {

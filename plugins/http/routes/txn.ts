@@ -1,8 +1,9 @@
 /** /v1/txn: several operations that succeed or fail together. */
 import type { TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../../../core/catalog/model/commands.ts";
 import { truncatedResultsMessage, isReadOnly, isTreeRead, txnOpsMax } from "../../../core/catalog/apply/txn.ts";
+import { encodeUnlessLarge, readAsStream } from "../../../core/api/large-results.ts";
 import { readCacheKey } from "../../../core/api/read-key.ts";
-import type { ReadMeta } from "../../../core/api/store.ts";
+import type { SharedRead, ReadMeta } from "../../../core/api/store.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, rejected } from "../../../core/types/errors.ts";
 import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
@@ -33,6 +34,7 @@ import { indentJson, jsonArray, jsonArrayPieces, jsonString } from "../../../cor
 import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
 import { jsonBody, jsonHeaders, jsonReply, HttpError } from "../reply.ts";
 import { txnResultJson } from "../shapes.ts";
+import { largeReply } from "../large-reply.ts";
 import { concatInTurns, leaderHeaders } from "../shared.ts";
 import { jsonReader } from "../../../core/schema/read.ts";
 import { nodeRecordShape } from "../../../core/catalog/model/record-tables.ts";
@@ -71,37 +73,59 @@ async function transact(context: ApiContext, request: HttpRequest): Promise<Http
 }
 
 /** Trees may be long, so that they are read and rendered in turns. */
-async function read({ agent }: ApiContext, request: HttpRequest, ops: readonly TxnOp[], pretty: boolean): Promise<HttpReply> {
+async function read(
+  { agent, compression }: ApiContext,
+  request: HttpRequest,
+  ops: readonly TxnOp[],
+  pretty: boolean,
+): Promise<HttpReply> {
   const { options } = readParameters(request, agent);
   const query = { kind: "txnRead", ops } as const;
   if (!ops.some(isTreeRead)) {
     const { meta, result } = await agent.store.read<"txnRead">(query, options);
     return outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty));
   }
-  const { cancel, ...where } = options;
-  const { rendered } = await agent.store.readShared<"txnRead", RenderedOutcome>(
-    {
-      key: readCacheKey(query, where, ["http", "/v1/txn", pretty]),
-      query,
-      options: where,
-      render: (result, meta) => renderedOutcome(outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty))),
-      *renderLong(results, meta) {
-        const pieces = yield* jsonArrayPieces(results, { write: txnResultJson, level: 2 }, pretty);
-        const whole = { results: [], errors: [] };
-        const frame = outcomeJson(whole, meta());
-        const [before, after] = (pretty ? `${indentJson(frame)}\n` : frame).split("[]", 2) as [string, string];
-        const body = yield* concatInTurns([utf8(before), ...pieces, utf8(after)]);
-        return renderedOutcome(outcomeReply(whole, meta(), body));
-      },
+  const { cancel = request.cancel, ...where } = options;
+  const shared: SharedRead<"txnRead", RenderedOutcome> = {
+    key: readCacheKey(query, where, ["http", "/v1/txn", pretty]),
+    query,
+    options: where,
+    render: (result, meta) => renderedOutcome(outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty))),
+    *renderLong(results, meta) {
+      const pieces = yield* encodeUnlessLarge(results, (all, out) => jsonArrayPieces(all, resultList, pretty, out));
+      if (pieces === undefined) return { reply: undefined, bytes: 0 };
+      const [before, after] = aroundResults(meta(), pretty);
+      return renderedOutcome(outcomeReply(noResults, meta(), yield* concatInTurns([before, ...pieces, after])));
     },
-    { minIndex: 0, wait: 0, ...(cancel && { cancel }) },
-  );
-  return rendered.reply;
+  };
+  const first = await agent.store.readShared(shared, { minIndex: 0, wait: 0, cancel });
+  if (first.rendered.reply !== undefined) return first.rendered.reply;
+  const { meta, rendered } = await readAsStream(agent.store, shared, {
+    earlier: first.meta,
+    cancel,
+    *encode(results, out, list) {
+      const [before, after] = aroundResults(list.meta, pretty);
+      out.push(before);
+      yield* jsonArrayPieces(results, resultList, pretty, out);
+      out.push(after);
+    },
+  });
+  if (!("streamed" in rendered)) return rendered.reply as HttpReply;
+  return largeReply(request, outcomeReply(noResults, meta, emptyBytes).headers, rendered.streamed, compression);
 }
 
-/** `bytes` is what the store counts. */
+const resultList = { write: txnResultJson, level: 2 };
+const noResults = { results: [], errors: [] };
+
+/** The text of a reply before its list of results, and after it. */
+function aroundResults(meta: ReadMeta, pretty: boolean): readonly [Bytes, Bytes] {
+  const frame = outcomeJson(noResults, meta);
+  return (pretty ? `${indentJson(frame)}\n` : frame).split("[]", 2).map(utf8) as [Bytes, Bytes];
+}
+
+/** `bytes` is what the store counts. `reply` is undefined if it is too large to be held. */
 interface RenderedOutcome {
-  readonly reply: HttpReply;
+  readonly reply: HttpReply | undefined;
   readonly bytes: number;
 }
 

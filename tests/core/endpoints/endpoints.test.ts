@@ -29,7 +29,7 @@ async function call(
   assert.ok(handler, method);
   const from = { host: "127.0.0.9", port: 1 };
   const body = await handler(new Fields(decode(encode(args))), { method, from, cancel });
-  return shown(decode(encode(body))) as { readonly [key: string]: Shown };
+  return shown(decode(encode(body as Encodable))) as { readonly [key: string]: Shown };
 }
 
 const dc = { Datacenter: "dc1" };

@@ -15,7 +15,7 @@ async function dispatch(method: string, fields: Encodable): Promise<Encodable> {
     forward: async (datacenter, forwarded, args) => `${datacenter} ${forwarded} ${args.text("Key")}`,
   });
   const call = { method, from: { host: "127.0.0.1", port: 1 }, cancel: new CancelSource() };
-  return handlers.get(method)?.(new Fields(decode(encode(fields))), call) ?? "no handler";
+  return (handlers.get(method)?.(new Fields(decode(encode(fields))), call) as Promise<Encodable> | undefined) ?? "no handler";
 }
 
 describe("RPC forwarding between datacenters", () => {

@@ -31,7 +31,7 @@ async function subscribed({ isStuck = false } = {}) {
     const args = new Fields(decode(encode({ ServiceName: "web", Token: "t" })));
     const handler = handlers.get(method) ?? assert.fail(method);
     const reply = await handler(args, { method, from: { host: "10.0.0.2", port: 1 }, cancel: new CancelSource(), push });
-    return new Fields(decode(encode(reply)));
+    return new Fields(decode(encode(reply as Encodable)));
   };
   const settled = async (): Promise<void> => {
     await settle();

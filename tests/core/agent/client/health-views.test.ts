@@ -54,7 +54,9 @@ function clientWith({ limits, cacheBudget, error, meanwhile, hasLeader = true }:
     if (error !== undefined) throw error;
     const from = { host: "10.0.0.2", port: 1 };
     const handler = handlers.get(method) ?? assert.fail(method);
-    return overWire(await handler(new Fields(overWire(args)), { method, from, cancel: new CancelSource(), ...call }));
+    return overWire(
+      (await handler(new Fields(overWire(args)), { method, from, cancel: new CancelSource(), ...call })) as Encodable,
+    );
   };
   const servers = { areUp: true };
   const dns = { allowStale: true, serveStaleMaxAge: 60_000, maxStale: 60_000 };

@@ -8,7 +8,7 @@ import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { type RaftStats, raftStatsCall, statusHandlers } from "../../../../core/endpoints/status.ts";
 import type { AutopilotSettings } from "../../../../core/catalog/model/records.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
-import { decode as unpack, encode as pack, Malformed } from "../../../../core/codec/msgpack.ts";
+import { decode as unpack, type Encodable, encode as pack, Malformed } from "../../../../core/codec/msgpack.ts";
 import type { ClusterApi, Member } from "../../../../core/api/cluster.ts";
 import type { RpcCall } from "../../../../core/rpc/server.ts";
 import {
@@ -202,7 +202,7 @@ describe("the autopilot RPC encoding", () => {
       const stats = { lastContact, lastIndex: 1000, lastTerm: 3 };
       const handlers = new Map(statusHandlers({ cluster: {} as ClusterApi, raftStats: () => stats }));
       const reply = await handlers.get("Status.RaftStats")?.({} as Fields, {} as RpcCall);
-      assert.deepEqual(raftStatsCall.result(unpack(pack(reply ?? null))), stats);
+      assert.deepEqual(raftStatsCall.result(unpack(pack(reply as Encodable))), stats);
     }
   });
 

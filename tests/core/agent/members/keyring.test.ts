@@ -13,7 +13,7 @@ import {
   keyringHandlers,
 } from "../../../../core/endpoints/keyring.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
-import { decode, encode, Malformed } from "../../../../core/codec/msgpack.ts";
+import { decode, type Encodable, encode, Malformed } from "../../../../core/codec/msgpack.ts";
 import type { KeyringResponse, KeyringRequest } from "../../../../core/api/keyring.ts";
 import { createPool, type Pool } from "../../../../core/serf/pool.ts";
 import { Keyring } from "../../../../core/swim/keyring.ts";
@@ -90,7 +90,7 @@ class Federation {
             throw new AgentError("no-datacenter", { message: "No path to datacenter" });
           const handler = new Map(keyringHandlers(there.keyring)).get("Internal.KeyringOperation");
           const args = new Fields(decode(encode(encodeKeyringRequest(request, other))));
-          return decodeKeyringResponses(decode(encode((await handler?.(args, {} as never)) ?? null)));
+          return decodeKeyringResponses(decode(encode((await handler?.(args, {} as never)) as Encodable)));
         },
       },
     });

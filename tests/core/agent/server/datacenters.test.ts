@@ -4,7 +4,7 @@
  */
 import { DatacenterRouter } from "../../../../core/agent/server/datacenters.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
-import { decode, encode } from "../../../../core/codec/msgpack.ts";
+import { decode, type Encodable, encode } from "../../../../core/codec/msgpack.ts";
 import type { Coordinate } from "../../../../core/types/coordinate.ts";
 import type { Member } from "../../../../core/api/cluster.ts";
 import type { MemberEventKind } from "../../../../core/serf/members.ts";
@@ -192,7 +192,7 @@ describe("requests to another datacenter", () => {
     });
     const args = new Fields(decode(request));
     const response = await federation.served.world.settle(federation.datacenters.forward("dc2", "Internal.Echo", args));
-    assert.deepEqual(encode(response), request);
+    assert.deepEqual(encode(response as Encodable), request);
   });
 
   it("Datacenters creates no route for non-server WAN members or for the local datacenter", async () => {

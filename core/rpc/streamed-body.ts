@@ -1,0 +1,54 @@
+/** The body of a reply that is too large to be held, on its way out of a server or into a caller. */
+import type { Clock } from "../ports/clock.ts";
+import { type Transfer, withTransferLimits } from "../time/transfer.ts";
+import { type Bytes, readWhole } from "../types/bytes.ts";
+import { cancelledError } from "../types/cancel.ts";
+import { type Encodable, Encoded } from "../codec/msgpack.ts";
+import type { ValueReader } from "../codec/value-stream.ts";
+import type { ReadBody } from "./codec.ts";
+
+/** A handler's result: one encoded value. If it fails, the server aborts the stream of the call. */
+export class StreamedBody {
+  readonly transfer: Transfer<Bytes>;
+
+  constructor(transfer: Transfer<Bytes>) {
+    this.transfer = transfer;
+  }
+}
+
+/** For a caller in the same process, which needs the value. */
+export async function wholeBody(body: Encodable | StreamedBody): Promise<Encodable> {
+  return body instanceof StreamedBody ? new Encoded([await readWhole(body.transfer.content)]) : body;
+}
+
+/**
+ * Makes a call that may resolve before its reply has arrived. `read` may give `handOver` a content
+ * that reads the rest of the reply. The call then stays open until that is released, under the
+ * limits of a transfer instead of its own timeout, and is not repeated.
+ */
+export function receiveStreamed<Result>(
+  clock: Clock,
+  call: (readBody: ReadBody<unknown>) => Promise<unknown>,
+  read: (reader: ValueReader, handOver: (content: AsyncIterable<Bytes>) => Transfer<Bytes>) => Promise<Result>,
+): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    call(async (reader, cancelTimeout) => {
+      let released: Promise<boolean> | undefined;
+      const result = await read(reader, (content) => {
+        cancelTimeout?.();
+        let isComplete = false;
+        let release = (): void => {};
+        released = new Promise((settle) => {
+          release = () => settle(isComplete);
+        });
+        async function* toItsEnd(): AsyncGenerator<Bytes> {
+          yield* content;
+          isComplete = true;
+        }
+        return withTransferLimits(clock, { content: toItsEnd(), release });
+      });
+      resolve(result);
+      if ((await released) === false) throw cancelledError();
+    }).catch(reject);
+  });
+}
