@@ -21,6 +21,8 @@ import {
 
 /** A caller with `receive` expects no body in memory, and so names no limit for a refusal. */
 const errorBodyBytesMax = 65_536;
+/** A longer body, such as a snapshot, is not copied behind its head. */
+const copiedBodyBytesMax = 1_048_576;
 
 /**
  * `HttpClient`: HTTP/1.1 over byte streams, for checks, the command line and discovery. The
@@ -121,10 +123,11 @@ async function exchange(
   try {
     if (cancel.aborted) throw cancel.reason;
     const head = requestHead(request, route);
-    const whole = concat([utf8(head), request.body ?? emptyBytes]);
+    const { body: content = emptyBytes } = request;
+    const pieces = content.length > copiedBodyBytesMax ? [utf8(head), content] : [concat([utf8(head), content])];
     // A server may answer and close before it has read everything. Then its answer counts, and the
     // error of this write does not.
-    stream.write(whole);
+    for (const piece of pieces) stream.write(piece);
     const responseHead = await readResponseHead(reader).catch((error: unknown) => {
       throw reader.bytesRead === 0 && messageOf(error) === "unexpected EOF"
         ? new AgentError("connection-closed", { message: "EOF" })

@@ -21,7 +21,7 @@ import type { CatalogSnapshot } from "../catalog/snapshot/snapshot.ts";
 import { inBlocks } from "../codec/byte-transform.ts";
 import type { Compression } from "../ports/compression.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../ports/mod.ts";
-import { withTransferLimits } from "../time/transfer.ts";
+import { type WatchMemory, withTransferLimits } from "../time/transfer.ts";
 import { piecesInTurns } from "../time/turns.ts";
 import { type ByteContent, type Bytes, concat, piecesOf } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
@@ -62,6 +62,7 @@ export interface ArchiverOptions {
   readonly clock: Clock;
   readonly crypto: Crypto;
   readonly logger: Logger;
+  readonly watchMemory?: WatchMemory;
 }
 
 interface ArchiveRestore {
@@ -85,7 +86,7 @@ export class Archiver {
    * `rate-limited` if too many archives are being created.
    */
   async save({ stale }: { readonly stale: boolean }): Promise<SavedSnapshot> {
-    const { catalog, store, raft, clock, crypto } = this.#options;
+    const { catalog, store, raft, clock, crypto, watchMemory } = this.#options;
     if (this.#saves >= savesMax)
       throw new AgentError("rate-limited", { message: `Cannot save a snapshot: ${savesMax} snapshots are already in progress` });
     this.#saves++;
@@ -119,7 +120,7 @@ export class Archiver {
         ...withTransferLimits(clock, {
           content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, this.#inTurns(content)),
           release,
-        }),
+        }, watchMemory),
       };
     } catch (error) {
       release();

@@ -10,6 +10,8 @@ import type { Millis } from "../types/ids.ts";
 export const transferStallMax: Millis = 60_000;
 /** For a reader that takes a piece now and then. */
 export const transferTimeMax: Millis = 60 * 60_000;
+const checkInterval: Millis = 1000;
+const outOfMemory = "The transfer was ended, because the server has no memory for the data that changed meanwhile. Read faster";
 
 export interface Transfer<Piece> {
   /** Can be read once. Throws if it cannot be completed, so it never just ends early. */
@@ -18,8 +20,15 @@ export interface Transfer<Piece> {
   release(): void;
 }
 
+/**
+ * A frozen state keeps the records that are replaced meanwhile. This is called when one is frozen.
+ * Its result tells whether the memory can no longer afford that state.
+ */
+export type WatchMemory = () => () => boolean;
+
 /** The limits count from now. Releases `source` when it has ended, or has exceeded one of them. */
-export function withTransferLimits<Piece>(clock: Clock, source: Transfer<Piece>): Transfer<Piece> {
+export function withTransferLimits<Piece>(clock: Clock, source: Transfer<Piece>, watchMemory?: WatchMemory): Transfer<Piece> {
+  const lacksMemory = watchMemory?.();
   const begun = clock.monotonic();
   let takenAt = begun;
   let ended: AgentError | undefined;
@@ -31,12 +40,12 @@ export function withTransferLimits<Piece>(clock: Clock, source: Transfer<Piece>)
   };
   const check = (): void => {
     const now = clock.monotonic();
-    const [untilStall, untilEnd] = [takenAt + transferStallMax - now, begun + transferTimeMax - now];
-    if (untilStall <= 0) end(timedOut(`made no progress for ${transferStallMax / 1000} s`));
-    else if (untilEnd <= 0) end(timedOut(`took more than ${transferTimeMax / 60_000} minutes`));
-    else timer = clock.after(Math.min(untilStall, untilEnd), check);
+    if (now - takenAt >= transferStallMax) end(timedOut(`made no progress for ${transferStallMax / 1000} s`));
+    else if (now - begun >= transferTimeMax) end(timedOut(`took more than ${transferTimeMax / 60_000} minutes`));
+    else if (lacksMemory?.() === true) end(new AgentError("insufficient-memory", { message: outOfMemory }));
+    else timer = clock.after(checkInterval, check);
   };
-  let timer = clock.after(transferStallMax, check);
+  let timer = clock.after(checkInterval, check);
   const release = (): void => end(new AgentError("closed", { message: "The transfer has ended" }));
   async function* content(): AsyncGenerator<Piece> {
     const pieces = source.content[Symbol.asyncIterator]();

@@ -166,7 +166,8 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const { clock, crypto, metrics, random, alarms } = runtime;
   const { catalog, raft, budget, disk, requests, datacenters, storeMetrics } = consensus;
   const meta = (index: LogIndex) => store.meta(index);
-  const queryCache = createQueryCache({ config, catalog, clock, random, meta, cacheBudget, metrics: storeMetrics });
+  const watchMemory = () => budget.watchGrowth();
+  const queryCache = createQueryCache({ watchMemory, config, catalog, clock, random, meta, cacheBudget, metrics: storeMetrics });
   const lag = new LagMonitor({ clock, raft, probe: (cancel) => store.stillFresh(cancel) });
   lag.watch((error, isFirst) => queryCache.onBehind(error, isFirst));
   const sessions = new SessionExpiry({ clock: pauseAwareClock(clock), logger, metrics, alarms, catalog, raft });
@@ -203,7 +204,7 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
   const commonOptions = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
   const autopilot = new Autopilot({ ...commonOptions, members, peers, requests });
   const health = new ClusterHealthMonitor({ ...commonOptions, metrics, calls });
-  const archives = new Archiver({ clock, crypto, logger, catalog, store, raft });
+  const archives = new Archiver({ clock, crypto, logger, catalog, store, raft, watchMemory: () => budget.watchGrowth() });
   const initialRestore = new InitialRestore({
     runtime,
     files: options.storage.files,

@@ -24,6 +24,7 @@ import { type Clock, runSoon } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import { type AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
+import type { WatchMemory } from "../../time/transfer.ts";
 import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
 import { LargeReadQueue, type RenderedResult } from "./long-reads.ts";
 import { ResultStreams } from "./result-streams.ts";
@@ -48,6 +49,7 @@ export interface QueryCacheOptions {
   readonly catalog: Pick<Catalog, "evaluate" | "evaluateLong" | "isLong" | "watches">;
   readonly clock: Clock;
   readonly random: Random;
+  readonly watchMemory?: WatchMemory;
   readonly limits: {
     readonly defaultWait: Millis;
     readonly maxWait: Millis;

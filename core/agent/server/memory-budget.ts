@@ -28,6 +28,8 @@ const budgetOfTotal = 1 / 3;
 const restoreShares: MemorySizes = { heap: 0.9, total: 0.75 };
 /** Some engines do not know the container's limit, and let garbage grow beyond it. */
 const garbageShare = 1.5;
+/** The frozen states of slow readers may take this share beyond the budget. */
+const frozenShare = 0.5;
 /** The budget's shares for the KV history, for the change log, and for each half of the log. */
 const [pastShare, logShare] = [1 / 16, 1 / 6];
 /** A command is assumed to take at most so many times its size in memory, plus that of a row. */
@@ -145,6 +147,12 @@ export class MemoryBudget {
     if (this.#unmeasured >= this.#least * stepShare) this.#measure();
     if (this.#isFull())
       throw new AgentError("insufficient-memory", { message: `Insufficient memory on this server: ${this.#refuse()}` });
+  }
+
+  /** See `WatchMemory`. Only growth counts, so that an overfull server can still be backed up. */
+  watchGrowth(): () => boolean {
+    const before = shareOf(this.#live, this.#budget);
+    return () => shareOf(this.#live, this.#budget) >= Math.max(1, before) + frozenShare;
   }
 
   /** Call this while a snapshot arrives for a restore. Throws `insufficient-memory`. */

@@ -8,7 +8,7 @@
 import { encodeAsRead, type StreamedResult } from "../../api/large-results.ts";
 import { type CachedResult, type SharedRead, type StreamOptions, withFilteredFlag } from "../../api/store.ts";
 import { type QueryKind, resultFromItems, type StreamedEvaluation } from "../../catalog/model/queries.ts";
-import { transferStallMax, withTransferLimits } from "../../time/transfer.ts";
+import { transferStallMax, type WatchMemory, withTransferLimits } from "../../time/transfer.ts";
 import { inTurns } from "../../time/turns.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { type Cancel, cancelledError, unlessCancelled } from "../../types/cancel.ts";
@@ -24,7 +24,7 @@ const waitingMax = 4096;
 /** Long enough for a stalled reader to lose its slot. */
 const waitMax = 2 * transferStallMax;
 
-type Options = Pick<LargeReadQueueOptions, "catalog" | "clock" | "meta">;
+type Options = Pick<LargeReadQueueOptions, "catalog" | "clock" | "meta"> & { readonly watchMemory?: WatchMemory };
 type Request = SharedRead<QueryKind, object>;
 
 export class ResultStreams {
@@ -39,7 +39,7 @@ export class ResultStreams {
   /** Rejects with the error of the evaluation, or with `cancelled`, `rate-limited` or `timeout`. */
   async open(request: Request, stream: StreamOptions<unknown>, cancel: Cancel | undefined): Promise<CachedResult<object>> {
     await this.#takeSlot(cancel);
-    const { clock, catalog, meta: metaOf } = this.#options;
+    const { clock, catalog, meta: metaOf, watchMemory } = this.#options;
     const { query, view = catalog } = request;
     const frozen: StreamedEvaluation[] = [];
     const release = (): void => {
@@ -63,7 +63,7 @@ export class ResultStreams {
       if (count === 0) return { meta, rendered: request.render(resultFromItems(query.kind, []), meta) };
       frozen.shift()?.release();
       const content = encodeAsRead(clock, [firstItems(sent, count)], (items, out) => stream.encode(items, out, { meta, count }));
-      rendered = { streamed: withTransferLimits(clock, { content, release }) };
+      rendered = { streamed: withTransferLimits(clock, { content, release }, watchMemory) };
       return { meta, rendered };
     } finally {
       if (rendered === undefined) release();

@@ -376,7 +376,7 @@ export class ServerStore implements StoreApi {
 
 interface SharingOptions
   extends Pick<ServerStoreOptions, "catalog" | "clock" | "metrics">,
-    Pick<QueryCacheOptions, "random" | "cacheBudget" | "meta"> {
+    Pick<QueryCacheOptions, "random" | "cacheBudget" | "meta" | "watchMemory"> {
   readonly config: AgentConfig;
 }
 

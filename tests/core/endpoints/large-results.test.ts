@@ -33,14 +33,14 @@ const stream: StreamOptions<unknown> = {
 };
 const textOf = async ({ rendered }: CachedResult<object>) => text(await readWhole((rendered as StreamedResult).streamed.content));
 
-function server() {
+function server(lacksMemory = () => false) {
   const [catalog, clock] = [new Catalog(), new VirtualClock()];
   let index = 0;
   const set = (key: string, byte: number) =>
     catalog.apply(++index, { kind: "kv", op: { op: "set", key, value: new Uint8Array(500_000).fill(byte), flags: 0 }, now: 0 });
   const clear = () => catalog.apply(++index, { kind: "kv", op: { op: "deleteTree", prefix: "" }, now: 0 });
   for (const key of ["a", "b", "c"]) set(key, 1);
-  const streams = new ResultStreams({ catalog, clock, meta: metaOf });
+  const streams = new ResultStreams({ catalog, clock, meta: metaOf, watchMemory: () => lacksMemory });
   return { clock, set, clear, open: (cancel?: CancelSource) => streams.open(request, stream, cancel) };
 }
 
@@ -52,6 +52,13 @@ describe("ResultStreams", () => {
     clear();
     set("d", 3);
     assert.deepEqual([opened.meta.index, await textOf(opened)], [3, "a=1 b=1 c=1 "]);
+  });
+
+  it("a streamed list fails when the memory can no longer afford its frozen state", async () => {
+    const { clock, open } = server(() => true);
+    const opened = await open();
+    await clock.advance(1000);
+    await assert.rejects(textOf(opened), { code: "insufficient-memory" });
   });
 
   it("a list that has become short is rendered whole instead of streamed", async () => {

@@ -51,6 +51,26 @@ function server() {
 }
 
 describe("MemoryBudget", () => {
+  it("MemoryBudget ends a frozen state that outgrows the budget by half, but not one of an overfull server", () => {
+    const { state, budget, tickAfter } = server();
+    const lacksMemoryAt = (live: number, lacksMemory: () => boolean): boolean => {
+      state.live = live;
+      tickAfter(10_000);
+      return lacksMemory();
+    };
+    const early = budget.watchGrowth();
+    assert.deepEqual([lacksMemoryAt(140, early), lacksMemoryAt(160, early)], [false, true]);
+    assert.equal(lacksMemoryAt(170, budget.watchGrowth()), false);
+  });
+
+  it("MemoryBudget refuses an upload for a restore at three quarters of the memory", () => {
+    const { state, budget } = server();
+    state.live = 200;
+    budget.admitUpload();
+    state.live = 230;
+    assert.throws(() => budget.admitUpload(), { code: "insufficient-memory" });
+  });
+
   it("MemoryBudget neither rejects nor warns because of garbage or the Raft log", () => {
     const { state, levels, budget, tickAfter } = server();
     state.log = 80;
