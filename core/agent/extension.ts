@@ -21,5 +21,5 @@ export { authorizeRequest } from "../api/admit.ts";
 export { restoreBlockers, type SnapshotTarget, type SnapshotTargetProvider, snapshotTargets } from "../plugin/server.ts";
 export { archiveBytesMax } from "../archive/format.ts";
 export { inBlocks } from "../codec/byte-transform.ts";
-export { piecesWrittenBy } from "../archive/pipe.ts";
+export { piecesWrittenBy } from "../codec/pipe.ts";
 export { verifySnapshotFile } from "../archive/verify.ts";

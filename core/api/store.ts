@@ -161,7 +161,7 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
     items: Iterable<ResultItemOf<Kind> | undefined>,
     meta: () => ReadMeta,
   ) => Generator<undefined, Rendered, undefined>;
-  /** Only `readAsStream` (large-results.ts) sets this. Such a read is not shared, and never blocks. */
+  /** Only `readAsStream` sets this. Such a read is not shared, and never blocks. */
   readonly stream?: StreamOptions<ResultItemOf<Kind>>;
 }
 

@@ -117,10 +117,14 @@ export class Archiver {
       const archiveMeta = { version: 1, id, index, logIndex, term, servers: raft.servers(), size, release: proconsulVersion };
       return {
         meta: stale ? store.meta(index) : { index, knownLeader: true, lastContact: 0 },
-        ...withTransferLimits(clock, {
-          content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, this.#inTurns(content)),
-          release,
-        }, watchMemory),
+        ...withTransferLimits(
+          clock,
+          {
+            content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, this.#inTurns(content)),
+            release,
+          },
+          watchMemory,
+        ),
       };
     } catch (error) {
       release();

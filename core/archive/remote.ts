@@ -11,7 +11,7 @@ import type { ByteContent, Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import { decompressArchive } from "./format.ts";
-import { passVerified } from "./pipe.ts";
+import { passVerified } from "../codec/pipe.ts";
 import { fetchSnapshot, pushSnapshot } from "./stream.ts";
 
 export interface RemoteSnapshotApiOptions {

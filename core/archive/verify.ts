@@ -10,7 +10,7 @@ import { messageOf, rejected } from "../types/errors.ts";
 import { entryUnsupportedByConsul18 } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressArchive, readArchive, stateBytesMax, writeArchive } from "./format.ts";
-import { Pipe } from "./pipe.ts";
+import { Pipe } from "../codec/pipe.ts";
 import { type StateSummary, scanState, translateState } from "./read-state.ts";
 
 /** Returns the uncompressed archive from its start, each time that it is called. */

@@ -161,7 +161,7 @@ export function encodeListHead(length: number, hasKeys: boolean): Bytes {
   return head.finish();
 }
 
-/** The part of {@link encodeListInSteps} after the head. Adds to `pieces`, and returns the count. */
+/** The part of {@link encodeListInSteps} after the head. Adds to `pieces`. Returns the count. */
 export function* encodeItemsInSteps<Item>(
   items: Iterable<Item | undefined>,
   { encodeItem, encodeLongItem, isMap: hasKeys = false }: ListEncodingOptions<Item>,

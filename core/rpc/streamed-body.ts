@@ -1,4 +1,4 @@
-/** The body of a reply that is too large to be held, on its way out of a server or into a caller. */
+/** The body of a reply that is too large to be held, at its server and at its caller. */
 import type { Clock } from "../ports/clock.ts";
 import { type Transfer, withTransferLimits } from "../time/transfer.ts";
 import { type Bytes, readWhole } from "../types/bytes.ts";

@@ -40,7 +40,7 @@ const unlimited: ByteAllowance = { take: () => true, give: () => {} };
 /**
  * The body of a request that had not arrived completely when the request began.
  *
- *   unasked ──read()──► asked ──all there──► ended      `pieces` takes the bytes of an unasked body
+ *   unasked ──read()──► asked ──all there──► ended
  *      └──── drop() ─────┴────► dropped ─────► ended
  */
 export class RequestBody {
@@ -110,7 +110,7 @@ export class RequestBody {
     });
   }
 
-  /** Yields the body as it arrives, and holds only what was read ahead. Throws as `read` rejects. */
+  /** Yields the body, which stays "unasked", as it arrives. Throws as `read` rejects. */
   async *pieces(bytesMax: number): AsyncGenerator<Bytes> {
     for (let length = 0; ; ) {
       if (this.#state === "dropped") throw this.#failure ?? cancelledError();

@@ -272,7 +272,7 @@ class ListReply<Item> {
   }
 }
 
-/** Throws at the end if the list is older than `announced`, because a watcher would miss changes. */
+/** Throws at the end of a list older than `announced`, because a watcher would miss changes. */
 async function* batchesOf<Item>(reply: ListReply<Item>, announced: ReadMeta): AsyncGenerator<readonly Item[]> {
   while (reply.hasItems) yield await reply.batch();
   if (decodeQueryMeta(await reply.end()).index < announced.index)

@@ -26,7 +26,7 @@ export async function readPairs(api: Api, key: string, query: QueryParameters): 
   return response === undefined ? [] : recordListOf(parseJsonBody(response)).map(pairOf);
 }
 
-/** Like {@link readPairs} for a tree of any size: calls `take` with each pair when it has arrived. */
+/** Like {@link readPairs} for a tree of any size: calls `take` as each pair arrives. */
 export async function receivePairs(api: Api, prefix: string, take: (pair: KvPair) => void): Promise<void> {
   const splitter = new JsonObjectSplitter((body) => take(pairOf(fieldsOf(parseJsonBody({ body })))));
   const receive = async (piece: Bytes): Promise<void> => splitter.push(piece);

@@ -1,7 +1,7 @@
 /** `consul snapshot`: saves, inspects and restores the servers' state. */
 import { archiveBytesMax, type ArchiveMeta } from "../../../core/archive/format.ts";
 import { type ByteContent, type Bytes, toHex } from "../../../core/types/bytes.ts";
-import { passVerified, piecesWrittenBy } from "../../../core/archive/pipe.ts";
+import { passVerified, piecesWrittenBy } from "../../../core/codec/pipe.ts";
 import { type Api, type ApiRequest, openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";

@@ -218,7 +218,7 @@ function sendingOf(result: ChangeBatch<Batch> | undefined, unsent: UnsentBodyMem
   return { body: unsent.add(result.rendered.body), index: result.meta.index };
 }
 
-/** Yields the pieces of a batch. Returns the cursor after it, or undefined if the reader is gone. */
+/** Yields a batch. Returns the cursor after it, or undefined if the reader is gone. */
 async function* piecesOfBatch(
   reader: ReaderOptions,
   sending: Sending,

@@ -1,6 +1,6 @@
 import type { Bytes } from "../types/bytes.ts";
 import { cancelledError } from "../types/cancel.ts";
-import type { ByteSource } from "../codec/value-stream.ts";
+import type { ByteSource } from "./value-stream.ts";
 
 /**
  * Connects a writer that pushes bytes with a reader that pulls them. It holds at most one piece at
