@@ -28,11 +28,14 @@ export async function wholeBody(body: Encodable | StreamedBody): Promise<Encodab
  */
 export function receiveStreamed<Result>(
   clock: Clock,
-  call: (readBody: ReadBody<unknown>) => Promise<unknown>,
+  call: (readBody: ReadBody<Result>) => Promise<unknown>,
   read: (reader: ValueReader, handOver: (content: AsyncIterable<Bytes>) => Transfer<Bytes>) => Promise<Result>,
 ): Promise<Result> {
   return new Promise((resolve, reject) => {
+    let isResolved = false;
     call(async (reader, cancelTimeout) => {
+      // The call has moved to another server, but its caller has a part of the first reply.
+      if (isResolved) throw cancelledError();
       let released: Promise<boolean> | undefined;
       const result = await read(reader, (content) => {
         cancelTimeout?.();
@@ -47,8 +50,10 @@ export function receiveStreamed<Result>(
         }
         return withTransferLimits(clock, { content: toItsEnd(), release });
       });
+      isResolved = true;
       resolve(result);
       if ((await released) === false) throw cancelledError();
+      return result;
     }).catch(reject);
   });
 }

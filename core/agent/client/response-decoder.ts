@@ -90,11 +90,11 @@ export class ResponseDecoder {
     method: ReadMethod,
     request: SharedRead<QueryKind, object>,
     stream: StreamOptions<unknown>,
-    call: (readBody: ReadBody<unknown>) => Promise<unknown>,
+    call: (readBody: ReadBody<CachedResult<object>>) => Promise<unknown>,
   ): Promise<CachedResult<object>> {
     const { query } = request;
     const render = request.render as (result: unknown, meta: ReadMeta) => object;
-    return receiveStreamed(this.#clock, call, (packed, handOver) =>
+    return receiveStreamed<CachedResult<object>>(this.#clock, call, (packed, handOver) =>
       this.#unpacking(method, query, async (reader) => {
         const list = (await isLong(method, reader)) ? method.list : undefined;
         const encoded = (batches: Parameters<typeof encodeAsRead>[1], meta: ReadMeta, count: number) => {

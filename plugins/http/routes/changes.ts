@@ -183,7 +183,7 @@ async function stream(
     render: (items) => batchOf(items, events),
   };
   // The first read comes before the reply, so that its error can have a status.
-  let first: CachedResult<Batch>;
+  let first: ChangeBatch<Batch>;
   try {
     first = await readChanges(reader, start);
   } catch (error) {
