@@ -2,20 +2,18 @@
  * Decides at which address the link to one server ends.
  *
  *   the configuration's address ──┬─► probe: connect and greet ──► rejected? ──no──► the link moves
- *   addresses that gossip claims ─┘
+ *   addresses that gossip claims ─┤
+ *   the address of a caller ──────┘
  *
  * Every holder of the gossip key can claim an address, and a cloned machine has the ID and the
  * certificate of its original. So a claim only causes a probe, over a connection of its own.
- *
- * A moved link does not make a voter count: see core/raft/quorum.ts.
  *
  * Invariants
  * - An open link moves only to the same process, or to the address in the configuration.
  * - At any other address than the configuration's, a server must name that address as its own. A
  *   relay to the real server therefore proves nothing. A link that reaches the server through a
  *   relay at the configuration's address moves to the server's own address, even without a claim.
- * - There, a voter must also have a log, with all entries that this server knows it to have had. It
- *   must not have run at the same time as the process before it.
+ * - There, a voter must not have run at the same time as the process before it.
  */
 import type { Timer } from "../ports/clock.ts";
 import { type Address, formatAddress, parseAddress } from "../ports/net.ts";
@@ -46,13 +44,15 @@ export interface CandidateAddresses {
   readonly configured?: Address | undefined;
   /** True if its vote rests on a log. */
   readonly needsLog?: boolean;
-  /** The addresses that gossip claims for it. */
+  /** Further addresses, such as those that gossip claims for it. */
   readonly claimed?: readonly Address[];
 }
 
-export interface PeerAddressSelectorOptions extends Omit<LinkOptions, "at" | "rejectReason" | "onReport" | "onTimeout"> {
-  /** The last committed entry that the server is known to have acknowledged. */
-  readonly knownIndex: () => LogIndex;
+export type PeerAddressSelectorOptions = Omit<LinkOptions, "at" | "rejectReason" | "onReport" | "onTimeout">;
+
+export interface PeerSilence {
+  /** When the server first answered at another address. Undefined until it does. */
+  readonly movedAt: Millis | undefined;
 }
 
 export class PeerAddressSelector {
@@ -63,12 +63,10 @@ export class PeerAddressSelector {
   #caller: { readonly bootId: string; readonly at: Address } | undefined;
   /** The highest `keptIndex` that the server has reported. */
   #keptIndex: LogIndex = 0;
-  /** The process that last reported, and the index that the ones before it had reached. */
-  #process = { bootId: "", indexBefore: 0 };
   #lastReport: ServerSelfReport | undefined;
   #isReplaced = false;
   /** The address at which the server has stopped answering, until it answers there again. */
-  #timedOutAt: Address | undefined;
+  #silence: (PeerSilence & { readonly at: Address }) | undefined;
   /** For each other process that was seen under this ID, the reports of the linked one since. */
   readonly #duplicateProcesses = new Map<string, number>();
   readonly #probes = new Map<string, ByteStream | undefined>();
@@ -88,10 +86,10 @@ export class PeerAddressSelector {
       rejectReason: (at, hello) => (isSame(at, this.#location.configured) ? undefined : this.#rejectReason(at, hello)),
       onReport: (report, bootId) => this.#onReport(report, bootId),
       onTimeout: () => {
-        if (isSame(this.link.at, this.#location.configured)) this.#timedOutAt = this.link.at;
+        if (isSame(this.link.at, this.#location.configured)) this.#silence = { at: this.link.at, movedAt: undefined };
       },
       onReset: () => {
-        if (this.link.isOpen && isSame(this.link.at, this.#timedOutAt)) this.#timedOutAt = undefined;
+        if (this.link.isOpen) this.#onOpen();
         options.onReset();
         this.#search();
       },
@@ -99,19 +97,21 @@ export class PeerAddressSelector {
     this.#search();
   }
 
-  /** True if the link is down, and a process without the server's log answers under its ID. */
+  /** True if the link is down, and a known copy of the server answers under its ID. */
   get isReplaced(): boolean {
     return this.#isReplaced && !this.link.isOpen;
   }
 
   /**
-   * True if a voter has come back with less of the log than it had, and has not caught up since. At
-   * the configuration's address it is connected all the same, so that a leader can fill its log.
-   * This holds while the link is down, too, because its votes arrive over another connection.
+   * The index that a voter's log had reached, if it has come back with less and has not caught up
+   * since. It is connected all the same, so that a leader can fill its log. This holds while the
+   * link is down, too, because its votes arrive over another connection.
    */
-  get lacksEntries(): boolean {
+  get lostIndex(): LogIndex | undefined {
     const report = this.#lastReport;
-    return this.#location.needsLog === true && report !== undefined && report.lastIndex < this.#process.indexBefore;
+    return this.#location.needsLog === true && report !== undefined && report.lastIndex < this.#keptIndex
+      ? this.#keptIndex
+      : undefined;
   }
 
   /** True if the server's last report said that it leaves, even if the link is down by now. */
@@ -120,25 +120,21 @@ export class PeerAddressSelector {
   }
 
   /**
-   * True if the process at the configuration's address has stopped answering. It may still run
+   * Defined if the process at the configuration's address has stopped answering. It may still run
    * behind a network partition, even if new connections fail at once: routers and firewalls cause
    * that, too.
    */
-  get hasTimedOut(): boolean {
-    return this.#timedOutAt !== undefined && isSame(this.#timedOutAt, this.#location.configured);
+  get silence(): PeerSilence | undefined {
+    return this.#silence !== undefined && isSame(this.#silence.at, this.#location.configured) ? this.#silence : undefined;
   }
 
   update(location: CandidateAddresses): void {
     const before = this.#addresses().map(formatAddress).join();
     this.#location = location;
-    const { configured, needsLog } = location;
-    if (needsLog !== true) {
+    if (location.needsLog !== true) {
       this.#keptIndex = 0;
       this.#isReplaced = false;
     }
-    // The link may have been opened before this server knew that the other one has a vote.
-    else if (configured !== undefined && this.link.report?.lastIndex === 0 && this.#neededIndex() > 0)
-      this.link.setAddress(configured);
     if (before !== this.#addresses().map(formatAddress).join()) this.#search();
   }
 
@@ -167,33 +163,24 @@ export class PeerAddressSelector {
     for (const stream of this.#probes.values()) stream?.abort(probeEnded());
   }
 
+  #onOpen(): void {
+    const silence = this.#silence;
+    if (silence === undefined || isSame(this.link.at, silence.at)) this.#silence = undefined;
+    else this.#silence = { ...silence, movedAt: silence.movedAt ?? this.#options.clock.monotonic() };
+  }
+
   #onReport(report: ServerSelfReport, bootId: string): void {
-    const { knownIndex, logger, to } = this.#options;
-    const wasWarned = this.#reported === bootId;
+    const { logger, to } = this.#options;
     this.#lastReport = report;
     this.#duplicateProcesses.delete(bootId);
     for (const [duplicate, reports] of this.#duplicateProcesses) this.#duplicateProcesses.set(duplicate, reports + 1);
-    if (bootId !== this.#process.bootId) this.#process = { bootId, indexBefore: Math.max(this.#keptIndex, knownIndex()) };
-    const { indexBefore } = this.#process;
-    if (this.#location.needsLog === true && report.isLoaded && report.lastIndex < indexBefore && !wasWarned) {
+    if (report.isLoaded && this.lostIndex !== undefined && this.#reported !== bootId) {
       this.#reported = bootId;
-      const fields = { id: to, address: report.address, last_index: report.lastIndex, index_before: indexBefore };
-      logger.log(
-        "warn",
-        "a voter has lost entries of its log; its votes count again when a leader has replicated the entries to it",
-        fields,
-      );
+      const fields = { id: to, address: report.address, last_index: report.lastIndex, index_before: this.lostIndex };
+      logger.log("warn", "a voter has lost entries of its log; a leader will replicate them to it", fields);
     }
     this.#keptIndex = Math.max(this.#keptIndex, report.keptIndex);
     this.#isReplaced = false;
-  }
-
-  /** The index that a voter's log must have reached at a new address. */
-  #neededIndex(): LogIndex {
-    const { hello, knownIndex } = this.#options;
-    // Only before the first election do voters have no log.
-    const least = hello().report.lastIndex > 1 ? 1 : 0;
-    return Math.max(least, this.#keptIndex, knownIndex());
   }
 
   #addresses(): readonly Address[] {
@@ -207,9 +194,8 @@ export class PeerAddressSelector {
     const isOther = (at: Address | undefined): at is Address => at !== undefined && !isSame(at, this.link.at);
     const claimed = (this.#location.claimed ?? []).filter(isOther);
     const advertised = this.link.report && parseAddress(this.link.report.address);
-    // A flood of claims must not keep these waiting. A handshake alone moves no link: a rolling
-    // restart would then outrun gossip, from which client agents learn the new addresses.
-    const trusted = [this.#location.configured, advertised, claimed.find((at) => isSame(at, this.#caller?.at))].filter(isOther);
+    // A flood of claims must not keep these waiting.
+    const trusted = [this.#location.configured, advertised, this.#caller?.at].filter(isOther);
     if (trusted.length + claimed.length === 0) return;
     for (const at of trusted) void this.#probe(at);
     for (let tries = 0; tries < claimed.length && this.#probes.size < claimsProbedMax + trusted.length; tries++)
@@ -250,9 +236,8 @@ export class PeerAddressSelector {
     if (link.isOpen && hello.bootId !== link.bootId && !isConfigured) this.onDuplicateProcess(hello.bootId);
     if (!link.isOpen) rejectReason = isConfigured ? undefined : this.#rejectReason(at, hello);
     else if (hello.bootId === link.bootId) {
-      // One process has two addresses. The one that it advertises counts. The link would be
-      // refused there until the leader has filled its log.
-      if (hello.report.address !== formatAddress(at) || this.lacksEntries) return;
+      // One process has two addresses. The one that it advertises counts.
+      if (hello.report.address !== formatAddress(at)) return;
     } else rejectReason = isConfigured ? this.#rejectReason(at, hello) : "the server is still reachable at its first address";
     if (rejectReason === undefined) {
       this.#movedAt = now;
@@ -268,17 +253,9 @@ export class PeerAddressSelector {
   /** Returns the reason why a handshake does not prove that the server is at this address. */
   #rejectReason(at: Address, { report, bootId }: Hello): string | undefined {
     if (report.address !== formatAddress(at)) return `the server at the new address advertises ${report.address}`;
-    if (this.#location.needsLog !== true) return undefined;
-    if (!report.isLoaded) return "it has not read its log yet";
-    if ((this.#duplicateProcesses.get(bootId) ?? 0) >= reportsOfOverlap) {
-      this.#isReplaced = true;
-      return "it has run at the same time as the voter, so it is a copy";
-    }
-    const needed = this.#neededIndex();
-    this.#isReplaced = report.lastIndex < needed;
-    return this.#isReplaced
-      ? `its log ends at index ${report.lastIndex}, but that of the voter had reached ${needed}`
-      : undefined;
+    if (this.#location.needsLog !== true || (this.#duplicateProcesses.get(bootId) ?? 0) < reportsOfOverlap) return undefined;
+    this.#isReplaced = true;
+    return "it has run at the same time as the voter, so it is a copy";
   }
 }
 

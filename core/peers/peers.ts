@@ -39,7 +39,7 @@ import {
   sendQueueBytesMax,
 } from "./handshake.ts";
 import { type Link, pingInterval } from "./link.ts";
-import { type CandidateAddresses, PeerAddressSelector } from "./locator.ts";
+import { type CandidateAddresses, PeerAddressSelector, type PeerSilence } from "./locator.ts";
 
 const greetingTimeout: Millis = 5000;
 /** For this long the log does not repeat that servers are rejected for the same reason. */
@@ -72,8 +72,8 @@ export interface PeersOptions {
 }
 
 export interface PeerEvents {
-  /** `body` is only valid until this returns. `address` is the one that the sender advertises. */
-  readonly onMessage: (from: NodeId, body: Bytes, address: string | undefined) => void;
+  /** `body` is only valid until this returns. */
+  readonly onMessage: (from: NodeId, body: Bytes) => void;
   /** The peer receives the error that this rejects with. `body` may be kept. */
   readonly onRequest: (from: NodeId, body: Bytes) => Promise<Bytes>;
   /** The process of that server has ended. */
@@ -82,8 +82,6 @@ export interface PeerEvents {
   readonly onUnreachable: (peer: NodeId) => void;
   /** Describes this server. */
   readonly report: () => ServerSelfReport;
-  /** The last committed entry that the other server is known to have acknowledged. */
-  readonly knownIndexOf: (peer: NodeId) => LogIndex;
 }
 
 /** Ignores everything. It stands in until {@link Peers.start}. */
@@ -93,7 +91,6 @@ const nobody: PeerEvents = {
   onGone: () => {},
   onUnreachable: () => {},
   report: () => ({ name: "", address: "unknown", isLoaded: false, lastIndex: 0, keptIndex: 0, isLeaving: false }),
-  knownIndexOf: () => 0,
 };
 
 export class Peers {
@@ -156,9 +153,9 @@ export class Peers {
     return this.#locators.get(peer)?.isReplaced === true;
   }
 
-  /** Like {@link Locator.lacksEntries}. */
-  lacksEntries(peer: NodeId): boolean {
-    return this.#locators.get(peer)?.lacksEntries === true;
+  /** Like {@link Locator.lostIndex}. */
+  lostIndexOf(peer: NodeId): LogIndex | undefined {
+    return this.#locators.get(peer)?.lostIndex;
   }
 
   /** Like {@link Locator.isLeaving}. */
@@ -166,9 +163,9 @@ export class Peers {
     return this.#locators.get(peer)?.isLeaving === true;
   }
 
-  /** Like {@link Locator.hasTimedOut}. */
-  hasTimedOut(peer: NodeId): boolean {
-    return this.#locators.get(peer)?.hasTimedOut === true;
+  /** Like {@link Locator.silence}. */
+  silenceOf(peer: NodeId): PeerSilence | undefined {
+    return this.#locators.get(peer)?.silence;
   }
 
   /** Sends this server's report to the others now, instead of with the next pong. */
@@ -227,7 +224,7 @@ export class Peers {
       silence.broken();
       switch (frame.type) {
         case frameType.message:
-          if (!this.#stopped) this.#events.onMessage(peer, frame.body, hello.report.address);
+          if (!this.#stopped) this.#events.onMessage(peer, frame.body);
           break;
         case frameType.request: {
           const request = splitRequestId(frame.body);
@@ -280,7 +277,6 @@ export class Peers {
     const { clock, random, logger } = this.#options;
     const events = {
       hello: () => this.#hello(to),
-      knownIndex: () => this.#events.knownIndexOf(to),
       onGone: () => this.#events.onGone(to),
       onReset: () => this.#events.onUnreachable(to),
     };
@@ -315,6 +311,8 @@ export class Peers {
         this.#locators.get(hello.from)?.onGreeting(hello);
         return hello;
       }
+      // The sender expected another server at this address. It may be one that this server misses.
+      if (hello !== undefined && hello.to !== this.#options.nodeId) this.#locators.get(hello.from)?.onGreeting(hello);
       this.#logRejection(stream.remote, rejectReason ?? "");
       stream.write(encodeFrame(frameType.failure, encodeFailure(rejected(rejectReason ?? ""))));
       await stream.closeWrite();

@@ -232,11 +232,11 @@ export class RaftDriver {
     this.#queueTurn();
   }
 
-  /** Handles a message from another server, which advertises `address`. */
-  receive(message: RaftMessage, address?: string): void {
+  /** Handles a message from another server. */
+  receive(message: RaftMessage): void {
     if (!this.#running) return;
     const begun = this.#clock.monotonic();
-    this.feed({ kind: "message", message, address });
+    this.feed({ kind: "message", message });
     if (!this.#running) return;
     const now = this.#clock.monotonic();
     this.#metrics.onReceived(message, now, now - begun);

@@ -11,6 +11,8 @@
  * within the heartbeat timeout refuses both kinds of vote (4.2.3). The leader's lease depends on
  * that.
  */
+import { randomBetween } from "../ports/random.ts";
+import type { Millis, NodeId } from "../types/ids.ts";
 import type { PreVoteRequest, PreVoteReply, VoteRequest, VoteReply } from "./messages.ts";
 import { highestQuorumValue } from "./quorum.ts";
 import { readLeaseDuration } from "./reads.ts";
@@ -28,6 +30,8 @@ const turnsPerTimeout = 50;
  * and no longer refuse their votes for the old leader's sake.
  */
 const firstTurn = 0.25;
+/** Servers that reach the same voter again campaign within this fraction of the timeout. */
+const reconnectSpreadsPerTimeout = 10;
 
 /** Called when the election timeout has run out. */
 export function onElectionTimeout(raft: RaftState): void {
@@ -152,12 +156,28 @@ export function onTimeoutNow(raft: RaftState): void {
 export function onLeaderGone(raft: RaftState): void {
   const { leader } = raft;
   raft.becomeFollower(raft.term, undefined);
-  const leaseEnd = raft.leaderContact + readLeaseDuration(raft);
-  // Makes `hearsLeader` false from the end of the lease on.
-  raft.leaderContact = leaseEnd - raft.timing.heartbeat;
+  const leaseEnd = refuseVotesUntilLeaseEnd(raft);
   if (!raft.isVoter) return;
   const turn = raft.membership.voters.filter((id) => id !== leader && id < raft.id).length;
   raft.electionDeadline = Math.max(raft.now, leaseEnd) + ((turn + firstTurn) * raft.timing.heartbeat) / turnsPerTimeout;
+}
+
+/** Makes {@link hearsLeader} false from the end of the last leader's lease on, and returns that. */
+export function refuseVotesUntilLeaseEnd(raft: RaftState): Millis {
+  const leaseEnd = raft.leaderContact + readLeaseDuration(raft);
+  raft.leaderContact = leaseEnd - raft.timing.heartbeat;
+  return leaseEnd;
+}
+
+/**
+ * A voter is in reach again, and may complete a majority. A server that has found none so far, or
+ * has lost its own, asks again soon. It waits for a lease, because the voter may just have started.
+ */
+export function onPeerConnected(raft: RaftState, peer: NodeId): void {
+  const hasSteppedDown = raft.role === "follower" && raft.leader === undefined && raft.votedFor === raft.id;
+  if (!raft.membership.isVoter(peer) || !(raft.role === "preCandidate" || hasSteppedDown)) return;
+  const delay = readLeaseDuration(raft) + randomBetween(raft.random, 0, raft.timing.heartbeat / reconnectSpreadsPerTimeout);
+  raft.electionDeadline = Math.min(raft.electionDeadline, raft.now + delay);
 }
 
 /**

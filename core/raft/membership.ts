@@ -8,10 +8,6 @@
  * Each entry changes only one voter, and the next change waits until the last one is committed. Any
  * majority of one configuration then shares a server with any majority of the next, so that joint
  * configurations are not needed (dissertation section 4.1).
- *
- * A voter's new address takes two entries, because the process at the old address may still run.
- * After the first entry, the voter counts in no majority. After the second, it counts at the new
- * address. In one step, each of the two processes could be part of a majority of its own.
  */
 import { encode, tryDecode } from "../codec/cbor.ts";
 import type { LogEntry } from "../ports/storage.ts";
@@ -24,11 +20,7 @@ import { type Configuration, entryConfiguration, type MembershipChange, type Raf
 export const serversMax = 255;
 
 export function encodeConfiguration(configuration: Configuration): Bytes {
-  return encode(configuration.servers.map(({ id, address, voter, isStaging }) => raftServer({ id, address, voter }, isStaging)));
-}
-
-function raftServer(server: RaftServer, isStaging: unknown): RaftServer {
-  return isStaging === true ? { ...server, isStaging } : server;
+  return encode(configuration.servers.map(({ id, address, voter }) => ({ id, address, voter })));
 }
 
 /** Undefined for bytes that are not a configuration. */
@@ -39,11 +31,11 @@ export function decodeConfiguration(bytes: Bytes): Configuration | undefined {
   const seen = new Set<NodeId>();
   for (const item of value as readonly unknown[]) {
     if (typeof item !== "object" || item === null) return undefined;
-    const { id, address, voter, isStaging } = item as Readonly<Record<string, unknown>>;
+    const { id, address, voter } = item as Readonly<Record<string, unknown>>;
     if (typeof id !== "string" || id === "" || typeof address !== "string" || typeof voter !== "boolean" || seen.has(id))
       return undefined;
     seen.add(id);
-    servers.push(raftServer({ id, address, voter }, isStaging));
+    servers.push({ id, address, voter });
   }
   return { servers };
 }
@@ -57,22 +49,12 @@ export function nextConfiguration(configuration: Configuration, change: Membersh
   const at = servers.findIndex((server) => server.id === (change.kind === "add" ? change.server.id : change.id));
   switch (change.kind) {
     case "add": {
-      const { id, address, voter, isStaging } = change.server;
+      const { id, address, voter } = change.server;
       const existing = servers[at];
       // Adding a voter as a learner does not take its vote: an agent that restarts announces itself
       // as a learner again.
       if (existing === undefined) servers.push({ id, address, voter });
-      else
-        servers[at] = raftServer(
-          { id, address, voter: existing.voter || voter },
-          existing.voter ? existing.address !== address : voter && isStaging,
-        );
-      break;
-    }
-    case "stage": {
-      const existing = servers[at];
-      if (existing === undefined) return undefined;
-      servers[at] = raftServer(existing, existing.voter);
+      else servers[at] = { id, address, voter: existing.voter || voter };
       break;
     }
     case "demote": {
@@ -155,16 +137,6 @@ export class Membership {
    */
   othersVoteSince(index: LogIndex, id: NodeId): boolean {
     return this.#someVoterSince(index, (voter) => voter !== id);
-  }
-
-  /**
-   * True when the last change came after `index`, and took the vote of a server that was not
-   * staging. Earlier changes are committed, or the last one would not have been made.
-   */
-  hasLostVoterSince(index: LogIndex): boolean {
-    if (this.index <= index) return false;
-    const before = this.#remembered.at(-2)?.configuration.servers ?? [];
-    return before.some(({ id, voter, isStaging }) => voter && isStaging !== true && !this.isVoter(id));
   }
 
   /** The configuration that was current at `index`, for a snapshot taken there. */

@@ -25,12 +25,10 @@ export const entryPiece = 3;
 /** One server of the cluster. */
 export interface RaftServer {
   readonly id: NodeId;
-  /** "ip:port" of its server port. A voter counts in a majority only from there (quorum.ts). */
+  /** "ip:port" of its server port. */
   readonly address: string;
   /** False for a learner: it receives the log but counts in no majority. */
   readonly voter: boolean;
-  /** A voter that counts in no majority until a second change adds it again (membership.ts). */
-  readonly isStaging?: true;
 }
 
 export interface Configuration {
@@ -44,11 +42,9 @@ export interface Configuration {
 export type MembershipChange =
   /**
    * Adds a new server, or gives a known one a new address. Adding a learner again as a voter gives
-   * it a vote. A voter counts at a new address when it has been added there twice.
+   * it a vote.
    */
   | { readonly kind: "add"; readonly server: RaftServer }
-  /** Makes a voter staging, before it loses its vote (quorum.ts). */
-  | { readonly kind: "stage"; readonly id: NodeId }
   | { readonly kind: "demote"; readonly id: NodeId }
   | { readonly kind: "remove"; readonly id: NodeId };
 
@@ -199,8 +195,7 @@ export type RaftInput =
    * leases depend on it; see reads.ts.
    */
   | { readonly kind: "clock"; readonly wall: EpochMillis }
-  /** `address` is the one that the sender advertises. By default it is the configuration's. */
-  | { readonly kind: "message"; readonly message: RaftMessage; readonly address?: string | undefined }
+  | { readonly kind: "message"; readonly message: RaftMessage }
   /**
    * Answered by `accepted` or `dropped` with the same `id`. Either all entries enter the log
    * together, or none does.
@@ -229,6 +224,8 @@ export type RaftInput =
    * leader that is alive keeps its lease, and nobody else may be elected meanwhile.
    */
   | { readonly kind: "peerGone"; readonly peer: NodeId }
+  /** A connection to that server has opened. */
+  | { readonly kind: "peerConnected"; readonly peer: NodeId }
   /**
    * Bootstraps a cluster with this configuration and campaigns at once. Ignored if this server
    * already has a log, a snapshot or a leader. Only one server of a cluster may do this.

@@ -37,11 +37,13 @@ import {
   onElectionTimeout,
   onLeaderGone,
   mayConsiderVoteRequest,
+  onPeerConnected,
   onPreVote,
   onPreVoteReply,
   onTimeoutNow,
   onVote,
   onVoteReply,
+  refuseVotesUntilLeaseEnd,
 } from "./election.ts";
 import { RaftLog } from "./log.ts";
 import { encodeConfiguration } from "./membership.ts";
@@ -103,8 +105,6 @@ export interface RestoredRaftState {
 export interface RaftMachineOptions {
   /** This server's ID. */
   readonly id: NodeId;
-  /** The address that this server advertises. By default it is the configuration's. */
-  readonly address?: string;
   /** A generator that nothing else uses. */
   readonly random: Random;
   readonly timing: RaftTiming;
@@ -153,7 +153,7 @@ export class RaftMachine implements Machine<RaftInput> {
         message: `Cannot resume: the log is lost. It ends in term ${hardState.term}, but the newest snapshot is of term ${log.snapshotTerm}. Restore the data directory, or remove it and rejoin`,
       });
     this.#raft = new RaftState({ id, random, timing, limits, hardState, log, membership, snapshotBytes, now });
-    if (options.address !== undefined) this.#raft.addresses.set(id, options.address);
+    refuseVotesUntilLeaseEnd(this.#raft);
     this.#raft.truncateFrom = staleFrom;
     if (log.durable < log.snapshot) this.#raft.compactTo = log.snapshot;
     const since = options.recovered?.term ?? 0;
@@ -180,7 +180,6 @@ export class RaftMachine implements Machine<RaftInput> {
         raft.wallLead = input.wall - now;
         break;
       case "message":
-        if (input.address !== undefined) this.#onAddress(input.message.from, input.address);
         this.#onMessage(input.message);
         break;
       case "propose":
@@ -213,6 +212,9 @@ export class RaftMachine implements Machine<RaftInput> {
       case "peerGone":
         if (raft.leader === input.peer && raft.role === "follower") onLeaderGone(raft);
         else raft.leadership?.progress.get(input.peer)?.forget();
+        break;
+      case "peerConnected":
+        onPeerConnected(raft, input.peer);
         break;
       case "unreachable":
         this.#unreachable(input.peer);
@@ -493,19 +495,6 @@ export class RaftMachine implements Machine<RaftInput> {
       return;
     }
     if (raft.now >= raft.leadership.nextHeartbeat) sendHeartbeats(raft);
-  }
-
-  /** A process at another address need not have what the one before it has confirmed. */
-  #onAddress(peer: NodeId, address: string): void {
-    const { id, addresses, membership, votes, leadership } = this.#raft;
-    const before = addresses.get(peer);
-    if (address === before || peer === id) return;
-    addresses.set(peer, address);
-    for (const known of addresses.keys())
-      if (known !== id && !membership.servers.some((server) => server.id === known)) addresses.delete(known);
-    if (before === undefined) return;
-    votes.delete(peer);
-    leadership?.progress.get(peer)?.forget();
   }
 
   #onMessage(message: RaftMessage): void {

@@ -117,8 +117,6 @@ export class RaftState {
   readonly limits: RaftLimits;
   readonly log: RaftLog;
   readonly membership: Membership;
-  /** The address from which each server of the configuration last wrote, and this server's own. */
-  readonly addresses = new Map<NodeId, string>();
 
   /** Time of the current step. */
   now: Millis;
@@ -211,8 +209,7 @@ export class RaftState {
     this.term = options.hardState.term;
     this.votedFor = options.hardState.votedFor;
     this.written = options.log.last;
-    // Just before the stop, this server may have answered a leader's heartbeat and so promised not
-    // to vote. That leader's lease must run out first.
+    // Just before the stop, this server may have answered a leader's heartbeat.
     this.leaderContact = options.now;
     this.lastLed = options.hardState.term > 0 ? options.now : Number.NEGATIVE_INFINITY;
     this.snapshotAt = options.now;

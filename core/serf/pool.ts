@@ -110,6 +110,8 @@ export interface Pool {
   forceLeave(name: string, prune: boolean): Promise<void>;
   /** Something other than gossip suggests that this member is gone. It is probed at once. */
   probeNow(name: string): void;
+  /** False while other members are alive, and none has probed this one at its present address. */
+  isAddressAccepted(): boolean;
   /** Sends an event to all members; each receives it once. Rejects with `too-large`. */
   userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void>;
   /** Asks one member. Never rejects. */
@@ -384,6 +386,10 @@ class GossipPool implements Pool {
 
   probeNow(name: string): void {
     this.#feed({ kind: "probeNow", node: name });
+  }
+
+  isAddressAccepted(): boolean {
+    return this.#running().swim.wasProbed || this.#alive().size === 0;
   }
 
   async userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void> {

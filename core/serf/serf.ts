@@ -250,8 +250,8 @@ export class SerfMachine implements GossipMachine {
     return this.#swim.mergeRejectReason(state);
   }
 
-  isMeant(ping: Ping): boolean {
-    return this.#swim.isMeant(ping);
+  acceptPing(ping: Ping): boolean {
+    return this.#swim.acceptPing(ping);
   }
 
   #refuseAlive(member: Member): string | undefined {

@@ -323,7 +323,7 @@ export class GossipDriver {
         await this.#merge(message, false);
       }
     } else if (message?.kind === "ping") {
-      if (machine.isMeant(message)) await this.#write(stream, { kind: "ack", sequence: message.sequence, payload: undefined });
+      if (machine.acceptPing(message)) await this.#write(stream, { kind: "ack", sequence: message.sequence, payload: undefined });
       else this.#complain(`memberlist: Got ping for unexpected node ${message.node} from=${formatAddress(stream.remote)}`);
     } else if (message?.kind === "user") {
       this.#step({ kind: "datagram", from: stream.remote, message });

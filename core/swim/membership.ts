@@ -68,6 +68,7 @@ export class Membership {
   #incarnation: Incarnation = 0;
   #leaving = false;
   #isNameDisputed = false;
+  #wasProbed = false;
 
   constructor(options: MembershipOptions) {
     this.#config = options.config;
@@ -86,8 +87,14 @@ export class Membership {
     return this.#isNameDisputed;
   }
 
+  /** True once another member has probed this one, and so has accepted its address. */
+  get wasProbed(): boolean {
+    return this.#wasProbed;
+  }
+
   /** Called when another member has probed this one. */
   probed(): void {
+    this.#wasProbed = true;
     this.#isNameDisputed = false;
   }
 

@@ -80,8 +80,8 @@ export interface GossipMachine extends Machine<SwimInput> {
   localState(join: boolean): PushPull;
   /** Why a remote state must not be merged; undefined when it may. */
   mergeRejectReason(state: PushPull): string | undefined;
-  /** True when a ping names this member, or names nobody. */
-  isMeant(ping: Ping): boolean;
+  /** True when a ping names this member or nobody. This member then counts as probed. */
+  acceptPing(ping: Ping): boolean;
 }
 
 /** A compound takes two bytes for the length of each part, and two for its head. */
@@ -203,6 +203,11 @@ export class SwimMachine implements GossipMachine {
     return this.#leaveSent;
   }
 
+  /** Like {@link Membership.wasProbed}. */
+  get wasProbed(): boolean {
+    return this.#membership.wasProbed;
+  }
+
   /** Like {@link Membership.isNameDisputed}. */
   get isNameDisputed(): boolean {
     return this.#membership.isNameDisputed;
@@ -267,8 +272,10 @@ export class SwimMachine implements GossipMachine {
     );
   }
 
-  isMeant(ping: Ping): boolean {
-    return ping.node === "" || ping.node === this.#config.name;
+  acceptPing(ping: Ping): boolean {
+    const isMeant = ping.node === "" || ping.node === this.#config.name;
+    if (isMeant) this.#membership.probed();
+    return isMeant;
   }
 
   /** Sends a user message to one member, with nothing else in its packet. */
@@ -399,11 +406,10 @@ export class SwimMachine implements GossipMachine {
   }
 
   #handlePing(ping: Ping, from: Address): void {
-    if (!this.isMeant(ping)) {
+    if (!this.acceptPing(ping)) {
       this.#delegate.log("warn", `memberlist: Got ping for unexpected node '${ping.node}' from=${formatAddress(from)}`);
       return;
     }
-    this.#membership.probed();
     const to = replyAddress(ping.origin, from);
     const ack = encodeMessage({ kind: "ack", sequence: ping.sequence, payload: this.#delegate.ackPayload() });
     this.#post(to, [ack], this.#isNamedLike(to), true);

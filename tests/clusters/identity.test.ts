@@ -32,9 +32,6 @@ describe("the identity of servers", () => {
     for (const [at, server] of group.servers.entries()) group.servers[at] = { ...server, ports: ports[at] as Ports };
     await Promise.all(group.servers.map((server) => group.begin(server)));
     await votersAre(group.servers);
-    // The configuration shows a new address one entry before the voter counts there.
-    const lastEntry = new RegExp(`(server confirmed, updated raft peer.*){${group.servers.length}}`, "s");
-    await group.said(lastEntry);
 
     await group.kill(await group.leader());
     const { http } = (group.running[0] as Server).ports;

@@ -62,7 +62,9 @@ export const sleep = (world: World, duration: Millis): Promise<void> =>
   new Promise((resolve) => world.at(duration, () => resolve()));
 
 export async function put(agent: Agent, key: string, value: string): Promise<void> {
-  await agent.store.write({ kind: "kv", op: { op: "set", key, value: utf8(value), flags: 0 }, now: agent.store.now() });
+  const op = { op: "set", key, value: utf8(value), flags: 0 } as const;
+  const result = await agent.store.write({ kind: "kv", op, now: agent.store.now() });
+  if (result.kind === "rejected") throw new Error(result.message);
 }
 
 export async function get(agent: Agent, key: string, consistency: Consistency = "consistent"): Promise<string | undefined> {

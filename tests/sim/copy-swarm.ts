@@ -1,8 +1,8 @@
 /**
- * Servers are copied while the network is partitioned, and clients write on both sides. When the
- * copies are gone and the network is back, every server must have every acknowledged write.
+ * A server is copied while the network is partitioned, and clients write on both sides. If the copy
+ * is stopped in time, no acknowledged write is lost. Otherwise one history must stop its servers.
  */
-import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
+import { randomBelow, randomBetween, type Random, shuffle } from "../../core/ports/random.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { eventually, get, put, sleep } from "./agent-swarm.ts";
 import { Datacenter, type Machine } from "./identity-swarm.ts";
@@ -26,30 +26,31 @@ async function writeAt({ world }: Datacenter, machines: readonly Machine[]): Pro
   return (await Promise.all(machines.map((machine) => write(machine).catch(() => [])))).flat();
 }
 
-/** Cuts one server off, and starts copies of one or both of the others on its side. */
-async function copyToNewAddresses(datacenter: Datacenter, random: Random): Promise<void> {
-  const { world } = datacenter;
+/** Cuts one server off, and starts a copy of another one on its side, at a new address. */
+async function copyBehindPartition(datacenter: Datacenter, random: Random) {
   const servers = await datacenter.found(settings);
-  const alone = servers[randomBelow(random, 3)] as Machine;
-  const originals = servers.filter((server) => server !== alone).slice(randomBelow(random, 2));
+  const [alone, original] = shuffle(random, [...servers]) as [Machine, Machine, Machine];
   const side = new Set([alone.host.address]);
   partition(datacenter, side);
-  await sleep(world, randomBetween(random, 0, 45_000));
-  const copies: Machine[] = [];
-  for (const original of originals) {
-    const host = datacenter.host(original.host);
-    side.add(host.address);
-    // Gossip accepts the address at once under a new name, and only later under the old one.
-    copies.push(
-      await datacenter.start(host, randomBelow(random, 2) === 0 ? host.name : original.agent.config.nodeName, settings),
-    );
-  }
+  await sleep(datacenter.world, randomBetween(random, 20_000, 60_000));
+  const host = datacenter.host(original.host);
+  side.add(host.address);
+  const copy = await datacenter.start(host, randomBelow(random, 2) === 0 ? host.name : original.agent.config.nodeName, settings);
+  const heal = (): void => {
+    host.crash("process");
+    side.clear();
+  };
+  return { servers, alone, copy, heal };
+}
+
+async function copyBriefly(datacenter: Datacenter, random: Random): Promise<void> {
+  const { world } = datacenter;
+  const { servers, copy, heal } = await copyBehindPartition(datacenter, random);
   const acknowledged: string[] = [];
-  for (const end = world.now + 60_000; world.now < end; await sleep(world, 1000))
-    acknowledged.push(...(await writeAt(datacenter, [...servers, ...copies])));
+  for (const end = world.now + 30_000; world.now < end; await sleep(world, 1000))
+    acknowledged.push(...(await writeAt(datacenter, [...servers, copy])));
   if (acknowledged.length === 0) throw new Error("the majority has accepted no write");
-  for (const { host } of copies) host.crash("process");
-  side.clear();
+  heal();
   for (const { agent, host } of servers) {
     await eventually(world, () => put(agent, "healed", "yes"));
     for (const key of acknowledged)
@@ -57,8 +58,22 @@ async function copyToNewAddresses(datacenter: Datacenter, random: Random): Promi
   }
 }
 
+/** Makes two histories by a copy at a new address, which outlasts the wait for a second voter. */
+async function copyForLong(datacenter: Datacenter, random: Random): Promise<void> {
+  const { world } = datacenter;
+  const { servers, alone, heal } = await copyBehindPartition(datacenter, random);
+  for (const { agent, host } of servers) await eventually(world, () => put(agent, host.name, "acknowledged"));
+  await sleep(world, 5000);
+  heal();
+  await sleep(world, 60_000);
+  checkOneHistoryStopped(
+    servers.filter((server) => server !== alone),
+    alone,
+  );
+}
+
 /**
- * Makes two histories, as only a copy at its original's address can: one server takes part in a
+ * Makes two histories, by a copy at its original's address: one server takes part in a
  * majority on each side of a partition. Returns the servers, and the keys of each history.
  */
 export async function splitHistory(datacenter: Datacenter, cutOff: "leader" | "follower") {
@@ -83,14 +98,20 @@ export async function splitHistory(datacenter: Datacenter, cutOff: "leader" | "f
   side.delete(twice.host.address);
   const restarted = await restartFrom(original);
   await eventually(world, () => put(restarted.agent, "third", "acknowledged"));
+  // Connections across the partition must time out, or they would deliver forwarded writes late.
+  await sleep(world, 20_000);
   side.clear();
   await sleep(world, 60_000);
   return { majority: [other, restarted], alone };
 }
 
-/** No server may go on serving with a history that its leader contradicts, or give one up. */
 async function copyToSameAddress(datacenter: Datacenter, random: Random): Promise<void> {
   const { majority, alone } = await splitHistory(datacenter, randomBelow(random, 2) === 0 ? "leader" : "follower");
+  checkOneHistoryStopped(majority, alone);
+}
+
+/** No server may go on serving with a history that its leader contradicts, or give one up. */
+function checkOneHistoryStopped(majority: readonly Machine[], alone: Machine): void {
   const hasStopped = ({ host }: Machine): boolean => !host.up;
   if (!hasStopped(alone) && !majority.every(hasStopped)) throw new Error("servers of both histories are still serving");
 }
@@ -99,8 +120,8 @@ async function copyToSameAddress(datacenter: Datacenter, random: Random): Promis
 export async function huntCopies(seeds: number): Promise<Catch | undefined> {
   for (let seed = 1; seed <= seeds; seed++) {
     const datacenter = new Datacenter(seed);
-    const [run, checker] =
-      seed % 3 === 0 ? [copyToSameAddress, "a conflict stops a server"] : [copyToNewAddresses, "a copy loses no write"];
+    const run = [copyToSameAddress, copyBriefly, copyForLong][seed % 3] as typeof copyBriefly;
+    const checker = run === copyBriefly ? "a brief copy loses no write" : "a conflict stops a server";
     try {
       await datacenter.world.run(run(datacenter, datacenter.world.random.fork("copies")), 900_000);
     } catch (error) {

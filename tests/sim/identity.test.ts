@@ -138,15 +138,15 @@ describe("a machine that starts again at another address", () => {
 
 describe("a clone of a server that is gone", () => {
   for (const log of ["empty", "older"] as const) {
-    scenario(`a clone of a dead server with an ${log} log joins as a non-voter before it is promoted`, async (datacenter) => {
+    scenario(`a clone of a dead server with an ${log} log takes its place, and gets the entries`, async (datacenter) => {
       const [leader, second, third] = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
       const host = datacenter.host(log === "older" ? third.host : undefined);
       await put(leader.agent, "k", "v");
       await sleep(datacenter.world, 100);
       third.host.crash("process");
       const clone = await datacenter.start(host, "clone", { node_id: third.agent.nodeId });
-      await groupBecomes(datacenter, leader, [...addressesOf(leader, second), `${host.address}?`]);
       await groupBecomes(datacenter, leader, addressesOf(leader, second, clone));
+      await eventually(datacenter.world, async () => assert.equal(await get(clone.agent, "k", "stale"), "v"));
     });
 
     for (const which of ["another", "the same"])

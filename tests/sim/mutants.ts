@@ -542,9 +542,19 @@ export const identityMutations: readonly Mutation[] = [
 
 /** Errors that let a copy of a server make a second history, or hide it (copy-swarm.ts). */
 export const copyMutations: readonly Mutation[] = [
-  one("a moved voter counts in a majority", "core/raft/quorum.ts", "address !== server.address;", "false;"),
-  one("all voters elect although the originals may run", "core/peers/link.ts", "this.#options.onTimeout();", ""),
+  one("a lone moved voter counts at once", "core/peers/link.ts", "this.#options.onTimeout();", ""),
   one("a follower does not compare committed entries", "core/raft/replication.ts", "throwOnAppendConflict(raft, message);", ""),
+];
+
+/** Errors that leave a majority of intact disks without a leader (recovery-swarm.ts). */
+export const recoveryMutations: readonly Mutation[] = [
+  one("a voter counts only at its configured address", "core/peers/locator.ts", "      link.setAddress(at);\n", ""),
+  one(
+    "the wait for a second silent voter has no end",
+    "core/agent/server/raft/election-guard.ts",
+    " || clock.monotonic() >= movedAt + partitionWaitMax",
+    "",
+  ),
 ];
 
 const pauseAwareClock = "core/time/pause-aware-clock.ts";

@@ -11,7 +11,7 @@ import { randomBelow, randomBetween, type Random, shuffle } from "../../core/por
 import { majority } from "../../core/raft/quorum.ts";
 import type { Millis, NodeId } from "../../core/types/ids.ts";
 import type { SimHost } from "../simulator/host.ts";
-import { eventually, sleep } from "./agent-swarm.ts";
+import { eventually, put, sleep } from "./agent-swarm.ts";
 import type { Datacenter, Machine } from "./identity-swarm.ts";
 
 export interface FaultyCluster {
@@ -25,18 +25,21 @@ export interface FaultyCluster {
 }
 
 const downtimeMax: Millis = 60_000;
+/** Five servers that move twice, and a client agent. */
+const machinesMax = 16;
 const faultGapMax: Millis = 20_000;
 /** Longer than any run. */
 const hangDuration: Millis = 86_400_000;
 
-export const recoveryFaults = {
+const recoveryFaults = {
   "lost machine": loseMachine,
   "hanging disk": hangDisk,
   "slow disk": slowDisk,
   "slow link": slowLink,
   "new addresses": moveToNewAddresses,
   "swapped addresses": swapAddresses,
-} satisfies Record<string, (cluster: FaultyCluster) => Promise<void>>;
+  "partial return": returnPartly,
+} satisfies Record<string, (cluster: FaultyCluster) => Promise<void> | void>;
 
 export type RecoveryFault = keyof typeof recoveryFaults;
 
@@ -46,9 +49,17 @@ export async function startCluster(datacenter: Datacenter, size: number, setting
   const servers: Machine[] = [...(await datacenter.found(settings))];
   while (servers.length < size) servers.push(await datacenter.start(datacenter.host(), `s${servers.length + 1}`, settings));
   await eventually(world, async () => {
-    for (const server of servers) if ((await votersOf(server)).length < size) throw new Error("a server has no vote yet");
+    for (const server of servers) if (votersOf(server).length < size) throw new Error("a server has no vote yet");
   });
   return { datacenter, random: world.random.fork("recovery faults"), settings, servers, disabled: new Set() };
+}
+
+/** Starts a client agent that finds the servers at any address, as it would by a name in DNS. */
+export async function startClient({ datacenter }: FaultyCluster, name: string, settings: object = {}): Promise<Machine> {
+  const addresses = Array.from({ length: machinesMax }, (_, at) => `10.0.0.${at + 1}`);
+  const client = await datacenter.start(datacenter.host(), name, { server: false, retry_join: addresses, ...settings });
+  await eventually(datacenter.world, () => put(client.agent, name, "joined"));
+  return client;
 }
 
 /** Returns one fault, or more often two. */
@@ -74,21 +85,21 @@ export function intactServers({ servers, disabled }: FaultyCluster): Machine[] {
   return servers.filter(({ agent }) => !disabled.has(agent.nodeId));
 }
 
-async function loseMachine(cluster: FaultyCluster): Promise<void> {
-  (await disableOne(cluster, intactServers(cluster)))?.host.crash("power");
+function loseMachine(cluster: FaultyCluster): void {
+  disableOne(cluster, intactServers(cluster))?.host.crash("power");
 }
 
-async function hangDisk(cluster: FaultyCluster): Promise<void> {
-  const victim = await disableOne(cluster, followers(cluster));
+function hangDisk(cluster: FaultyCluster): void {
+  const victim = disableOne(cluster, followers(cluster));
   if (victim !== undefined) victim.host.disk.faults.stalledUntil = victim.host.now + hangDuration;
 }
 
-async function slowDisk(cluster: FaultyCluster): Promise<void> {
+function slowDisk(cluster: FaultyCluster): void {
   const { host } = shuffle(cluster.random, followers(cluster))[0] as Machine;
   Object.assign(host.disk.faults, { latencyMin: 100, latencyMax: randomBetween(cluster.random, 100, 1500) });
 }
 
-async function slowLink(cluster: FaultyCluster): Promise<void> {
+function slowLink(cluster: FaultyCluster): void {
   const { faults } = cluster.datacenter.world.network;
   const { address } = (shuffle(cluster.random, followers(cluster))[0] as Machine).host;
   const [before, delay] = [faults.linkDelay, randomBetween(cluster.random, 20, 150)];
@@ -99,6 +110,12 @@ async function moveToNewAddresses(cluster: FaultyCluster): Promise<void> {
   const victims = await crashSome(cluster, 1);
   const hosts = victims.map(({ host }) => cluster.datacenter.host(host));
   await restartOn(cluster, victims, hosts);
+}
+
+/** Several servers fail together. One stays away, and the others return at new addresses. */
+function returnPartly(cluster: FaultyCluster): Promise<void> {
+  loseMachine(cluster);
+  return moveToNewAddresses(cluster);
 }
 
 /** Each server gets the address of the next. */
@@ -138,9 +155,9 @@ async function restartOn(cluster: FaultyCluster, victims: readonly Machine[], ho
  * Chooses a server whose loss leaves a majority in every server's configuration. Undefined if there
  * is none. Autopilot may have removed a server during an earlier fault.
  */
-async function disableOne(cluster: FaultyCluster, candidates: Machine[]): Promise<Machine | undefined> {
+function disableOne(cluster: FaultyCluster, candidates: Machine[]): Machine | undefined {
   const { disabled, random } = cluster;
-  const configurations = await Promise.all(intactServers(cluster).map(votersOf));
+  const configurations = intactServers(cluster).map(votersOf);
   const victim = shuffle(random, candidates).find(({ agent }) =>
     configurations.every(
       (voters) => voters.filter((id) => id !== agent.nodeId && !disabled.has(id)).length >= majority(voters.length),
@@ -154,7 +171,7 @@ function followers(cluster: FaultyCluster): Machine[] {
   return intactServers(cluster).filter(({ agent }) => !agent.cluster.isLeader());
 }
 
-async function votersOf({ agent }: Machine): Promise<readonly NodeId[]> {
-  const servers = (await agent.cluster.raftServers?.({ consistency: "stale" })) ?? [];
-  return servers.filter(({ voter }) => voter).map(({ id }) => id);
+function votersOf({ agent }: Machine): readonly NodeId[] {
+  const configuration = agent.stats()["raft"]?.["latest_configuration"] ?? "";
+  return Array.from(configuration.matchAll(/Suffrage:Voter ID:(\S+)/g), (match) => match[1] as NodeId);
 }

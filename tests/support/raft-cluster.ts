@@ -16,10 +16,8 @@ import {
   type RaftInput,
   type RaftLimits,
   type RaftMessage,
-  type RaftServer,
   type SnapshotPoint,
 } from "../../core/raft/messages.ts";
-import { hasUnconfirmedAddress } from "../../core/raft/quorum.ts";
 import { RaftMachine } from "../../core/raft/raft.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
@@ -38,13 +36,11 @@ export interface Faults {
   readonly partitionEvery: number;
   readonly changeEvery: number;
   readonly transferEvery: number;
-  /** Mean time between two copies of the server s0, which run beside it; 0 for none. */
-  readonly copyEvery: number;
   readonly proposeEvery: number;
   readonly limits: Partial<RaftLimits>;
 }
 
-export function drawFaults(random: Random): Faults {
+function drawFaults(random: Random): Faults {
   const maybe = (value: number) => (randomBelow(random, 3) === 0 ? 0 : value);
   const small = randomBelow(random, 2) === 0;
   return {
@@ -57,7 +53,6 @@ export function drawFaults(random: Random): Faults {
     partitionEvery: maybe(300 + randomBelow(random, 3000)),
     changeEvery: maybe(500 + randomBelow(random, 3000)),
     transferEvery: maybe(500 + randomBelow(random, 3000)),
-    copyEvery: 0,
     proposeEvery: 2 + randomBelow(random, 30),
     limits: {
       appendEntriesMax: small ? 1 + randomBelow(random, 2) : 64,
@@ -69,7 +64,6 @@ export function drawFaults(random: Random): Faults {
   };
 }
 
-const copiedId = "s0";
 const timing = { heartbeat: 100, election: 100, lease: 50 };
 
 interface DurableDisk {
@@ -80,10 +74,6 @@ interface DurableDisk {
 
 class Server {
   readonly id: string;
-  /** The ID, unless this is a copy. */
-  readonly address: string;
-  /** The address at which this server looks for the copied one. */
-  link = copiedId;
   readonly disk: DurableDisk = { hardState: { term: 0, votedFor: undefined }, entries: [], snapshot: undefined };
   machine: RaftMachine | undefined;
   /** The state machine: a list of the commands that it was given. */
@@ -93,14 +83,8 @@ class Server {
   busy = false;
   wakeAt = Number.POSITIVE_INFINITY;
 
-  constructor(id: string, address = id) {
+  constructor(id: string) {
     this.id = id;
-    this.address = address;
-  }
-
-  addressOf(id: string): string {
-    if (id === this.id) return this.address;
-    return id === copiedId ? this.link : id;
   }
 }
 
@@ -113,7 +97,6 @@ interface Event {
 export class Cluster {
   readonly random: Random;
   readonly faults: Faults;
-  /** By address. */
   readonly servers = new Map<string, Server>();
   now = 0;
   events = 0;
@@ -146,8 +129,6 @@ export class Cluster {
     this.#every(this.faults.crashEvery, () => this.#crashSome());
     this.#every(this.faults.partitionEvery, () => this.#partition());
     this.#every(this.faults.changeEvery, () => this.#changeMembers());
-    this.#every(this.faults.copyEvery, () => this.#copy());
-    this.#every(this.faults.copyEvery / 10, () => this.#relink());
     this.#every(
       this.faults.transferEvery,
       () => this.#leader() && this.feed(this.#leader() as Server, { kind: "transfer", to: undefined }),
@@ -206,7 +187,7 @@ export class Cluster {
         `stale lease read on ${server.id}: ${server.machine.commitIndex} < ${this.#floor}`,
       );
     const id = ++this.#proposals;
-    this.#pendingReads.set(`${server.address}/${server.bootId}/${id}`, { floor: this.#floor });
+    this.#pendingReads.set(`${server.id}/${server.bootId}/${id}`, { floor: this.#floor });
     this.feed(server, { kind: "read", id });
   }
 
@@ -222,7 +203,7 @@ export class Cluster {
     server.bootId++;
     server.busy = false;
     server.wakeAt = Number.POSITIVE_INFINITY;
-    const voted = this.#votes.get(server.address);
+    const voted = this.#votes.get(server.id);
     if (voted !== undefined) {
       assert(disk.hardState.term >= voted.term, `${server.id} forgot term ${voted.term}`);
       assert(
@@ -233,8 +214,7 @@ export class Cluster {
     server.state = [...(disk.snapshot?.state ?? [])];
     server.machine = new RaftMachine({
       id: server.id,
-      address: server.address,
-      random: this.random.fork(`${server.address}/${server.bootId}`),
+      random: this.random.fork(`${server.id}/${server.bootId}`),
       timing,
       limits: this.faults.limits,
       restored: { hardState: disk.hardState, entries: disk.entries, snapshot: disk.snapshot?.point },
@@ -252,14 +232,14 @@ export class Cluster {
   #turn(server: Server): void {
     const machine = server.machine;
     if (machine === undefined) return;
-    for (const message of machine.takeMessages()) this.#send(server, message);
+    for (const message of machine.takeMessages()) this.#send(message);
     for (const event of machine.takeEvents()) {
       switch (event.kind) {
         case "role":
           if (event.role === "leader") this.#elected(server, event.term);
           break;
         case "readReady": {
-          const key = `${server.address}/${server.bootId}/${event.id}`;
+          const key = `${server.id}/${server.bootId}/${event.id}`;
           const read = this.#pendingReads.get(key);
           this.#pendingReads.delete(key);
           assert(read !== undefined && event.index >= read.floor, `stale read on ${server.id}: ${event.index} < ${read?.floor}`);
@@ -347,8 +327,8 @@ export class Cluster {
 
   #elected(server: Server, term: number): void {
     const other = this.#leaders.get(term);
-    assert(other === undefined || other === server.address, `${server.address} and ${other} lead term ${term}`);
-    this.#leaders.set(term, server.address);
+    assert(other === undefined || other === server.id, `${server.id} and ${other} lead term ${term}`);
+    this.#leaders.set(term, server.id);
     const machine = server.machine as RaftMachine;
     for (let index = this.#committed.length; index > 0 && index >= machine.firstIndex; index--) {
       const known = this.#committed[index - 1] as { term: number };
@@ -356,18 +336,17 @@ export class Cluster {
     }
   }
 
-  #send(sender: Server, message: RaftMessage): void {
-    const { address } = sender;
-    const to = sender.addressOf(message.to);
-    if (message.kind === "voteReply" && message.granted) this.#votes.set(address, { term: message.term, votedFor: message.to });
-    if (this.#cut.has(`${address}>${to}`)) return;
+  #send(message: RaftMessage): void {
+    if (message.kind === "voteReply" && message.granted)
+      this.#votes.set(message.from, { term: message.term, votedFor: message.to });
+    if (this.#cut.has(`${message.from}>${message.to}`)) return;
     if (!this.#healed && randomBelow(this.random, 1000) < this.faults.loss) return;
     const copies = !this.#healed && randomBelow(this.random, 1000) < this.faults.duplication ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
       const delay = randomBetween(this.random, 0, this.#healed ? 2 : this.faults.delayMax);
       this.#at(delay, () => {
-        const server = this.servers.get(to);
-        if (server?.addressOf(message.from) === address) this.feed(server, { kind: "message", message, address });
+        const server = this.servers.get(message.to);
+        if (server !== undefined) this.feed(server, { kind: "message", message });
       });
     }
   }
@@ -390,13 +369,12 @@ export class Cluster {
   #sendSnapshot(server: Server, to: string): void {
     const { snapshot } = server.disk;
     const term = (server.machine as RaftMachine).term;
-    const address = server.addressOf(to);
     const ok =
       snapshot !== undefined &&
-      !this.#cut.has(`${server.address}>${address}`) &&
+      !this.#cut.has(`${server.id}>${to}`) &&
       (this.#healed || randomBelow(this.random, 1000) >= this.faults.loss * 2);
     this.#at(randomBetween(this.random, 1, 60), () => {
-      const receiver = this.servers.get(address);
+      const receiver = this.servers.get(to);
       const machine = receiver?.machine;
       if (ok && receiver !== undefined && machine !== undefined) {
         const { point, state } = snapshot;
@@ -449,43 +427,9 @@ export class Cluster {
       for (const peer of peers)
         this.#at(
           randomBetween(this.random, 1, 20),
-          () =>
-            victim.machine === undefined &&
-            peer.addressOf(victim.id) === victim.address &&
-            this.feed(peer, { kind: "peerGone", peer: victim.id }),
+          () => victim.machine === undefined && this.feed(peer, { kind: "peerGone", peer: victim.id }),
         );
     this.#at(randomBetween(this.random, 1, 1000), () => victim.machine === undefined && this.start(victim));
-  }
-
-  #copy(): void {
-    const { hardState, entries, snapshot } = this.#anyWithCopiedId().disk;
-    const copy = new Server(copiedId, `${copiedId}-${this.servers.size}`);
-    Object.assign(copy.disk, { hardState, entries: [...entries], snapshot });
-    this.servers.set(copy.address, copy);
-    this.start(copy);
-  }
-
-  /** Any server may take any copy for the original. A leader also writes that to the log. */
-  #relink(): void {
-    const server = [...this.servers.values()][randomBelow(this.random, this.servers.size)] as Server;
-    this.#link(server, this.#anyWithCopiedId().address);
-    for (const leader of this.servers.values()) {
-      const known = leader.machine?.configuration.servers.find(({ id }) => id === copiedId);
-      const address = leader.addressOf(copiedId);
-      if (leader.machine?.role === "leader" && known !== undefined && hasUnconfirmedAddress(known, address))
-        this.feed(leader, { kind: "change", id: 0, change: { kind: "add", server: { ...known, address } } });
-    }
-  }
-
-  #link(server: Server, address: string): void {
-    if (server.link === address) return;
-    server.link = address;
-    if (server.machine?.role === "leader") this.feed(server, { kind: "peerGone", peer: copiedId });
-  }
-
-  #anyWithCopiedId(): Server {
-    const processes = [...this.servers.values()].filter(({ id }) => id === copiedId);
-    return processes[randomBelow(this.random, processes.length)] as Server;
   }
 
   #partition(): void {
@@ -503,19 +447,16 @@ export class Cluster {
   #changeMembers(): void {
     const leader = this.#leader();
     if (leader?.machine === undefined) return;
-    const ids = [...new Set([...this.servers.values()].map(({ id }) => id))];
+    const ids = [...this.servers.keys()];
     const id = ids[randomBelow(this.random, ids.length)] as string;
     const { servers } = leader.machine.configuration;
     const known = servers.find((server) => server.id === id);
     const voters = servers.filter(({ voter }) => voter).length;
     const draw = randomBelow(this.random, 3);
-    // As autopilot does. Only copies make it necessary.
-    const isStaging = this.faults.copyEvery > 0 && voters === 2;
-    const add = (server: RaftServer) => this.feed(leader, { kind: "change", id: 0, change: { kind: "add", server } });
-    if (known === undefined) add({ id, address: id, voter: draw === 0 && !isStaging });
-    else if (!known.voter || (known.isStaging && draw === 1)) add({ ...known, voter: true, ...(isStaging && { isStaging }) });
-    else if (this.faults.copyEvery > 0 && voters === 3 && draw === 1)
-      this.feed(leader, { kind: "change", id: 0, change: { kind: "stage", id } });
+    if (known === undefined)
+      this.feed(leader, { kind: "change", id: 0, change: { kind: "add", server: { id, address: id, voter: draw === 0 } } });
+    else if (!known.voter)
+      this.feed(leader, { kind: "change", id: 0, change: { kind: "add", server: { ...known, voter: true } } });
     else if (voters > 2)
       this.feed(leader, { kind: "change", id: 0, change: draw === 0 ? { kind: "demote", id } : { kind: "remove", id } });
   }

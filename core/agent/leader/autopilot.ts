@@ -50,7 +50,7 @@ export interface AutopilotInput {
 
 export interface AutopilotAction {
   readonly change: MembershipChange;
-  readonly why: "joined" | "moved" | "confirmed" | "stable" | "left" | "replica";
+  readonly why: "joined" | "moved" | "stable" | "left" | "replica";
 }
 
 /** Returns the next change of the configuration. Undefined if none is due. */
@@ -66,7 +66,6 @@ export function nextRaftConfigChange(view: AutopilotInput): AutopilotAction | un
       return { change: { kind: "add", server: { id, address, voter: false } }, why: "joined" };
     if (member.alive && server !== undefined && server.address !== address)
       return { change: { kind: "add", server: { ...server, address } }, why: "moved" };
-    if (member.alive && server?.isStaging === true) return { change: { kind: "add", server }, why: "confirmed" };
     const mayGo = id !== self && member.status === "left" && server !== undefined && hasQuorumWithout(view, [id]);
     if (mayGo) return { change: { kind: "remove", id }, why: "left" };
     // This may be the leader itself, which then steps down.
@@ -85,9 +84,7 @@ export function nextRaftConfigChange(view: AutopilotInput): AutopilotAction | un
     const since = view.healthySince.get(server.id);
     if (server.voter || since === undefined || view.now - since < view.autopilot.serverStabilizationTime) continue;
     if (present.get(server.id)?.readReplica === true) continue;
-    // Both of two voters must know of a third before it counts (core/raft/quorum.ts).
-    const isThird = servers.filter(({ voter }) => voter).length === 2;
-    return { change: { kind: "add", server: { ...server, voter: true, ...(isThird && { isStaging: true }) } }, why: "stable" };
+    return { change: { kind: "add", server: { ...server, voter: true } }, why: "stable" };
   }
   return undefined;
 }
@@ -207,6 +204,8 @@ export class Autopilot {
   #looking: Promise<void> | undefined;
   #timer: Timer | undefined;
   #cleanupAt: Millis = 0;
+  /** The end of the log when the last round had ended. */
+  #indexBefore: LogIndex = 0;
   /**
    * The servers that gossip did not know at the last cleaning. A server goes only at the second
    * cleaning, because a new leader may not have met everyone yet.
@@ -222,6 +221,7 @@ export class Autopilot {
     this.#healthySince.clear();
     this.#pendingRequests.clear();
     this.#unknownBefore = new Set();
+    this.#indexBefore = this.#options.raft.lastIndex;
     this.#cleanupAt = this.#options.clock.monotonic() + cleanupInterval;
     this.look();
   }
@@ -249,6 +249,7 @@ export class Autopilot {
       )
       .then(() => {
         this.#looking = undefined;
+        this.#indexBefore = this.#options.raft.lastIndex;
         if (this.#leading) this.#timer = this.#options.clock.after(lookInterval, () => this.look());
       });
   }
@@ -298,26 +299,13 @@ export class Autopilot {
     const deadline = clock.monotonic() + turnWaitMax;
     for (;;) {
       try {
-        return await this.#change(membership);
+        return await this.#options.raft.change(membership);
       } catch (error) {
         if (!(error instanceof AgentError) || error.code !== "rate-limited") throw error;
         if (clock.monotonic() >= deadline) throw new AgentError("rejected", { message: error.message, cause: error });
       }
       await new Promise<void>((resolve) => void clock.after(turnPause, resolve));
     }
-  }
-
-  /**
-   * Makes a change. One of three voters is first made staging. Otherwise the other two could not
-   * elect a leader at new addresses, unless they knew that the change was committed
-   * (core/raft/quorum.ts).
-   */
-  async #change(change: MembershipChange): Promise<void> {
-    const { raft } = this.#options;
-    const voters = raft.servers().filter(({ voter }) => voter);
-    const lost = change.kind === "add" ? undefined : voters.find(({ id }) => id === change.id);
-    if (voters.length === 3 && lost !== undefined && lost.isStaging !== true) await raft.change({ kind: "stage", id: lost.id });
-    await raft.change(change);
   }
 
   async #look(): Promise<void> {
@@ -344,7 +332,7 @@ export class Autopilot {
         skipped.add(uncounted);
         continue;
       }
-      await this.#change(step.change);
+      await this.#options.raft.change(step.change);
       const { change: done, why } = step;
       // The new server may replace a dead one, which can now be removed.
       if (why === "joined") this.#cleanupAt = clock.monotonic();
@@ -367,16 +355,27 @@ export class Autopilot {
   #mayLose(id: NodeId): boolean {
     const { nodeId, peers } = this.#options;
     const mayReconnect = id !== nodeId && !peers.isConnected(id) && !peers.isLeaving(id) && !isSilent(this.#options, id);
-    return !mayReconnect && this.#votersWithout(id).isQuorum;
+    return !mayReconnect && this.#votersWithout(id).isQuorum && this.#isStoringWithout(id);
   }
 
-  /** Returns the voter that stops counting with a change: it is removed, demoted or moves. */
+  /**
+   * Returns true if a majority of the other voters stores new entries. One whose disk hangs still
+   * answers, but could not commit the removal, and the removed voter could then no longer help.
+   */
+  #isStoringWithout(id: NodeId): boolean {
+    const { raft, nodeId } = this.#options;
+    const others = raft.servers().filter((server) => server.voter && server.id !== id);
+    const storing = others.filter(
+      (server) => server.id === nodeId || (raft.progressOf(server.id)?.match ?? 0) >= this.#indexBefore,
+    );
+    return storing.length >= majority(others.length);
+  }
+
+  /** Returns the voter that a change removes or demotes. */
   #voterUncountedBy(change: MembershipChange): NodeId | undefined {
-    const { raft } = this.#options;
-    if (change.kind !== "add") return raft.servers().find(({ id, voter }) => voter && id === change.id)?.id;
-    const { id, address } = change.server;
-    const moves = raft.servers().some((server) => server.id === id && server.voter && server.address !== address);
-    return moves && raft.servers().some((server) => server.id !== id && server.voter) ? id : undefined;
+    return change.kind === "add"
+      ? undefined
+      : this.#options.raft.servers().find(({ id, voter }) => voter && id === change.id)?.id;
   }
 
   #leavingServers(): ReadonlySet<NodeId> {
@@ -474,7 +473,7 @@ export class Autopilot {
       const isVoter = view.servers.some((server) => server.id === id && server.voter);
       if (!unknownBefore.has(id) || (isVoter && !this.#mayLose(id))) continue;
       logger.log("info", "Attempting removal of stale server", { id });
-      await this.#change({ kind: "remove", id });
+      await this.#options.raft.change({ kind: "remove", id });
     }
   }
 }

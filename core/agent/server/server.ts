@@ -29,7 +29,6 @@ import { leaveRejectReason } from "./leave.ts";
 import { serverStats } from "./stats.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
 import { queryPrerequisites, restoreBlockers, rpcMethods, serverProtocols } from "../../plugin/server.ts";
-import { hasUnconfirmedAddress } from "../../raft/quorum.ts";
 import type { RpcServer } from "../../rpc/server.ts";
 import { ServerRpc } from "./rpc.ts";
 import { assembleServer, type ServerComponents, type ServerNetwork } from "./assemble.ts";
@@ -57,6 +56,8 @@ export class Server implements Role {
   #listener: RpcServer | undefined;
   #hadLeader = false;
   #isLeaving = false;
+  /** The address that the configuration had for this server, if it has started at another one. */
+  #vacated: Address | undefined;
   /** Settles when this server has established its last leadership, or given it up. */
   #established: Promise<void> = Promise.resolve();
 
@@ -103,15 +104,17 @@ export class Server implements Role {
     const tags = await initialRestore.prepare();
     await bootstrap.load();
     peers.start({
-      onMessage: (from, message, address) => raft.receive(from, message, address),
+      onMessage: (from, message) => raft.receive(from, message),
       onRequest: (from, request) => this.#handlePeerRequest(from, request),
       onGone: (peer) => {
         raft.peerGone(peer);
         members.probeNow(peer);
       },
-      onUnreachable: (peer) => raft.peerUnreachable(peer),
+      onUnreachable: (peer) => {
+        raft.peerUnreachable(peer);
+        if (peers.isConnected(peer)) raft.peerConnected(peer);
+      },
       report: () => this.#report(),
-      knownIndexOf: (peer) => raft.knownIndexOf(peer),
     });
     const port = (await this.#listener?.start())?.port;
     await members.start(
@@ -135,6 +138,8 @@ export class Server implements Role {
       onFatal: (error) => this.#onFatal(error),
     });
     this.#components.lag.onLeader();
+    const configured = raft.servers().find(({ id }) => id === this.#options.nodeId)?.address;
+    if (configured !== undefined && configured !== this.#report().address) this.#vacated = parseAddress(configured);
     peers.announce();
     this.#connectServers();
     bootstrap.start(() => this.#connectServers());
@@ -189,7 +194,7 @@ export class Server implements Role {
 
   async notReadyReason(): Promise<string | undefined> {
     const { nodeId, config } = this.#options;
-    const { raft, store } = this.#components;
+    const { raft, store, members } = this.#components;
     if (raft.cannotWrite) return "the server cannot write to its disk";
     if (raft.leader() === undefined) return "no leader is known";
     // Any read waits for the leader's commit index, an initial restore and plugins' prerequisites.
@@ -197,8 +202,9 @@ export class Server implements Role {
     const self = raft.servers().find(({ id }) => id === nodeId);
     if (self === undefined) return "the server is not in the Raft configuration";
     if (!self.voter) return config.readReplica ? undefined : "the server is not a voter yet";
-    // A rolling restart must not stop the next server before this one counts in a majority.
-    return hasUnconfirmedAddress(self, this.#report().address) ? "the server's vote is not confirmed yet" : undefined;
+    // A rolling restart must not outrun gossip, from which client agents learn a new address.
+    const isAccepted = this.#vacated === undefined || members.lan?.isAddressAccepted() !== false;
+    return isAccepted ? undefined : "gossip has not accepted the server's new address yet";
   }
 
   /**
@@ -274,9 +280,12 @@ export class Server implements Role {
     const { raft, bootstrap, members, peers } = this.#components;
     const all = new Map<NodeId, CandidateAddresses & { readonly claimed: Address[] }>();
     const known = raft.servers();
+    // Another server may have taken this one's old address, and gossip is slow to accept a swap.
+    const own = known.find(({ id }) => id === this.#options.nodeId)?.address;
+    const vacated = this.#vacated === undefined || own === this.#report().address ? [] : [this.#vacated];
     for (const { id, address, voter } of known.length > 0 ? known : bootstrap.enrolledWith) {
       const configured = parseAddress(address);
-      if (configured !== undefined) all.set(id, { configured, needsLog: voter && known.length > 0, claimed: [] });
+      if (configured !== undefined) all.set(id, { configured, needsLog: voter && known.length > 0, claimed: [...vacated] });
     }
     for (const { id, address, reachable } of members.servers())
       if (reachable && all.get(id)?.claimed.push(address) === undefined) all.set(id, { claimed: [address] });

@@ -11,7 +11,7 @@ import type { ClusterApi } from "../../api/cluster.ts";
 
 export interface ServerStatsOptions {
   readonly config: AgentConfig;
-  readonly raft: Pick<RaftNode, "status" | "diskFailure">;
+  readonly raft: Pick<RaftNode, "status" | "diskFailure" | "voteRejectReason">;
   readonly lag: Pick<LagMonitor, "lastContact">;
   readonly cluster: Pick<ClusterApi, "datacenters" | "leader">;
   readonly members: Pick<Members, "stats">;
@@ -22,6 +22,7 @@ export function serverStats(options: ServerStatsOptions): Readonly<Record<string
   const { config, raft, lag, cluster, members, leader } = options;
   const status = raft.status();
   const raftGroup = status && raftStats({ ...status, lastContact: lag.lastContact() });
+  const rejectReason = raft.voteRejectReason && { vote_reject_reason: raft.voteRejectReason };
   return {
     consul: {
       acl: config.acl.isEnabled ? "enabled" : "disabled",
@@ -31,7 +32,7 @@ export function serverStats(options: ServerStatsOptions): Readonly<Record<string
       leader_addr: cluster.leader(),
       server: "true",
     },
-    raft: status === undefined ? {} : { ...raftGroup, ...(raft.diskFailure && { write_failure: raft.diskFailure }) },
+    raft: status === undefined ? {} : { ...raftGroup, ...(raft.diskFailure && { write_failure: raft.diskFailure }), ...rejectReason },
     ...members.stats(),
   };
 }

@@ -6,6 +6,7 @@ import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { text } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { oneLine } from "../../../core/types/one-line.ts";
 import {
   type AutopilotHealthResponse,
   activeRootExpiry,
@@ -41,6 +42,7 @@ const clockTimeout: Millis = 3000;
 const skewMax: Millis = 2000;
 /** A server that cannot write answers within two seconds. Another one would wait for a leader. */
 const leaderlessTimeout: Millis = 3000;
+const rejectReasonLengthMax = 500;
 const mebibyte = 1024 * 1024;
 
 export async function checkCluster(agent: AgentReader, report: Report, skipped: readonly string[]): Promise<void> {
@@ -87,7 +89,8 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
     .join("");
   const count = `${health.votersAlive} of ${health.voters} voters are alive, and the quorum is ${health.quorum}.${causes}`;
   const restart = "Start the failed servers again. If a majority is lost for good, recover with peers.json or from a snapshot.";
-  const explain = "Enough voters seem to run. Look in their logs for errors of disks, networks and addresses.";
+  const explain = "Enough voters seem to run. Run consul doctor at each of them, and look in their logs for errors.";
+  const rejectReason = (await agent.self())?.Stats.raft?.vote_reject_reason;
   const replace = "Start the missing server again, or add a new one. Keep an odd number of at least three.";
   const inspect = "An unhealthy server is running. Unless it has just started, check its log, its disk and its network.";
   const unhealthyAtLeader = health.servers.filter((server) => server.report?.Healthy === false).map(({ Node }) => Node);
@@ -98,6 +101,12 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
   const repair = isCutOff ? rejoin : isOnlyUnhealthy ? inspect : replace;
   if (health.state === "leaderless" && health.voters === 0)
     report.critical("quorum", "The cluster has never had a leader.", "Start and join as many servers as -bootstrap-expect says.");
+  else if (rejectReason)
+    report.critical(
+      "quorum",
+      `The cluster has no leader, and this server refuses to vote. ${count}`,
+      oneLine(rejectReason, rejectReasonLengthMax),
+    );
   else if (health.state === "leaderless")
     report.critical(
       "quorum",

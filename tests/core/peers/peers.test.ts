@@ -207,7 +207,6 @@ async function side(
       isLeaving: false,
       ...more.report,
     }),
-    knownIndexOf: () => 1,
   });
   const listener = await streams.listen({ host, port: 1 }, (stream) => {
     accepted.add(stream);
@@ -439,9 +438,11 @@ describe("another address for a voter", () => {
 
   const cases: readonly (readonly [string, Partial<ServerSelfReport>, string])[] = [
     ["adopts its new address if the log there is complete", {}, "10.0.0.3 connected"],
-    ["rejects its new address if the log there is empty", { lastIndex: 0 }, "10.0.0.2 replaced"],
-    ["rejects its new address if the log there is older", { lastIndex: 8 }, "10.0.0.2 replaced"],
-    ["waits until its new address has loaded the log", { isLoaded: false, lastIndex: 0 }, "10.0.0.2 down"],
+    [
+      "adopts its new address if the log there is older, and reports the loss",
+      { lastIndex: 8, keptIndex: 8 },
+      "10.0.0.3 connected 9",
+    ],
     ["rejects its new address if that only relays to another", { address: "10.0.0.4:1" }, "10.0.0.2 down"],
   ];
   for (const [outcome, report, expected] of cases)
@@ -451,7 +452,7 @@ describe("another address for a voter", () => {
       await b.stop();
       await world.pass(30_000);
       const state = a.peers.isConnected("b") ? "connected" : a.peers.isReplaced("b") ? "replaced" : "down";
-      assert.equal(`${a.peers.addressOf("b")?.host} ${state}`, expected);
+      assert.equal(`${a.peers.addressOf("b")?.host} ${state} ${a.peers.lostIndexOf("b") ?? ""}`.trim(), expected);
     });
 });
 

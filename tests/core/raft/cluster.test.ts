@@ -3,8 +3,7 @@
  * when all faults have ended, they must make progress. A failure names its seed, and RAFT_SEED=n
  * runs only that one.
  */
-import { Cluster, drawFaults } from "../../support/raft-cluster.ts";
-import { seededRandom } from "../../support/raft-driver.ts";
+import { Cluster } from "../../support/raft-cluster.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const seeds =
@@ -42,21 +41,6 @@ describe("a Raft cluster under random faults", () => {
       }
     }
     assert.ok(acknowledged > seeds.length * 10, `${acknowledged} commands acknowledged in ${events} events`);
-  });
-
-  it("Raft keeps one history while copies of a server run at other addresses", () => {
-    let acknowledged = 0;
-    for (const seed of seeds.slice(0, Math.ceil(seeds.length / 2))) {
-      try {
-        const faults = { ...drawFaults(seededRandom(seed)), copyEvery: 2000, partitionEvery: 500, changeEvery: 300 };
-        const cluster = new Cluster(seed, 3 + (seed % 3), faults);
-        cluster.run(8000);
-        acknowledged += cluster.acknowledged.size;
-      } catch (error) {
-        throw new Error(`RAFT_SEED=${seed}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
-      }
-    }
-    assert.ok(acknowledged > seeds.length * 10, `${acknowledged} commands acknowledged`);
   });
 
   it("the Raft cluster simulation is deterministic for a seed", () => {

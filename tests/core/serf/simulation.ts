@@ -186,7 +186,7 @@ export class PoolSimulation {
       if (request.kind === "pushPull") this.#pushPull(host, request.to.host, request.join);
       else {
         const target = this.#byIp.get(request.to.host);
-        const ok = target !== undefined && this.#reaches(host, target) && target.machine.isMeant(request.ping);
+        const ok = target !== undefined && this.#reaches(host, target) && target.machine.acceptPing(request.ping);
         this.#after(ok ? 10 : request.timeout, () =>
           this.feed(host, { kind: "streamProbe", sequence: request.ping.sequence, outcome: ok ? "reached" : "failed" }),
         );

@@ -337,7 +337,7 @@ export class GossipWorld {
       host,
       request.to.host,
       timeout,
-      (target) => target.machine.isMeant(ping),
+      (target) => target.machine.acceptPing(ping),
       (isMeant) => respond(isMeant ? "reached" : "failed"),
     );
   }

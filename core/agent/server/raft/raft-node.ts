@@ -28,7 +28,6 @@ import {
   raftTiming,
 } from "../../../raft/messages.ts";
 import { commandBytesMax, splitIntoPieces, unsplitBytesMax } from "../../../raft/pieces.ts";
-import { hasUnconfirmedAddress } from "../../../raft/quorum.ts";
 import type { RaftMachine } from "../../../raft/raft.ts";
 import type { StoredState } from "../../../raft/recovery.ts";
 import { entryOverheadBytes, type SmallDisk } from "../../../raft/snapshots.ts";
@@ -41,6 +40,7 @@ import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
 import type { NodeIdentityGuard } from "../../leader/identities.ts";
 import { versionRejectReason } from "./version-check.ts";
 import { persistLogConflict, recoverRaftConfiguration } from "./recovery.ts";
+import { ElectionGuard, type ElectionGuardOptions } from "./election-guard.ts";
 import { ElectionLog } from "./election-log.ts";
 import { encodeCommand, type StateMachine } from "./fsm.ts";
 
@@ -52,10 +52,6 @@ const handOverPause: Millis = 20;
 /** The number of times that further smaller commands may go before a large one. */
 const splitRoundsMax = 10_000;
 const electionKinds: ReadonlySet<RaftMessage["kind"]> = new Set(["preVote", "preVoteReply", "vote", "voteReply"]);
-const needsAllVoters =
-  "a voter has a new address and may be a copy; an election needs a majority of the voters at their old addresses, or all voters";
-const mayBeCopies =
-  "refusing to vote with a server at a new address, because half of the voters or more may still run at their old addresses. Make sure that they are stopped, then restart this server";
 /** Raft avoids a stalled disk early. Probes and alerts wait longer, since it may only be slow. */
 const diskStallGrace: Millis = 10_000;
 /** The time for an election itself, and for the new leader's first entry. */
@@ -69,7 +65,7 @@ export interface RaftNodeOptions {
   /** False if the first start bootstraps a cluster of this server alone. */
   readonly sockets: boolean;
   readonly logger: Logger;
-  readonly peers: Pick<Peers, "send" | "formatOf" | "lacksEntries" | "hasTimedOut" | "reportOf">;
+  readonly peers: Pick<Peers, "send" | "formatOf" | "reportOf"> & ElectionGuardOptions["peers"];
   readonly state: StateMachine;
   /** The most bytes of entries between two snapshots, and also behind the newest one. */
   readonly logBytesMax?: number;
@@ -93,15 +89,11 @@ export class RaftNode {
   readonly #options: RaftNodeOptions;
   /** For messages that come from Consul's Raft library, and not from its server. */
   readonly #logger: Logger;
+  readonly #guard: ElectionGuard;
   #driver: RaftDriver | undefined;
   #machine: RaftMachine | undefined;
   #identities: Pick<NodeIdentityGuard, "rejectReasonOf" | "reserve"> | undefined;
-  /** Unlike Raft's progress, this outlasts the other server's process and this one's leadership. */
-  readonly #acknowledged = new Map<NodeId, LogIndex>();
-  /** The warnings about moved voters since the last leader. */
-  readonly #warned = new Set<string>();
   #pendingBytes = 0;
-  #address = "";
   #leading = false;
   #leader: NodeId | undefined;
   /** True if the process of the last leader has ended. The others then campaign at once. */
@@ -110,6 +102,8 @@ export class RaftNode {
   constructor(options: RaftNodeOptions) {
     this.#options = options;
     this.#logger = options.logger.child("raft");
+    const { runtime, nodeId, peers } = options;
+    this.#guard = new ElectionGuard({ clock: runtime.clock, logger: this.#logger, nodeId, peers, raft: this });
   }
 
   /** From now on, {@link write} refuses commands that would take the identity of a live node. */
@@ -121,7 +115,6 @@ export class RaftNode {
   async start(address: string, events: RaftNodeEvents): Promise<void> {
     const { runtime, storage, nodeId, peers, state, smallDisk = () => undefined } = this.#options;
     const { machine, writeFailure } = await this.#load(address);
-    this.#address = address;
     this.#machine = machine;
     const log = new ElectionLog(this.#logger, { id: nodeId, address }, () => this.servers());
     this.#driver = new RaftDriver({
@@ -175,45 +168,17 @@ export class RaftNode {
 
   /**
    * Takes a message of another server. Drops bytes that are no message, and messages that name
-   * another sender. `address` is the one that the sender advertises.
+   * another sender.
    */
-  receive(from: NodeId, bytes: Bytes, address?: string): void {
+  receive(from: NodeId, bytes: Bytes): void {
     const message = decodeMessage(bytes);
     if (message?.from !== from) return;
-    if (message.kind === "appendReply" && message.accepted && !message.cannotWrite && this.#leading)
-      this.#acknowledged.set(from, message.index);
-    if (electionKinds.has(message.kind) && !this.#mayElectWith(from, address)) return;
-    this.#driver?.receive(message, address);
+    if (!electionKinds.has(message.kind) || this.#guard.admits(from)) this.#driver?.receive(message);
   }
 
-  /** Returns whether this server may ask for, give and count votes with the sender of a message. */
-  #mayElectWith(from: NodeId, address: string | undefined): boolean {
-    const { peers, nodeId } = this.#options;
-    // A voter that has lost entries could help to elect a leader without them.
-    if (peers.lacksEntries(from)) return false;
-    const voters = this.servers().filter(({ voter }) => voter);
-    const hasSenderMoved = voters.some((server) => server.id === from && hasUnconfirmedAddress(server, address));
-    // If the originals still run, they may have a majority, and all voters here are not enough.
-    const timedOut = voters.filter(({ id }) => peers.hasTimedOut(id)).length;
-    if (hasSenderMoved && timedOut > 1 && 2 * timedOut >= voters.length) {
-      this.#warnOnce(mayBeCopies, { id: from, address: address ?? "" });
-      return false;
-    }
-    if (hasSenderMoved) this.#warnOnce(needsAllVoters, { id: from, address: address ?? "" });
-    else if (voters.some((server) => server.id === nodeId && hasUnconfirmedAddress(server, this.#address)))
-      this.#warnOnce(needsAllVoters, { id: nodeId, address: this.#address });
-    return true;
-  }
-
-  #warnOnce(message: string, fields: { readonly id: NodeId; readonly address: string }): void {
-    if (this.#leader !== undefined || this.#warned.has(message)) return;
-    this.#warned.add(message);
-    this.#logger.log("warn", message, fields);
-  }
-
-  /** The last committed entry that another server has acknowledged while this one led. */
-  knownIndexOf(peer: NodeId): LogIndex {
-    return Math.min(this.#acknowledged.get(peer) ?? 0, this.commitIndex);
+  /** Like {@link ElectionGuard.rejectReason}. Undefined while a leader is known. */
+  get voteRejectReason(): string | undefined {
+    return this.#leader === undefined ? this.#guard.rejectReason : undefined;
   }
 
   /** Entries up to here are committed and on this server's disk. */
@@ -224,7 +189,13 @@ export class RaftNode {
   /** Called when the process of another server has ended. */
   peerGone(peer: NodeId): void {
     this.#isLeaderGone ||= peer === this.#leader;
+    this.#guard.onGone(peer);
     this.#driver?.feed({ kind: "peerGone", peer });
+  }
+
+  /** Called when the connection to another server has opened. */
+  peerConnected(peer: NodeId): void {
+    this.#driver?.feed({ kind: "peerConnected", peer });
   }
 
   /** Called when messages to another server may be lost. */
@@ -489,7 +460,6 @@ export class RaftNode {
       });
     const { machine, snapshot, writeFailure } = await loadRaft(storage.raft, storage.snapshots, {
       id: nodeId,
-      address,
       random: runtime.random.fork("raft"),
       timing: raftTiming(config.raftMultiplier, config.devMode),
       limits: limitsOf(config, this.#options.logBytesMax),
@@ -529,14 +499,12 @@ export class RaftNode {
     if (event.isLeader) log.onFollowers(this.lastIndex);
     if (event.isLeader !== this.#leading) {
       this.#leading = event.isLeader;
-      // Another leader may replace the entries that are not committed yet.
-      for (const peer of this.#acknowledged.keys()) this.#acknowledged.set(peer, this.knownIndexOf(peer));
       events.onLeading(event.isLeader);
     }
     if (event.leader === this.#leader) return;
     this.#leader = event.leader;
     if (event.leader !== undefined) this.#isLeaderGone = false;
-    this.#warned.clear();
+    if (event.leader !== undefined) this.#guard.onLeader(event.leader);
     events.onLeader(event.leader);
   }
 }

@@ -140,10 +140,7 @@ describe("Autopilot.remove", () => {
         message: /^Not removing the server: of the 2 other voters, 1 is reachable, which is not a quorum/,
       });
       await looking.remove("c");
-      assert.deepEqual(changes, [
-        { kind: "stage", id: "c" },
-        { kind: "remove", id: "c" },
-      ]);
+      assert.deepEqual(changes, [{ kind: "remove", id: "c" }]);
     }
   });
 

@@ -32,8 +32,10 @@ async function start({ formats = new Map<string, number>(), storage = memoryStor
     sockets: true,
     logger: silent,
     peers: {
-      lacksEntries: () => false,
-      hasTimedOut: () => false,
+      addressOf: () => undefined,
+      isReplaced: () => false,
+      lostIndexOf: () => undefined,
+      silenceOf: () => undefined,
       reportOf: () => undefined,
       formatOf: (id) => formats.get(id),
       send: (to, message) => void sent.push(`${decodeMessage(message)?.kind} to ${to}`),
