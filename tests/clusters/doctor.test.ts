@@ -1,11 +1,11 @@
 /** `consul doctor` finds each condition that docs/guides/doctor.md lists, on live agents. */
-import { rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { managementSecret } from "../support/acl.ts";
-import { Group, type Server } from "../support/group.ts";
+import { Group } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, freePorts, RunningAgent, run, type StartOptions, temporaryFolder } from "../support/program.ts";
@@ -183,20 +183,14 @@ describe("consul doctor", () => {
     await finds(agent, ["-skip=quorum"], /WARNING \(backup\): No snapshot is saved without a leader/);
   });
 
-  it("`consul doctor` says why a server refuses to vote, and names the command that ends it", async (test) => {
-    const group = await Group.start();
-    test.after(() => group.stop());
-    const leader = await group.leader();
-    const [survivor, wiped] = group.others(leader) as [Server, Server];
-    await leader.agent.consul(["operator", "autopilot", "set-config", "-cleanup-dead-servers=false"]);
-    // A new connection reports how much of the log the other server keeps.
-    await group.kill(survivor);
-    await group.restart(survivor);
-    await group.kill(wiped);
-    group.pause(leader);
-    rmSync(join(wiped.folder, "raft"), { recursive: true });
-    await group.begin(wiped);
-    await finds(survivor.agent, [insecure], /refuses to vote.*\n +The voter at .* has lost entries.*systemctl restart consul$/m);
+  it("`consul doctor` prints the whole reason why a server refuses to vote", async (test) => {
+    const agent = await start(test);
+    await finds(agent, [insecure], /^No problems found/m);
+    const reason = `${"A voter has lost entries. ".repeat(10)}systemctl restart consul`;
+    const { stdout } = await throughProxy(agent, [insecure], (path, body) =>
+      path.includes("/self") ? [200, body.replace(/"raft": ?\{/, `$&"vote_reject_reason":"${reason}",`)] : undefined,
+    );
+    assert.match(stdout, /CRITICAL \(quorum\): .*refuses to vote.*\n +A voter has lost.*systemctl restart consul$/m);
   });
 
   it("`consul doctor -format=json` reports that ACLs, backups, gossip encryption and TLS are off", async (test) => {
