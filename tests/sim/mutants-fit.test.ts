@@ -19,7 +19,15 @@ import {
 } from "./mutants.ts";
 
 const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations, identityMutations, viewMutations];
-const furtherLists = [copyMutations, timeoutMutations, watchMutations, rebootMutations, recoveryMutations, bootstrapMutations, gossipMutations];
+const furtherLists = [
+  copyMutations,
+  timeoutMutations,
+  watchMutations,
+  rebootMutations,
+  recoveryMutations,
+  bootstrapMutations,
+  gossipMutations,
+];
 
 it("the source text that each mutation test replaces occurs exactly once in its file", () => {
   for (const mutation of [...lists, ...furtherLists].flat()) assert.doesNotThrow(() => mutated(mutation));

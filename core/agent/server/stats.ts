@@ -32,7 +32,8 @@ export function serverStats(options: ServerStatsOptions): Readonly<Record<string
       leader_addr: cluster.leader(),
       server: "true",
     },
-    raft: status === undefined ? {} : { ...raftGroup, ...(raft.diskFailure && { write_failure: raft.diskFailure }), ...rejectReason },
+    raft:
+      status === undefined ? {} : { ...raftGroup, ...(raft.diskFailure && { write_failure: raft.diskFailure }), ...rejectReason },
     ...members.stats(),
   };
 }
