@@ -26,6 +26,8 @@ export interface Reply {
   /** The size of the body before decompression. */
   readonly bytes: number;
   readonly index: string;
+  /** The server's milliseconds since it heard the leader. It is 0 if the leader has answered. */
+  readonly lastContact: number;
 }
 
 const attemptsMax = 41;
@@ -42,7 +44,7 @@ export function call(
   const target = { host: agent.address, port: agent.ports.http, method, path };
   return new Promise((resolve) => {
     const fail = (error: Error): void =>
-      resolve({ status: 0, body: Buffer.from(String(error)), arrived: performance.now(), bytes: 0, index: "0" });
+      resolve({ status: 0, body: Buffer.from(String(error)), arrived: performance.now(), bytes: 0, index: "0", lastContact: 0 });
     const request = http.request({ ...target, headers, agent: pool, timeout: silenceMax, signal }, (response) => {
       const chunks: Buffer[] = [];
       response.on("data", (chunk) => chunks.push(chunk)).on("error", fail);
@@ -55,6 +57,7 @@ export function call(
           arrived,
           bytes: sent.length,
           index: String(response.headers["x-consul-index"] ?? "0"),
+          lastContact: Number(response.headers["x-consul-lastcontact"] ?? 0),
         });
       });
     });

@@ -25,9 +25,11 @@ export async function* recovery({ site, servers }: Deployment, traffic: Traffic,
   await killed.stop();
   const began = performance.now();
   const follower = await site.run(killed.address);
+  // Until its first contact, Consul passes stale reads to the leader. Its applied index also counts
+  // entries that are only queued. So the instances must be in an answer of the follower itself.
   await waitFor("the follower to catch up", async () => {
-    const { body } = await call(follower, "GET", `/v1/health/service/${last.name}?stale`);
-    return body.includes("Checks") && (await raftOf(follower)).applied >= applied;
+    const { body, lastContact } = await call(follower, "GET", `/v1/health/service/${last.name}?stale`);
+    return lastContact > 0 && body.includes("Checks") && (await raftOf(follower)).applied >= applied;
   });
   yield figure("restart of a follower", "s", (performance.now() - began) / 1000);
   yield figure("restart of a follower: its CPU", "s", lifetimeProcessorOf(follower.pid) / 1000);
