@@ -1,7 +1,7 @@
 /** Each checker of the history test accepts a right history, and finds the planted anomalies. */
 import { assert, describe, it } from "../support/harness.ts";
 import { type Check, checkers } from "./checkers.ts";
-import type { F, FaultKind, History, Input, Op, Value } from "./history.ts";
+import type { F, FaultKind, History, Impairment, Input, Op, Value } from "./history.ts";
 
 type Span = readonly [invoke: number, complete: number];
 
@@ -179,6 +179,115 @@ const recover = ok(at(1), "recover", { after: "kill-all" }, null);
 specify("writes resume through every agent after a fault", {
   accepts: { "a recovery": [recover] },
   rejects: { "writes that keep failing": [fail(recover)] },
+});
+
+/** The histories of the checks of liveness count in seconds. */
+const seconds = (invoke: number, complete = invoke): Span => [invoke * 1000, complete * 1000];
+const impair = (node: string, impairment: Impairment, span: Span): Op => ({
+  ...ok(span, "impair", { impairment, role: node.startsWith("s") ? "voter" : node === "replica" ? node : "client" }, null),
+  node,
+});
+const change = ok(seconds(1), "change", { version: 2 }, null);
+const watch = (span: Span, version: number, node = "s1"): Op => ({ ...ok(span, "watch", { kind: "default" }, version), node });
+
+specify("a watcher gets an acknowledged change or an error in time", {
+  accepts: {
+    "the change after 20 s": [change, watch(seconds(0, 21), 2)],
+    "a later change": [change, watch(seconds(0, 2), 3), watch(seconds(2, 99), 4)],
+    "the change before its acknowledgement": [
+      ok(seconds(1, 3), "change", { version: 2 }, null),
+      watch(seconds(0, 2), 2),
+      watch(seconds(2, 99), 3),
+    ],
+    "an error after 20 s": [change, fail(watch(seconds(0, 21), 0)), watch(seconds(21, 99), 2)],
+    "silence after an indeterminate change": [info(change), watch(seconds(0, 99), 1)],
+    "the change 20 s after a pause of its agent": [change, impair("s1", "paused", seconds(5, 30)), watch(seconds(0, 50), 2)],
+    "silence at a client agent that is cut off": [
+      change,
+      impair("c1", "cut-off", seconds(0, 30)),
+      watch(seconds(0, 31), 2, "c1"),
+    ],
+  },
+  rejects: {
+    "the change after 21 s": [change, watch(seconds(0, 22), 2)],
+    "an error after 21 s": [change, fail(watch(seconds(0, 22), 0))],
+    "old values without an error": [change, watch(seconds(0, 10), 1), watch(seconds(10, 22), 1)],
+    "silence after an error that preceded the change": [change, fail(watch(seconds(0), 0)), watch(seconds(0, 30), 2)],
+    "silence at one agent of two": [change, watch(seconds(0, 2), 2, "c1"), watch(seconds(0, 30), 2)],
+    "silence of one kind of watcher": [change, watch(seconds(0, 2), 2), ok(seconds(0, 30), "watch", { kind: "changes" }, 2)],
+    "silence at a server whose disk hangs": [change, impair("s1", "disk", seconds(0, 30)), watch(seconds(0, 30), 2)],
+    "silence at a server that is cut off": [change, impair("s1", "cut-off", seconds(0, 30)), watch(seconds(0, 30), 2)],
+    "silence while another agent is paused": [change, impair("s2", "paused", seconds(0, 30)), watch(seconds(0, 30), 2)],
+    "a pause that begins after the bound": [change, impair("s1", "paused", seconds(22, 30)), watch(seconds(0, 30), 2)],
+  },
+});
+
+const writesAt = (...times: readonly number[]) => times.map((time) => ok(seconds(time), "write", { key, value: "a" }, true));
+const twoVoters = (impairment: Impairment, span: Span) => [impair("s1", impairment, span), impair("s2", impairment, span)];
+
+specify("a write succeeds in time while a majority is intact", {
+  accepts: {
+    "writes that are 20 s apart": writesAt(0, 20, 40),
+    "a write 20 s after a majority is back": [...twoVoters("killed", seconds(1, 60)), ...writesAt(0, 80)],
+    "no write during two different impairments": [
+      impair("s1", "disk", seconds(1, 60)),
+      impair("s2", "killed", seconds(2, 50)),
+      ...writesAt(0, 70),
+    ],
+    "a write 90 s after a majority has moved": [...twoVoters("moved", seconds(1, 10)), ...writesAt(0, 100)],
+  },
+  rejects: {
+    "writes that are 21 s apart": writesAt(0, 21),
+    "writes that fail until the end": [...writesAt(0), ...writesAt(10, 21).map(fail)],
+    "only indeterminate writes": [...writesAt(0, 30), ...writesAt(15).map(info)],
+    "no write while one voter is down": [impair("s1", "killed", seconds(1, 30)), ...writesAt(0, 30)],
+    "no write while one voter has two impairments": [
+      impair("s1", "disk", seconds(1, 30)),
+      impair("s1", "slow-link", seconds(1, 30)),
+      ...writesAt(0, 30),
+    ],
+    "no write while a voter and the replica are down": [
+      impair("s1", "killed", seconds(1, 30)),
+      impair("replica", "killed", seconds(1, 30)),
+      ...writesAt(0, 30),
+    ],
+    "a write 21 s after a majority is back": [...twoVoters("powered-off", seconds(1, 60)), ...writesAt(0, 81)],
+    "a write 91 s after a majority has moved": [...twoVoters("moved", seconds(1, 10)), ...writesAt(0, 101)],
+    "writes that wait for a lost voter": [
+      impair("s1", "powered-off", seconds(1, 180)),
+      impair("s2", "moved", seconds(2, 5)),
+      ...writesAt(0, 181),
+    ],
+    "a pause of writes after the recovery from a move": [...twoVoters("moved", seconds(1, 10)), ...writesAt(0, 11, 40)],
+  },
+});
+
+const lockFreeAt = (time: number): Op => ({ ...ok(seconds(0, time), "await-lock", { key }, null), node: "c1" });
+const holderOffUntil = (time: number) => impair("c1", "powered-off", seconds(0, time));
+
+specify("a lock is free in time after its holder's machine has lost power", {
+  accepts: {
+    "a free lock 90 s after the loss": [holderOffUntil(200), lockFreeAt(90)],
+    "a free lock 45 s after the boot": [holderOffUntil(5), lockFreeAt(50)],
+    "a free lock 90 s after the loss if the machine has moved": [impair("c1", "moved", seconds(0, 5)), lockFreeAt(90)],
+    "a free lock 45 s after writes have resumed": [
+      holderOffUntil(5),
+      ...twoVoters("moved", seconds(0, 10)),
+      ...writesAt(70),
+      lockFreeAt(115),
+    ],
+  },
+  rejects: {
+    "a free lock 91 s after the loss": [holderOffUntil(200), lockFreeAt(91)],
+    "a free lock 46 s after the boot": [holderOffUntil(5), lockFreeAt(51)],
+    "a lock that survives the reboot": [holderOffUntil(5), fail(lockFreeAt(51))],
+    "a lock that survives the reboot of all machines": [
+      holderOffUntil(20),
+      ...twoVoters("powered-off", seconds(0, 10)),
+      ...writesAt(15),
+      fail(lockFreeAt(66)),
+    ],
+  },
 });
 
 specify("no process exits by itself", {

@@ -2,13 +2,8 @@
 import { type KeyInput, keyModel, type KeyOutput } from "../simulator/checkers/history.ts";
 import { linearizable, type Model, type Operation } from "../simulator/checkers/linearizable.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { type History, type Lock, lockDelay, type Op, select } from "./history.ts";
-
-export interface Result {
-  /** How many cases the checker has judged. A run with too few of them proves nothing. */
-  readonly checked: number;
-  readonly anomalies: readonly string[];
-}
+import { groupBy, type History, type Lock, lockDelay, type Op, type Result, select, show } from "./history.ts";
+import { lockLiveness, watchLiveness, writeLiveness } from "./liveness.ts";
 
 export type Checker = (history: History) => Result;
 
@@ -25,6 +20,9 @@ export const checkers = {
     allOk(select(history, "converge").filter(({ input }) => input.after === "restore")),
   "DNS and stale reads go on while disks are full": lookupsWithFullDisks,
   "writes resume through every agent after a fault": (history) => allOk(select(history, "recover")),
+  "a watcher gets an acknowledged change or an error in time": watchLiveness,
+  "a write succeeds in time while a majority is intact": writeLiveness,
+  "a lock is free in time after its holder's machine has lost power": lockLiveness,
   "no process exits by itself": (history) => ({
     checked: select(history, "fault").length,
     anomalies: select(history, "exit").map(show),
@@ -240,18 +238,4 @@ const lateEffectMax: Millis = 15_000;
 /** The time after which the operation has no further effect. */
 function settled({ type, complete }: Op): Millis {
   return type === "info" ? complete + lateEffectMax : complete;
-}
-
-function show(op: Op): string {
-  return JSON.stringify(op);
-}
-
-export function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => string): Map<string, Item[]> {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item)) ?? [];
-    group.push(item);
-    groups.set(keyOf(item), group);
-  }
-  return groups;
 }

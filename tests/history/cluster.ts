@@ -1,16 +1,18 @@
 /**
  * Three voters, a server without a vote and two client agents. Each has a network namespace and a
- * small disk of its own.
+ * small disk of its own, and a boot ID.
  */
+import { randomUUID } from "node:crypto";
+import { setMaxListeners } from "node:events";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { FullDisk } from "../support/full-disk.ts";
 import { type Machine, Network } from "../support/network.ts";
 import { type Release, releaseOf } from "../support/old-release.ts";
-import { RunningAgent } from "../support/program.ts";
+import { RunningAgent, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { json, nothing, send } from "./client.ts";
-import { ok, type Recorder } from "./history.ts";
-
-export type Role = "voter" | "replica" | "client";
+import { ok, type Recorder, type Role, type WatchKind } from "./history.ts";
 
 /** The program under test. */
 export interface Program {
@@ -20,6 +22,7 @@ export interface Program {
   readonly oldPath?: string;
   /** Further arguments of `consul agent`. */
   readonly args: Readonly<Record<Role, readonly string[]>>;
+  readonly watchKinds: readonly WatchKind[];
 }
 
 /** Real Consul ignores the runtime. */
@@ -35,6 +38,14 @@ const members = [
 export const nodeNames: readonly string[] = members.map(({ name }) => name);
 
 const diskMegabytes = 64;
+/** As many as the moves of a whole run, so that each is to an address that was never in use. */
+const spareMachines = 6;
+
+/**
+ * Each machine's shell expands the variables, so that a node can change its program. `ip netns
+ * exec` gives it a mount namespace of its own.
+ */
+const launcher = `sh -c 'mount --bind "$HISTORY_BOOT_ID" /proc/sys/kernel/random/boot_id && exec "$HISTORY_PROGRAM" "$@"' sh`;
 
 const commonArgs = [
   "-retry-interval=1s",
@@ -42,7 +53,7 @@ const commonArgs = [
   "-hcl=performance { raft_multiplier = 2 }",
   // A server keeps its place, however long a fault lasts.
   "-hcl=autopilot { cleanup_dead_servers = false }",
-  // A client agent that leaves for its upgrade would lose its sessions, and so their locks.
+  // A client agent that leaves for its upgrade would leave the catalog, too.
   "-hcl=leave_on_terminate = false",
   // The log is short, so a server that was away often needs a snapshot.
   '-hcl=raft_snapshot_threshold = 1024 raft_snapshot_interval = "5s" raft_trailing_logs = 256',
@@ -53,20 +64,24 @@ const roleArgs = { voter: ["-server", "-bootstrap-expect=3"], replica: ["-server
 interface NodeOptions {
   readonly program: Program;
   readonly member: (typeof members)[number];
+  readonly network: Network;
   readonly machine: Machine;
-  readonly disk: FullDisk;
-  readonly args: readonly string[];
+  /** The arguments of the next start. */
+  readonly args: () => readonly string[];
   readonly recorder: Recorder;
 }
 
 export class Node {
   readonly name: string;
   readonly role: Role;
-  readonly machine: Machine;
-  readonly disk: FullDisk;
+  readonly disk = FullDisk.makeFreezable(diskMegabytes);
+  /** Another one can be assigned while the power is off. */
+  machine: Machine;
   readonly #options: NodeOptions;
   /** Every process that has run here. */
   readonly #agents: RunningAgent[] = [];
+  readonly #bootIdFile = join(temporaryFolder(), "boot_id");
+  #power = this.#boot();
   #isRunning = false;
   #path: string;
 
@@ -74,13 +89,21 @@ export class Node {
     this.name = options.member.name;
     this.role = options.member.role;
     this.machine = options.machine;
-    this.disk = options.disk;
     this.#options = options;
     this.#path = options.program.oldPath ?? options.program.path;
   }
 
   get agent(): RunningAgent {
     return this.#agents.at(-1) as RunningAgent;
+  }
+
+  get isRunning(): boolean {
+    return this.#isRunning;
+  }
+
+  /** Aborts when the machine loses power. Each boot has a new signal. */
+  get power(): AbortSignal {
+    return this.#power.signal;
   }
 
   get log(): string {
@@ -92,15 +115,17 @@ export class Node {
     return this.#agents.filter(({ output }) => output.includes(text)).map(releaseOf);
   }
 
-  /** Does nothing if the agent runs. */
+  /** Boots the machine if it is off. Does nothing if the agent runs. */
   async start(): Promise<void> {
     if (this.#isRunning) return;
-    const { member, args, recorder } = this.#options;
+    const { member, network, args, recorder } = this.#options;
+    network.powerOn(this.machine);
+    if (this.power.aborted) this.#power = this.#boot();
     const agent = await RunningAgent.start({
       address: this.machine.address,
       command: this.machine.command,
-      args: [`-node=${this.name}`, `-data-dir=${this.disk.folder}/data`, ...args],
-      env: { CONSUL_RUNTIME: member.runtime, HISTORY_PROGRAM: this.#path },
+      args: [`-node=${this.name}`, `-data-dir=${this.disk.folder}/data`, ...args()],
+      env: { CONSUL_RUNTIME: member.runtime, HISTORY_PROGRAM: this.#path, HISTORY_BOOT_ID: this.#bootIdFile },
       ready: /agent running/,
     });
     this.#agents.push(agent);
@@ -118,12 +143,26 @@ export class Node {
     await this.agent.stop();
   }
 
+  /** No peer gets a sign of it. Unlike a real loss of power, this keeps unsynced writes. */
+  async powerOff(): Promise<void> {
+    this.#options.network.powerOff(this.machine);
+    this.#power.abort();
+    await this.kill();
+  }
+
   /** Stops the agent as a service manager does. Its next start uses the new release. */
   async stopForUpgrade(): Promise<void> {
     this.#isRunning = false;
     this.#path = this.#options.program.path;
     this.agent.signal("SIGTERM");
     await this.agent.ended();
+  }
+
+  #boot(): AbortController {
+    writeFileSync(this.#bootIdFile, `${randomUUID()}\n`);
+    const power = new AbortController();
+    setMaxListeners(0, power.signal);
+    return power;
   }
 }
 
@@ -138,23 +177,26 @@ export class Cluster {
   readonly network: Network;
   readonly nodes: readonly Node[];
   readonly voters: readonly Node[];
+  /** The one that has been unused for longest comes first. */
+  readonly #spares: Machine[];
 
   private constructor(network: Network, nodes: readonly Node[]) {
     this.network = network;
     this.nodes = nodes;
     this.voters = nodes.filter(({ role }) => role === "voter");
+    this.#spares = network.machines.slice(nodes.length);
   }
 
   static async create(program: Program, recorder: Recorder): Promise<Cluster> {
-    // Each machine's shell expands the variable, so that a node can change its program.
-    const network = await Network.create(members.length, '"$HISTORY_PROGRAM"');
-    const joins = network.machines.slice(0, 3).map(({ address }) => `-retry-join=${address}`);
-    const nodes = members.map(async (member, at) => {
-      const args = [...commonArgs, ...joins, ...roleArgs[member.role], ...program.args[member.role]];
-      const disk = await FullDisk.make(diskMegabytes);
-      return new Node({ program, member, machine: network.machines[at] as Machine, disk, args, recorder });
+    const network = await Network.create(members.length + spareMachines, launcher);
+    // Like a name in DNS, these give the current addresses of the voters.
+    const joins = () => cluster.voters.map(({ machine }) => `-retry-join=${machine.address}`);
+    const nodes = members.map((member, at) => {
+      const args = () => [...commonArgs, ...joins(), ...roleArgs[member.role], ...program.args[member.role]];
+      return new Node({ program, member, network, machine: network.machines[at] as Machine, args, recorder });
     });
-    return new Cluster(network, await Promise.all(nodes));
+    const cluster: Cluster = new Cluster(network, nodes);
+    return cluster;
   }
 
   /** The voters start first, so that the replica has no part in the bootstrap. */
@@ -168,6 +210,12 @@ export class Cluster {
   async tearDown(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.kill()));
     this.network.remove();
+  }
+
+  /** Gives a node that is off a new address. */
+  move(node: Node): void {
+    this.#spares.push(node.machine);
+    node.machine = this.#spares.shift() as Machine;
   }
 
   async leader(): Promise<Node> {

@@ -17,7 +17,13 @@ const neverPromote = '-hcl=autopilot { server_stabilization_time = "24h" }';
 if ("missing" in consul) it("Consul 1.8.7 under faults", { skip: consul.missing }, () => {});
 else
   describeHistory(
-    { name: "Consul 1.8.7", path: consul.path, args: { voter: [neverPromote], replica: [neverPromote], client: [] } },
+    {
+      name: "Consul 1.8.7",
+      path: consul.path,
+      args: { voter: [neverPromote], replica: [neverPromote], client: [] },
+      // Consul has no stream of changes.
+      watchKinds: ["default", "consistent", "health"],
+    },
     {
       "keys are linearizable with default reads, too":
         "A leader answers default reads before it has applied its log, and until it notices that it is deposed.",

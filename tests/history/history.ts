@@ -35,9 +35,18 @@ interface Functions {
   resolve: [null, boolean];
   "read-stale": [null, boolean];
 
+  // Watches of one key and one service. Each change gives both a version that no earlier one had.
+  change: [{ readonly version: number }, null];
+  /** Waits for the next answer of a blocking query, or event of a stream. Has its version. */
+  watch: [{ readonly kind: WatchKind }, number];
+
   // The nemesis.
   /** Lasts from the moment at which the fault is in effect until the nemesis begins to end it. */
   fault: [{ readonly kind: FaultKind; readonly nodes: readonly string[] }, null];
+  /** Lasts from before a fault hits this agent until the agent runs without it again. */
+  impair: [{ readonly impairment: Impairment; readonly role: Role }, null];
+  /** Begins when the machine of this agent loses power, and reads until its lock is free. */
+  "await-lock": [{ readonly key: string }, null];
   /** A write that is larger than the space that a full disk may have set aside. */
   "write-large": [null, boolean];
   /** The input names the snapshot. */
@@ -53,6 +62,15 @@ interface Functions {
   exit: [{ readonly code: number | null; readonly signal: string | null }, null];
 }
 
+export type Role = "voter" | "replica" | "client";
+
+/** The first two are blocking queries of a key. */
+export const watchKinds = ["default", "consistent", "health", "changes"] as const;
+export type WatchKind = (typeof watchKinds)[number];
+
+/** An agent that is "cut-off" reaches no majority. One that is "moved" has also lost power. */
+export type Impairment = "killed" | "paused" | "cut-off" | "slow-link" | "disk" | "powered-off" | "moved";
+
 export interface Lock {
   readonly holder: string | null;
   readonly lockIndex: number;
@@ -61,7 +79,8 @@ export interface Lock {
 /** The lock-delay of every session. */
 export const lockDelay: Millis = 1000;
 
-export const faultKinds = [
+/** These last a few seconds, and the cluster recovers as quickly. */
+export const shortFaults = [
   "kill-leader",
   "kill-some",
   "kill-all",
@@ -76,8 +95,27 @@ export const faultKinds = [
   "fill-all-disks",
   "restore",
 ] as const;
+
+/** These outlast a bound of liveness.ts, or the cluster can need a minute to recover from them. */
+export const longFaults = [
+  "hang-follower-disks",
+  "slow-follower-disks",
+  "slow-follower-links",
+  "isolate-zone",
+  "reboot-client",
+  "reboot-all",
+  "lose-client",
+  "move-two-voters",
+  "move-all-voters",
+  "swap-two-voters",
+  "lose-follower+move-leader",
+  "hang-follower-disks+kill-leader",
+  "slow-follower-links+pause-leader",
+  "slow-follower-disks+reboot-client",
+] as const;
+
 /** "upgrade" stops the next agent of the old release in an orderly way, and starts the new one. */
-export type FaultKind = (typeof faultKinds)[number] | "upgrade";
+export type FaultKind = (typeof shortFaults | typeof longFaults)[number] | "upgrade";
 
 export type F = keyof Functions;
 export type Input<Name extends F> = Functions[Name][0];
@@ -127,4 +165,27 @@ export class Recorder {
     if (completion.type === "ok" && invocation.process !== "nemesis") this.okCount++;
     return completion;
   }
+}
+
+/** The verdict of a checker. */
+export interface Result {
+  /** How many cases the checker has judged. A run with too few of them proves nothing. */
+  readonly checked: number;
+  readonly anomalies: readonly string[];
+  /** Of a check of liveness: the longest time that has counted towards a bound. */
+  readonly longestWait?: Millis;
+}
+
+export function show(op: Op): string {
+  return JSON.stringify(op);
+}
+
+export function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => string): Map<string, Item[]> {
+  const groups = new Map<string, Item[]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item)) ?? [];
+    group.push(item);
+    groups.set(keyOf(item), group);
+  }
+  return groups;
 }

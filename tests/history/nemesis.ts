@@ -1,6 +1,6 @@
 /**
- * The nemesis causes one fault at a time. After each it waits for the cluster to recover, and then
- * leaves it alone for a while:
+ * The nemesis causes one fault at a time, or two that are joined by "+". It then waits for the
+ * cluster to recover, and leaves it alone for a while:
  *
  *   start ──► fault ──► stop ──► recover ──► converge ──► quiet ──► start ──► …
  *
@@ -14,14 +14,21 @@ import type { Millis } from "../../core/types/ids.ts";
 import { Client, nothing, send } from "./client.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { type Completion, type F, type FaultKind, type Input, ok, type Recorder, type Value } from "./history.ts";
+import { type Fault, Impairments } from "./impairments.ts";
+import { bounds } from "./liveness.ts";
 import { upgradeOrder } from "./schedule.ts";
-import { pick, put, type Registrations, untilOk } from "./workloads.ts";
+import { pick, put, type Registrations, untilOk, untilOkOr } from "./workloads.ts";
 
 /** Longer than an election, which takes two to four seconds. */
 const faultLength = { min: 5000, max: 8000 };
+/** Long enough that a watcher misses its bound if it sleeps until the fault ends. */
+const lastingFaultLength = { min: bounds.watch + 5000, max: bounds.watch + 10_000 };
+/** A client agent boots this long after the servers have elected a leader. */
+const lateBoot: Millis = 5000;
 const quietLength: Millis = 2500;
 const quietPeriodsMax = 40;
-const recoveryMax: Millis = 90_000;
+/** After a move, the servers may need that long, and the other agents must then find them. */
+const recoveryMax: Millis = bounds.writeAfterMove + 30_000;
 /** An agent that has started without a leader repeats its first sync after 15 to 30 seconds. */
 const convergenceMax: Millis = 90_000;
 /** Allows for one failed sync, but is less than the minute between periodic syncs. */
@@ -30,10 +37,17 @@ const snapshotTimeout: Millis = 30_000;
 const largeValue = "x".repeat(500_000);
 const largeWritesMax = 40;
 
-/** A fault that is in effect. */
-interface Fault {
-  readonly nodes: readonly Node[];
-  readonly stop: () => unknown;
+type PartsOf<Kind> = Kind extends `${infer First}+${infer Second}` ? First | Second : Kind;
+type Part = PartsOf<FaultKind>;
+
+/** Both parts of a fault have the same ones. */
+interface Victims {
+  readonly leader: Node;
+  /** A voter that does not lead. */
+  readonly follower: Node;
+  readonly client: Node;
+  /** All agents. */
+  readonly shuffled: readonly Node[];
 }
 
 export interface NemesisOptions {
@@ -45,26 +59,35 @@ export interface NemesisOptions {
 
 export class Nemesis {
   readonly #options: NemesisOptions;
+  readonly #impairments: Impairments;
   #snapshots = 0;
   #upgrades = 0;
 
   constructor(options: NemesisOptions) {
     this.#options = options;
+    this.#impairments = new Impairments(options);
   }
 
   /** Takes the cluster through one fault. Resolves with false if it has not recovered. */
   async cause(kind: FaultKind): Promise<boolean> {
     const { cluster, registrations, random } = this.#options;
-    const { nodes, stop } = await this.#start(kind);
-    const length = randomBetween(random, faultLength.min, faultLength.max);
-    await this.#record("fault", { kind, nodes: nodes.map(({ name }) => name) }, () => sleep(length, ok(null)));
+    const victims = await this.#chooseVictims();
+    const faults: Fault[] = [];
+    for (const part of kind.split("+")) faults.push(await this.#start(part as Part, victims));
+    const { min, max } = faults.some(({ isLasting }) => isLasting) ? lastingFaultLength : faultLength;
+    const nodes = faults.flatMap((fault) => fault.nodes.map(({ name }) => name));
+    await this.#record("fault", { kind, nodes }, async () => {
+      await Promise.all([sleep(randomBetween(random, min, max)), ...faults.map(({ until }) => until?.())]);
+      return ok(null);
+    });
     registrations.isSuspended = true;
-    await stop();
+    for (const { stop } of faults.reverse()) await stop();
     // This also restarts processes that have ended by themselves.
     await Promise.all(cluster.nodes.map((node) => node.start()));
     const recovery = await this.#record("recover", { after: kind }, () => this.#recover());
     if (recovery.type === "ok") await this.#record("converge", { after: kind }, () => this.#converge(kind));
     registrations.isSuspended = false;
+    await this.#impairments.settleLocks();
     return recovery.type === "ok";
   }
 
@@ -76,34 +99,73 @@ export class Nemesis {
     }
   }
 
-  async #start(kind: FaultKind): Promise<Fault> {
+  async #chooseVictims(): Promise<Victims> {
     const { cluster, random } = this.#options;
-    const { nodes } = cluster;
     const leader = await cluster.leader();
-    const others = nodes.filter((node) => node !== leader);
-    const shuffled = shuffle(random, [...nodes]);
-    const [half, otherHalf] = [shuffled.slice(0, 3), shuffled.slice(3)];
-    switch (kind) {
+    const shuffled = shuffle(random, [...cluster.nodes]);
+    const follower = shuffled.find((node) => node.role === "voter" && node !== leader) as Node;
+    return { leader, follower, client: shuffled.find(({ role }) => role === "client") as Node, shuffled };
+  }
+
+  async #start(part: Part, { leader, follower, client, shuffled }: Victims): Promise<Fault> {
+    const { cluster, random } = this.#options;
+    const impairments = this.#impairments;
+    const { nodes, voters } = cluster;
+    const half = shuffled.slice(0, 3);
+    const minority = half.filter(({ role }) => role === "voter").length < 2 ? half : shuffled.slice(3);
+    // With the replica, a client agent is twice as likely to use one of them.
+    const followers = [follower, ...nodes.filter(({ role }) => role === "replica")];
+    switch (part) {
       case "kill-leader":
-        return kill([leader]);
+        return impairments.kill([leader]);
       case "kill-some":
-        return kill(half);
+        return impairments.kill(half);
       case "kill-all":
-        return kill(nodes);
+        return impairments.kill(nodes);
       case "pause-leader":
-        return pause([leader]);
+        return impairments.pause([leader]);
       case "pause-some":
-        return pause(half);
+        return impairments.pause(half);
       case "pause-repeatedly":
-        return pauseRepeatedly([...new Set([leader, ...half])], random.fork("pauses"));
+        return impairments.pauseRepeatedly([...new Set([leader, ...half])]);
       case "isolate-leader":
-        return this.#block([leader], [...links([leader], others), ...links(others, [leader])]);
+        return impairments.cutOff([leader], ["in", "out"]);
       case "partition-halves":
-        return this.#block(half, [...links(half, otherHalf), ...links(otherHalf, half)]);
+        return impairments.cutOff(minority, ["in", "out"]);
       case "block-to-leader":
-        return this.#block([leader], links(others, [leader]));
+        return impairments.cutOff([leader], ["in"]);
       case "block-from-leader":
-        return this.#block([leader], links([leader], others));
+        return impairments.cutOff([leader], ["out"]);
+      case "isolate-zone":
+        return { ...(await impairments.cutOff([...followers, client], ["in", "out"])), isLasting: true };
+      case "slow-follower-links":
+        return { ...(await impairments.slowLinks(followers)), isLasting: true };
+      case "hang-follower-disks":
+        return { ...(await impairments.hangDisks(followers)), isLasting: true };
+      case "slow-follower-disks":
+        return { ...(await impairments.slowDisks(followers)), isLasting: true };
+      case "reboot-client":
+        return restartAtOnce(await impairments.powerOff([client], "same"));
+      case "reboot-all":
+        return this.#rebootAll();
+      case "lose-client":
+        return impairments.lose(client);
+      case "lose-follower":
+        return impairments.lose(follower);
+      case "move-leader":
+        return restartAtOnce(await impairments.powerOff([leader], "new"));
+      case "move-two-voters":
+        return {
+          ...(await impairments.powerOff(
+            voters.filter((node) => node !== follower),
+            "new",
+          )),
+          isLasting: true,
+        };
+      case "move-all-voters":
+        return impairments.powerOff(voters, "new");
+      case "swap-two-voters":
+        return impairments.powerOff([leader, follower], "swapped");
       case "fill-leader-disk":
         return this.#fillDisks([leader], leader);
       case "fill-all-disks":
@@ -113,25 +175,32 @@ export class Nemesis {
       case "upgrade":
         return this.#upgradeNext();
       default:
-        return unreachable(kind);
+        return unreachable(part);
     }
   }
 
   async #upgradeNext(): Promise<Fault> {
     const next = upgradeOrder[this.#upgrades++];
     const node = this.#options.cluster.nodes.find(({ name }) => name === next) as Node;
-    await node.stopForUpgrade();
-    return { nodes: [node], stop: () => node.start() };
+    return this.#impairments.upgrade(node);
   }
 
-  #block(nodes: readonly Node[], blocked: readonly Link[]): Fault {
-    const { network } = this.#options.cluster;
-    for (const { from, to } of blocked) network.block({ from: from.machine, to: to.machine });
-    return { nodes, stop: () => network.heal() };
+  /** The new leader hears of the client agents only after its election. */
+  async #rebootAll(): Promise<Fault> {
+    const { cluster } = this.#options;
+    const fault = await this.#impairments.powerOff(cluster.nodes, "same");
+    const stop = async () => {
+      await this.#impairments.boot(cluster.nodes.filter(({ role }) => role !== "client"));
+      await cluster.leader();
+      await sleep(lateBoot);
+      await fault.stop();
+    };
+    return { ...fault, stop };
   }
 
   /** A log has some space set aside, so large writes follow until one of them is refused. */
   async #fillDisks(nodes: readonly Node[], leader: Node): Promise<Fault> {
+    const fault = await this.#impairments.fillDisks(nodes);
     const client = new Client(this.#options.recorder, "nemesis", leader);
     for (let count = 0; count < largeWritesMax; count++) {
       // A server with little space frees some of its own.
@@ -139,7 +208,7 @@ export class Nemesis {
       const { type } = await client.invoke("write-large", null, put("kv/large", largeValue));
       if (type !== "ok") break;
     }
-    return { nodes, stop: () => Promise.all(nodes.map(({ disk, agent }) => disk.clear(agent.pid))) };
+    return fault;
   }
 
   /** Saves a snapshot now, and restores it at the end of the fault. */
@@ -196,53 +265,14 @@ export class Nemesis {
   }
 }
 
-async function kill(nodes: readonly Node[]): Promise<Fault> {
-  await Promise.all(nodes.map((node) => node.kill()));
-  return { nodes, stop: () => Promise.all(nodes.map((node) => node.start())) };
-}
-
-function pause(nodes: readonly Node[]): Fault {
-  const signal = (name: NodeJS.Signals) => {
-    for (const { agent } of nodes) agent.signal(name);
-  };
-  signal("SIGSTOP");
-  return { nodes, stop: () => signal("SIGCONT") };
-}
-
-/** As on an overloaded machine, the processes run for less than half of the time. */
-function pauseRepeatedly(nodes: readonly Node[], random: Random): Fault {
-  let isOver = false;
-  const repeat = async () => {
-    while (!isOver) {
-      const { stop } = pause(nodes);
-      await sleep(randomBetween(random, 400, 1200));
-      stop();
-      await sleep(randomBetween(random, 100, 400));
-    }
-  };
-  const repeating = repeat();
-  const stop = () => {
-    isOver = true;
-    return repeating;
-  };
-  return { nodes, stop };
-}
-
-interface Link {
-  readonly from: Node;
-  readonly to: Node;
-}
-
-function links(senders: readonly Node[], receivers: readonly Node[]): Link[] {
-  return senders.flatMap((from) => receivers.map((to) => ({ from, to })));
+/** Starts the agents again before gossip notices that they were gone. */
+async function restartAtOnce({ nodes, stop }: Fault): Promise<Fault> {
+  await stop();
+  return { nodes, stop: () => {} };
 }
 
 /** Repeats `attempt` until it is ok, or until `limit` has passed. */
-async function within<Result>(limit: Millis, attempt: () => Promise<Completion<Result>>): Promise<Completion<Result>> {
+function within<Result>(limit: Millis, attempt: () => Promise<Completion<Result>>): Promise<Completion<Result>> {
   const deadline = performance.now() + limit;
-  for (;;) {
-    const completion = await attempt();
-    if (completion.type === "ok" || performance.now() > deadline) return completion;
-    await sleep(250);
-  }
+  return untilOkOr(() => performance.now() > deadline, attempt);
 }

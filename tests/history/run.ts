@@ -10,6 +10,7 @@ import { Cluster, type Node, type Program } from "./cluster.ts";
 import { type History, Recorder } from "./history.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { Step } from "./schedule.ts";
+import { Watches } from "./watches.ts";
 import { type Generator, Locks, lookups, Registers, Registrations } from "./workloads.ts";
 
 const backOff: Millis = 250;
@@ -27,7 +28,7 @@ export interface RunOptions {
 export interface Run {
   readonly history: History;
   readonly elections: number;
-  /** The servers that have no vote at the end. */
+  /** The servers that have no vote at the end. Empty if the cluster has not recovered. */
   readonly nonVoters: readonly string[];
   /** For each agent, the release of each of its processes. */
   readonly releases: readonly (readonly Release[])[];
@@ -47,11 +48,11 @@ export async function runTest(options: RunOptions): Promise<Run> {
   process.once("exit", store);
   try {
     await cluster.setUp();
-    await generate(cluster, recorder, options);
+    const hasRecovered = await generate(cluster, recorder, options);
     return {
       history: recorder.history,
       elections: cluster.leadership("acquired"),
-      nonVoters: await cluster.nonVoters(),
+      nonVoters: hasRecovered ? await cluster.nonVoters() : [],
       releases: cluster.nodes.map((node) => node.releases()),
       leaderReleases: cluster.nodes.flatMap((node) => node.releases("cluster leadership acquired")),
     };
@@ -62,7 +63,11 @@ export async function runTest(options: RunOptions): Promise<Run> {
   }
 }
 
-async function generate(cluster: Cluster, recorder: Recorder, { random, schedule, operationsMin }: RunOptions): Promise<void> {
+/** Resolves with false at the first fault from which the cluster has not recovered. */
+async function generate(cluster: Cluster, recorder: Recorder, options: RunOptions): Promise<boolean> {
+  const { program, random, schedule, operationsMin } = options;
+  const over = new AbortController();
+  const watches = new Watches(over.signal);
   const [registers, locks, registrations] = [new Registers(), new Locks(), new Registrations()];
   let processes = 0;
   const clientAt = (node: Node) => new Client(recorder, processes++, node);
@@ -83,9 +88,10 @@ async function generate(cluster: Cluster, recorder: Recorder, { random, schedule
       locks.contender(clientAt(node), fork()),
       lookups.resolver(clientAt(node)),
       lookups.staleReader(clientAt(node)),
+      watches.changer(clientAt(node)),
+      ...program.watchKinds.map((kind) => watches.watcher(clientAt(node), kind)),
     ];
   });
-  const over = new AbortController();
   const running = Promise.all(generators.map((generator) => repeat(generator, over.signal)));
   try {
     const nemesis = new Nemesis({ cluster, recorder, registrations, random: random.fork("nemesis") });
@@ -95,7 +101,7 @@ async function generate(cluster: Cluster, recorder: Recorder, { random, schedule
       await lookups.ready(cluster.nodes);
       if (leader !== undefined) await cluster.electLeaderOf(leader);
       console.log(`${kind} after ${recorder.okCount} operations${leader ? `, with a leader of the ${leader} release` : ""}`);
-      if (!(await nemesis.cause(kind))) return;
+      if (!(await nemesis.cause(kind))) return false;
       // A slow machine gets more time between the faults, and the same schedule.
       await nemesis.keepQuiet(() => recorder.okCount >= (operationsMin * (at + 1)) / schedule.length);
     }
@@ -107,6 +113,7 @@ async function generate(cluster: Cluster, recorder: Recorder, { random, schedule
   const client = clientAt(await cluster.leader());
   await registers.finalReads(client);
   await locks.finalReads(client);
+  return true;
 }
 
 async function repeat({ interval, step }: Generator, over: AbortSignal): Promise<void> {

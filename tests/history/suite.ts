@@ -2,9 +2,9 @@
  * The history test: real processes under faults, in the manner of Jepsen. docs/internals/testing.md
  * says what it proves, and how to read a failure.
  *
- *   workloads.ts ─► client.ts ─► cluster.ts ◄─ nemesis.ts
- *                       └──────► history.ts ◄──────┘
- *                                    └─► checkers.ts
+ *   workloads.ts ─► client.ts ─► cluster.ts ◄─ impairments.ts ◄─ nemesis.ts
+ *   watches.ts          └──────► history.ts ◄──────────┴─────────────┘
+ *                                    └─► checkers.ts, liveness.ts
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -14,12 +14,14 @@ import { assert, describe, it } from "../support/harness.ts";
 import { seededRandom } from "../support/load.ts";
 import { Network } from "../support/network.ts";
 import { missingProgram, root } from "../support/program.ts";
-import { type Check, checkers, groupBy } from "./checkers.ts";
+import { type Check, checkers } from "./checkers.ts";
 import { nodeNames, type Program } from "./cluster.ts";
-import { type F, type FaultKind, faultKinds, type History, select } from "./history.ts";
+import { type F, type FaultKind, groupBy, type History, longFaults, type Result, select, shortFaults } from "./history.ts";
+import { lockLiveness } from "./liveness.ts";
 import { type Run, runTest } from "./run.ts";
 import { upgradeSchedule } from "./schedule.ts";
 
+const faultKinds = [...shortFaults, ...longFaults];
 const operationsMin = Number(process.env["HISTORY_OPERATIONS"] ?? 100_000);
 const chosenFaults = process.env["HISTORY_FAULTS"]?.split(",").map(faultKind);
 const anomaliesShownMax = 3;
@@ -38,13 +40,18 @@ const clientFunctions: readonly F[] = [
   "discover",
   "resolve",
   "read-stale",
+  "change",
 ];
 const successesMin = Math.ceil(operationsMin / 10_000);
 
 /** `knownFailures` has the checks that the program may fail, each with the reason. */
 export function describeHistory(program: Program, knownFailures: Partial<Record<Check, string>> = {}): void {
   const skip = Network.missing() ?? missingProgram("nft", "nftables");
-  describe(`${program.name} under kills, pauses, partitions, full disks and restores`, { skip }, () => {
+  // The old release of an upgrade does not recover from all long faults, or not in time.
+  const isUpgrade = program.oldPath !== undefined;
+  const planned = chosenFaults ?? [...shortFaults, ...shortFaults, ...(isUpgrade ? [] : longFaults)];
+  const checks = (Object.keys(checkers) as Check[]).filter((name) => !isUpgrade || checkers[name] !== lockLiveness);
+  describe(`${program.name} under faults`, { skip }, () => {
     let run: Run;
     let folder: string;
     /** The folder is kept unless every test has come to its end without an anomaly. */
@@ -61,8 +68,8 @@ export function describeHistory(program: Program, knownFailures: Partial<Record<
       folder = mkdtempSync(join(root, ".build/history/run-"));
       console.log(`If this run has an anomaly, its history and logs stay in ${folder}`);
       const random = seededRandom("history");
-      const faults = chosenFaults ?? shuffle(random.fork("schedule"), [...faultKinds, ...faultKinds]);
-      const schedule = program.oldPath === undefined ? faults.map((kind) => ({ kind })) : upgradeSchedule(faults);
+      const faults = chosenFaults ?? shuffle(random.fork("schedule"), [...planned]);
+      const schedule = isUpgrade ? upgradeSchedule(faults) : faults.map((kind) => ({ kind }));
       run = await runTest({ program, random, schedule, operationsMin, folder });
       console.log(summary(run));
     });
@@ -71,22 +78,22 @@ export function describeHistory(program: Program, knownFailures: Partial<Record<
     });
 
     check("the history test run has enough faults, elections and successful operations to be meaningful", () => {
-      assertNotVacuous(run);
+      assertNotVacuous(run, planned, program);
       return true;
     });
 
-    if (program.oldPath !== undefined)
+    if (isUpgrade)
       check("in a rolling upgrade each agent runs the old release and then the new one, and both releases lead", () => {
         for (const releases of run.releases) assert.match(releases.join(" "), /^old( old)*( new)+$/);
         assert.deepEqual(new Set(run.leaderReleases), new Set(["old", "new"]));
         return true;
       });
 
-    for (const name of Object.keys(checkers) as Check[]) {
+    for (const name of checks) {
       check(name, () => {
-        const { checked, anomalies } = checkers[name](run.history);
+        const { checked, anomalies, longestWait }: Result = checkers[name](run.history);
         const report = [
-          `${name}: ${anomalies.length} anomalies in ${checked} cases`,
+          `${name}: ${anomalies.length} anomalies in ${checked} cases${longestWait === undefined ? "" : `; the longest wait was ${seconds(longestWait)}`}`,
           ...anomalies.slice(0, anomaliesShownMax),
         ].join("\n  ");
         const reason = anomalies.length > 0 ? knownFailures[name] : undefined;
@@ -105,9 +112,9 @@ function faultKind(name: string): FaultKind {
   return kind ?? assert.fail(`HISTORY_FAULTS names "${name}", which is none of ${faultKinds.join(", ")}`);
 }
 
-function assertNotVacuous({ history, elections, nonVoters }: Run): void {
+function assertNotVacuous({ history, elections, nonVoters }: Run, planned: readonly FaultKind[], program: Program): void {
   const happened = select(history, "fault").map(({ input }) => input.kind);
-  assert.deepEqual(new Set(happened.filter((kind) => kind !== "upgrade")), new Set(chosenFaults ?? faultKinds));
+  assert.deepEqual(new Set(happened.filter((kind) => kind !== "upgrade")), new Set(planned));
   assert.deepEqual(nonVoters, ["replica"]);
   const count = (...kinds: readonly FaultKind[]) => happened.filter((kind) => kinds.includes(kind)).length;
   assert.ok(
@@ -121,9 +128,10 @@ function assertNotVacuous({ history, elections, nonVoters }: Run): void {
   assert.ok(completed.length >= operationsMin, `only ${completed.length} operations were ok`);
   const successes = groupBy(
     completed.filter((op) => op.type === "ok" && op.value !== false),
-    ({ f, node }) => `${f} at ${node}`,
+    (op) => `${op.f === "watch" ? `watch ${op.input.kind}` : op.f} at ${op.node}`,
   );
-  for (const name of clientFunctions.flatMap((f) => nodeNames.map((node) => `${f} at ${node}`)))
+  const functions = [...clientFunctions, ...program.watchKinds.map((kind) => `watch ${kind}`)];
+  for (const name of functions.flatMap((f) => nodeNames.map((node) => `${f} at ${node}`)))
     assert.ok((successes.get(name)?.length ?? 0) >= successesMin, `${name} has succeeded fewer than ${successesMin} times`);
 }
 
@@ -131,8 +139,11 @@ function ofClients(history: History): History {
   return history.filter(({ process }) => process !== "nemesis");
 }
 
+function seconds(millis: number): string {
+  return `${(millis / 1000).toFixed(1)} s`;
+}
+
 function summary({ history, elections }: Run): string {
-  const seconds = (millis: number) => `${(millis / 1000).toFixed(1)} s`;
   const counts = (ops: History) =>
     ["ok", "fail", "info"].map((type) => `${ops.filter((op) => op.type === type).length} ${type}`).join(", ");
   const byFunction = [...groupBy(ofClients(history), ({ f }) => f)].map(([f, ops]) => `  ${f}: ${counts(ops)}`);

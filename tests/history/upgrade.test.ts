@@ -1,6 +1,7 @@
 /** The history test during a rolling upgrade from the old release. Every check must pass. */
 import { buildOldRelease, missingOldRelease } from "../support/old-release.ts";
 import { consulPath } from "../support/program.ts";
+import { watchKinds } from "./history.ts";
 import { describeHistory } from "./suite.ts";
 
 if (!missingOldRelease())
@@ -9,4 +10,5 @@ if (!missingOldRelease())
     path: consulPath,
     oldPath: buildOldRelease(),
     args: { voter: [], replica: ["-read-replica"], client: [] },
+    watchKinds,
   });

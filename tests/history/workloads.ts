@@ -20,12 +20,13 @@ export function pick<Item>(random: Random, items: readonly Item[]): Item {
 
 interface Entry {
   readonly Value: string | null;
+  readonly Flags: number;
   readonly ModifyIndex: number;
   readonly LockIndex: number;
   readonly Session?: string;
 }
 
-function entryOf(body: Buffer): Entry | undefined {
+export function entryOf(body: Buffer): Entry | undefined {
   return body.length === 0 ? undefined : json<Entry[]>(body)[0];
 }
 
@@ -167,8 +168,9 @@ export class Locks {
     return acquired.value ? change("release") : lock;
   }
 
+  /** Its node has no agent, so no fault removes that node and the session with it. */
   #createSession(client: Client): Promise<Completion<string>> {
-    const body = JSON.stringify({ LockDelay: `${lockDelay}ms`, Checks: [], NodeChecks: [] });
+    const body = JSON.stringify({ Node: database.Node, LockDelay: `${lockDelay}ms`, Checks: [], NodeChecks: [] });
     const parse = (response: Buffer) => json<{ ID: string }>(response).ID;
     return client.invoke("create-session", null, { method: "PUT", path: "session/create", body, parse });
   }
@@ -252,7 +254,7 @@ function portsOf(services: readonly Service[]): Record<string, number> {
   return Object.fromEntries(services.filter(({ Service }) => Service === "web").map(({ ID, Port }) => [ID, Port]));
 }
 
-const database = { Node: "db", Address: "192.0.2.1", Service: { Service: "db" } };
+export const database = { Node: "db", Address: "192.0.2.1", Service: { Service: "db" } };
 /** Long, because these reads are judged by whether they are answered, and not by how fast. */
 const lookupTimeout: Millis = 20_000;
 
@@ -287,6 +289,18 @@ export const lookups = {
 
 export function put(path: string, body: string): Request<boolean> {
   return { method: "PUT", path, body, parse: json<boolean> };
+}
+
+/** Repeats `attempt` until it is ok, or until an attempt ends after `isOver` has become true. */
+export async function untilOkOr<Result>(
+  isOver: () => boolean,
+  attempt: () => Promise<Completion<Result>>,
+): Promise<Completion<Result>> {
+  for (;;) {
+    const completion = await attempt();
+    if (completion.type === "ok" || isOver()) return completion;
+    await sleep(250);
+  }
 }
 
 export async function untilOk<Result>(attempt: () => Promise<Completion<Result>>): Promise<Result> {

@@ -6,7 +6,7 @@
  * and the test's output says so. The signal that comes with the limit must be ignored from the
  * start, which not every runtime does by itself.
  */
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { closeSync, mkdirSync, openSync, rmSync, statfsSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { consulPath, run, temporaryFolder } from "./program.ts";
@@ -51,6 +51,22 @@ export class FullDisk {
     return disk;
   }
 
+  /** A disk that can also hang: ext4 on a loop device, which is backed by memory. It needs root. */
+  static makeFreezable(megabytes: number): FullDisk {
+    let disk: FullDisk | undefined;
+    // A process that waits for a frozen disk cannot be killed.
+    process.once("exit", () => {
+      if (disk !== undefined) spawnSync("fsfreeze", ["--unfreeze", disk.folder]);
+      disk?.remove();
+    });
+    const folder = temporaryFolder();
+    const script = `image=$(mktemp -p /dev/shm); trap 'rm "$image"' EXIT
+      mkfs.ext4 -q -b 4096 -m 0 -O ^has_journal "$image" ${megabytes}M; mount -o loop "$image" "$0"`;
+    execFileSync("sh", ["-ec", script, folder]);
+    disk = new FullDisk(folder, true);
+    return disk;
+  }
+
   get isMounted(): boolean {
     return this.#mounted;
   }
@@ -90,6 +106,12 @@ export class FullDisk {
     if (this.#mounted) await this.#remount("rw");
     else await run("prlimit", [`--pid=${pid}`, "--fsize=unlimited:"]);
     rmSync(join(this.folder, ballast), { force: true, recursive: true });
+  }
+
+  /** While a disk of {@link makeFreezable} is frozen, every write to it waits. */
+  async setFrozen(isFrozen: boolean): Promise<void> {
+    const { code, stderr } = await run("fsfreeze", [isFrozen ? "--freeze" : "--unfreeze", this.folder]);
+    if (code !== 0) throw new Error(stderr);
   }
 
   async #remount(mode: "ro" | "rw"): Promise<void> {

@@ -30,6 +30,10 @@ export class Network {
   readonly #program: string;
   /** The namespaces that have rules of {@link block}. */
   readonly #filtered = new Set<string>();
+  /** The numbers of the machines that have a namespace and a link. */
+  readonly #powered = new Set<number>();
+  /** The numbers of the machines that {@link throttle} has slowed down. */
+  readonly #throttled = new Set<number>();
 
   private constructor(number: number, count: number, program: string) {
     this.#program = program;
@@ -83,9 +87,41 @@ export class Network {
     this.#filtered.add(to.namespace);
   }
 
-  /** Undoes {@link cut} and {@link block}. */
+  /**
+   * Limits the rate at which a machine receives from the other machines. Packets queue for up to a
+   * second, and are dropped beyond that. Those of the tests pass at once.
+   */
+  throttle(machine: Machine, bytesPerSecond: number): void {
+    const at = this.machines.indexOf(machine);
+    for (const command of [
+      `qdisc add dev port${at} root handle 1: htb default 1`,
+      `class add dev port${at} parent 1: classid 1:1 htb rate ${bytesPerSecond}bps quantum 1500`,
+      `qdisc add dev port${at} parent 1:1 bfifo limit ${bytesPerSecond}`,
+      `filter add dev port${at} parent 1: protocol ip u32 match ip src ${this.#subnet}.252/30 flowid 1:0`,
+    ])
+      ip("netns", "exec", this.#hub, "tc", ...command.split(" "));
+    this.#throttled.add(at);
+  }
+
+  /** Removes the machine's link, so that no peer sees the connections of its processes close. */
+  powerOff(machine: Machine): void {
+    const at = this.machines.indexOf(machine);
+    ip("-n", this.#hub, "link", "del", `port${at}`);
+    ip("netns", "del", machine.namespace);
+    this.#powered.delete(at);
+  }
+
+  /** Gives a machine that is off a new network stack, which knows none of its old connections. */
+  powerOn(machine: Machine): void {
+    const at = this.machines.indexOf(machine);
+    if (!this.#powered.has(at)) this.#connect(at);
+  }
+
+  /** Undoes {@link cut}, {@link block} and {@link throttle}. */
   heal(): void {
-    for (const at of this.machines.keys()) this.#plug(at, "left");
+    for (const at of this.#powered) this.#plug(at, "left");
+    for (const at of this.#throttled) ip("netns", "exec", this.#hub, "tc", "qdisc", "del", "dev", `port${at}`, "root");
+    this.#throttled.clear();
     for (const namespace of this.#filtered) ip("netns", "exec", namespace, "nft", "delete table ip blocked");
     this.#filtered.clear();
   }
@@ -113,20 +149,28 @@ export class Network {
       ip("link", "set", own, "up");
     }
     return Array.from({ length: count }, (_, at) => {
-      const name = `${this.#id}m${at}`;
-      const address = this.#address(at);
-      ip("netns", "add", name);
-      ip("link", "add", "eth0", "netns", name, "type", "veth", "peer", "name", `port${at}`, "netns", this.#hub);
-      ip("-n", name, "link", "set", "lo", "up");
-      ip("-n", name, "addr", "add", `${address}/24`, "dev", "eth0");
-      ip("-n", name, "link", "set", "eth0", "up");
-      ip("-n", this.#hub, "link", "set", `port${at}`, "up");
-      this.#plug(at, "left");
+      const name = this.#connect(at);
       const command = join(folder, name);
       writeFileSync(command, `#!/bin/sh\nexec ip netns exec ${name} ${this.#program} "$@"\n`);
       chmodSync(command, 0o755);
-      return { address, namespace: name, command };
+      return { address: this.#address(at), namespace: name, command };
     });
+  }
+
+  /** Returns the name of the machine's new namespace. */
+  #connect(at: number): string {
+    const name = `${this.#id}m${at}`;
+    // Peers remember the hardware address, so it must be the same after a loss of power.
+    const eth0 = ["eth0", "address", `02:00:00:00:00:${(at + 1).toString(16)}`, "netns", name];
+    ip("netns", "add", name);
+    ip("link", "add", ...eth0, "type", "veth", "peer", "name", `port${at}`, "netns", this.#hub);
+    ip("-n", name, "link", "set", "lo", "up");
+    ip("-n", name, "addr", "add", `${this.#address(at)}/24`, "dev", "eth0");
+    ip("-n", name, "link", "set", "eth0", "up");
+    ip("-n", this.#hub, "link", "set", `port${at}`, "up");
+    this.#plug(at, "left");
+    this.#powered.add(at);
+    return name;
   }
 
   #plug(at: number, side: Side): void {

@@ -11,9 +11,15 @@ export interface ChangeJson {
   readonly After: Record<string, unknown> | null;
 }
 
-/** Resolves when the stream is open. Leaving the iteration closes it. A comment is thrown. */
-export async function openChanges(url: string, headers: Record<string, string> = {}): Promise<AsyncGenerator<ChangeJson>> {
-  const closing = new AbortController();
+/**
+ * Resolves when the stream is open. Leaving the iteration closes it, and so does `closing`. A
+ * comment is thrown.
+ */
+export async function openChanges(
+  url: string,
+  headers: Record<string, string> = {},
+  closing = new AbortController(),
+): Promise<AsyncGenerator<ChangeJson>> {
   const response = await fetch(url, { headers: { Accept: "text/event-stream", ...headers }, signal: closing.signal });
   assert.equal(response.headers.get("content-type"), "text/event-stream");
   const reader = (response.body as ReadableStream).pipeThrough(new TextDecoderStream()).getReader();
