@@ -28,21 +28,11 @@ function step(name: string, voters: number, act: (events: () => readonly PodEven
 const summarize = (events: readonly PodEvent[], ...kinds: readonly string[]): string[] =>
   events.filter(({ kind }) => kinds.includes(kind)).map(({ kind, pod }) => `${kind} ${pod.at(-1)}`);
 
-/** Resolves when the successors of these servers' Pods have their addresses. */
-async function replace(numbers: readonly number[]): Promise<void> {
-  const pods = numbers.map((number) => `consul-server-${number}`);
-  const addresses = async () => pods.map((pod) => cluster.address(`consul/${pod}`));
-  const old = await addresses();
-  // kubectl may take a successor for the Pod that it has deleted, and wait for ever.
-  await release.kubectl("delete", "pod", "--wait=false", ...pods);
-  await waitFor(addresses, (current) => current.every((address) => !old.includes(address)));
-}
-
 /** The Pods lose power, and are replaced. `lostVolume` is the number of a server. */
 async function crash(numbers: readonly number[], lostVolume?: number): Promise<void> {
   await cluster.powerOff(...numbers.map((number) => `consul/consul-server-${number}`));
   if (lostVolume !== undefined) await release.kubectl("delete", "pvc", `data-consul-server-${lostVolume}`, "--wait=false");
-  await replace(numbers);
+  await release.replaceServers(numbers);
 }
 
 async function shell(script: string): Promise<string> {
@@ -99,7 +89,7 @@ describe("the Helm chart under a counter", { skip: missingForPods() }, () => {
     await assert.rejects(evict("consul-server-1"), { status: 429 });
   });
 
-  step("servers whose Pods are all deleted at once come back at new addresses", 3, () => replace([0, 1, 2]));
+  step("servers whose Pods are all deleted at once come back at new addresses", 3, () => release.replaceServers([0, 1, 2]));
 
   step("servers that all lose power come back at new addresses", 3, () => crash([0, 1, 2]));
 
@@ -139,7 +129,7 @@ describe("the Helm chart under a counter", { skip: missingForPods() }, () => {
   step("after two servers have lost power, deleting the third Pod brings the cluster back", 3, async () => {
     await crash([1, 2]);
     await waitFor(async () => cluster.logs("consul/consul-server-0").includes("refusing to vote"), Boolean);
-    await replace([0]);
+    await release.replaceServers([0]);
   });
 
   step("the guide's peers.json recovers servers that have all lost power, and one of them its volume", 3, async (events) => {

@@ -90,6 +90,16 @@ export class Release {
     return JSON.parse(body);
   }
 
+  /** Deletes the Pods of these servers. Resolves when their successors have addresses. */
+  async replaceServers(numbers: readonly number[]): Promise<void> {
+    const pods = numbers.map((number) => `consul-server-${number}`);
+    const addresses = async () => pods.map((pod) => this.#cluster.address(`${this.#namespace}/${pod}`));
+    const old = await addresses();
+    // kubectl may take a successor for the Pod that it has deleted, and wait for ever.
+    await this.kubectl("delete", "pod", "--wait=false", ...pods);
+    await waitFor(addresses, (current) => current.every((address) => !old.includes(address)));
+  }
+
   /** Resolves when the voters are the current Pods of `count` servers, and those are ready. */
   async waitForVoters(count: number): Promise<void> {
     const pods = Array.from({ length: count }, (_, at) => `${this.#namespace}/consul-server-${at}`);

@@ -26,6 +26,7 @@ export interface Pod extends ApiObject {
     containers: ContainerSpec[];
     volumes?: Volume[];
   };
+  status: { phase: string };
 }
 
 interface SecurityContext {

@@ -51,6 +51,7 @@ export class Cluster {
   readonly #admitted = new Map<string, Promise<RunningPod>>();
   /** Includes the deleted ones. */
   readonly #pods: RunningPod[] = [];
+  readonly #nodesWithoutPower = new Set<string>();
 
   private constructor(plane: ControlPlane, image: Image, network: PodNetwork) {
     this.plane = plane;
@@ -119,6 +120,30 @@ export class Cluster {
     await Promise.all(pods.map((pod) => this.#latest(pod).powerOff()));
   }
 
+  /**
+   * Cuts the power of a Node with all its Pods. They are not replaced, because no kubelet confirms
+   * their end. The Node and its Pods are unready at once, where Kubernetes needs about a minute.
+   */
+  async powerOffNode(node: string): Promise<void> {
+    this.#nodesWithoutPower.add(node);
+    const pods: Promise<RunningPod>[] = [];
+    for (const { metadata, spec } of this.#informer.list("pods")) {
+      const admitted = this.#admitted.get(metadata.uid);
+      if (spec.nodeName !== node || admitted === undefined) continue;
+      this.#admitted.delete(metadata.uid);
+      pods.push(admitted);
+    }
+    await Promise.all(pods.map(async (pod) => (await pod).powerOff()));
+    await this.#reportNode(node, "Unknown");
+  }
+
+  /** As a kubelet does after a reboot, starts the Node's Pods again, with new addresses. */
+  async powerOnNode(node: string): Promise<void> {
+    await this.#reportNode(node, "True");
+    this.#nodesWithoutPower.delete(node);
+    this.#syncPods();
+  }
+
   /** Restarts CoreDNS with further server blocks in its Corefile. Resolves when it answers. */
   async configureDns(blocks: string): Promise<void> {
     const cluster = `.:53 {\n errors\n kubernetes cluster.local in-addr.arpa {\n kubeconfig kubeconfig test\n }\n}`;
@@ -174,14 +199,20 @@ export class Cluster {
       const status = {
         capacity: { cpu: "16", memory: "64Gi", pods: "110" },
         addresses: [{ type: "InternalIP", address: nodeAddress(name) }],
-        conditions: [{ type: "Ready", status: "True" }],
       };
       await this.plane.request("POST", "/api/v1/nodes", { metadata: { name, labels }, status });
-      // The API server marks each new Node as not ready.
-      await this.plane.request("PATCH", `/api/v1/nodes/${name}`, { spec: { taints: null } });
+      await this.#reportNode(name, "True");
     }
     const metadata = { name: storageClass, annotations: { "storageclass.kubernetes.io/is-default-class": "true" } };
     await this.plane.request("POST", "/apis/storage.k8s.io/v1/storageclasses", { metadata, provisioner });
+  }
+
+  /** Also sets the taints, in place of the node lifecycle controller. A new Node has one. */
+  async #reportNode(name: string, status: "True" | "Unknown"): Promise<void> {
+    const path = `/api/v1/nodes/${name}`;
+    await this.plane.request("PATCH", `${path}/status`, { status: { conditions: [{ type: "Ready", status }] } });
+    const taints = status === "True" ? null : [{ key: "node.kubernetes.io/unreachable", effect: "NoSchedule" }];
+    await this.plane.request("PATCH", path, { spec: { taints } });
   }
 
   #watch(): void {
@@ -200,7 +231,12 @@ export class Cluster {
 
   #syncPods(): void {
     const pods = new Map(this.#informer.list("pods").map((pod) => [pod.metadata.uid, pod]));
-    for (const [uid, pod] of pods) if (pod.spec.nodeName && !this.#admitted.has(uid)) this.#admitted.set(uid, this.#admit(pod));
+    for (const [uid, pod] of pods) {
+      const { nodeName } = pod.spec;
+      if (!nodeName || this.#nodesWithoutPower.has(nodeName) || this.#admitted.has(uid)) continue;
+      // A Pod that had ended before its Node lost power does not run again.
+      if (!["Succeeded", "Failed"].includes(pod.status.phase)) this.#admitted.set(uid, this.#admit(pod));
+    }
     for (const [uid, admitted] of this.#admitted) {
       const graceSeconds = pods.has(uid) ? pods.get(uid)?.metadata.deletionGracePeriodSeconds : 0;
       // A Pod that was refused has already failed the test.
