@@ -12,7 +12,7 @@ import { type Release, releaseOf } from "../support/old-release.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { json, nothing, send } from "./client.ts";
-import { ok, type Recorder, type Role, type WatchKind } from "./history.ts";
+import { type FaultKind, ok, type Recorder, type Role, type WatchKind } from "./history.ts";
 
 /** The program under test. */
 export interface Program {
@@ -23,6 +23,8 @@ export interface Program {
   /** Further arguments of `consul agent`. */
   readonly args: Readonly<Record<Role, readonly string[]>>;
   readonly watchKinds: readonly WatchKind[];
+  /** A whole run has these, and all short faults. */
+  readonly longFaults: readonly FaultKind[];
 }
 
 /** Real Consul ignores the runtime. */

@@ -4,6 +4,7 @@
  */
 import { it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
+import { longFaults } from "./history.ts";
 import { describeHistory } from "./suite.ts";
 
 const consul = findPeer("consul");
@@ -23,6 +24,8 @@ else
       args: { voter: [neverPromote], replica: [neverPromote], client: [] },
       // Consul has no stream of changes.
       watchKinds: ["default", "consistent", "health"],
+      // Consul adds a server at a new address as a non-voter, which `neverPromote` makes it remain.
+      longFaults: longFaults.filter((kind) => !/move|swap/.test(kind)),
     },
     {
       "keys are linearizable with default reads, too":
@@ -30,5 +33,9 @@ else
       "a lock stays free for the lock-delay of a destroyed session":
         "The leader checks the delay before it appends to the log, and so misses a destruction that is under way.",
       "the catalog agrees with the agents after a restore": "Agents notice a restore only at their next periodic sync.",
+      "a watcher gets an acknowledged change or an error in time":
+        "A query that waits over a link that is cut or slow ends only when the connection's keep-alive fails.",
+      "a lock is free in time after its holder's machine has lost power":
+        "A machine that is back before gossip has missed it, or at the election, keeps its sessions.",
     },
   );

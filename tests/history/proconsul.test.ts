@@ -1,6 +1,6 @@
 /** The history test, with the agents on Node, Bun and Deno. Proconsul must pass every check. */
 import { consulPath } from "../support/program.ts";
-import { watchKinds } from "./history.ts";
+import { longFaults, watchKinds } from "./history.ts";
 import { describeHistory } from "./suite.ts";
 
-describeHistory({ name: "Proconsul", path: consulPath, args: { voter: [], replica: ["-read-replica"], client: [] }, watchKinds });
+describeHistory({ name: "Proconsul", path: consulPath, args: { voter: [], replica: ["-read-replica"], client: [] }, watchKinds, longFaults });

@@ -47,10 +47,10 @@ const successesMin = Math.ceil(operationsMin / 10_000);
 /** `knownFailures` has the checks that the program may fail, each with the reason. */
 export function describeHistory(program: Program, knownFailures: Partial<Record<Check, string>> = {}): void {
   const skip = Network.missing() ?? missingProgram("nft", "nftables");
-  // The old release of an upgrade does not recover from all long faults, or not in time.
   const isUpgrade = program.oldPath !== undefined;
-  const planned = chosenFaults ?? [...shortFaults, ...shortFaults, ...(isUpgrade ? [] : longFaults)];
-  const checks = (Object.keys(checkers) as Check[]).filter((name) => !isUpgrade || checkers[name] !== lockLiveness);
+  const planned = chosenFaults ?? [...shortFaults, ...shortFaults, ...program.longFaults];
+  // No machine loses power in a short fault.
+  const checks = (Object.keys(checkers) as Check[]).filter((name) => program.longFaults.length > 0 || checkers[name] !== lockLiveness);
   describe(`${program.name} under faults`, { skip }, () => {
     let run: Run;
     let folder: string;

@@ -11,4 +11,6 @@ if (!missingOldRelease())
     oldPath: buildOldRelease(),
     args: { voter: [], replica: ["-read-replica"], client: [] },
     watchKinds,
+    // Under these, the old release fails the checks of liveness.
+    longFaults: [],
   });
