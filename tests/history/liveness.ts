@@ -52,7 +52,7 @@ export function watchLiveness(history: History): Result {
       while (isOlder(watches[at], change)) at++;
       // A watcher that never gets the change has waited until its last operation.
       const response = (watches[at] ?? watches.at(-1)) as Op;
-      const length = response.complete - startAfter(pauses, change.complete, bounds.watch);
+      const length = countedTime({ invoke: change.complete, complete: response.complete }, pauses, bounds.watch);
       const describe = () => `${watcher} has waited too long for ${show(response)}`;
       return { length, isLate: length > bounds.watch, describe };
     });
@@ -76,7 +76,7 @@ export function writeLiveness(history: History): Result {
   const waits = acknowledged.map((last, at): Wait => {
     const next = acknowledged[at + 1] ?? end;
     const bound = moves.some((move) => move.complete > last && move.invoke < next) ? bounds.writeAfterMove : bounds.write;
-    const length = next - startAfter(outages, last, bound);
+    const length = countedTime({ invoke: last, complete: next }, outages, bound);
     const describe = () => `no write has succeeded from ${last} to ${next}, with a majority for ${Math.round(length)} ms`;
     return { length, isLate: length > bound, describe };
   });
@@ -97,8 +97,8 @@ export function lockLiveness(history: History): Result {
   const reboots = select(history, "impair").filter(({ input }) => input.impairment === "powered-off");
   const waits = select(history, "await-lock").map((lock): Wait => {
     const reboot = reboots.find((op) => op.node === lock.node && op.invoke <= lock.invoke && lock.invoke <= op.complete);
-    const length = lock.complete - startAfter(outages, lock.invoke, bounds.lock);
-    const sinceBoot = lock.complete - startAfter(outages, reboot?.complete ?? Infinity, bounds.lockAfterBoot);
+    const length = countedTime(lock, outages, bounds.lock);
+    const sinceBoot = countedTime({ ...lock, invoke: reboot?.complete ?? Infinity }, outages, bounds.lockAfterBoot);
     return { length, isLate: length > bounds.lock || sinceBoot > bounds.lockAfterBoot, describe: () => show(lock) };
   });
   return judge(waits);
@@ -121,9 +121,11 @@ function outagesOf(history: History): Interval[] {
   );
 }
 
-/** A wait from `start` begins again after each pause that interrupts it within `bound`. */
-function startAfter(pauses: readonly Interval[], start: Millis, bound: Millis): Millis {
-  return pauses.reduce((time, { invoke, complete }) => (invoke <= time + bound ? Math.max(time, complete) : time), start);
+/** The length of a wait, which begins again after each pause that interrupts it within `bound`. */
+function countedTime(wait: Interval, pauses: readonly Interval[], bound: Millis): Millis {
+  let start = wait.invoke;
+  for (const { invoke, complete } of pauses) if (invoke <= Math.min(start + bound, wait.complete)) start = Math.max(start, complete);
+  return wait.complete - start;
 }
 
 function judge(waits: readonly Wait[]): Result {
