@@ -28,10 +28,10 @@ function step(name: string, voters: number, act: (events: () => readonly PodEven
 const summarize = (events: readonly PodEvent[], ...kinds: readonly string[]): string[] =>
   events.filter(({ kind }) => kinds.includes(kind)).map(({ kind, pod }) => `${kind} ${pod.at(-1)}`);
 
-/** The Pods lose power, and are replaced. `lostVolume` is the number of a server. */
-async function crash(numbers: readonly number[], lostVolume?: number): Promise<void> {
+/** The Pods lose power, and are replaced. `lostVolumes` has numbers of servers, too. */
+async function crash(numbers: readonly number[], lostVolumes: readonly number[] = []): Promise<void> {
   await cluster.powerOff(...numbers.map((number) => `consul/consul-server-${number}`));
-  if (lostVolume !== undefined) await release.kubectl("delete", "pvc", `data-consul-server-${lostVolume}`, "--wait=false");
+  for (const number of lostVolumes) await release.kubectl("delete", "pvc", `data-consul-server-${number}`, "--wait=false");
   await release.replaceServers(numbers);
 }
 
@@ -96,7 +96,7 @@ describe("the Helm chart under a counter", { skip: missingForPods() }, () => {
   step("a server that loses power and its volume is replaced by a new one", 3, async () => {
     const nodeId = () => shell("kubectl -n consul exec consul-server-1 -- cat /consul/data/node-id");
     const lost = await nodeId();
-    await crash([1], 1);
+    await crash([1], [1]);
     await release.waitForVoters(3);
     assert.notEqual(await nodeId(), lost);
   });
@@ -126,14 +126,11 @@ describe("the Helm chart under a counter", { skip: missingForPods() }, () => {
     for (const address of addressesOf(current)) assert.equal((await fetch(`http://${address}:8080/etc/issue`)).status, 200);
   });
 
-  step("after two servers have lost power, deleting the third Pod brings the cluster back", 3, async () => {
-    await crash([1, 2]);
-    await waitFor(async () => cluster.logs("consul/consul-server-0").includes("refusing to vote"), Boolean);
-    await release.replaceServers([0]);
-  });
-
-  step("the guide's peers.json recovers servers that have all lost power, and one of them its volume", 3, async (events) => {
-    await crash([0, 1, 2], 2);
+  step("the guide's peers.json recovers servers that have all lost power, and two of them their volumes", 3, async (events) => {
+    // From now on, the first server has every acknowledged write.
+    await cluster.powerOff("consul/consul-server-2");
+    await counter.verify();
+    await crash([0, 1, 2], [1, 2]);
     await waitFor(async () => events().filter(({ detail }) => detail.includes("no leader is known")).length >= 3, Boolean);
     await shell(new Page("docs/guides/kubernetes.md").take("peers.json"));
   });
