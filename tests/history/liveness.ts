@@ -124,7 +124,8 @@ function outagesOf(history: History): Interval[] {
 /** The length of a wait, which begins again after each pause that interrupts it within `bound`. */
 function countedTime(wait: Interval, pauses: readonly Interval[], bound: Millis): Millis {
   let start = wait.invoke;
-  for (const { invoke, complete } of pauses) if (invoke <= Math.min(start + bound, wait.complete)) start = Math.max(start, complete);
+  for (const { invoke, complete } of pauses)
+    if (invoke <= Math.min(start + bound, wait.complete)) start = Math.max(start, complete);
   return wait.complete - start;
 }
 

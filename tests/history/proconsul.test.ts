@@ -3,4 +3,10 @@ import { consulPath } from "../support/program.ts";
 import { longFaults, watchKinds } from "./history.ts";
 import { describeHistory } from "./suite.ts";
 
-describeHistory({ name: "Proconsul", path: consulPath, args: { voter: [], replica: ["-read-replica"], client: [] }, watchKinds, longFaults });
+describeHistory({
+  name: "Proconsul",
+  path: consulPath,
+  args: { voter: [], replica: ["-read-replica"], client: [] },
+  watchKinds,
+  longFaults,
+});

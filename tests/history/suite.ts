@@ -50,7 +50,9 @@ export function describeHistory(program: Program, knownFailures: Partial<Record<
   const isUpgrade = program.oldPath !== undefined;
   const planned = chosenFaults ?? [...shortFaults, ...shortFaults, ...program.longFaults];
   // No machine loses power in a short fault.
-  const checks = (Object.keys(checkers) as Check[]).filter((name) => program.longFaults.length > 0 || checkers[name] !== lockLiveness);
+  const checks = (Object.keys(checkers) as Check[]).filter(
+    (name) => program.longFaults.length > 0 || checkers[name] !== lockLiveness,
+  );
   describe(`${program.name} under faults`, { skip }, () => {
     let run: Run;
     let folder: string;
