@@ -183,12 +183,17 @@ specify("writes resume through every agent after a fault", {
 
 /** The histories of the checks of liveness count in seconds. */
 const seconds = (invoke: number, complete = invoke): Span => [invoke * 1000, complete * 1000];
+const roleOf = (node: string) => (node.startsWith("s") ? "voter" : node === "replica" ? node : "client");
 const impair = (node: string, impairment: Impairment, span: Span): Op => ({
-  ...ok(span, "impair", { impairment, role: node.startsWith("s") ? "voter" : node === "replica" ? node : "client" }, null),
+  ...ok(span, "impair", { impairment, role: roleOf(node) }, null),
   node,
 });
+const twoVoters = (impairment: Impairment, span: Span) => [impair("s1", impairment, span), impair("s2", impairment, span)];
 const change = ok(seconds(1), "change", { version: 2 }, null);
-const watch = (span: Span, version: number, node = "s1"): Op => ({ ...ok(span, "watch", { kind: "default" }, version), node });
+const watch = (span: Span, version: number, node = "s1"): Op => ({
+  ...ok(span, "watch", { kind: "default", role: roleOf(node) }, version),
+  node,
+});
 
 specify("a watcher gets an acknowledged change or an error in time", {
   accepts: {
@@ -202,6 +207,11 @@ specify("a watcher gets an acknowledged change or an error in time", {
     "an error after 20 s": [change, fail(watch(seconds(0, 21), 0)), watch(seconds(21, 99), 2)],
     "silence after an indeterminate change": [info(change), watch(seconds(0, 99), 1)],
     "the change 20 s after a pause of its agent": [change, impair("s1", "paused", seconds(5, 30)), watch(seconds(0, 50), 2)],
+    "silence at a client agent without a majority": [
+      change,
+      ...twoVoters("disk", seconds(2, 30)),
+      watch(seconds(0, 31), 2, "c1"),
+    ],
     "silence at a client agent that is cut off": [
       change,
       impair("c1", "cut-off", seconds(0, 30)),
@@ -214,8 +224,18 @@ specify("a watcher gets an acknowledged change or an error in time", {
     "old values without an error": [change, watch(seconds(0, 10), 1), watch(seconds(10, 22), 1)],
     "silence after an error that preceded the change": [change, fail(watch(seconds(0), 0)), watch(seconds(0, 30), 2)],
     "silence at one agent of two": [change, watch(seconds(0, 2), 2, "c1"), watch(seconds(0, 30), 2)],
-    "silence of one kind of watcher": [change, watch(seconds(0, 2), 2), ok(seconds(0, 30), "watch", { kind: "changes" }, 2)],
+    "silence of one kind of watcher": [
+      change,
+      watch(seconds(0, 2), 2),
+      ok(seconds(0, 30), "watch", { kind: "changes", role: "voter" }, 2),
+    ],
     "silence at a server whose disk hangs": [change, impair("s1", "disk", seconds(0, 30)), watch(seconds(0, 30), 2)],
+    "silence at a server without a majority": [change, ...twoVoters("disk", seconds(2, 30)), watch(seconds(0, 31), 2, "s3")],
+    "silence at a client agent while one voter is impaired": [
+      change,
+      impair("s1", "disk", seconds(0, 30)),
+      watch(seconds(0, 30), 2, "c1"),
+    ],
     "silence at a server that is cut off": [change, impair("s1", "cut-off", seconds(0, 30)), watch(seconds(0, 30), 2)],
     "silence while another agent is paused": [change, impair("s2", "paused", seconds(0, 30)), watch(seconds(0, 30), 2)],
     "a pause that begins after the bound": [change, impair("s1", "paused", seconds(22, 30)), watch(seconds(0, 30), 2)],
@@ -223,7 +243,6 @@ specify("a watcher gets an acknowledged change or an error in time", {
 });
 
 const writesAt = (...times: readonly number[]) => times.map((time) => ok(seconds(time), "write", { key, value: "a" }, true));
-const twoVoters = (impairment: Impairment, span: Span) => [impair("s1", impairment, span), impair("s2", impairment, span)];
 
 specify("a write succeeds in time while a majority is intact", {
   accepts: {

@@ -38,7 +38,7 @@ interface Functions {
   // Watches of one key and one service. Each change gives both a version that no earlier one had.
   change: [{ readonly version: number }, null];
   /** Waits for the next answer of a blocking query, or event of a stream. Has its version. */
-  watch: [{ readonly kind: WatchKind }, number];
+  watch: [{ readonly kind: WatchKind; readonly role: Role }, number];
 
   // The nemesis.
   /** Lasts from the moment at which the fault is in effect until the nemesis begins to end it. */

@@ -1,6 +1,6 @@
 /** The checkers that ask whether an answer comes in time, and not whether it is right. */
 import type { Millis } from "../../core/types/ids.ts";
-import { groupBy, type History, type Op, type Result, select, show } from "./history.ts";
+import { groupBy, type History, type Impairment, type Op, type Result, select, show } from "./history.ts";
 
 /** The agents of the test have an election timeout of 2 to 4 s. */
 export const bounds = {
@@ -33,17 +33,19 @@ interface Wait {
 
 /**
  * After an acknowledged change, each watcher must get that version or a later one, or an error.
- * The time does not count while its agent is paused, or is a client agent that is cut off. A
- * server that is cut off must give an error.
+ * The time does not count while its agent is paused, or is a client agent that can reach no
+ * current server. A server that is not current must give an error.
  */
 export function watchLiveness(history: History): Result {
   const changes = select(history, "change").filter(({ type }) => type === "ok");
-  const excused = select(history, "impair").filter(
-    ({ input }) => input.impairment === "paused" || (input.impairment === "cut-off" && input.role === "client"),
-  );
+  const impairments = select(history, "impair");
+  const outages = outagesOf(history);
   const watchers = groupBy(select(history, "watch"), ({ node, input }) => `the watcher "${input.kind}" at ${node}`);
   const waits = [...watchers].flatMap(([watcher, watches]) => {
-    const pauses = excused.filter(({ node }) => node === watches[0]?.node);
+    const { node, input } = watches[0] as Op<"watch">;
+    const having = (impairment: Impairment) => impairments.filter((op) => op.node === node && op.input.impairment === impairment);
+    const pauses = [...having("paused"), ...(input.role === "client" ? [...having("cut-off"), ...outages] : [])];
+    pauses.sort((left, right) => left.invoke - right.invoke);
     // One process has made these operations, so they are also in the order of their completion.
     let first = 0;
     return changes.map((change): Wait => {

@@ -51,7 +51,7 @@ export class Watches {
     const step = () =>
       client.invoke(
         "watch",
-        { kind },
+        { kind, role: client.node.role },
         {
           ...{ method: "GET", path: `${path}index=${index}&wait=${wait}ms`, timeout: 2 * wait, signal: this.#over },
           parse: (body, headers) => {
@@ -80,7 +80,7 @@ export class Watches {
       };
       const nextOrError = () => next().catch((error) => ({ type: "fail", error: messageOf(error) }) as const);
       let completion: Completion<number>;
-      do completion = await client.record("watch", { kind: "changes" }, nextOrError);
+      do completion = await client.record("watch", { kind: "changes", role: client.node.role }, nextOrError);
       while (completion.type === "ok");
       closing.abort();
       return completion;
