@@ -6,6 +6,7 @@ import { closeSync, constants, fstatSync, openSync, promises as fs, readSync, ty
 import { dirname } from "node:path";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
+import { denoFiles, withBackgroundWrites } from "./deno-files.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 import { isGranted } from "./permissions.ts";
@@ -15,7 +16,11 @@ export type FileSystem = Pick<typeof fs, "mkdir" | "open" | "readdir" | "rename"
 };
 export type FileHandle = Awaited<ReturnType<FileSystem["open"]>>;
 
-export const nodeFileSystem: FileSystem = { ...fs, readSmall };
+export const nodeFileSystem: FileSystem = {
+  ...fs,
+  readSmall,
+  ...(denoFiles && { open: withBackgroundWrites(denoFiles, fs.open) }),
+};
 
 /** The same calls, but they wait for a shortage of file descriptors or memory to pass. */
 export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: ExhaustionRetrier): FileSystem {
@@ -69,9 +74,10 @@ const openFlags = {
 /**
  * On Linux, a write to a file that was opened with this flag does the work of write and fdatasync.
  * One trip to a thread instead of two makes a small record durable in a seventh less time. On other
- * systems the flag promises less than fdatasync.
+ * systems the flag promises less than fdatasync, and on Deno it has no effect (deno-files.ts).
  */
-export const syncWriteFlag: number | undefined = process.platform === "linux" ? constants.O_DSYNC : undefined;
+export const syncWriteFlag: number | undefined =
+  process.platform === "linux" && denoFiles === undefined ? constants.O_DSYNC : undefined;
 
 /**
  * Opens a regular file. Anything else with that name is refused, because reading a pipe could wait

@@ -5,6 +5,7 @@ import { type ByteContent, type Bytes, concat, piecesOf, text, utf8 } from "../.
 import { AgentError } from "../../core/types/errors.ts";
 import { BackgroundOutput } from "./background-output.ts";
 import { lazyBuiltin } from "./builtin.ts";
+import { denoFiles } from "./deno-files.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
 import { listInterfaceAddresses } from "./interfaces.ts";
 import { grantedEnvironment, isGranted, readOptionalText } from "./permissions.ts";
@@ -59,7 +60,7 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
         for (let at = path; at.length > first.length; at = paths().dirname(at)) await syncName(at);
         await syncName(first);
       }),
-    appendFile: (path, content) => inGoWords("open", path, () => fs().promises.appendFile(path, content, { mode: 0o600 })),
+    appendFile: (path, content) => inGoWords("open", path, () => appendFile(path, content)),
 
     stdout: (written) => write(1, written),
     stderr: (written) => write(2, written),
@@ -210,6 +211,11 @@ async function* readPieces(path: string, opening: typeof wordedLikeGo): AsyncGen
   } finally {
     await file.close();
   }
+}
+
+function appendFile(path: string, content: Bytes): Promise<void> {
+  const mode = 0o600;
+  return denoFiles?.writeFile(path, content, { append: true, mode }) ?? fs().promises.appendFile(path, content, { mode });
 }
 
 async function writeFile(

@@ -57,7 +57,7 @@ const rows = [
   { files: /^program\/turns$/, once: "long", only: "node", runsAlone: true },
   {
     files:
-      /^program\/(?:server|process|lock|log|plugins|shortage|hostile-tls|every-address|other-user|data-directory|unix-socket|dig)$/,
+      /^program\/(?:server|process|lock|log|plugins|shortage|hostile-tls|every-address|other-user|data-directory|hanging-disk|unix-socket|dig)$/,
     once: "all",
     everywhere: "all",
   },

@@ -179,8 +179,8 @@ describe("the WAL on disk", () => {
       assert.equal((await readFile(path)).indexOf("bbbb"), -1);
     }));
 
-  // Only Linux tells how a file is open.
-  if (process.platform === "linux")
+  // Only Linux tells how a file is open. Deno writes through another descriptor, and syncs apart.
+  if (process.platform === "linux" && !("Deno" in globalThis))
     it("the WAL opens its segments with O_DSYNC", () =>
       inTemporary(async (directory) => {
         const handles: FileHandle[] = [];
