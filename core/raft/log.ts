@@ -8,8 +8,7 @@
  *   purged ≤ snapshot ≤ applied ≤ committed ≤ last      packed ≤ applied
  *
  * Either of `committed` and `durable` can be ahead: a follower may learn that others have committed
- * an entry that its own disk is still writing. It applies only entries that are durable here, too,
- * so that its state never goes back in a restart, unless it cannot write at all (disk.ts). A
+ * an entry that its own disk is still writing. It applies that entry all the same (disk.ts). A
  * leader's snapshot is installed before the store has recorded that the log now begins after it;
  * until then, `durable` is below `snapshot`. Entries are read from memory only, and a follower that
  * needs purged entries gets a snapshot. Entries well behind the state machine are therefore packed

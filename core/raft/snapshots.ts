@@ -113,11 +113,12 @@ function purge(raft: RaftState, keptBytesMax: number | undefined): void {
   for (const progress of raft.leadership?.progress.values() ?? []) target = Math.min(target, neededBy(raft, progress));
   if (keptBytesMax !== undefined)
     target = Math.max(target, trailingFrom(raft, Math.floor(keptBytesMax / 2 / entryOverheadBytes), keptBytesMax / 2));
-  target = Math.min(target, raft.written);
   if (target <= log.purged) return;
   log.purge(target);
   raft.membership.compacted(log.purged);
   raft.compactTo = log.purged;
+  // A follower's snapshots can overtake its log's writes, whose backlog would have no bound.
+  skipWritingPurgedEntries(raft);
 }
 
 /** The index after which the entries up to the snapshot are within both limits. */

@@ -231,8 +231,8 @@ export const mutations: readonly Mutation[] = [
   one(
     "lose an entry when compacting",
     "core/raft/snapshots.ts",
-    "raft.compactTo = log.purged;\n}",
-    "raft.compactTo = log.purged + 1;\n}",
+    "raft.compactTo = log.purged;\n  //",
+    "raft.compactTo = log.purged + 1;\n  //",
   ),
   one(
     "wait forever for a lost probe",
