@@ -1,5 +1,7 @@
 /** Whole agents, while a server is behind the leader or an agent is cut off. */
 import type { Agent } from "../../core/agent/agent.ts";
+import { tooManyHeldError } from "../../core/agent/server/forward.ts";
+import { LagMonitor } from "../../core/agent/server/lag.ts";
 import { leaderCall } from "../../core/endpoints/status.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
 import { messageOf } from "../../core/types/errors.ts";
@@ -114,6 +116,21 @@ describe("a follower whose disk hangs", () => {
       assert.deepEqual([healthy, failureTolerance, failure], [false, 0, "A write to the Raft log hangs"]);
     },
   );
+
+  simulated("a follower that has dropped unwritten entries is unhealthy until it has saved a snapshot", async (cluster) => {
+    const { world, leader, follower } = cluster;
+    const { faults } = follower.host.disk;
+    faults.stalledUntil = world.now + 20 * second;
+    await put(leader.agent, "load", "x");
+    await sleep(world, second);
+    for (let count = 0; count < 260; count++) await put(leader.agent, "load", "x".repeat(256 * 1024));
+    faults.snapshotLatency = 20 * second;
+    const tolerance = async () => (await leader.agent.autopilot.health({})).failureTolerance;
+    await sleep(world, 30 * second);
+    assert.deepEqual([await tolerance(), await follower.agent.notReadyReason()], [0, "the server cannot write to its disk"]);
+    faults.snapshotLatency = 0;
+    await eventually(world, async () => assert.equal(await tolerance(), 1));
+  });
 });
 
 describe("a follower that hears the leader, but is behind", () => {
@@ -265,6 +282,47 @@ describe("an ordinary election", () => {
       },
       10,
     );
+
+  simulated("no waiting query ends when more requests wait for a leader than a server holds", async (cluster) => {
+    const { world, leader, follower, other } = cluster;
+    const { outcomes } = await startWatches(world, follower.agent);
+    leader.host.crash("power");
+    const reads = Array.from({ length: 10_100 }, () => get(follower.agent, "watched", "default"));
+    await Promise.allSettled(reads);
+    await sleep(world, 30 * second);
+    await writeWatched(other.agent, 2);
+    await assertOutcomes(outcomes, /^changed$/, world.now + second);
+  });
+
+  it("no waiting query ends when one write of a single server fails", async () => {
+    const datacenter = new Datacenter(1);
+    const { world } = datacenter;
+    const run = async (): Promise<void> => {
+      const { host, agent } = await datacenter.start(datacenter.host(), "s1", { bootstrap: true });
+      await eventually(world, () => writeWatched(agent, 1));
+      const { outcomes } = await startWatches(world, agent);
+      host.disk.faults.errors = 1000;
+      await assert.rejects(put(agent, "load", "x"));
+      host.disk.faults.errors = 0;
+      await eventually(world, () => writeWatched(agent, 2));
+      await assertOutcomes(outcomes, /^changed$/, world.now + second);
+    };
+    await world.run(run());
+  });
+});
+
+it("a server whose full queues refuse each probe ends its waiting queries after twice rpc_hold_timeout", async () => {
+  const datacenter = new Datacenter(1);
+  const lag = new LagMonitor({
+    clock: datacenter.host().runtime.clock,
+    raft: { isLeader: () => false, leader: () => undefined, lastContact: () => 0 },
+    holdTimeout: () => 7 * second,
+    probe: () => Promise.reject(tooManyHeldError),
+  });
+  const told = new Promise((resolve) => lag.watch(resolve));
+  lag.onLeader();
+  await datacenter.world.run(told, 15.5 * second);
+  assert.ok(datacenter.world.now > 13.5 * second);
 });
 
 it(`each watcher has an acknowledged change or an error within 30 s, under ${seeds} sets of faults`, async () => {

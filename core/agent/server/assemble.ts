@@ -168,7 +168,8 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const meta = (index: LogIndex) => store.meta(index);
   const watchMemory = () => budget.watchGrowth();
   const queryCache = createQueryCache({ watchMemory, config, catalog, clock, random, meta, cacheBudget, metrics: storeMetrics });
-  const lag = new LagMonitor({ clock, raft, probe: (cancel) => store.stillFresh(cancel) });
+  const holdTimeout = () => currentConfig().rpcHoldTimeout;
+  const lag = new LagMonitor({ clock, raft, holdTimeout, probe: (cancel) => store.stillFresh(cancel) });
   lag.watch((error, isFirst) => queryCache.onBehind(error, isFirst));
   const sessions = new SessionExpiry({ clock: pauseAwareClock(clock), logger, metrics, alarms, catalog, raft });
   const store: ServerStore = new ServerStore({

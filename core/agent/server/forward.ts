@@ -25,6 +25,8 @@ import type { RaftNode } from "./raft/raft-node.ts";
 
 /** How many requests may wait for a leader. Further ones are refused at once. */
 const heldMax = 10_000;
+/** The error of those requests. Clients must take it for any other failure to find a leader. */
+export const tooManyHeldError = noLeader();
 /** The delay between attempts to reach a leader that is known. */
 const againAfter: Millis = 50;
 /** The prefix for errors from another server (Consul 1.8). */
@@ -160,7 +162,7 @@ export class LeaderForwarder {
    */
   #hold(deadline: Millis, pause: Millis | undefined, cancel: Cancel | undefined): Promise<void> {
     if (cancel?.aborted === true) return Promise.reject(cancelledError());
-    if (this.#held.size >= heldMax) return Promise.reject(noLeader());
+    if (this.#held.size >= heldMax) return Promise.reject(tooManyHeldError);
     const { clock } = this.#options;
     return new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {

@@ -12,8 +12,9 @@ import { behindAfter } from "../../api/store.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { type AgentError, hasErrorCode } from "../../types/errors.ts";
+import { type AgentError, hasErrorCode, noLeader } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { tooManyHeldError } from "./forward.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 
 const probeInterval: Millis = 1000;
@@ -24,6 +25,7 @@ export type BehindListener = (error: AgentError, isFirst: boolean) => void;
 export interface LagMonitorOptions {
   readonly clock: Clock;
   readonly raft: Pick<RaftNode, "isLeader" | "leader" | "lastContact">;
+  readonly holdTimeout: () => Millis;
   /** Resolves when the catalog has all that was committed before the call. */
   readonly probe: (cancel: Cancel) => Promise<void>;
 }
@@ -97,11 +99,21 @@ export class LagMonitor {
       this.#hasFailed = false;
       if (this.#currentAt !== undefined) this.#currentAt = begun;
     } catch (error) {
-      if (hasErrorCode(error, "no-leader") && !raft.isLeader()) this.#onFailure(error as AgentError);
+      if (!this.#stopping.aborted && !raft.isLeader()) this.#onProbeError(error);
     }
     this.#isProbing = false;
     if (this.#stopping.aborted || raft.isLeader()) return;
     this.#timer = clock.after(Math.max(0, begun + probeInterval - clock.monotonic()), () => void this.#probe());
+  }
+
+  /**
+   * A probe may fail at once, after one failed write of a single server. And one that a full queue
+   * has refused says nothing about the leader, so it counts only when an election would be over.
+   */
+  #onProbeError(error: unknown): void {
+    if (hasErrorCode(error, "no-leader") && error !== tooManyHeldError) {
+      if (this.isBehind) this.#onFailure(error as AgentError);
+    } else if (this.isBehind && this.#age() >= 2 * this.#options.holdTimeout()) this.#onFailure(noLeader());
   }
 
   #onFailure(error: AgentError): void {

@@ -402,15 +402,17 @@ export class RaftNode {
     return this.#driver?.writeFailure;
   }
 
-  /** Why this server stores no entries for a majority: a write has failed, or hangs. */
+  /** Why this server stores no entries for a majority: a write has failed, hangs or is slow. */
   get diskFailure(): string | undefined {
-    const hangs = this.#options.runtime.clock.monotonic() >= (this.#machine?.diskStallsAt ?? Number.POSITIVE_INFINITY);
-    return this.writeFailure ?? (hangs ? "A write to the Raft log hangs" : undefined);
+    const machine = this.#machine;
+    if (this.writeFailure !== undefined || machine === undefined) return this.writeFailure;
+    if (this.#options.runtime.clock.monotonic() >= machine.diskStallsAt) return "A write to the Raft log hangs";
+    return machine.cannotWrite ? "The disk is too slow for the Raft log, which waits for a snapshot" : undefined;
   }
 
-  /** True if a write has failed or hangs. A sole voter keeps its lease while one hangs. */
+  /** True if the log cannot go on, or a write hangs. A sole voter keeps its lease in a hang. */
   get cannotWrite(): boolean {
-    if (this.writeFailure !== undefined) return true;
+    if (this.writeFailure !== undefined || this.#machine?.cannotWrite === true) return true;
     return this.#machine !== undefined && this.#options.runtime.clock.monotonic() >= this.#machine.diskStallsAt + diskStallGrace;
   }
 
