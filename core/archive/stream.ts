@@ -18,6 +18,7 @@ import { type ByteContent, type Bytes, concat } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { decodeQueryMeta, encodeQueryMeta } from "../endpoints/wire/query-options.ts";
+import { errorFromText } from "../rpc/client.ts";
 import { firstByte } from "../rpc/first-byte.ts";
 
 const operation = { save: 0, restore: 1 } as const;
@@ -112,7 +113,7 @@ async function sendSaved(stream: ByteStream, saved: SavedSnapshot, give: (piece:
   }
 }
 
-/** Requests a snapshot over a new connection. Rejects with `rejected` and the server's text. */
+/** Requests a snapshot over a new connection. Rejects with the server's error. */
 export async function fetchSnapshot(stream: ByteStream, request: SnapshotRequest): Promise<SavedSnapshot> {
   const release = (): void => stream.abort(new AgentError("closed", { message: "the snapshot download has ended" }));
   try {
@@ -129,10 +130,7 @@ export async function fetchSnapshot(stream: ByteStream, request: SnapshotRequest
   }
 }
 
-/**
- * Sends a snapshot to be restored over a new connection. Rejects with `rejected` and the server's
- * text.
- */
+/** Sends a snapshot to be restored over a new connection. Rejects with the server's error. */
 export async function pushSnapshot(stream: ByteStream, request: SnapshotRequest, file: ByteContent): Promise<void> {
   try {
     await send(stream, requestHead(operation.restore, request));
@@ -157,8 +155,7 @@ async function readResponse(reader: ValueReader): Promise<ReadMeta> {
   if (value === undefined) throw new AgentError("connection-closed", { message: "failed to decode response: EOF" });
   const fields = new Fields(value);
   const error = fields.text("Error");
-  if (error !== "")
-    throw new AgentError(/Permission denied|ACL not found/.test(error) ? "permission-denied" : "rejected", { message: error });
+  if (error !== "") throw errorFromText(error);
   return decodeQueryMeta(fields);
 }
 

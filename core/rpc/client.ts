@@ -94,7 +94,7 @@ export class RpcClient {
       // Go's server closes the stream after a call to an unknown method.
       if (error.startsWith("rpc: ")) void release(lane.stream);
       else session.giveBack(lane);
-      if (error !== "") throw failure(error);
+      if (error !== "") throw errorFromText(error);
       return body as Body;
     } catch (error) {
       if (!(error instanceof Malformed)) throw error;
@@ -225,7 +225,7 @@ export async function callOnce(
       "i/o deadline reached",
     );
     if (response === undefined) throw ended;
-    if (response.error !== "") throw failure(response.error);
+    if (response.error !== "") throw errorFromText(response.error);
     return response.body;
   } finally {
     stream.abort(ended);
@@ -332,6 +332,8 @@ const codes: readonly (readonly [text: string, code: ErrorCode])[] = [
   ["ACL not found", "permission-denied"],
   ["RPC rate limit exceeded", "rate-limited"],
   ["too many unfinished messages", "rate-limited"],
+  ["snapshots are already in progress", "rate-limited"],
+  ["another is being restored", "rate-limited"],
   ["Insufficient memory on the leader", "insufficient-memory"],
   ["Insufficient disk space on the servers", "insufficient-storage"],
   ["Query not found", "not-found"],
@@ -343,7 +345,7 @@ const codes: readonly (readonly [text: string, code: ErrorCode])[] = [
  * Servers describe errors only by their text, so the code is found by matching on it, as Consul's
  * own clients do.
  */
-function failure(text: string): AgentError {
+export function errorFromText(text: string): AgentError {
   const code = codes.find(([part]) => text.includes(part))?.[1] ?? "rejected";
   return new AgentError(code, { message: text });
 }

@@ -87,6 +87,20 @@ describe("snapshot RPC through a forwarding follower", () => {
       /No cluster leader/,
     );
   });
+
+  for (const [code, message] of [
+    ["insufficient-storage", "Insufficient disk space on the servers: s1 needs 3 MiB more"],
+    ["insufficient-memory", "Insufficient memory on the leader: the snapshot does not fit"],
+    ["rate-limited", "Cannot save a snapshot: 3 snapshots are already in progress"],
+    ["rate-limited", "Cannot restore a snapshot: another is being restored"],
+  ] as const)
+    it(`a snapshot request through another agent keeps the code of "${message}"`, async () => {
+      const refuse = () => Promise.reject(new AgentError(code, { message }));
+      await assert.rejects(
+        through({ save: refuse, restore: refuse }, (stream) => fetchSnapshot(stream, request)),
+        { code },
+      );
+    });
 });
 
 describe("snapshotStreamHandler restores", () => {
