@@ -183,6 +183,16 @@ describe("consul doctor", () => {
     await finds(agent, ["-skip=quorum"], /WARNING \(backup\): No snapshot is saved without a leader/);
   });
 
+  it("`consul doctor` reports the missing leader at a server that cannot tell its configuration", async (test) => {
+    const agent = await start(test);
+    await finds(agent, [insecure], /^No problems found/m);
+    const { stdout } = await throughProxy(agent, [insecure], (path, body) => {
+      if (path.includes("/raft/configuration")) return [500, "No cluster leader"];
+      return path.includes("/self") ? [200, body.replace(/"leader_addr": ?"[^"]*"/, '"leader_addr":""')] : undefined;
+    });
+    assert.match(stdout, /CRITICAL \(quorum\): This server knows no leader/);
+  });
+
   it("`consul doctor` prints the whole reason why a server refuses to vote", async (test) => {
     const agent = await start(test);
     await finds(agent, [insecure], /^No problems found/m);

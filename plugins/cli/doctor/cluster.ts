@@ -90,7 +90,8 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
   const count = `${health.votersAlive} of ${health.voters} voters are alive, and the quorum is ${health.quorum}.${causes}`;
   const restart = "Start the failed servers again. If a majority is lost for good, recover with peers.json or from a snapshot.";
   const explain = "Enough voters seem to run. Run consul doctor at each of them, and look in their logs for errors.";
-  const rejectReason = (await agent.self())?.Stats.raft?.vote_reject_reason;
+  const stats = (await agent.self())?.Stats;
+  const rejectReason = stats?.raft?.vote_reject_reason;
   const replace = "Start the missing server again, or add a new one. Keep an odd number of at least three.";
   const inspect = "An unhealthy server is running. Unless it has just started, check its log, its disk and its network.";
   const unhealthyAtLeader = health.servers.filter((server) => server.report?.Healthy === false).map(({ Node }) => Node);
@@ -104,7 +105,7 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
   else if (rejectReason)
     report.critical(
       "quorum",
-      `The cluster has no leader, and this server refuses to vote. ${count}`,
+      `The cluster has no leader, and this server refuses to vote.${peers === undefined ? "" : ` ${count}`}`,
       oneLine(rejectReason, rejectReasonLengthMax),
     );
   else if (health.state === "leaderless")
@@ -119,6 +120,9 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
   else if (health.state === "degraded") report.warning("quorum", `A server is not healthy. ${count}`, repair);
   else if (health.state === "single") report.notes.push("There is one server, so its failure stops the cluster.");
   else if (health.state !== "unknown") return;
+  // A server that has restarted answers no read of the configuration before it has had a leader.
+  else if (stats?.consul?.leader_addr === "")
+    report.critical("quorum", "This server knows no leader.", `Run consul doctor at the other servers. ${restart}`);
   else if (members.length > 0 && !agent.filtered.has("/v1/agent/members") && !(await aliveMembers(agent)).some(isServer))
     report.critical("quorum", "The agent knows no server that is alive.", "Start the servers, or join them: consul join ADDRESS");
   else report.warning("quorum", "The failure tolerance is unknown.", "Fix the other problems, or try again after the election.");

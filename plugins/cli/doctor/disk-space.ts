@@ -11,9 +11,10 @@ export function checkDiskSpace(servers: NonNullable<AutopilotHealthResponse["Ser
     if (Disk === undefined || WriteFailure) continue;
     const { TotalBytes: totalBytes, FreeBytes: freeBytes, NeededBytes: neededBytes } = Disk;
     const state = diskState({ totalBytes, freeBytes, neededBytes });
-    const [free, needed] = [Math.floor(freeBytes / mebibyte), Math.ceil(neededBytes / mebibyte)];
-    const problem = `The server ${sanitizeText(Name)} has ${free} MiB of free disk space, and needs ${needed} MiB for its log and snapshots.`;
-    if (state === "full") report.critical("disk", `${problem} If a majority lacks space, writes that add data are refused.`, fix);
+    // Both are rounded alike, or a disk that is only low could seem to have less than it needs.
+    const [free, needed] = [Math.round(freeBytes / mebibyte), Math.round(neededBytes / mebibyte)];
+    const problem = `The server ${sanitizeText(Name)} has ${free} MiB of free disk space, and needs ${needed} MiB for its log and snapshots. Writes that add data are refused if they would leave a majority with less.`;
+    if (state === "full") report.critical("disk", problem, fix);
     if (state === "low") report.warning("disk", problem, fix);
   }
 }

@@ -26,6 +26,7 @@ export interface AgentSelfResponse {
   readonly Member: { readonly Addr: string };
   readonly Stats: {
     readonly serf_lan?: { readonly encrypted?: string; readonly members?: string };
+    readonly consul?: { readonly leader_addr?: string };
     readonly raft?: { readonly write_failure?: string; readonly vote_reject_reason?: string };
     readonly agent?: { readonly write_failure?: string };
   };
