@@ -109,7 +109,7 @@ export class PeerAddressSelector {
    */
   get lostIndex(): LogIndex | undefined {
     const report = this.#lastReport;
-    return this.#location.needsLog === true && report !== undefined && report.lastIndex < this.#keptIndex
+    return this.#location.needsLog === true && report?.isLoaded === true && report.lastIndex < this.#keptIndex
       ? this.#keptIndex
       : undefined;
   }
@@ -174,7 +174,7 @@ export class PeerAddressSelector {
     this.#lastReport = report;
     this.#duplicateProcesses.delete(bootId);
     for (const [duplicate, reports] of this.#duplicateProcesses) this.#duplicateProcesses.set(duplicate, reports + 1);
-    if (report.isLoaded && this.lostIndex !== undefined && this.#reported !== bootId) {
+    if (this.lostIndex !== undefined && this.#reported !== bootId) {
       this.#reported = bootId;
       const fields = { id: to, address: report.address, last_index: report.lastIndex, index_before: this.lostIndex };
       logger.log("warn", "a voter has lost entries of its log; a leader will replicate them to it", fields);

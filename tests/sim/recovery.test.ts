@@ -166,6 +166,38 @@ describe("a server that refuses to vote", () => {
     assert.equal(await eventually(world, () => get(behind.agent, "k")), "acknowledged");
   });
 
+  simulated("a leader that was cut off refuses a voter that has lost what the others wrote meanwhile", async (datacenter) => {
+    const { world } = datacenter;
+    const [behind, second, third] = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
+    const image = datacenter.host(third.host);
+    await put(behind.agent, "k", "old");
+    await sleep(world, 11_000);
+    world.network.faults.cut = (from, to) => [from, to].includes(behind.host.address);
+    await eventually(world, () => put(second.agent, "k", "acknowledged"));
+    await crash(datacenter, [second, third], "power");
+    world.network.faults.cut = () => false;
+    third.host.disk.copyFrom(image.disk);
+    await startOn(datacenter, third.host, third);
+    await assert.rejects(writeWithin(world, behind, 60_000), /no write/);
+    await startOn(datacenter, second.host, second);
+    assert.equal(await eventually(world, () => get(behind.agent, "k")), "acknowledged");
+  });
+
+  simulated("a server that has restarted refuses a voter with an empty log at a new address", async (datacenter) => {
+    const { world } = datacenter;
+    const [leader, behind, third] = await datacenter.found();
+    world.network.faults.cut = (from, to) => [from, to].includes(behind.host.address);
+    await put(leader.agent, "k", "acknowledged");
+    await crash(datacenter, [leader, behind, third], "power");
+    world.network.faults.cut = () => false;
+    const restarted = await startOn(datacenter, behind.host, behind);
+    await startOn(datacenter, datacenter.host(), third, { node_id: third.agent.nodeId });
+    await assert.rejects(writeWithin(world, restarted, 60_000), /no write/);
+    assert.match(rejectReasonOf(restarted) ?? "", /has an empty log.*peers\.json/);
+    await startOn(datacenter, leader.host, leader);
+    assert.equal(await eventually(world, () => get(restarted.agent, "k")), "acknowledged");
+  });
+
   simulated("a server that is known to lack committed entries refuses a voter that has lost them", async (datacenter) => {
     const { world } = datacenter;
     const [leader, behind, third] = await datacenter.found();

@@ -443,6 +443,7 @@ describe("another address for a voter", () => {
       { lastIndex: 8, keptIndex: 8 },
       "10.0.0.3 connected 9",
     ],
+    ["reports no loss while it has not read its log", { isLoaded: false, lastIndex: 0, keptIndex: 0 }, "10.0.0.3 connected"],
     ["rejects its new address if that only relays to another", { address: "10.0.0.4:1" }, "10.0.0.2 down"],
   ];
   for (const [outcome, report, expected] of cases)

@@ -2,17 +2,18 @@
  * Decides whether this server holds an election together with another voter.
  *
  * A voter counts by its ID, at any address, so a majority of intact disks always elects a leader.
- * That is safe while each data directory runs once and keeps its log. There are three exceptions,
+ * That is safe while each data directory runs once and keeps its log. There are four exceptions,
  * in which this server has seen signs of the opposite:
  *
  *   a voter is a copy that ran beside its original              until the copy restarts
  *   a voter has lost entries that this server may lack, too     until a leader replicates them
+ *   the same with an empty log at a new address                 also after a restart of this server
  *   a majority fell silent, and one of them has a new address   until a second is back, or 40 s
  *
  * The last case is a power failure, or a copy that was started on this side of a partition. Nobody
  * can tell which, so the wait is bounded. It only gives a short partition the time to end.
  *
- * All of this knowledge is in memory, so a restart of this server ends each exception.
+ * The other three rest on knowledge in memory, so a restart of this server ends them.
  */
 import type { Peers } from "../../../peers/peers.ts";
 import { type Clock, formatAddress, type Logger } from "../../../ports/mod.ts";
@@ -27,7 +28,7 @@ export interface ElectionGuardOptions {
   readonly clock: Pick<Clock, "monotonic">;
   readonly logger: Logger;
   readonly nodeId: NodeId;
-  readonly peers: Pick<Peers, "addressOf" | "isReplaced" | "lostIndexOf" | "silenceOf">;
+  readonly peers: Pick<Peers, "addressOf" | "isReplaced" | "lostIndexOf" | "reportOf" | "silenceOf">;
   readonly raft: { servers(): readonly RaftServer[]; readonly lastIndex: LogIndex };
 }
 
@@ -35,6 +36,9 @@ export class ElectionGuard {
   readonly #options: ElectionGuardOptions;
   /** The last leader, while it is another server that may have gone on without this one. */
   #followed: NodeId | undefined;
+  /** True if a majority has fallen silent since the last leader. It may have elected another. */
+  #wasCutOff = false;
+  #hasHadLeader = false;
   /** The last reason that was logged since the last leader. */
   #logged: string | undefined;
 
@@ -44,7 +48,14 @@ export class ElectionGuard {
 
   onLeader(leader: NodeId): void {
     this.#followed = leader === this.#options.nodeId ? undefined : leader;
+    this.#wasCutOff = false;
+    this.#hasHadLeader = true;
     this.#logged = undefined;
+  }
+
+  /** Called when the connection to another server was lost. */
+  onUnreachable(): void {
+    this.#wasCutOff ||= this.#isMajoritySilent();
   }
 
   /** Called when the process of another server has ended. After a silence, nobody knows when. */
@@ -54,6 +65,8 @@ export class ElectionGuard {
 
   /** Returns whether this server may ask for, give and count votes with another one. */
   admits(peer: NodeId): boolean {
+    // Its vote has overtaken the report of its log, which comes over another connection.
+    if (this.#options.peers.reportOf(peer)?.isLoaded === false) return false;
     const reason = this.#reasonAgainst(peer);
     if (reason === undefined) return true;
     if (reason !== this.#logged) this.#options.logger.log("warn", `refusing to vote: ${reason}`);
@@ -75,20 +88,35 @@ export class ElectionGuard {
     const at = peers.addressOf(peer);
     if (at === undefined) return undefined;
     const lostIndex = peers.lostIndexOf(peer);
-    if (lostIndex !== undefined && (raft.lastIndex < lostIndex || this.#followed !== undefined))
+    const mayLackEntries = this.#followed !== undefined || this.#wasCutOff || raft.lastIndex < (lostIndex ?? 0);
+    if ((mayLackEntries || !this.#hasHadLeader) && this.#isEmptyAtNewAddress(peer))
+      return `The voter at the new address ${formatAddress(at)} has an empty log, and this server may lack the last writes. Start the missing servers. If they are gone for good, recover with peers.json`;
+    if (lostIndex !== undefined && mayLackEntries)
       return `The voter at ${formatAddress(at)} has lost entries of its log, which this server may lack, too. Start the missing servers. If they are gone for good, accept the loss of their last writes by restarting this server: systemctl restart consul`;
     if (this.#awaitsSecondVoter(peer))
       return `A majority of the voters fell silent, and one is back at the new address ${formatAddress(at)}. If it is a copy, stop it now. Otherwise do nothing: it counts ${partitionWaitMax / 1000} s after its return, or as soon as a second one is back`;
     return undefined;
   }
 
+  /** At its old address, it may be a first voter that no entry has reached yet. */
+  #isEmptyAtNewAddress(peer: NodeId): boolean {
+    const { peers, raft } = this.#options;
+    const report = peers.reportOf(peer);
+    // Before the first election, a log has at most the configuration.
+    if (report?.isLoaded !== true || report.lastIndex > 0 || raft.lastIndex <= 1) return false;
+    return raft.servers().some(({ id, address }) => id === peer && address !== report.address);
+  }
+
   #awaitsSecondVoter(peer: NodeId): boolean {
     const { clock, peers } = this.#options;
     const movedAt = peers.silenceOf(peer)?.movedAt;
     if (movedAt === undefined || clock.monotonic() >= movedAt + partitionWaitMax) return false;
+    return this.#isMajoritySilent() && this.#voters().filter((id) => peers.silenceOf(id)?.movedAt !== undefined).length === 1;
+  }
+
+  #isMajoritySilent(): boolean {
     const voters = this.#voters();
-    const silences = voters.flatMap((id) => peers.silenceOf(id) ?? []);
-    return silences.length >= majority(voters.length) && silences.filter(({ movedAt }) => movedAt !== undefined).length === 1;
+    return voters.filter((id) => this.#options.peers.silenceOf(id) !== undefined).length >= majority(voters.length);
   }
 
   #voters(): readonly NodeId[] {

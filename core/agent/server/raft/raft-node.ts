@@ -200,6 +200,7 @@ export class RaftNode {
 
   /** Called when messages to another server may be lost. */
   peerUnreachable(peer: NodeId): void {
+    this.#guard.onUnreachable();
     this.#driver?.feed({ kind: "unreachable", peer });
   }
 

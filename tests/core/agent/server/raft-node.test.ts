@@ -15,10 +15,17 @@ import { registration } from "../../../support/registration.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
+import type { ServerSelfReport } from "../../../../core/peers/handshake.ts";
 import { testConfig } from "../../endpoints/rpc-pair.ts";
 
 /** Without `bootstrap`, a new server belongs to no group yet. */
-async function start({ formats = new Map<string, number>(), storage = memoryStorage(), nodeId = "a", bootstrap = false } = {}) {
+async function start({
+  formats = new Map<string, number>(),
+  reports = new Map<string, ServerSelfReport>(),
+  storage = memoryStorage(),
+  nodeId = "a",
+  bootstrap = false,
+} = {}) {
   const catalog = new Catalog();
   const clock = new VirtualClock();
   const runtime = { clock, random: constantRandom(), metrics: noMetrics } as unknown as Runtime;
@@ -36,7 +43,7 @@ async function start({ formats = new Map<string, number>(), storage = memoryStor
       isReplaced: () => false,
       lostIndexOf: () => undefined,
       silenceOf: () => undefined,
-      reportOf: () => undefined,
+      reportOf: (id) => reports.get(id),
       formatOf: (id) => formats.get(id),
       send: (to, message) => void sent.push(`${decodeMessage(message)?.kind} to ${to}`),
     },
@@ -83,6 +90,20 @@ describe("RaftNode", () => {
     group.receive("b", encodeMessage(heartbeat));
     await clock.advance(10);
     assert.deepEqual([leaders, sent], [["b"], ["heartbeatReply to b"]]);
+  });
+
+  it("RaftNode holds no election with a server before that has reported its log", async () => {
+    const report = { name: "b", address: "b:8300", isLoaded: false, lastIndex: 0, keptIndex: 0, isLeaving: false };
+    const reports = new Map([["b", report]]);
+    const { group, sent, clock } = await start({ reports });
+    const preVote = encodeMessage({ kind: "preVote", from: "b", to: "a", term: 1, lastIndex: 1, lastTerm: 0 });
+    group.receive("b", preVote);
+    await clock.advance(10);
+    assert.deepEqual(sent, []);
+    reports.set("b", { ...report, isLoaded: true, lastIndex: 1 });
+    group.receive("b", preVote);
+    await clock.advance(10);
+    assert.deepEqual(sent, ["preVoteReply to b"]);
   });
 
   it("RaftNode.write on a follower rejects a session expiry instead of forwarding it", async () => {
