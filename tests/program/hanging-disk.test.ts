@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { FullDisk } from "../support/full-disk.ts";
 import { assert, it } from "../support/harness.ts";
 import { missingProgram, RunningAgent } from "../support/program.ts";
-import { waitFor } from "../support/wait-limit.ts";
+import { waitFor, withWaitLimit } from "../support/wait-limit.ts";
 
 const skip = process.getuid?.() === 0 ? missingProgram("fsfreeze", "util-linux") : "freezing a disk needs root";
 
@@ -26,7 +26,7 @@ it("a server whose disk hangs answers reads, and reports the hang", { skip }, as
   await disk.setFrozen(true);
   const write = agent.request("PUT", "/v1/kv/a", "after");
   await waitFor(
-    () => agent.request("GET", "/v1/agent/self"),
+    () => withWaitLimit(agent.request("GET", "/v1/agent/self"), () => "the agent does not respond"),
     ({ body }) => body.includes("A write to the Raft log hangs"),
   );
   assert.equal((await agent.request("GET", "/v1/kv/a?raw")).body, "before");
