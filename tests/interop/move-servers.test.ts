@@ -249,6 +249,11 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
     await terminate(s2);
     servers = [s1, await startServer(consulPath, "s2", 5), s4];
     await votersAre(1, 4, 5);
+    // A moved server votes before gossip accepts its address, and only members get the new key.
+    await waitFor(
+      () => s1.consul(["members"]),
+      ({ stdout }) => stdout.split("\n").some((line) => line.includes(` ${network}.5:`) && line.includes(" alive ")),
+    );
     for (const flag of [`-install=${laterKey}`, `-use=${laterKey}`, `-remove=${firstKey}`])
       await s1.retryConsul(["keyring", flag]);
     const { SecretID } = await put("/v1/acl/token", { Policies: [{ Name: "global-management" }] });
