@@ -44,8 +44,11 @@ export interface RpcResponse<Body = Value> {
   readonly body: Body;
 }
 
-/** Reads the whole body of an answer. Throws `Malformed`. `cancelTimeout` lets it take longer. */
-export type ReadBody<Body> = (reader: ValueReader, cancelTimeout?: () => void) => Promise<Body>;
+/**
+ * Reads the whole body of an answer. Throws `Malformed`. After `onStreaming`, the call has no
+ * timeout and stays at its server.
+ */
+export type ReadBody<Body> = (reader: ValueReader, onStreaming?: () => void) => Promise<Body>;
 
 export function encodeRequest(request: { readonly sequence: number; readonly method: string; readonly args: Encodable }): Bytes {
   return encodeAll({ Seq: request.sequence, ServiceMethod: request.method }, toWireArgs(request.method, request.args));

@@ -33,12 +33,12 @@ export function receiveStreamed<Result>(
 ): Promise<Result> {
   return new Promise((resolve, reject) => {
     let isResolved = false;
-    call(async (reader, cancelTimeout) => {
+    call(async (reader, onStreaming) => {
       // The call has moved to another server, but its caller has a part of the first reply.
       if (isResolved) throw cancelledError();
       let released: Promise<boolean> | undefined;
       const result = await read(reader, (content) => {
-        cancelTimeout?.();
+        onStreaming?.();
         let isComplete = false;
         let release = (): void => {};
         released = new Promise((settle) => {

@@ -2,8 +2,11 @@
 import type { Agent } from "../../core/agent/agent.ts";
 import { tooManyHeldError } from "../../core/agent/server/forward.ts";
 import { LagMonitor } from "../../core/agent/server/lag.ts";
+import { readAsStream } from "../../core/api/large-results.ts";
 import { leaderCall } from "../../core/endpoints/status.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
+import { CancelSource } from "../../core/time/cancel-source.ts";
+import { readWhole } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { World } from "../simulator/world.ts";
@@ -220,6 +223,27 @@ describe("a follower that hears the leader, but is behind", () => {
     },
     5,
   );
+
+  simulated("a list that a client agent is streaming arrives whole although its server falls behind", async (cluster) => {
+    const { world, leader, client } = cluster;
+    const [count, length] = [8, 200_000];
+    for (let at = 0; at < count; at++) await put(leader.agent, `large/${at}`, "x".repeat(length));
+    const { rendered } = await readAsStream<"kvList", object>(
+      client.agent.store,
+      { key: "k", query: { kind: "kvList", prefix: "large/" }, options: { consistency: "default" }, render: () => ({}) },
+      {
+        earlier: { index: 1, knownLeader: true, lastContact: 0 },
+        cancel: new CancelSource(),
+        *encode(items, out) {
+          for (const item of items) yield void (item && out.push(item.value));
+        },
+      },
+    );
+    assert.ok("streamed" in rendered);
+    congest(cluster);
+    await sleep(world, 20 * second);
+    assert.equal((await readWhole(rendered.streamed.content)).length, count * length);
+  });
 
   simulated("a client agent that makes only stale reads leaves a server that is behind, and does not return", async (cluster) => {
     const { world, client } = cluster;

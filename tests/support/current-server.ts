@@ -5,6 +5,6 @@ import { CancelSource } from "../../core/time/cancel-source.ts";
 export const noLag = { isBehind: false, lastContact: () => 0, watch: () => () => {} };
 
 export const noServerMonitor: ServerCallsOptions["monitor"] = {
-  add: (_server, { cancel = new CancelSource() }) => ({ cancel, outcome: undefined, release() {} }),
+  add: (_server, { cancel = new CancelSource() }) => ({ cancel, outcome: undefined, onStreaming() {}, release() {} }),
   suspect() {},
 };

@@ -107,8 +107,13 @@ export class ServerCalls {
       if (!isConsulMethod(method) && servers.runsConsul(server))
         throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}: ${server.name} runs Consul` });
       const read = isRead ? monitor.add(server, { needsLeader, begun, cancel }) : undefined;
+      const readReply: ReadBody<Reply> = (reader, onStreaming) =>
+        readBody(reader, () => {
+          onStreaming?.();
+          read?.onStreaming();
+        });
       try {
-        const reply = await client.receive(server.address, method, args, readBody, { timeout, cancel: read?.cancel ?? cancel });
+        const reply = await client.receive(server.address, method, args, readReply, { timeout, cancel: read?.cancel ?? cancel });
         read?.release();
         servers.markResponsive(server);
         return reply;

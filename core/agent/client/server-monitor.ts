@@ -34,6 +34,8 @@ export interface MonitoredRead {
   readonly cancel: Cancel;
   /** Set if the monitor has ended it: another server is better, or none can answer. */
   readonly outcome: "moved" | "failed" | undefined;
+  /** Called when the reply is handed on as a stream. It waits no longer, and cannot move. */
+  onStreaming(): void;
   /** Must be called when the attempt has ended. */
   release(): void;
 }
@@ -71,11 +73,12 @@ export class ServerMonitor {
   add(server: KnownServer, { needsLeader, begun, cancel: parent }: ReadOptions): MonitoredRead {
     const cancel = new CancelSource();
     const unlink = abortWith(parent, cancel);
+    const onStreaming = (): void => void this.#reads.delete(read);
     const release = (): void => {
       this.#reads.delete(read);
       unlink();
     };
-    const read: Read = { server, needsLeader, begun, cancel, outcome: undefined, release };
+    const read: Read = { server, needsLeader, begun, cancel, outcome: undefined, onStreaming, release };
     this.#reads.add(read);
     this.#activate();
     return read;
