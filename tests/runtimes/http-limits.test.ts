@@ -1,4 +1,4 @@
-/** The time limits of the HTTP server. The test controls the clock. */
+/** The limits of the HTTP server. The test controls the clock. */
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import {
@@ -18,6 +18,7 @@ import { text, utf8 } from "../../core/types/bytes.ts";
 import { tlsOptions } from "../contract/certificates.ts";
 import { ample } from "../contract/subject.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { frame, frameType, Http2Peer, requestFrame } from "../support/http2-peer.ts";
 
 /** A clock that fires everything that is due, in order. */
@@ -73,6 +74,7 @@ async function serving(
     resourceExhaustion: new ExhaustionRetrier(clock, silent),
   });
   const large = new Uint8Array(20_000_000);
+  const bodyOf = (target: string) => (target === "/large" ? large : target === "/own" ? large.subarray(1) : utf8("ok"));
   const listener = await createHttpServer(clock, silent, admission).serve({
     at: { host: "127.0.0.1", port: 0 },
     ...(isSecure && { tls: () => ({ ...tlsOptions("server"), verifyPeer: false }) }),
@@ -80,7 +82,7 @@ async function serving(
     direct: (request) =>
       request.method === "PUT"
         ? request.body(1000).then((body) => ({ status: 200, headers: [], body }))
-        : { status: 200, headers: [], body: request.target === "/large" ? large : utf8("ok") },
+        : { status: 200, headers: [], body: bodyOf(request.target) },
     limits: { headerBytesMax: 65_536, connectionsPerClientMax: () => 100 },
   });
   try {
@@ -211,4 +213,37 @@ describe("time limits in HTTP/2", () => {
     endsAfter(writeTimeout, [requestFrame(1, { ":path": "/large" })], isReset));
   it("the HTTP/2 server closes a connection that only sends pings after the idle timeout", () =>
     endsAfter(idleTimeout, [], (peer) => peer.isClosed));
+});
+
+describe("responses that a client of HTTP/1.1 has not read", () => {
+  /** Reads only the start of the response. */
+  async function statusOf(stream: ByteStream, target: string): Promise<string> {
+    stream.write(utf8(`GET ${target} HTTP/1.1\r\nHost: x\r\n\r\n`));
+    return text((await stream.read())?.subarray(9, 12) ?? utf8(""));
+  }
+
+  it("the HTTP/1.1 server refuses only further large responses while a client leaves too many unread", () =>
+    serving(async (dial) => {
+      const stalled = await dial();
+      const statuses = [await statusOf(stalled, "/own")];
+      for (const target of ["/large", ...Array(5).fill("/own"), "/large", "/small"])
+        statuses.push(await statusOf(await dial(), target));
+      assert.deepEqual(statuses, Array(9).fill("200"));
+      assert.equal(await statusOf(await dial(), "/own"), "429");
+      stalled.abort(new Error("gone"));
+      await waitFor(
+        async () => statusOf(await dial(), "/own"),
+        (status) => status === "200",
+      );
+    }));
+
+  it("the HTTP/1.1 server no longer counts a large response that was read", () =>
+    serving(async (dial) => {
+      for (let count = 0; count < 8; count++) {
+        const stream = await dial();
+        assert.equal(await statusOf(stream, "/own"), "200");
+        stream.write(utf8("GET /small HTTP/1.1\r\nHost: x\r\n\r\n"));
+        for (let last: number | undefined; last !== "k".charCodeAt(0); ) last = (await stream.read())?.at(-1);
+      }
+    }));
 });

@@ -2,7 +2,6 @@ import { type ByteAllowance, ByteBudget } from "../../../core/codec/byte-budget.
 import type { Address } from "../../../core/ports/net.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import type { FairSemaphore } from "../../../core/types/fair-semaphore.ts";
-import type { Client } from "./http-connection.ts";
 
 /**
  * Most memory for requests that are not complete or not answered, of all clients together. A single
@@ -12,14 +11,11 @@ const requestBytesMax = 268_435_456;
 /** HTTP needs no credentials to connect, so it leaves the rest of the slots to other ports. */
 const slotsShareMax = 31 / 32;
 
-/**
- * Most memory for the answers that one client has not read from its streams of HTTP/2. In HTTP/1.1,
- * the limit of its connections bounds that.
- */
+/** Most memory for the answers that one client has not read. */
 const unsentBytesMax = 134_217_728;
 
 /** Counts each body once, because the readers of one query share it. */
-class UnsentResponses {
+export class UnsentResponses {
   readonly #readers = new Map<Bytes, number>();
   #bytes = 0;
 
@@ -39,9 +35,16 @@ class UnsentResponses {
   }
 }
 
+/** The other end of a connection. */
+export interface Client {
+  readonly address: Address;
+  /** The memory that all connections of this client may take together. */
+  readonly allowance: ByteAllowance;
+  readonly unsent: UnsentResponses;
+}
+
 /** A connection's part in what its client has. */
 export interface AdmittedClient extends Client {
-  readonly unsent: UnsentResponses;
   /** Must be called once, when the connection has ended. */
   left(): void;
 }

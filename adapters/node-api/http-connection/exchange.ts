@@ -22,13 +22,12 @@ import {
   plainTextHeaders,
   parseFailureOf,
   type TimeoutTarget,
+  tooMuchUnread,
 } from "./http-connection.ts";
 import { IncomingRequest } from "./request.ts";
 
 /** These are about a connection of HTTP/1.1, and must not be sent in HTTP/2. */
 const hopByHop: ReadonlySet<string> = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
-
-const tooMuchUnread = parseFailure(429, "this client has not read its earlier responses");
 
 /** One request and its answer. */
 export class Exchange implements BodyFlowControl, TimeoutTarget {

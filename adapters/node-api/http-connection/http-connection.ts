@@ -1,13 +1,12 @@
 import type { Socket } from "node:net";
-import type { ByteAllowance } from "../../../core/codec/byte-budget.ts";
 import { cancelledResponse, type DirectRequest, type DirectResponse } from "../../../core/ports/http.ts";
-import type { Address } from "../../../core/ports/net.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { SharedTurns } from "../../../core/time/turns.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { SocketIoBatcher, BatchedSocket } from "../../shared/batches.ts";
 import { type BodyFlowControl, RequestBody } from "./body.ts";
+import type { Client } from "./clients.ts";
 import type { FetchResponse, BodyStreamReader } from "./fetch.ts";
 import { type ParseFailure, readHead, parseFailure } from "./grammar.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
@@ -22,6 +21,10 @@ import { continueLine, encodeChunk, encodeChunkedHead, encodeRejection, encodeRe
 const sentAheadBytesMax = 65_536;
 /** A longer request joins no batch, because its further pieces would pile up meanwhile. */
 const batchedBytesMax = 4096;
+/** The limit of a client's connections bounds the memory of unread answers up to this size. */
+const uncountedBytesMax = 1_048_576;
+
+export const tooMuchUnread: ParseFailure = parseFailure(429, "this client has not read its earlier responses");
 
 /** The parts of the server that all connections share. */
 export interface SharedServerContext {
@@ -48,13 +51,6 @@ export interface TimeoutTarget {
   /** Accepts no further requests after the current ones. */
   closeSoon?(): void;
   destroy(): void;
-}
-
-/** The other end of a connection. */
-export interface Client {
-  readonly address: Address;
-  /** The memory that all connections of this client may take together. */
-  readonly allowance: ByteAllowance;
 }
 
 /**
@@ -99,6 +95,8 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   #batchStep: "waiting" | "working" | undefined;
   /** The pieces of an answer that waits for the rest of its batch. */
   #held: readonly Bytes[] | undefined;
+  /** A large body that counts as unread until the system has accepted it. */
+  #unsent: Bytes | undefined;
   /** A part of the current answer has been sent. */
   #isStreaming = false;
   since: Millis;
@@ -146,6 +144,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     this.#body = undefined;
     this.#socket.end(() => {
       this.#flushed = true;
+      this.#releaseUnsent();
       this.since = this.#owner.now();
     });
     this.flowChanged();
@@ -383,8 +382,9 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     });
   }
 
-  #respond(request: IncomingRequest, response: DirectResponse): void {
+  #respond(request: IncomingRequest, wanted: DirectResponse): void {
     if (this.#request !== request) return;
+    const response = wanted.body.length > uncountedBytesMax ? this.#holdUnsent(wanted) : wanted;
     const saysClose = response.status === 400 && response.headers.includes("Connection");
     const close = saysClose || this.#mustClose(request);
     const options = { head: request.method === "HEAD", close: close && !saysClose, isOld: request.isOld };
@@ -403,7 +403,21 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     let room = true;
     for (const piece of pieces) room = socket.write(piece);
     if (pieces.length > 1) socket.uncork();
-    if (!room && !this.#closing) this.#blocked = true;
+    if (room) this.#releaseUnsent();
+    else if (!this.#closing) this.#blocked = true;
+  }
+
+  /** Returns a refusal if the client has left too much unread. */
+  #holdUnsent(response: DirectResponse): DirectResponse {
+    if (!this.#client.unsent.hold(response.body))
+      return { status: tooMuchUnread.status, headers: plainTextHeaders, body: utf8(tooMuchUnread.body) };
+    this.#unsent = response.body;
+    return response;
+  }
+
+  #releaseUnsent(): void {
+    if (this.#unsent !== undefined) this.#client.unsent.release(this.#unsent);
+    this.#unsent = undefined;
   }
 
   #mustClose(request: IncomingRequest): boolean {
@@ -487,12 +501,14 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     request?.clientGone();
     this.#body?.drop();
     this.#forgetUnread();
+    this.#releaseUnsent();
     this.#whenDrained?.();
   };
 
   readonly #onDrain = (): void => {
     if (!this.#blocked) return;
     this.#blocked = false;
+    this.#releaseUnsent();
     this.since = this.#owner.now();
     if (this.#request !== undefined) this.#whenDrained?.();
     else if (this.#ended && this.#unread.length === 0) this.#end();
