@@ -11,7 +11,7 @@ const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 /** The part of Deno's own API that is used here. No installed package declares it. */
 interface DenoFiles {
   open(path: string, options: { write: true; append: boolean }): Promise<DenoFile>;
-  writeFile(path: string, content: Bytes, options: { append: true; mode: number }): Promise<void>;
+  writeFile(path: string, content: Bytes, options: { append: true; create: false }): Promise<void>;
 }
 
 interface DenoFile {

@@ -213,9 +213,16 @@ async function* readPieces(path: string, opening: typeof wordedLikeGo): AsyncGen
   }
 }
 
-function appendFile(path: string, content: Bytes): Promise<void> {
-  const mode = 0o600;
-  return denoFiles?.writeFile(path, content, { append: true, mode }) ?? fs().promises.appendFile(path, content, { mode });
+async function appendFile(path: string, content: Bytes): Promise<void> {
+  const append = (): Promise<void> => fs().promises.appendFile(path, content, { mode: 0o600 });
+  if (denoFiles === undefined) return append();
+  // Deno's own call would set the mode of an existing file, too. So it must not create one.
+  try {
+    await denoFiles.writeFile(path, content, { append: true, create: false });
+  } catch (error) {
+    if (errnoOf(error) !== "ENOENT") throw error;
+    await append();
+  }
 }
 
 async function writeFile(

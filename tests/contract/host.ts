@@ -1,4 +1,4 @@
-import { statSync, symlinkSync } from "node:fs";
+import { chmodSync, statSync, symlinkSync } from "node:fs";
 import { splitIntoChunks } from "../../core/codec/byte-transform.ts";
 import { equalBytes, readWhole, text, utf8 } from "../../core/types/bytes.ts";
 import { assert, describe } from "../support/harness.ts";
@@ -45,6 +45,15 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.equal(await host.stat(path("deep/B")), undefined);
       await host.renameFile(path("deep/er"), path("deep/est"));
       assert.deepEqual(await host.readDirectory(path("deep")), ["est"]);
+    });
+
+    claim(subject, "Host.appendFile creates a file for its owner alone, and keeps the mode of an existing one", async () => {
+      await host.appendFile(path("appended"), utf8("one "));
+      assert.equal(statSync(path("appended")).mode & 0o777, 0o600);
+      chmodSync(path("appended"), 0o640);
+      await host.appendFile(path("appended"), utf8("two"));
+      assert.equal(statSync(path("appended")).mode & 0o777, 0o640);
+      assert.equal(text(await host.readFile(path("appended"))), "one two");
     });
 
     claim(subject, "Host writes and reads a file in pieces, and passes on the error of its content", async () => {
