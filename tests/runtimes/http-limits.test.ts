@@ -217,8 +217,8 @@ describe("time limits in HTTP/2", () => {
 
 describe("responses that a client of HTTP/1.1 has not read", () => {
   /** Reads only the start of the response. */
-  async function statusOf(stream: ByteStream, target: string): Promise<string> {
-    stream.write(utf8(`GET ${target} HTTP/1.1\r\nHost: x\r\n\r\n`));
+  async function statusOf(stream: ByteStream, target: string, method = "GET"): Promise<string> {
+    stream.write(utf8(`${method} ${target} HTTP/1.1\r\nHost: x\r\n\r\n`));
     return text((await stream.read())?.subarray(9, 12) ?? utf8(""));
   }
 
@@ -230,6 +230,7 @@ describe("responses that a client of HTTP/1.1 has not read", () => {
         statuses.push(await statusOf(await dial(), target));
       assert.deepEqual(statuses, Array(9).fill("200"));
       assert.equal(await statusOf(await dial(), "/own"), "429");
+      assert.equal(await statusOf(await dial(), "/own", "DELETE"), "200");
       stalled.abort(new Error("gone"));
       await waitFor(
         async () => statusOf(await dial(), "/own"),

@@ -384,7 +384,9 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   #respond(request: IncomingRequest, wanted: DirectResponse): void {
     if (this.#request !== request) return;
-    const response = wanted.body.length > uncountedBytesMax ? this.#holdUnsent(wanted) : wanted;
+    // Any other request may have been carried out, and a 429 would make its client repeat it.
+    const mayRefuse = wanted.body.length > uncountedBytesMax && request.method === "GET";
+    const response = mayRefuse ? this.#holdUnsent(wanted) : wanted;
     const saysClose = response.status === 400 && response.headers.includes("Connection");
     const close = saysClose || this.#mustClose(request);
     const options = { head: request.method === "HEAD", close: close && !saysClose, isOld: request.isOld };
