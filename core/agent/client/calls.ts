@@ -224,6 +224,8 @@ function explain(thrown: unknown): Failure {
     case "not-found":
     case "permission-denied":
     case "rate-limited":
+    case "insufficient-memory":
+    case "insufficient-storage":
     case "not-supported":
     case "unknown-method":
       return { kind: "response", error: prefixed(thrown) };

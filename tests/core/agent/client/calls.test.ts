@@ -91,6 +91,29 @@ describe("ServerCalls logging", () => {
   });
 });
 
+describe("ServerCalls after a refusal", () => {
+  for (const code of ["insufficient-memory", "insufficient-storage"] as const)
+    it(`ServerCalls stays at a server that refuses a write with ${code}`, async () => {
+      const random = { uint32: () => 0, fork: () => random };
+      const calls = new ServerCalls({
+        client: { receive: () => Promise.reject(new AgentError(code, { message: "full" })) } as unknown as RpcClient,
+        servers: {
+          first: () => ({ name: "s1", address: { host: "s1", port: 8300 } }),
+          failed: assert.fail,
+        } as unknown as ServerList,
+        monitor: noServerMonitor,
+        clock: new VirtualClock(),
+        random,
+        logger: { log: () => {} } as unknown as Logger,
+        holdTimeout: () => 0,
+      });
+      await assert.rejects(
+        calls.call({ method: "KVS.Apply", args: {}, isRead: false, timeout: second }, () => {}),
+        { code },
+      );
+    });
+});
+
 describe("ServerCalls retries after connection errors", () => {
   it("ServerCalls retries a long-running read on the next server each time its connection closes", async () => {
     const { clock, called, send } = createCalls(9 * second, 4);
