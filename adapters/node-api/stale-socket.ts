@@ -60,7 +60,8 @@ export async function probeSocket(path: string, ending = ` ${path}`): Promise<Li
     return { kind: "alive" };
   } catch (error) {
     const code = errnoOf(error) ?? "";
-    if (code === "EAGAIN") return { kind: "alive" };
+    // Bun reports a reset if the listener has closed the connection before this thread saw it open.
+    if (code === "EAGAIN" || code === "ECONNRESET") return { kind: "alive" };
     if (!absentCodes.includes(code)) return { kind: "unknown", error };
     return hasFullQueue(path, ending).then(
       (isFull) => ({ kind: isFull ? "alive" : "dead" }),
