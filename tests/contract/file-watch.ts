@@ -37,7 +37,7 @@ export function fileWatchContract(subject: Subject<"fileWatch">, files: WatchedF
     "another content of the same size": {
       before: [["a", "one"]],
       watched: "a",
-      act: (path) => files.write(path("a"), "two"),
+      act: (path) => files.write(path("a"), "other"),
     },
     "a file that takes another's place, as editors write it": {
       before: [["a", "one"]],
@@ -58,7 +58,7 @@ export function fileWatchContract(subject: Subject<"fileWatch">, files: WatchedF
     "another content of a file in a directory": {
       before: [["d/a", "one"]],
       watched: "d",
-      act: (path) => files.write(path("d/a"), "two"),
+      act: (path) => files.write(path("d/a"), "other"),
     },
   };
 
