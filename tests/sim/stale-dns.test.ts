@@ -431,6 +431,8 @@ describe("a stale DNS answer under ACLs", () => {
   for (const [name, setup] of Object.entries(endConditions))
     scenario(name, setup, async (cluster) => {
       await cluster.lookUp("web.service");
+      // The agent fetches the token's rules after the first question, and needs them later.
+      await sleep(cluster.world, 100);
       await cluster.killServer();
       assert.equal(await cluster.lookUp("web.service"), stale);
       await sleep(cluster.world, minute);
