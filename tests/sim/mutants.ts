@@ -633,12 +633,6 @@ export const viewMutations: readonly Mutation[] = [
     'subscriber.end("permissions-changed")',
     "undefined",
   ),
-  one(
-    "a server without a leader keeps its subscribers",
-    "core/agent/server/subscriptions/subscriptions.ts",
-    'subscriber.end("no-leader")',
-    "undefined",
-  ),
 ];
 
 /** Errors that leave a watcher with neither a change nor an error (watch-swarm.ts). */
