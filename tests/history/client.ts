@@ -1,7 +1,6 @@
 /** The client of one process at one agent. It sends each request once, and records the outcome. */
 import http from "node:http";
 import { addAbortSignal } from "node:stream";
-import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { lookUp } from "../support/dns.ts";
@@ -57,8 +56,8 @@ export class Client {
   resolve({ name, address, timeout }: { name: string; address: string; timeout: Millis }): Promise<Completion<boolean>> {
     return this.record("resolve", null, async () => {
       if (!this.node.isRunning) return { type: "fail", error: "the agent does not run" };
-      const response = lookUp(this.node.agent, name).catch(messageOf);
-      const addresses = await Promise.race([response, sleep(timeout, "no answer", { ref: false })]);
+      // A connection to a machine that has lost power would otherwise stay open.
+      const addresses = await lookUp(this.node.agent, name, "A", AbortSignal.timeout(timeout)).catch(messageOf);
       return typeof addresses === "string" ? { type: "fail", error: addresses } : ok(addresses.includes(address));
     });
   }

@@ -11,8 +11,13 @@ interface DnsServer {
  * Asks an agent over TCP, which loses no question. Resolves with the records of the answer as
  * `dig +short` prints them, or with the name of the error, such as "NXDOMAIN".
  */
-export async function lookUp(agent: DnsServer, name: string, type: RecordType = "A"): Promise<readonly string[] | string> {
-  const socket = connect(agent.ports.dns, agent.address);
+export async function lookUp(
+  agent: DnsServer,
+  name: string,
+  type: RecordType = "A",
+  signal?: AbortSignal,
+): Promise<readonly string[] | string> {
+  const socket = connect({ port: agent.ports.dns, host: agent.address, ...(signal && { signal }) });
   socket.write(dnsPacket.streamEncode({ type: "query", id: 1, flags: dnsPacket.RECURSION_DESIRED, questions: [{ name, type }] }));
   let received = Buffer.alloc(0);
   for await (const chunk of socket) {
