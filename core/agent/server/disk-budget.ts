@@ -25,6 +25,7 @@ import type { Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
 import type { DiskSpace, Storage } from "../../ports/storage.ts";
 import { majority } from "../../raft/quorum.ts";
 import { type SmallDisk, logSharesMax } from "../../raft/snapshots.ts";
+import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import { diskState } from "../../types/thresholds.ts";
@@ -104,13 +105,7 @@ export class DiskBudget {
   async start(): Promise<void> {
     const { storage, clock } = this.#options;
     if (storage.measureSpace === undefined) return;
-    await new Promise<void>((resolve) => {
-      const timer = clock.after(firstMeasureTimeout, resolve);
-      void this.#measure().then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    await withTimeout(clock, firstMeasureTimeout, this.#measure()).catch(() => undefined); // the measurement goes on
   }
 
   stop(): void {
