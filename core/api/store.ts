@@ -79,6 +79,13 @@ export interface ReadMeta {
 export const behindAfter: Millis = 3000;
 
 /**
+ * How long a consistent read waits for a leader after blocking queries have failed for lack of one.
+ * A lock holder of Consul's Go library repeats its failed watch with such reads, and runs on
+ * meanwhile. With `rpc_hold_timeout` for each, another program would have the lock by then.
+ */
+export const outageHoldTimeout: Millis = 500;
+
+/**
  * How far a materialized view can be behind the leader without knowing it. Before that, the view's
  * server notices that it has no leader, or the client that its connection is dead.
  */

@@ -267,7 +267,7 @@ describe("a partition", () => {
     "a client agent that is cut off with its follower": ({ client, follower }) => [client, follower],
     "a client agent that is cut off with the leader": ({ client, leader }) => [client, leader],
   };
-  for (const [holder, sideOf] of Object.entries(sides))
+  for (const [holder, sideOf] of Object.entries(sides)) {
     simulated(
       `the watch of a lock at ${holder} fails before another program can get the lock`,
       async (cluster) => {
@@ -279,6 +279,43 @@ describe("a partition", () => {
       },
       5,
     );
+
+    simulated(
+      `after the watch of a lock at ${holder} has failed, each retry fails within a second, until the partition ends`,
+      async (cluster) => {
+        const { world } = cluster;
+        const side = sideOf(cluster);
+        const { agent } = side[0];
+        const watch = watchKinds["consistent watch"];
+        const waiting = watch(agent, await watch(agent, 0));
+        await sleep(world, second + (world.random.uint32() % (5 * second)));
+        isolate(world, ...side);
+        await assert.rejects(waiting, /No cluster leader/);
+        // Consul's Go library pauses for two seconds, and then reads without an index.
+        for (let retry = 1; retry <= 10; retry++) {
+          await sleep(world, 2 * second);
+          const begun = world.now;
+          await assert.rejects(watch(agent, 0), /No cluster leader|No known Consul servers/);
+          assert.ok(world.now - begun < second, `retry ${retry} took ${world.now - begun} ms`);
+        }
+        isolate(world);
+        await eventually(world, () => watch(agent, 0));
+      },
+      5,
+    );
+  }
+
+  simulated("after an outage has ended, a consistent read at a client agent outlasts an election again", async (cluster) => {
+    const { world, leader, client } = cluster;
+    const { outcomes } = await startWatches(world, client.agent);
+    isolate(world, client);
+    await outcomes;
+    isolate(world);
+    await sleep(world, 60 * second);
+    leader.host.crash("process");
+    world.network.faults.linkDelay = () => 400;
+    assert.equal(await get(client.agent, "watched", "consistent"), "1");
+  });
 
   simulated("the watches of a client agent move to another server if only the link to theirs is cut", async (cluster) => {
     const { world, leader, follower, client } = cluster;

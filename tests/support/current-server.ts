@@ -2,9 +2,10 @@
 import type { ServerCallsOptions } from "../../core/agent/client/calls.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 
-export const noLag = { isBehind: false, lastContact: () => 0, watch: () => () => {} };
+export const noLag = { isBehind: false, isOutage: false, lastContact: () => 0, watch: () => () => {} };
 
 export const noServerMonitor: ServerCallsOptions["monitor"] = {
   add: (_server, { cancel = new CancelSource() }) => ({ cancel, outcome: undefined, onStreaming() {}, release() {} }),
   suspect() {},
+  onOutage() {},
 };

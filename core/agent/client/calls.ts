@@ -29,7 +29,7 @@ import type { ValueReader } from "../../codec/value-stream.ts";
 export interface ServerCallsOptions {
   readonly client: RpcClient;
   readonly servers: ServerList;
-  readonly monitor: Pick<ServerMonitor, "add" | "suspect">;
+  readonly monitor: Pick<ServerMonitor, "add" | "suspect" | "onOutage">;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -51,6 +51,8 @@ export interface ServerCall {
   readonly isRead: boolean;
   /** True for a read that only a current server of this agent's datacenter can answer. */
   readonly needsLeader?: boolean;
+  /** True for such a read if it is consistent and does not block. An outage ends it early. */
+  readonly failsFast?: boolean;
   /** True for a write that a follower would only pass on to its leader. */
   readonly prefersLeader?: boolean;
   readonly timeout: Millis;
@@ -90,7 +92,7 @@ export class ServerCalls {
    * at each server.
    */
   async receive<Reply>(call: ServerCall, readBody: ReadBody<Reply>): Promise<Reply> {
-    const { method, args, isRead, needsLeader = false, timeout, cancel } = call;
+    const { method, args, isRead, needsLeader = false, failsFast, timeout, cancel } = call;
     const { client, servers, monitor, clock, random, logger, holdTimeout, rejectReason } = this.#options;
     const begun = clock.monotonic();
     // The time runs from the first failure. Before that, a blocking call may have waited for
@@ -106,7 +108,7 @@ export class ServerCalls {
       if (server === undefined) throw noServersError();
       if (!isConsulMethod(method) && servers.runsConsul(server))
         throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}: ${server.name} runs Consul` });
-      const read = isRead ? monitor.add(server, { needsLeader, begun, cancel }) : undefined;
+      const read = isRead ? monitor.add(server, { needsLeader, failsFast, begun, cancel }) : undefined;
       const readReply: ReadBody<Reply> = (reader, onStreaming) =>
         readBody(reader, () => {
           onStreaming?.();
@@ -123,6 +125,7 @@ export class ServerCalls {
         if (failure.kind === "cancelled") throw failure.error;
         const addr = formatAddress(server.address);
         logger.log("error", "RPC failed to server", { method, server: addr, error: loggedError(method, failure.error) });
+        if (needsLeader && read?.outcome === "failed") monitor.onOutage();
         if (failure.kind === "response") throw failure.error;
         this.#options.metrics?.counter("client.rpc.failed", { server: server.name }).add(1);
         servers.failed(server);
@@ -134,6 +137,7 @@ export class ServerCalls {
         if (rejections > 0) servers.unreachable(server);
         if (rejectReason !== undefined && rejections >= known) throw (servers.size === 0 && rejectReason()) || failure.error;
         const again = failure.kind === "undone" || (isRead && failure.kind === "lost");
+        if (needsLeader && isRead && now >= deadline) monitor.onOutage();
         if (!again || attempt >= attemptsMax || now >= deadline) throw failure.error;
         // Waiting is only worth while when all servers were tried.
         if (attempt >= servers.size) await this.#pause(randomBetween(random, 0, holdTimeout() * pauseShare), cancel);

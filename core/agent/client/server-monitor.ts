@@ -4,12 +4,12 @@
  *
  *   it is current                      nothing happens
  *   another server is better           the reads move there, and so do later calls
- *   none was current for a long time   the reads that need a leader fail
+ *   none was current for a long time   the reads that need a leader fail, and new consistent ones soon
  *
  * A server also ends blocking queries by itself (server/lag.ts), but that does not reach an agent
  * that is cut off from it. The holder of a lock must get its error before the lock-delay ends.
  */
-import { behindAfter } from "../../api/store.ts";
+import { behindAfter, outageHoldTimeout } from "../../api/store.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
@@ -42,6 +42,8 @@ export interface MonitoredRead {
 
 interface ReadOptions {
   readonly needsLeader: boolean;
+  /** True if the read waits only for {@link outageHoldTimeout} during an outage. */
+  readonly failsFast?: boolean | undefined;
   /** The time of the first attempt. */
   readonly begun: Millis;
   readonly cancel: Cancel | undefined;
@@ -62,6 +64,8 @@ export class ServerMonitor {
   #currentAt: Millis = 0;
   /** True if all servers must be asked in the next check. */
   #probesAll = false;
+  /** True from {@link onOutage} until a server is current. */
+  #isOutage = false;
   #isActive = false;
   #isStopped = false;
   #timer: Timer | undefined;
@@ -70,12 +74,20 @@ export class ServerMonitor {
     this.#options = options;
   }
 
-  add(server: KnownServer, { needsLeader, begun, cancel: parent }: ReadOptions): MonitoredRead {
+  add(server: KnownServer, { needsLeader, failsFast, begun, cancel: parent }: ReadOptions): MonitoredRead {
+    const { clock } = this.#options;
     const cancel = new CancelSource();
     const unlink = abortWith(parent, cancel);
-    const onStreaming = (): void => void this.#reads.delete(read);
-    const release = (): void => {
+    const timer =
+      failsFast && this.#isOutage
+        ? clock.after(Math.max(0, begun + outageHoldTimeout - clock.monotonic()), () => this.#isOutage && end(read, "failed"))
+        : undefined;
+    const onStreaming = (): void => {
       this.#reads.delete(read);
+      timer?.cancel();
+    };
+    const release = (): void => {
+      onStreaming();
       unlink();
     };
     const read: Read = { server, needsLeader, begun, cancel, outcome: undefined, onStreaming, release };
@@ -88,6 +100,12 @@ export class ServerMonitor {
   suspect(): void {
     this.#probesAll = true;
     this.#activate();
+  }
+
+  /** Called when a read that needs a leader was given up, because no server could answer it. */
+  onOutage(): void {
+    this.#isOutage = true;
+    this.suspect();
   }
 
   stop(): void {
@@ -115,7 +133,9 @@ export class ServerMonitor {
     if (this.#probesAll || ![...(await this.#probe(used)).values()].every(isCurrent)) {
       const sentAt = clock.monotonic();
       const ages = await this.#probe(new Set([...used, ...servers.all().slice(0, candidatesMax)]));
-      this.#probesAll = this.#reads.size > 0 && ![...ages.values()].some(isCurrent);
+      const hasCurrent = [...ages.values()].some(isCurrent);
+      this.#isOutage &&= !hasCurrent;
+      this.#probesAll = !hasCurrent && (this.#reads.size > 0 || this.#isOutage);
       servers.sortBy((server) => -rankOf(ages.get(server)));
       this.#endReads(ages, sentAt - this.#currentAt >= 2 * holdTimeout());
     }
@@ -132,17 +152,21 @@ export class ServerMonitor {
     return ages;
   }
 
-  #endReads(ages: Ages, isOutage: boolean): void {
+  #endReads(ages: Ages, isOverdue: boolean): void {
     const { clock, holdTimeout } = this.#options;
     const best = Math.max(...[...ages.values()].map(rankOf));
     const heldSince = clock.monotonic() - holdTimeout();
     for (const read of [...this.#reads]) {
       const hasNoServer = best === ranks.silent || (best === ranks.behind && read.needsLeader);
-      if (isOutage && hasNoServer && read.begun <= heldSince) read.outcome = "failed";
-      else if (ages.has(read.server) && rankOf(ages.get(read.server)) < best) read.outcome = "moved";
-      if (read.outcome !== undefined) read.cancel.abort();
+      if (isOverdue && hasNoServer && read.begun <= heldSince) end(read, "failed");
+      else if (ages.has(read.server) && rankOf(ages.get(read.server)) < best) end(read, "moved");
     }
   }
+}
+
+function end(read: Read, outcome: MonitoredRead["outcome"]): void {
+  read.outcome = outcome;
+  read.cancel.abort();
 }
 
 const ranks = { silent: 0, behind: 1, current: 2 } as const;

@@ -237,7 +237,8 @@ export class ClientStore implements StoreApi {
     const cancel = blocking?.cancel ?? options.cancel;
     const { calls } = this.#options;
     const needsLeader = this.#needsLeader(options);
-    return calls.receive({ method: method.method, args, isRead: true, needsLeader, timeout, cancel }, readBody).then(
+    const failsFast = needsLeader && options.consistency === "consistent" && !blocking?.minIndex;
+    return calls.receive({ method: method.method, args, isRead: true, needsLeader, failsFast, timeout, cancel }, readBody).then(
       (reply) => {
         calls.onResponse(reply.meta);
         return reply;

@@ -54,6 +54,11 @@ export class LagMonitor {
     return this.#hasFailed && this.#options.raft.leader() !== undefined;
   }
 
+  /** True if the last probe has failed, and there is still no leader. */
+  get isOutage(): boolean {
+    return this.#hasFailed && this.#options.raft.leader() === undefined;
+  }
+
   /** The `LastContact` of responses and statistics: how old this server's state may be. */
   lastContact(): Millis {
     return Math.max(this.#options.raft.lastContact(), this.isBehind ? this.#age() : 0);

@@ -8,9 +8,10 @@
  *   a follower   asks the leader for the index from which on its own catalog is fresh enough, and waits for that
  *
  * A read waits for `rpc_hold_timeout`. A blocking query also outlasts the election after a leader
- * has fallen silent, because its error would make a program give up its lock.
+ * has fallen silent, because its error would make a program give up its lock. Once blocking
+ * queries have failed, a consistent read waits only for {@link outageHoldTimeout}.
  */
-import { behindAfter, type Consistency } from "../../api/store.ts";
+import { behindAfter, type Consistency, outageHoldTimeout } from "../../api/store.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { type Clock, pauseAwareClock } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
@@ -18,6 +19,7 @@ import { AgentError, hasErrorCode, noLeader } from "../../types/errors.ts";
 import { asNonNegativeInteger, type LogIndex, type Millis } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { CancelMode, LeaderForwarder } from "./forward.ts";
+import type { LagMonitor } from "./lag.ts";
 import type { PeerRequests } from "./peer-requests.ts";
 import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 
@@ -30,6 +32,7 @@ export interface ReadBarrierOptions {
   readonly raft: RaftNode;
   /** True while the leader must not vouch for its catalog (initial-restore.ts). */
   readonly isNew: () => boolean;
+  readonly lag: Pick<LagMonitor, "isOutage">;
   readonly forwarder: LeaderForwarder;
   readonly requests: Pick<PeerRequests, "send">;
   readonly metrics: Pick<RequestAndApplyMetrics, "consistentRead">;
@@ -67,7 +70,7 @@ export class ReadBarrier {
 
   /** Resolves when the catalog may answer with this consistency. Rejects with `no-leader`. */
   async reach(consistency: Consistency, ends?: CancelMode): Promise<void> {
-    const { clock, currentConfig, raft, metrics } = this.#options;
+    const { clock, currentConfig, raft, lag, metrics } = this.#options;
     if (this.mayReadNow(consistency)) {
       this.#caughtUp = true;
       if (consistency === "consistent") metrics.consistentRead.observe(0);
@@ -81,8 +84,10 @@ export class ReadBarrier {
     const begun = clock.monotonic();
     const { term } = raft;
     const electionEndsAt = ends?.at === "once" ? begun + raft.electionTimeLeft() : begun;
+    const failsFast = consistent && ends?.at !== "once" && lag.isOutage;
+    const timeout = failsFast ? outageHoldTimeout : Math.max(currentConfig().rpcHoldTimeout, readTimeout);
     try {
-      await this.#catchUp(consistent, ends, Math.max(currentConfig().rpcHoldTimeout, readTimeout));
+      await this.#catchUp(consistent, ends, timeout);
     } catch (error) {
       const left = electionEndsAt - clock.monotonic();
       const hasSameLeader = raft.term === term && this.#hearsLeader();

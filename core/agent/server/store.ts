@@ -77,7 +77,7 @@ export interface ServerStoreOptions {
   readonly datacenters: { store(datacenter: string): StoreApi };
   readonly metrics: RequestAndApplyMetrics;
   readonly raft: RaftNode;
-  readonly lag: Pick<LagMonitor, "isBehind" | "lastContact">;
+  readonly lag: Pick<LagMonitor, "isBehind" | "isOutage" | "lastContact">;
   readonly budget: Pick<MemoryBudget, "admit">;
   readonly sessions: Pick<SessionExpiry, "renew">;
   readonly requests: Pick<PeerRequests, "send">;

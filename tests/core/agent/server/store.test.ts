@@ -75,7 +75,7 @@ class Follower {
       clock,
       queryCache,
       raft: raft as unknown as ServerStoreOptions["raft"],
-      lag: { isBehind: false, lastContact: raft.lastContact },
+      lag: { isBehind: false, isOutage: false, lastContact: raft.lastContact },
       sessions: { renew: () => assert.fail("it does not lead") },
       datacenters: {
         store: (datacenter) => {
