@@ -49,7 +49,7 @@ export interface LockOptions {
   readonly onTakenOver: (pid: string) => void;
 }
 
-interface Place {
+interface DataDirectory {
   readonly directory: string;
   readonly fileSystem: FileSystem;
   readonly sockets: LivenessSockets;
@@ -63,7 +63,7 @@ interface Holder {
   readonly socket: string;
 }
 
-interface Survey {
+interface LockState {
   readonly holder: Holder | undefined;
   /** The names of the other sockets that are dead, and of those that may be alive. */
   readonly dead: readonly string[];
@@ -74,10 +74,10 @@ interface Survey {
 
 /** Rejects with `storage-failed` if another process, or this one, may be using the directory. */
 export function lockDirectory(directory: string, options: LockOptions): Promise<DirectoryLock> {
-  return atPlace(directory, options.fileSystem, async (place) => {
-    const socket = await take(place, options);
+  return withDirectory(directory, options.fileSystem, async (target) => {
+    const socket = await take(target, options);
     const release = async (): Promise<void> => {
-      await remove(place, lockName);
+      await remove(target, lockName);
       await socket.close();
     };
     let released: Promise<void> | undefined;
@@ -87,28 +87,28 @@ export function lockDirectory(directory: string, options: LockOptions): Promise<
 
 /** Rejects like {@link lockDirectory}, but changes nothing. */
 export async function requireUnlocked(directory: string, fileSystem: FileSystem): Promise<void> {
-  const { conflict } = await atPlace(directory, fileSystem, (place) => survey(place));
+  const { conflict } = await withDirectory(directory, fileSystem, (target) => readLockState(target));
   if (conflict !== undefined) throw conflict;
 }
 
-function atPlace<Result>(directory: string, fileSystem: FileSystem, use: (place: Place) => Promise<Result>): Promise<Result> {
+function withDirectory<Result>(directory: string, fileSystem: FileSystem, use: (target: DataDirectory) => Promise<Result>): Promise<Result> {
   return withLivenessSockets(directory, (sockets) => use({ directory, fileSystem, sockets })).catch((error: unknown) => {
     throw storageFailed(`lock the data directory ${directory}`, error);
   });
 }
 
-async function take(place: Place, { clock, onTakenOver }: LockOptions): Promise<LivenessSocket> {
+async function take(target: DataDirectory, { clock, onTakenOver }: LockOptions): Promise<LivenessSocket> {
   let own: LivenessSocket | undefined;
   try {
     for (let attempt = 0; ; attempt++) {
-      let found = await survey(place, own);
+      let found = await readLockState(target, own);
       if (own === undefined && found.conflict === undefined) {
         // This makes room on a disk without free inodes.
-        if (found.holder !== undefined && found.dead.includes(found.holder.socket)) await remove(place, found.holder.socket);
-        own = await listen(place);
-        found = await survey(place, own);
+        if (found.holder !== undefined && found.dead.includes(found.holder.socket)) await remove(target, found.holder.socket);
+        own = await listen(target);
+        found = await readLockState(target, own);
       }
-      if (own !== undefined && found.conflict === undefined && (await claim(place, own, found))) {
+      if (own !== undefined && found.conflict === undefined && (await claim(target, own, found))) {
         if (found.holder !== undefined) onTakenOver(found.holder.pid);
         return own;
       }
@@ -118,7 +118,7 @@ async function take(place: Place, { clock, onTakenOver }: LockOptions): Promise<
         own = undefined;
       }
       const delay = retryDelays[attempt];
-      if (delay === undefined) throw found.conflict ?? cannotTell(place, "its own socket does not answer. Use a local disk");
+      if (delay === undefined) throw found.conflict ?? cannotTell(target, "its own socket does not answer. Use a local disk");
       await new Promise<void>((resolve) => void clock.after(delay, resolve));
     }
   } catch (error) {
@@ -127,56 +127,56 @@ async function take(place: Place, { clock, onTakenOver }: LockOptions): Promise<
   }
 }
 
-function listen({ sockets }: Place): Promise<LivenessSocket> {
+function listen({ sockets }: DataDirectory): Promise<LivenessSocket> {
   return sockets.listen().catch((cause: unknown) => {
     if (!noSocketCodes.includes(errnoOf(cause) ?? "")) throw cause;
     throw new Error(`its file system has no Unix sockets (${goErrorText(cause)}). Use a local disk`, { cause });
   });
 }
 
-async function survey(place: Place, own?: LivenessSocket): Promise<Survey> {
-  const { directory, fileSystem, sockets } = place;
+async function readLockState(target: DataDirectory, own?: LivenessSocket): Promise<LockState> {
+  const { directory, fileSystem, sockets } = target;
   const names = (await fileSystem.readdir(directory)).filter((name) => isLivenessSocketName(name) && name !== own?.name);
-  const holder = await readHolder(place);
+  const holder = await readHolder(target);
   const [dead, contenders]: [string[], string[]] = [[], []];
   let conflict: AgentError | undefined;
   for (const name of names) {
     const liveness = await sockets.probe(name);
     (liveness.kind === "dead" ? dead : contenders).push(name);
     if (liveness.kind === "unknown")
-      conflict ??= cannotTell(place, `${name} does not answer: ${goErrorText(liveness.error)}. ${removalHint}`);
-    else if (liveness.kind === "alive" && name === holder?.socket) conflict = inUse(place, `process ${holder.pid}`);
-    else if (liveness.kind === "alive") conflict ??= inUse(place, "another process");
+      conflict ??= cannotTell(target, `${name} does not answer: ${goErrorText(liveness.error)}. ${removalHint}`);
+    else if (liveness.kind === "alive" && name === holder?.socket) conflict = inUse(target, `process ${holder.pid}`);
+    else if (liveness.kind === "alive") conflict ??= inUse(target, "another process");
   }
   if (holder?.socket === "-" && !(await hasEnded(holder)))
-    conflict ??= cannotTell(place, `${lockName} names process ${holder.pid} of an earlier release. ${removalHint}`);
+    conflict ??= cannotTell(target, `${lockName} names process ${holder.pid} of an earlier release. ${removalHint}`);
   return { holder, dead, contenders, conflict };
 }
 
 /** Replaces what earlier processes have left. False if the attempt has to begin again. */
-async function claim(place: Place, own: LivenessSocket, { holder, dead }: Survey): Promise<boolean> {
+async function claim(target: DataDirectory, own: LivenessSocket, { holder, dead }: LockState): Promise<boolean> {
   // A socket looks dead between bind and listen, so an earlier holder may have removed this one.
-  if ((await place.sockets.probe(own.name)).kind !== "alive") return false;
-  for (const name of holder === undefined ? dead : [...dead, lockName]) await remove(place, name);
+  if ((await target.sockets.probe(own.name)).kind !== "alive") return false;
+  for (const name of holder === undefined ? dead : [...dead, lockName]) await remove(target, name);
   try {
-    const file = await openRegularFile(place.fileSystem, join(place.directory, lockName), "new");
+    const file = await openRegularFile(target.fileSystem, join(target.directory, lockName), "new");
     await withFileHandle(file, () => file.writeFile(utf8(`${process.pid} - - ${own.name}\n`)));
   } catch (error) {
     // The socket is the lock, so a full disk may go without the file.
     if (isDiskFailure(storageFailed("write", error))) return true;
     if (errnoOf(error) !== "EEXIST") throw error;
     // Either the old file could not be removed, or release 1.0.0-rc.1 has started just now.
-    return (await survey(place, own)).conflict === undefined;
+    return (await readLockState(target, own)).conflict === undefined;
   }
   return true;
 }
 
 /** Never rejects, because a leftover only takes up space. */
-function remove({ directory, fileSystem }: Place, name: string): Promise<void> {
+function remove({ directory, fileSystem }: DataDirectory, name: string): Promise<void> {
   return fileSystem.unlink(join(directory, name)).catch(() => undefined);
 }
 
-async function readHolder({ directory, fileSystem }: Place): Promise<Holder | undefined> {
+async function readHolder({ directory, fileSystem }: DataDirectory): Promise<Holder | undefined> {
   try {
     return await withFileHandle(await openRegularFile(fileSystem, join(directory, lockName), "read"), async (file) => {
       const { buffer, bytesRead } = await file.read(Buffer.alloc(contentBytesMax), 0, contentBytesMax, 0);
@@ -207,14 +207,14 @@ async function hasEnded({ pid, start, namespace }: Holder): Promise<boolean> {
 
 const removalHint = "If no agent runs on the directory, remove that file";
 
-function inUse({ directory }: Place, user: string): AgentError {
+function inUse({ directory }: DataDirectory, user: string): AgentError {
   return new AgentError("storage-failed", {
     cause: directoryInUseCause,
     message: `The data directory is in use by ${user} (${directory}). Stop that agent, or give this one another data directory`,
   });
 }
 
-function cannotTell({ directory }: Place, reason: string): AgentError {
+function cannotTell({ directory }: DataDirectory, reason: string): AgentError {
   return new AgentError("storage-failed", {
     cause: directoryInUseCause,
     message: `Cannot tell whether the data directory ${directory} is in use: ${reason}`,
