@@ -79,8 +79,8 @@ try {
   const subpathTypes = Object.keys(entries)
     .filter((path) => path !== ".")
     .map((path) => [basename(path), [entries[path].require.types]]);
-  // Only systemd's units of the type "notify" need koffi. The adapters for the other two check the
-  // version themselves, because a range would stop the installation for users who need no adapter.
+  // Few agents need koffi, such as those on NFS. The adapters for the other two check the version
+  // themselves, because a range would stop the installation for users who need no adapter.
   const peerDependencies = { ...optionalDependencies, "@grpc/grpc-js": "*", undici: "*" };
   const manifest = {
     ...{ name, version, description, keywords, license, type, engines },

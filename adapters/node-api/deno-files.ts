@@ -14,9 +14,10 @@ interface DenoFiles {
   writeFile(path: string, content: Bytes, options: { append: true; create: false }): Promise<void>;
 }
 
-interface DenoFile {
+export interface DenoFile {
   seek(offset: number, whence: 0): Promise<number>;
   write(bytes: Bytes): Promise<number>;
+  tryLock(exclusive: boolean): Promise<boolean>;
   close(): void;
 }
 

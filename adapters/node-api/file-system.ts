@@ -11,7 +11,7 @@ import { errnoOf, goErrorText } from "./go-errors.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 import { isGranted } from "./permissions.ts";
 
-export type FileSystem = Pick<typeof fs, "mkdir" | "open" | "readdir" | "rename" | "unlink"> & {
+export type FileSystem = Pick<typeof fs, "mkdir" | "open" | "readdir" | "rename" | "statfs" | "unlink"> & {
   readonly readSmall: typeof readSmall;
 };
 export type FileHandle = Awaited<ReturnType<FileSystem["open"]>>;
@@ -33,6 +33,7 @@ export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: E
     readdir: retrying(fileSystem.readdir) as unknown as FileSystem["readdir"],
     readSmall: retrying(fileSystem.readSmall),
     rename: retrying(fileSystem.rename),
+    statfs: fileSystem.statfs,
     unlink: retrying(fileSystem.unlink),
   };
 }

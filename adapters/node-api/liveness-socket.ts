@@ -68,11 +68,12 @@ function newName(): string {
 async function listen(directory: string, shortPath: string): Promise<LivenessSocket> {
   const name = newName();
   const file = join(directory, name);
-  const stop = await (deno === undefined || isWindows ? listenWithNodeApi : listenOnDeno)(join(shortPath, name));
-  const close = async (): Promise<void> => {
-    await stop();
-    await fs.unlink(file).catch(() => undefined); // some runtimes have removed it already
-  };
+  // Some runtimes remove the file themselves.
+  const unlink = (): Promise<void> => fs.unlink(file).catch(() => undefined);
+  const listening = (deno === undefined || isWindows ? listenWithNodeApi : listenOnDeno)(join(shortPath, name));
+  // A file system without sockets may have created a regular file instead.
+  const stop = await listening.catch((error: unknown) => unlink().then(() => Promise.reject(error)));
+  const close = (): Promise<void> => stop().then(unlink);
   // Another user must be able to see that the socket is dead. The directory decides who gets to it.
   if (!isWindows) await fs.chmod(file, 0o666).catch(() => undefined);
   else await fs.writeFile(file, "").catch((error: unknown) => close().then(() => Promise.reject(error)));

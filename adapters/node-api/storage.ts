@@ -2,6 +2,7 @@
  * All durable data, below one data directory. It uses node:fs, which Node, Bun and Deno share.
  *
  *   DATA/proconsul.*.alive          the lock, a socket of the process that uses the directory: directory-lock.ts
+ *   DATA/proconsul.flock            a second lock, where the file system may be shared or have no sockets
  *   DATA/proconsul.lock             the ID of that process
  *   DATA/proconsul.version          the format of all the rest: adapters/shared/data-format.ts
  *   DATA/raft/wal/*.wal             the log, the term and the vote: adapters/shared/raft-store.ts
@@ -21,7 +22,7 @@ import { WalRaftStore } from "../shared/raft-store.ts";
 import { SnapshotFiles } from "../shared/snapshot-files.ts";
 import { segmentPattern } from "../shared/wal-log.ts";
 import { NodeDirectory } from "./directory.ts";
-import { type DirectoryLock, lockDirectory, lockName } from "./directory-lock.ts";
+import { type DirectoryLock, fileLockName, lockDirectory, lockName } from "./directory-lock.ts";
 import { diskSpaceMeter } from "./disk-space.ts";
 import {
   type FileSystem,
@@ -79,7 +80,7 @@ export async function openStorage(options: OpenStorageOptions): Promise<Storage>
       clock,
       onDamaged: (path, error) => logger.log("error", "skipping a corrupt snapshot", { path, error: error.message }),
     });
-    const files = new NodeFileStore(root, ["raft/wal", "raft/snapshots", lockName, dataFormatFile], fileSystem);
+    const files = new NodeFileStore(root, ["raft/wal", "raft/snapshots", lockName, fileLockName, dataFormatFile], fileSystem);
     await files.sweep();
     return {
       raft,

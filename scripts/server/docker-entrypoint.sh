@@ -43,7 +43,7 @@ names_configuration() {
 own_data_directory() {
   chown -h "$uid:$gid" "${data%/}"
   for name in node-id boot-id raft serf services checks acl-tokens.json acl-bootstrap-reset join-codes follow \
-    snapshot-schedule.json proconsul.version proconsul.lock 'proconsul.*.alive' server_metadata.json \
+    snapshot-schedule.json proconsul.version proconsul.lock proconsul.flock 'proconsul.*.alive' server_metadata.json \
     'raft.new-*' raft.consul 'raft.consul.[0-9]' raft.proconsul 'raft.proconsul.[0-9]' raft.unused 'raft.unused.[0-9]'; do
     find "${data%/}" -mindepth 1 -maxdepth 1 -name "$name" -exec chown -hR "$uid:$gid" {} +
   done

@@ -18,6 +18,7 @@ export type Fault = (typeof faults)[number];
 export const wellFileSystem = (): FileSystem => new FaultyFileSystem("once", Number.POSITIVE_INFINITY);
 
 export class FaultyFileSystem implements FileSystem {
+  readonly statfs = nodeFileSystem.statfs;
   /** Number of calls so far. */
   calls = 0;
   readonly #fault: Fault;

@@ -2,7 +2,8 @@
  * Tests who gets a data directory if several processes want it, and what else may be in the place
  * of its files.
  */
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { constants } from "node:fs";
 import { link, mkdir, mkdtemp, readdir, readlink, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -12,13 +13,22 @@ import { bootId } from "../../../adapters/node-api/boot-id.ts";
 import { createClock } from "../../../adapters/node-api/clock.ts";
 import { NodeDirectory } from "../../../adapters/node-api/directory.ts";
 import { withLivenessSockets } from "../../../adapters/node-api/liveness-socket.ts";
-import { lockDirectory, lockName, type LockOptions, requireUnlocked } from "../../../adapters/node-api/directory-lock.ts";
+import {
+  fileLockName,
+  lockDirectory,
+  lockName,
+  type LockOptions,
+  requireUnlocked,
+} from "../../../adapters/node-api/directory-lock.ts";
 import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/file-system.ts";
 import { NodeFileStore } from "../../../adapters/node-api/files.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const clock = createClock();
+
+/** The file proconsul.flock stays wherever the temporary folder is not on a known local disk. */
+const namesIn = async (directory: string) => (await readdir(directory)).filter((name) => name !== fileLockName).sort();
 
 async function inTemporary(body: (directory: string) => Promise<void>): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), "proconsul-lock-"));
@@ -59,9 +69,9 @@ describe("the lock of a data directory", () => {
       const tried = await Promise.allSettled(Array.from({ length: 10 }, () => take(directory, { clock })));
       const got = tried.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
       assert.equal(got.length, 1);
-      assert.match((await readdir(directory)).sort().join(" "), /^proconsul\.[0-9a-f]{16}\.alive proconsul\.lock$/);
+      assert.match((await namesIn(directory)).join(" "), /^proconsul\.[0-9a-f]{16}\.alive proconsul\.lock$/);
       await got[0]?.release();
-      assert.deepEqual(await readdir(directory), []);
+      assert.deepEqual(await namesIn(directory), []);
     }));
 
   it("lockDirectory keeps out a caller that reaches the directory by a path of another length", () =>
@@ -78,7 +88,7 @@ describe("the lock of a data directory", () => {
         await assert.rejects(take(second), inUse);
         await assert.rejects(requireUnlocked(second, nodeFileSystem), inUse);
         await lock.release();
-        assert.deepEqual(await readdir(long), []);
+        assert.deepEqual(await namesIn(long), []);
       }
     }));
 
@@ -113,7 +123,7 @@ describe("the lock of a data directory", () => {
       await writeFile(join(directory, lockName), `${process.ppid} - - ${deadName}\n`);
       const takenOver: string[] = [];
       await (await take(directory, { onTakenOver: (pid) => void takenOver.push(pid) })).release();
-      assert.deepEqual([takenOver, await readdir(directory)], [[String(process.ppid)], []]);
+      assert.deepEqual([takenOver, await namesIn(directory)], [[String(process.ppid)], []]);
     }));
 
   it("lockDirectory refuses the directory if a socket in it fails with another error than a refusal", () =>
@@ -147,8 +157,91 @@ describe("the lock of a data directory", () => {
       await writeFile(join(directory, "precious"), "x");
       await writeFile(join(directory, lockName), "1 - - precious\n");
       await (await take(directory)).release();
-      assert.deepEqual(await readdir(directory), ["precious"]);
+      assert.deepEqual(await namesIn(directory), ["precious"]);
     }));
+
+  const onNfs = { ...nodeFileSystem, statfs: async () => ({ type: 0x6969 }) } as unknown as FileSystem;
+  const withoutSockets: typeof withLivenessSockets = (directory, use) =>
+    withLivenessSockets(directory, (sockets) =>
+      use({ ...sockets, listen: () => Promise.reject(Object.assign(new Error("EIO"), { code: "EIO" })) }),
+    );
+  const onlyFileLock = { fileSystem: onNfs, withSockets: withoutSockets };
+  const elsewhere = { code: "storage-failed", message: /in use by .*, perhaps on another machine/ };
+  const needsFlock = { skip: process.platform !== "linux" && "needs the program flock" };
+
+  /** Resolves when the command has started. The result kills it. */
+  async function startProcess(...command: string[]): Promise<() => Promise<unknown>> {
+    const child = spawn("env", [...command, "sh", "-c", "echo; exec cat"]);
+    await once(child.stdout, "data");
+    return () => {
+      child.kill("SIGKILL");
+      return once(child, "exit");
+    };
+  }
+
+  it("lockDirectory leaves the directory to an agent on another machine until that agent is killed", needsFlock, () =>
+    inTemporary(async (directory) => {
+      await leaveDeadSocket(directory);
+      await writeFile(join(directory, lockName), `7 - - ${deadName} ${fileLockName}\n`);
+      const kill = await startProcess("flock", "--no-fork", join(directory, fileLockName));
+      try {
+        for (const fileSystem of [onNfs, nodeFileSystem]) {
+          await assert.rejects(take(directory, { fileSystem }), elsewhere);
+          await assert.rejects(requireUnlocked(directory, fileSystem), elsewhere);
+        }
+        assert.deepEqual((await readdir(directory)).sort(), [deadName, fileLockName, lockName]);
+      } finally {
+        await kill();
+      }
+      await requireUnlocked(directory, onNfs);
+      await (await take(directory, { fileSystem: onNfs })).release();
+      assert.deepEqual(await readdir(directory), [fileLockName]);
+    }),
+  );
+
+  it("lockDirectory grants a file system without sockets to exactly one of ten concurrent callers", () =>
+    inTemporary(async (directory) => {
+      await writeFile(join(directory, fileLockName), "");
+      await writeFile(join(directory, lockName), `${process.ppid} - - - ${fileLockName}\n`);
+      const tried = await Promise.allSettled(Array.from({ length: 10 }, () => take(directory, onlyFileLock)));
+      const got = tried.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
+      for (const lock of got) await lock.release();
+      assert.equal(got.length, 1);
+    }));
+
+  it("lockDirectory keeps out a second caller after the file proconsul.flock was deleted", () =>
+    inTemporary(async (directory) => {
+      const lock = await take(directory, onlyFileLock);
+      await rm(join(directory, fileLockName));
+      await assert.rejects(take(directory, onlyFileLock), /Cannot tell whether .*proconsul\.flock was deleted/);
+      await lock.release();
+    }));
+
+  it("a child process does not inherit the file lock of a data directory", needsFlock, () =>
+    inTemporary(async (directory) => {
+      const lock = await take(directory, onlyFileLock);
+      const kill = await startProcess();
+      try {
+        await lock.release();
+        await (await take(directory, onlyFileLock)).release();
+      } finally {
+        await kill();
+      }
+    }),
+  );
+
+  it("lockDirectory needs the file lock everywhere but on a local disk with sockets", needsFlock, () =>
+    inTemporary(async (directory) => {
+      await (await take(directory)).release();
+      assert.deepEqual(await readdir(directory), []);
+      await mkdir(join(directory, fileLockName));
+      await assert.rejects(take(directory, { fileSystem: onNfs }), /Cannot lock the data directory/);
+      await assert.rejects(take(directory, { withSockets: withoutSockets }), /Cannot lock the data directory/);
+      await (await take(directory)).release();
+      await writeFile(join(directory, lockName), `7 - - - ${fileLockName}\n`);
+      await assert.rejects(take(directory), /Cannot lock the data directory/);
+    }),
+  );
 });
 
 describe("a data directory", () => {

@@ -1,0 +1,88 @@
+/**
+ * An exclusive advisory lock on a file, as with flock(2). A network file system passes it to its
+ * server, so other machines see it. The kernel releases it when the process ends. Child processes
+ * do not inherit it, because all runtimes open files with O_CLOEXEC.
+ */
+import { constants } from "node:fs";
+import { cLibrary } from "./c-library.ts";
+import { type DenoFile, denoFiles } from "./deno-files.ts";
+import { type FileSystem, openRegularFile } from "./file-system.ts";
+import { errnoOf, goErrorText } from "./go-errors.ts";
+import { isGranted } from "./permissions.ts";
+
+/** The values of LOCK_EX | LOCK_NB and of EWOULDBLOCK on Linux. */
+const exclusiveWithoutWaiting = 2 | 4;
+const wouldBlock = 11;
+
+/** O_EXLOCK, and libuv's UV_FS_O_EXLOCK. With these flags, `open` takes the lock. */
+const lockFlags: Readonly<Record<string, number>> = { darwin: 0x20, freebsd: 0x20, win32: 0x1000_0000 };
+const lockFlag = denoFiles === undefined ? lockFlags[process.platform] : undefined;
+const heldCode = process.platform === "win32" ? "EBUSY" : "EAGAIN";
+
+/** The types that statfs(2) reports on Linux for file systems that only one kernel can mount. */
+const localTypes = Object.values({
+  bcachefs: 0xca45_1a4e,
+  btrfs: 0x9123_683e,
+  ecryptfs: 0xf15f,
+  ext: 0xef53,
+  f2fs: 0xf2f5_2010,
+  jffs2: 0x72b6,
+  jfs: 0x3153_464a,
+  nilfs: 0x3434,
+  overlay: 0x794c_7630,
+  ramfs: 0x8584_58f6,
+  reiserfs: 0x5265_4973,
+  tmpfs: 0x0102_1994,
+  ubifs: 0x2405_1905,
+  xfs: 0x5846_5342,
+  zfs: 0x2fc1_2fc1,
+});
+
+export interface FileLock {
+  /** Never rejects. */
+  close(): Promise<void>;
+}
+
+/** Resolves with undefined if another process holds the lock, or this one. */
+export async function tryLockFile(
+  fileSystem: FileSystem,
+  path: string,
+  { creates }: { readonly creates: boolean },
+): Promise<FileLock | undefined> {
+  // NFS grants an exclusive lock only on a descriptor that is open for writing.
+  const flags = (creates ? constants.O_CREAT : 0) | (lockFlag ?? 0);
+  const file = await openRegularFile(fileSystem, path, "change", flags).catch((error: unknown) =>
+    errnoOf(error) === heldCode ? undefined : Promise.reject(error),
+  );
+  if (file === undefined) return undefined;
+  let denoFile: DenoFile | undefined;
+  const close = async (): Promise<void> => {
+    await Promise.allSettled([(async () => denoFile?.close())(), file.close()]);
+  };
+  try {
+    denoFile = await denoFiles?.open(path, { write: true, append: false });
+    if (lockFlag !== undefined || (await (denoFile?.tryLock(true) ?? tryFlock(file.fd)))) return { close };
+  } catch (cause) {
+    await close();
+    throw new Error(`its file system needs a file lock: ${goErrorText(cause)}. Correct that, or use a local disk`, { cause });
+  }
+  await close();
+  return undefined;
+}
+
+function tryFlock(descriptor: number): boolean {
+  const { flock, errno } = cLibrary();
+  if (flock(descriptor, exclusiveWithoutWaiting) === 0) return true;
+  const number = errno();
+  if (number !== wouldBlock) throw new Error(`the file system refuses flock(2) with error number ${number}`);
+  return false;
+}
+
+/** False if that is unknown, as on other systems than Linux, where a file lock needs no library. */
+export async function isOnLocalDisk(fileSystem: FileSystem, path: string): Promise<boolean> {
+  if (process.platform !== "linux" || !isGranted({ name: "sys", kind: "statfs" })) return false;
+  return fileSystem.statfs(path).then(
+    ({ type }) => localTypes.includes(type >>> 0),
+    () => false,
+  );
+}
