@@ -19,7 +19,7 @@ export { authorizeRequest } from "../api/admit.ts";
 
 // Snapshots.
 export { restoreBlockers, type SnapshotTarget, type SnapshotTargetProvider, snapshotTargets } from "../plugin/server.ts";
-export { archiveBytesMax } from "../archive/format.ts";
+export { archiveBytesMax, limitArchiveSize } from "../archive/format.ts";
 export { inBlocks } from "../codec/byte-transform.ts";
 export { piecesWrittenBy } from "../codec/pipe.ts";
 export { verifySnapshotFile } from "../archive/verify.ts";

@@ -26,7 +26,7 @@ import { piecesInTurns } from "../time/turns.ts";
 import { type ByteContent, type Bytes, concat, piecesOf } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import { proconsulVersion } from "../version.ts";
-import { archiveBytesMax, stateBytesMax, writeArchive } from "./format.ts";
+import { limitArchiveSize, stateBytesMax, writeArchive } from "./format.ts";
 import {
   type ArchiveSource,
   openArchive,
@@ -281,9 +281,8 @@ export class LocalSnapshotApi implements SnapshotApi {
       yield* blocks;
     }
     try {
-      for await (const block of inBlocks(piecesOf(file), uploadBlockBytes)) {
-        if (blocks.push(block) * uploadBlockBytes > archiveBytesMax)
-          throw new AgentError("too-large", { message: `the snapshot exceeds ${archiveBytesMax} bytes` });
+      for await (const block of inBlocks(limitArchiveSize(piecesOf(file)), uploadBlockBytes)) {
+        blocks.push(block);
         this.#admitUpload();
       }
       await this.#archives.restore(openArchive(held, this.#compression), { partial });

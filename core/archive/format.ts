@@ -288,6 +288,16 @@ async function inWords<Result>(words: (message: string) => string, act: () => Pr
   }
 }
 
+/** Passes a compressed file on. Throws `too-large` instead of the piece that exceeds the limit. */
+export async function* limitArchiveSize(file: AsyncIterable<Bytes>, bytesMax: number = archiveBytesMax): AsyncGenerator<Bytes> {
+  let length = 0;
+  for await (const piece of file) {
+    length += piece.length;
+    if (length > bytesMax) throw new AgentError("too-large", { message: `the snapshot exceeds ${bytesMax} bytes` });
+    yield piece;
+  }
+}
+
 const gzipHeaderBytes = 10;
 const gzipLengthBytes = 4;
 const invalidChecksum = "gzip: invalid checksum";

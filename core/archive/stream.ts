@@ -20,6 +20,7 @@ import type { Millis } from "../types/ids.ts";
 import { decodeQueryMeta, encodeQueryMeta } from "../endpoints/wire/query-options.ts";
 import { errorFromText } from "../rpc/client.ts";
 import { firstByte } from "../rpc/first-byte.ts";
+import { limitArchiveSize } from "./format.ts";
 
 const operation = { save: 0, restore: 1 } as const;
 const headBytesMax = 64 * 1024;
@@ -42,15 +43,8 @@ export interface SnapshotServerOptions {
   readonly fileBytesMax: number;
 }
 
-/**
- * Returns a function that answers one connection, whose first byte was already read, and resolves
- * when the connection has ended.
- */
-export function snapshotStreamHandler(options: SnapshotServerOptions): (stream: ByteStream) => Promise<void> {
-  return (stream) => serve(stream, options);
-}
-
-async function serve(stream: ByteStream, options: SnapshotServerOptions): Promise<void> {
+/** Answers one connection, whose first byte was already read. Resolves when it has ended. */
+export async function serveSnapshotStream(stream: ByteStream, options: SnapshotServerOptions): Promise<void> {
   const reader = new ValueReader(stream);
   /**
    * Aborts the connection if `act` takes too long, so that a client that has stalled does not hold
@@ -60,6 +54,7 @@ async function serve(stream: ByteStream, options: SnapshotServerOptions): Promis
     const timer = options.clock.after(timeout, () => stream.abort(new AgentError("timeout", { message: "i/o timeout" })));
     return act.finally(() => timer.cancel());
   };
+  const nextPiece = () => within(transferStallMax, reader.rest());
   const head = await within(requestTimeout, reader.value(headBytesMax));
   if (head === undefined) return;
   try {
@@ -75,10 +70,7 @@ async function serve(stream: ByteStream, options: SnapshotServerOptions): Promis
         );
         break;
       case operation.restore:
-        await snapshots.restore(
-          upTo(options.fileBytesMax, () => within(transferStallMax, reader.rest())),
-          { token },
-        );
+        await snapshots.restore(limitArchiveSize(pieces(nextPiece), options.fileBytesMax), { token });
         await send(stream, response("", nothing));
         break;
       default:
@@ -91,7 +83,7 @@ async function serve(stream: ByteStream, options: SnapshotServerOptions): Promis
   // A client that is still sending a refused file reads the error only after it has sent
   // everything. So the rest of the file is read and dropped.
   for (let left = options.fileBytesMax; left > 0; ) {
-    const unwanted = await within(transferStallMax, reader.rest());
+    const unwanted = await nextPiece();
     if (unwanted === undefined) return;
     left -= unwanted.length;
   }
@@ -123,7 +115,7 @@ export async function fetchSnapshot(stream: ByteStream, request: SnapshotRequest
     await stream.closeWrite();
     const reader = new ValueReader(stream);
     const meta = await readResponse(reader);
-    return { meta, content: pieces(reader), release };
+    return { meta, content: pieces(() => reader.rest()), release };
   } catch (error) {
     release();
     throw error;
@@ -159,17 +151,8 @@ async function readResponse(reader: ValueReader): Promise<ReadMeta> {
   return decodeQueryMeta(fields);
 }
 
-async function* pieces(reader: ValueReader): AsyncGenerator<Bytes> {
-  for (let piece = await reader.rest(); piece !== undefined; piece = await reader.rest()) yield piece;
-}
-
-async function* upTo(bytesMax: number, next: () => Promise<Bytes | undefined>): AsyncGenerator<Bytes> {
-  let length = 0;
-  for (let piece = await next(); piece !== undefined; piece = await next()) {
-    length += piece.length;
-    if (length > bytesMax) throw new AgentError("too-large", { message: `the snapshot exceeds ${bytesMax} bytes` });
-    yield piece;
-  }
+async function* pieces(next: () => Promise<Bytes | undefined>): AsyncGenerator<Bytes> {
+  for (let piece = await next(); piece !== undefined; piece = await next()) yield piece;
 }
 
 async function send(stream: ByteStream, bytes: Bytes): Promise<void> {

@@ -7,7 +7,7 @@
  * leaders that share a target cannot leave two files for one interval. The name also has the ID of
  * the cluster, and a leader reads, replaces and removes no file without that ID.
  */
-import { archiveBytesMax, type ServerContext, type SnapshotTarget, verifySnapshotFile } from "../../core/agent/extension.ts";
+import { limitArchiveSize, type ServerContext, type SnapshotTarget, verifySnapshotFile } from "../../core/agent/extension.ts";
 import {
   AgentError,
   abortWith,
@@ -220,12 +220,8 @@ export class Schedule {
 
   /** Passes a file on, but throws at its end unless it may be stored. */
   async *#whileLeading(file: AsyncIterable<Bytes>, cancel: Cancel): AsyncGenerator<Bytes> {
-    let length = 0;
-    for await (const piece of file) {
+    for await (const piece of limitArchiveSize(file)) {
       if (cancel.aborted) throw cancelledError();
-      length += piece.length;
-      if (length > archiveBytesMax)
-        throw new AgentError("too-large", { message: `the snapshot exceeds ${archiveBytesMax} bytes` });
       yield piece;
     }
     await this.#confirmLeadership(cancel);

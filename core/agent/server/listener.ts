@@ -11,7 +11,7 @@ import type { AclApi } from "../../api/acl.ts";
 import { requirePermissions } from "../../api/admit.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
-import { snapshotStreamHandler } from "../../archive/stream.ts";
+import { type SnapshotServerOptions, serveSnapshotStream } from "../../archive/stream.ts";
 import { type AgentConfig, clientConnectionLimit } from "../../config/config.ts";
 import { withDatacenterForwarding } from "../../endpoints/dispatch/remote-datacenter.ts";
 import type { Peers } from "../../peers/peers.ts";
@@ -57,7 +57,7 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
       message: `The runtime "${runtime.name}" has no sockets: start the agent without them (listen: "none")`,
     });
   const { datacenter } = config;
-  const snapshots = snapshotStreamHandler({
+  const snapshots: SnapshotServerOptions = {
     clock,
     fileBytesMax: archiveBytesMax,
     snapshots: (of) => snapshotsOf(of, options),
@@ -67,7 +67,7 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
       if (isRestore || isHere) await requirePermissions(options.acl, token, permissionsTo.archive);
       return isHere ? token : tokenForRemote(options.acl, token);
     },
-  });
+  };
   if (config.acl.isEnabled && !(config.tls.rpc.verifyIncoming && config.tls.verifyServerHostname))
     logger.log(
       "warn",
@@ -92,7 +92,7 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
     upgrades: new Map<number, (stream: ByteStream) => Promise<void>>([
       ...options.protocols.map(({ firstByte, serve }) => [firstByte, serve] as const),
       [firstByte.ownRaft, (stream) => peers.accept(stream)],
-      [firstByte.snapshot, snapshots],
+      [firstByte.snapshot, (stream) => serveSnapshotStream(stream, snapshots)],
     ]),
     limits: {
       connectionsPerClientMax: () => clientConnectionLimit(currentConfig().limits.rpcMaxConnsPerClient),

@@ -4,7 +4,7 @@
  */
 import { encode } from "../../../core/codec/msgpack.ts";
 import { firstByte, readFirstByte } from "../../../core/rpc/first-byte.ts";
-import { fetchSnapshot, pushSnapshot, snapshotStreamHandler } from "../../../core/archive/stream.ts";
+import { fetchSnapshot, pushSnapshot, serveSnapshotStream } from "../../../core/archive/stream.ts";
 import type { SnapshotApi } from "../../../core/api/archive.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { concat, readWhole, text, utf8 } from "../../../core/types/bytes.ts";
@@ -35,13 +35,8 @@ async function through<Result>(snapshots: SnapshotApi, act: (stream: ByteStream)
   const world = new VirtualWorld();
   const leader = { host: "10.0.0.1", port: 8300 };
   const follower = { host: "10.0.0.2", port: 8300 };
-  const serve = snapshotStreamHandler({
-    admit: async () => "",
-    clock: world.clock,
-    snapshots: () => snapshots,
-    fileBytesMax: 1000,
-  });
-  await world.streams(leader.host).listen(leader, (stream) => void serve(stream));
+  const options = { admit: async () => "", clock: world.clock, snapshots: () => snapshots, fileBytesMax: 1000 };
+  await world.streams(leader.host).listen(leader, (stream) => void serveSnapshotStream(stream, options));
   await world.streams(follower.host).listen(follower, (stream) => {
     void world
       .streams(follower.host)
@@ -103,15 +98,15 @@ describe("snapshot RPC through a forwarding follower", () => {
     });
 });
 
-describe("snapshotStreamHandler restores", () => {
+describe("serveSnapshotStream restores", () => {
   const at = { host: "10.0.0.1", port: 8300 };
 
   async function listening(world: VirtualWorld, snapshots: () => SnapshotApi): Promise<() => Promise<ByteStream>> {
     const { clock } = world;
-    const serve = snapshotStreamHandler({ admit: async () => "", clock, snapshots, fileBytesMax: 1_000_000 });
+    const options = { admit: async () => "", clock, snapshots, fileBytesMax: 1_000_000 };
     await world.streams(at.host).listen(at, (stream) => {
       void readFirstByte(stream, { clock, timeout: 1000 })
-        .then(({ rest }) => serve(rest))
+        .then(({ rest }) => serveSnapshotStream(rest, options))
         .catch(() => undefined);
     });
     return () => world.settle(world.streams("10.0.0.3").connect(at, { timeout: 1000 }));
@@ -126,7 +121,18 @@ describe("snapshotStreamHandler restores", () => {
     await assert.rejects(world.settle(pushed), /No path to datacenter/);
   });
 
-  it("snapshotStreamHandler times out a stalled upload", async () => {
+  it("serveSnapshotStream accepts a file at its size limit, and refuses one byte more", async () => {
+    const world = new VirtualWorld();
+    const connect = await listening(world, () => ({
+      save: () => assert.fail(),
+      restore: async (file) => void (await readWhole(file)),
+    }));
+    const push = async (bytes: number) => world.settle(pushSnapshot(await connect(), request, new Uint8Array(bytes)));
+    await push(1_000_000);
+    await assert.rejects(push(1_000_001), /the snapshot exceeds 1000000 bytes/);
+  });
+
+  it("serveSnapshotStream times out a stalled upload", async () => {
     const world = new VirtualWorld();
     const restored: number[] = [];
     const connect = await listening(world, () => ({
