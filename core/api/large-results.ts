@@ -16,12 +16,20 @@ import type { Steps } from "../types/steps.ts";
 import { heldResponseBytesMax } from "../types/work-limits.ts";
 import type { CachedResult, SharedRead, StoreApi, StreamOptions } from "./store.ts";
 
+/** The rendered result of a shared read, if it is a list that may be large. */
+export interface HeldResult {
+  /** The memory that this takes. The store limits the sum. */
+  readonly bytes: number;
+  /** The list is missing, and each reader must get it by {@link readAsStream}. */
+  readonly isTooLarge?: boolean;
+}
+
 /** The result of a read with `stream`, if it is a long list with at least one item. */
 export interface StreamedResult {
   readonly streamed: Transfer<Bytes>;
 }
 
-/** Repeats a read whose result was too large. The result may have become short meanwhile. */
+/** Repeats a read whose result `isTooLarge`. The result may have become short meanwhile. */
 export function readAsStream<Kind extends QueryKind, Rendered extends object>(
   store: Pick<StoreApi, "readShared">,
   request: SharedRead<Kind, Rendered>,

@@ -7,7 +7,7 @@ import type { QueryKind, ResultItemOf } from "../../core/catalog/model/queries.t
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { AgentCacheResult } from "../../core/api/cache.ts";
 import type { BlockingOptions, Consistency, ReadMeta, CachedResult, SharedRead, StreamOptions } from "../../core/api/store.ts";
-import { encodeUnlessLarge, readAsStream } from "../../core/api/large-results.ts";
+import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../core/api/large-results.ts";
 import type { Compression } from "../../core/ports/compression.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { finish, type Steps } from "../../core/types/steps.ts";
@@ -19,21 +19,17 @@ import type { SharedReply } from "./reply.ts";
 import type { RouteMetrics } from "./request-metrics.ts";
 import { type JsonListEncoding, jsonObjectPieces, type JsonTextParts, jsonArrayPieces } from "../../core/go/json-write.ts";
 
-/** A complete reply. */
-export interface RenderedReply extends SharedBody {
+/** A complete reply. Its `bytes` include the compressed body. */
+export interface RenderedReply extends SharedBody, HeldResult {
   readonly status: number;
   /** Includes the index headers for `meta`. */
   readonly headers: readonly string[];
-  /** The memory that this takes, including the compressed body. The store limits the sum. */
-  readonly bytes: number;
   /** The meta from which `headers` were made. */
   readonly meta: ReadMeta;
   /** If true, `headers` are never updated. */
   readonly fixedHeaders?: boolean;
   /** The headers without the index headers. */
   readonly ownHeaders: readonly string[];
-  /** The list was too large to be held. {@link SharedReplyRead.stream} makes the real reply. */
-  readonly isTooLarge?: true;
 }
 
 /** A reply from the store or from the cache. */

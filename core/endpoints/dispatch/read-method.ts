@@ -6,7 +6,7 @@
  *
  * `Datacenter` and the options are the same for all methods, so they are written elsewhere.
  */
-import { encodeUnlessLarge, readAsStream, type StreamedResult } from "../../api/large-results.ts";
+import { encodeUnlessLarge, type HeldResult, readAsStream, type StreamedResult } from "../../api/large-results.ts";
 import { readCacheKey } from "../../api/read-key.ts";
 import type { CachedResult, ReadMeta, ReadOptions, SharedRead } from "../../api/store.ts";
 import type { QueryResults, ResultItemOf, Query, QueryKind, QueryOf, FilterAndSortOptions } from "../../catalog/model/queries.ts";
@@ -112,9 +112,8 @@ export function readHandler(served: HandlerContext, method: AnyReadMethod): RpcH
 }
 
 /** The fields of one method's reply, encoded. */
-interface EncodedReply {
+interface EncodedReply extends HeldResult {
   readonly fields: { readonly [field: string]: Encoded };
-  readonly bytes: number;
 }
 
 /**
@@ -140,14 +139,11 @@ async function handleRead(
     ...(list && { renderLong: (items) => encodedList(method, list, query, items) }),
   };
   const said = (meta: ReadMeta): Struct => encodeQueryMeta(method.withoutIndex === true ? { ...meta, index: 0 } : meta);
-  let found: CachedResult<EncodedReply | StreamedResult> = await store.readShared(request, {
-    minIndex,
-    wait,
-    cancel: call.cancel,
-  });
-  if (found.rendered === tooLarge && list !== undefined)
+  const held = await store.readShared(request, { minIndex, wait, cancel: call.cancel });
+  let found: CachedResult<EncodedReply | StreamedResult> = held;
+  if (held.rendered.isTooLarge && list !== undefined)
     found = await readAsStream(store, request, {
-      earlier: found.meta,
+      earlier: held.meta,
       cancel: call.cancel,
       encode(items, out, { meta, count }) {
         // The metadata come first, so that a client agent can send its headers before the list.
@@ -160,9 +156,6 @@ async function handleRead(
   if ("streamed" in rendered) return new StreamedBody(rendered.streamed);
   return method.pack?.(rendered.fields, said(meta), query) ?? { ...said(meta), ...rendered.fields };
 }
-
-/** Stands for a list that each reader must stream. */
-const tooLarge: EncodedReply = { fields: {}, bytes: 0 };
 
 function encodedReply(fields: Struct): EncodedReply {
   const encoded = Object.entries(fields).map(([name, value]): [string, Encoded] => [name, new Encoded([encode(value)])]);
@@ -179,7 +172,7 @@ function* encodedList(
   const encodeList = (all: Iterable<unknown>, out?: Bytes[]) => encodeListInSteps(all as Iterable<never>, field, out);
   // A packed reply begins with its length in bytes, so it cannot be streamed.
   const encoded = yield* method.pack === undefined ? encodeUnlessLarge(items, encodeList) : encodeList(items);
-  if (encoded === undefined) return tooLarge;
+  if (encoded === undefined) return { fields: {}, bytes: 0, isTooLarge: true };
   const { length, list } = encoded;
   // An empty list may have to be nil, which `encodeResult` decides.
   return length === 0 ? encodedReply(method.encodeResult([], query)) : measured({ [field.field]: list });

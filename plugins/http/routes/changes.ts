@@ -1,5 +1,5 @@
 /** /v1/changes: the stream of changes, as a blocking query or as server-sent events. */
-import { encodeUnlessLarge, readAsStream } from "../../../core/api/large-results.ts";
+import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../../core/api/large-results.ts";
 import { type ChangeBatch, type ChangeReadContext, nextChanges, readChanges } from "../../../core/api/changes.ts";
 import type { CachedResult } from "../../../core/api/store.ts";
 import {
@@ -89,11 +89,8 @@ function readSelection(query: QueryValues): ChangeSelection {
 }
 
 /** The changes of one answer, written. */
-interface Batch extends SharedBody {
-  readonly bytes: number;
+interface Batch extends SharedBody, HeldResult {
   readonly horizon: LeaderTime;
-  /** The body is empty then, and each reader streams the changes. */
-  readonly isTooLarge: boolean;
 }
 /** Adds the encoded changes to `out`, and returns that. */
 type Write = (changes: Iterable<Change | undefined>, out: Bytes[]) => Steps<Bytes[]>;

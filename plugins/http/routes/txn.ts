@@ -1,7 +1,7 @@
 /** /v1/txn: several operations that succeed or fail together. */
 import type { TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../../../core/catalog/model/commands.ts";
 import { truncatedResultsMessage, isReadOnly, isTreeRead, txnOpsMax } from "../../../core/catalog/apply/txn.ts";
-import { encodeUnlessLarge, readAsStream } from "../../../core/api/large-results.ts";
+import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../../core/api/large-results.ts";
 import { readCacheKey } from "../../../core/api/read-key.ts";
 import type { SharedRead, ReadMeta } from "../../../core/api/store.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
@@ -93,13 +93,13 @@ async function read(
     render: (result, meta) => renderedOutcome(outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty))),
     *renderLong(results, meta) {
       const pieces = yield* encodeUnlessLarge(results, (all, out) => jsonArrayPieces(all, resultList, pretty, out));
-      if (pieces === undefined) return { reply: undefined, bytes: 0 };
+      if (pieces === undefined) return { reply: outcomeReply(noResults, meta(), emptyBytes), bytes: 0, isTooLarge: true };
       const [before, after] = aroundResults(meta(), pretty);
       return renderedOutcome(outcomeReply(noResults, meta(), yield* concatInTurns([before, ...pieces, after])));
     },
   };
   const first = await agent.store.readShared(shared, { minIndex: 0, wait: 0, cancel });
-  if (first.rendered.reply !== undefined) return first.rendered.reply;
+  if (!first.rendered.isTooLarge) return first.rendered.reply;
   const { meta, rendered } = await readAsStream(agent.store, shared, {
     earlier: first.meta,
     cancel,
@@ -110,7 +110,7 @@ async function read(
       out.push(after);
     },
   });
-  if (!("streamed" in rendered)) return rendered.reply as HttpReply;
+  if (!("streamed" in rendered)) return rendered.reply;
   return largeReply(request, outcomeReply(noResults, meta, emptyBytes).headers, rendered.streamed, compression);
 }
 
@@ -123,10 +123,8 @@ function aroundResults(meta: ReadMeta, pretty: boolean): readonly [Bytes, Bytes]
   return (pretty ? `${indentJson(frame)}\n` : frame).split("[]", 2).map(utf8) as [Bytes, Bytes];
 }
 
-/** `bytes` is what the store counts. `reply` is undefined if it is too large to be held. */
-interface RenderedOutcome {
-  readonly reply: HttpReply | undefined;
-  readonly bytes: number;
+interface RenderedOutcome extends HeldResult {
+  readonly reply: HttpReply;
 }
 
 function renderedOutcome(reply: HttpReply): RenderedOutcome {
