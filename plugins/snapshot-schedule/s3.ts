@@ -25,7 +25,8 @@ import { throwInvalidSetting, type Settings } from "./settings.ts";
 type Context = Pick<PluginContext<unknown>, "runtime" | "extensions">;
 
 const requestTimeMax: Millis = 30_000;
-const transferTimeMax: Millis = 10 * 60_000;
+/** For a request that uploads or downloads a snapshot, or a part of one. */
+const dataRequestTimeMax: Millis = 10 * 60_000;
 /** A larger file is uploaded in parts of this size. S3 demands 5 MiB of all but the last. */
 const partBytes = 5 * 1024 * 1024;
 /** A page has 1,000 keys. */
@@ -72,7 +73,10 @@ export function s3Target(context: Context, { path, s3 }: Settings): SnapshotTarg
       upload({ context, call, url: urlOf(name), encryption: encryptionHeaders(s3) }, content, cancel),
     read: (name, cancel) =>
       piecesWrittenBy((receive) =>
-        call({ method: "GET", url: urlOf(name), timeout: transferTimeMax, responseBytesMax: archiveBytesMax, receive }, cancel),
+        call(
+          { method: "GET", url: urlOf(name), timeout: dataRequestTimeMax, responseBytesMax: archiveBytesMax, receive },
+          cancel,
+        ),
       ),
     remove: async (name, cancel) => void (await call({ method: "DELETE", url: urlOf(name) }, cancel)),
   };
@@ -90,7 +94,7 @@ async function upload(target: Upload, content: AsyncIterable<Bytes>, cancel: Can
   const { context, call, url, encryption } = target;
   const withBody = async (method: "PUT" | "POST", to: string, body: Bytes, more = {}) =>
     call(
-      { method, url: to, headers: { ...(await checksumHeaders(context, body)), ...more }, body, timeout: transferTimeMax },
+      { method, url: to, headers: { ...(await checksumHeaders(context, body)), ...more }, body, timeout: dataRequestTimeMax },
       cancel,
     );
   let uploadUrl: string | undefined;

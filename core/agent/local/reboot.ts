@@ -71,7 +71,7 @@ export class Reboot {
     const before = kept ?? ((await files.list("serf/local.snapshot")).length > 0 ? unknownBoot : noBoot);
     const isNew = before === noBoot || (before !== bootId && before !== unknownBoot && bootId !== unknownBoot);
     if (isNew) this.#pendingBoot = bootId;
-    if (kept !== (isNew ? before : bootId)) await this.#keep(isNew ? before : bootId);
+    if (kept !== (isNew ? before : bootId)) await this.#saveBootId(isNew ? before : bootId);
   }
 
   start(): void {
@@ -187,12 +187,12 @@ export class Reboot {
 
   async #settle(): Promise<void> {
     if (this.#pendingBoot === undefined) return;
-    await this.#keep(this.#pendingBoot);
+    await this.#saveBootId(this.#pendingBoot);
     this.#pendingBoot = undefined;
     this.#timer?.cancel();
   }
 
-  async #keep(boot: string): Promise<void> {
+  async #saveBootId(boot: string): Promise<void> {
     const { clock, files, logger } = this.#options;
     if (this.#isStopped) return;
     await withTimeout(clock, writeTimeout, files.put(fileName, utf8(boot))).catch((error: unknown) =>

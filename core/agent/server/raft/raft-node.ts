@@ -121,7 +121,7 @@ export class RaftNode {
       machine,
       clock: runtime.clock,
       store: storage.raft,
-      snapshots: makingRoom(storage.snapshots, smallDisk),
+      snapshots: withPruneBeforeSave(storage.snapshots, smallDisk),
       smallDisk,
       logger: this.#logger,
       metrics: runtime.metrics,
@@ -513,7 +513,7 @@ export class RaftNode {
 }
 
 /** The same store, but on a small disk a save first removes all snapshots but the newest. */
-function makingRoom(snapshots: SnapshotStore, smallDisk: () => SmallDisk | undefined): SnapshotStore {
+function withPruneBeforeSave(snapshots: SnapshotStore, smallDisk: () => SmallDisk | undefined): SnapshotStore {
   return {
     latest: () => snapshots.latest(),
     read: (meta) => snapshots.read(meta),
