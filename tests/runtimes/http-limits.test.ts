@@ -215,6 +215,25 @@ describe("time limits in HTTP/2", () => {
     endsAfter(idleTimeout, [], (peer) => peer.isClosed));
 });
 
+describe("responses that a client of HTTP/2 has not read", () => {
+  it("the HTTP/2 server answers no write with 429 while a client leaves too many responses unread", () =>
+    serving(async (dial) => {
+      const peer = new Http2Peer(
+        await createTls(createClock()).wrap(await dial(), "client", { ...tlsOptions("client"), protocols: ["h2"] }),
+      );
+      const statusOn = (id: number) => peer.stream(id).headers[":status"];
+      for (let id = 1; id < 15; id += 2) peer.send(requestFrame(id, { ":path": "/own" }));
+      await peer.until(() => statusOn(13) !== undefined);
+      peer.send(
+        requestFrame(15),
+        requestFrame(17, { ":method": "POST" }),
+        requestFrame(19, { ":method": "POST", ":path": "/own" }),
+      );
+      await peer.until(() => [15, 17, 19].every((id) => (statusOn(id) ?? peer.stream(id).reset) !== undefined));
+      assert.deepEqual([15, 17, 19].map(statusOn), ["429", "200", undefined]);
+    }, true));
+});
+
 describe("responses that a client of HTTP/1.1 has not read", () => {
   /** Reads only the start of the response. */
   async function statusOf(stream: ByteStream, target: string, method = "GET"): Promise<string> {
@@ -230,12 +249,21 @@ describe("responses that a client of HTTP/1.1 has not read", () => {
         statuses.push(await statusOf(await dial(), target));
       assert.deepEqual(statuses, Array(9).fill("200"));
       assert.equal(await statusOf(await dial(), "/own"), "429");
-      assert.equal(await statusOf(await dial(), "/own", "DELETE"), "200");
       stalled.abort(new Error("gone"));
       await waitFor(
         async () => statusOf(await dial(), "/own"),
         (status) => status === "200",
       );
+    }));
+
+  it("the HTTP/1.1 server counts unread responses to writes, and sends only the head of one too many", () =>
+    serving(async (dial) => {
+      for (let count = 0; count < 7; count++) assert.equal(await statusOf(await dial(), "/own", "POST"), "200");
+      assert.equal(await statusOf(await dial(), "/own"), "429");
+      const stream = await dial();
+      stream.write(utf8("POST /own HTTP/1.1\r\nHost: x\r\n\r\n"));
+      assert.match(text((await stream.read()) ?? utf8("")), /^HTTP\/1.1 200 OK.*Content-Length: 19999999.*\r\n\r\n$/s);
+      assert.equal(await stream.read(), undefined);
     }));
 
   it("the HTTP/1.1 server no longer counts a large response that was read", () =>

@@ -29,6 +29,9 @@ import { IncomingRequest } from "./request.ts";
 /** These are about a connection of HTTP/1.1, and must not be sent in HTTP/2. */
 const hopByHop: ReadonlySet<string> = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
 
+/** The limit of streams bounds the memory of unread answers to writes up to this size. */
+const uncountedBytesMax = 4096;
+
 /** One request and its answer. */
 export class Exchange implements BodyFlowControl, TimeoutTarget {
   since: Millis;
@@ -79,7 +82,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
       const response = await this.#dispatch(head, request).catch((error: unknown) => this.#failure(error));
       const whole = response.body instanceof Uint8Array ? response.body : undefined;
       if (whole === undefined) await this.#send(response, head.method === "HEAD");
-      else if (!this.#client.unsent.hold(whole)) await this.refuse(tooMuchUnread);
+      else if (!this.#client.unsent.hold(whole)) await this.#sendWithoutRoom(head, response, whole.length);
       else await this.#send(response, head.method === "HEAD").finally(() => this.#client.unsent.release(whole));
     } catch (error) {
       this.#failure(error);
@@ -93,6 +96,13 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
 
   refuse({ status, body }: Omit<ParseFailure, "reason">): Promise<void> {
     return this.#send({ status, headers: plainTextHeaders, body: utf8(body) }, false);
+  }
+
+  /** A write has been carried out by now, and a 429 would make its client repeat it. */
+  async #sendWithoutRoom({ method }: RequestHead, response: FetchResponse, bodyBytes: number): Promise<void> {
+    if (method === "GET" || method === "HEAD") await this.refuse(tooMuchUnread);
+    else if (bodyBytes <= uncountedBytesMax) await this.#send(response, false);
+    else this.destroy();
   }
 
   async #dispatch(head: RequestHead, request: IncomingRequest): Promise<FetchResponse> {

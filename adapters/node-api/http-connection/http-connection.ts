@@ -384,12 +384,14 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   #respond(request: IncomingRequest, wanted: DirectResponse): void {
     if (this.#request !== request) return;
-    // Any other request may have been carried out, and a 429 would make its client repeat it.
-    const mayRefuse = wanted.body.length > uncountedBytesMax && request.method === "GET";
-    const response = mayRefuse ? this.#holdUnsent(wanted) : wanted;
+    const isRefused = wanted.body.length > uncountedBytesMax && request.method !== "HEAD" && !this.#holdUnsent(wanted.body);
+    // Any request but a GET may have been carried out, and a 429 would make its client repeat it.
+    const isCut = isRefused && request.method !== "GET";
+    const response =
+      isRefused && !isCut ? { status: tooMuchUnread.status, headers: plainTextHeaders, body: utf8(tooMuchUnread.body) } : wanted;
     const saysClose = response.status === 400 && response.headers.includes("Connection");
-    const close = saysClose || this.#mustClose(request);
-    const options = { head: request.method === "HEAD", close: close && !saysClose, isOld: request.isOld };
+    const close = saysClose || isCut || this.#mustClose(request);
+    const options = { head: isCut || request.method === "HEAD", close: close && !saysClose, isOld: request.isOld };
     const pieces = encodeResponse(response, options);
     this.#finish(request);
     this.#closing ||= close;
@@ -409,12 +411,11 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     else if (!this.#closing) this.#blocked = true;
   }
 
-  /** Returns a refusal if the client has left too much unread. */
-  #holdUnsent(response: DirectResponse): DirectResponse {
-    if (!this.#client.unsent.hold(response.body))
-      return { status: tooMuchUnread.status, headers: plainTextHeaders, body: utf8(tooMuchUnread.body) };
-    this.#unsent = response.body;
-    return response;
+  /** Returns false if the client has left too much unread. */
+  #holdUnsent(body: Bytes): boolean {
+    if (!this.#client.unsent.hold(body)) return false;
+    this.#unsent = body;
+    return true;
   }
 
   #releaseUnsent(): void {
