@@ -3,10 +3,11 @@
  * server, so other machines see it. The kernel releases it when the process ends. Child processes
  * do not inherit it, because all runtimes open files with O_CLOEXEC.
  */
-import { constants } from "node:fs";
+import { stat } from "node:fs/promises";
+import { dirname } from "node:path";
 import { cLibrary } from "./c-library.ts";
 import { type DenoFile, denoFiles } from "./deno-files.ts";
-import { type FileSystem, openRegularFile } from "./file-system.ts";
+import { type FileHandle, type FileSystem, openRegularFile } from "./file-system.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
 import { isGranted } from "./permissions.ts";
 
@@ -50,10 +51,14 @@ export async function tryLockFile(
   { creates }: { readonly creates: boolean },
 ): Promise<FileLock | undefined> {
   // NFS grants an exclusive lock only on a descriptor that is open for writing.
-  const flags = (creates ? constants.O_CREAT : 0) | (lockFlag ?? 0);
-  const file = await openRegularFile(fileSystem, path, "change", flags).catch((error: unknown) =>
-    errnoOf(error) === heldCode ? undefined : Promise.reject(error),
-  );
+  const open = (how: "new" | "change"): Promise<FileHandle> => openRegularFile(fileSystem, path, how, lockFlag);
+  const opened = creates
+    ? open("new").then(
+        (created) => giveToDirectoryOwner(created, path),
+        (error: unknown) => (errnoOf(error) === "EEXIST" ? open("change") : Promise.reject(error)),
+      )
+    : open("change");
+  const file = await opened.catch((error: unknown) => (errnoOf(error) === heldCode ? undefined : Promise.reject(error)));
   if (file === undefined) return undefined;
   let denoFile: DenoFile | undefined;
   const close = async (): Promise<void> => {
@@ -68,6 +73,20 @@ export async function tryLockFile(
   }
   await close();
   return undefined;
+}
+
+/**
+ * The file stays, so after one run with sudo it would keep out the agent's own user. `file` must be
+ * new, because that user could make an existing name a link to any file.
+ */
+async function giveToDirectoryOwner(file: FileHandle, path: string): Promise<FileHandle> {
+  try {
+    const { uid, gid } = await stat(dirname(path));
+    if (uid !== 0 && (await file.stat()).uid === 0) await file.chown(uid, gid);
+  } catch {
+    // Some file systems have no owners, and the lock works without.
+  }
+  return file;
 }
 
 function tryFlock(descriptor: number): boolean {

@@ -5,7 +5,7 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:fs";
-import { link, mkdir, mkdtemp, readdir, readlink, rm, symlink, writeFile } from "node:fs/promises";
+import { chown, link, mkdir, mkdtemp, readdir, readlink, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -216,6 +216,15 @@ describe("the lock of a data directory", () => {
       await assert.rejects(take(directory, onlyFileLock), /Cannot tell whether .*proconsul\.flock was deleted/);
       await lock.release();
     }));
+
+  it("root gives a new proconsul.flock to the owner of the directory", { skip: process.getuid?.() !== 0 && "needs root" }, () =>
+    inTemporary(async (directory) => {
+      await chown(directory, 1234, 5678);
+      await (await take(directory, { fileSystem: onNfs })).release();
+      const { uid, gid } = await stat(join(directory, fileLockName));
+      assert.deepEqual([uid, gid], [1234, 5678]);
+    }),
+  );
 
   it("a child process does not inherit the file lock of a data directory", needsFlock, () =>
     inTemporary(async (directory) => {
