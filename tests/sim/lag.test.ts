@@ -1,6 +1,6 @@
 /** Whole agents, while a server is behind the leader or an agent is cut off. */
 import type { Agent } from "../../core/agent/agent.ts";
-import { tooManyHeldError } from "../../core/agent/server/forward.ts";
+import { heldMax, tooManyHeldError } from "../../core/agent/server/forward.ts";
 import { LagMonitor } from "../../core/agent/server/lag.ts";
 import { readAsStream } from "../../core/api/large-results.ts";
 import { leaderCall } from "../../core/endpoints/status.ts";
@@ -304,6 +304,17 @@ describe("a partition", () => {
       5,
     );
   }
+
+  simulated("consistent reads that have failed during an outage leave room for a write to wait", async (cluster) => {
+    const { world, follower } = cluster;
+    isolate(world, follower);
+    await sleep(world, 30 * second);
+    await Promise.allSettled(Array.from({ length: heldMax }, () => get(follower.agent, "watched", "consistent")));
+    await sleep(world, 100);
+    const begun = world.now;
+    await assert.rejects(put(follower.agent, "late", "1"), /No cluster leader/);
+    assert.ok(world.now - begun > 6 * second, `the write waited for ${world.now - begun} ms`);
+  });
 
   simulated("after an outage has ended, a consistent read at a client agent outlasts an election again", async (cluster) => {
     const { world, leader, client } = cluster;

@@ -24,7 +24,7 @@ import type { Millis, NodeId } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 
 /** How many requests may wait for a leader. Further ones are refused at once. */
-const heldMax = 10_000;
+export const heldMax = 10_000;
 /** The error of those requests. Clients must take it for any other failure to find a leader. */
 export const tooManyHeldError = noLeader();
 /** The delay between attempts to reach a leader that is known. */
@@ -44,6 +44,8 @@ export interface ForwardedRequest<Value> {
   /** True if the request is idempotent. */
   readonly repeatable: boolean;
   readonly ends: CancelMode | undefined;
+  /** Shortens the wait for a leader, so that an abandoned request does not keep its place. */
+  readonly holdMax?: Millis;
 }
 
 export interface LeaderForwarderOptions {
@@ -94,7 +96,7 @@ export class LeaderForwarder {
         }
       }
       if (deadline === undefined) {
-        deadline = clock.monotonic() + currentConfig().rpcHoldTimeout;
+        deadline = clock.monotonic() + Math.min(currentConfig().rpcHoldTimeout, request.holdMax ?? Infinity);
         cancel = request.ends?.at === "soon" ? delayedCancel(clock, request.ends.cancel) : request.ends?.cancel;
       }
       // A single server that cannot write has no election to wait for.

@@ -112,6 +112,7 @@ export class ReadBarrier {
       },
       repeatable: true,
       ends,
+      holdMax: ends?.at === "once" ? Infinity : timeout,
     });
     try {
       await withTimeout(pauseAwareClock(clock), timeout, applied);
