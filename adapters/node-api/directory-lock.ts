@@ -68,6 +68,8 @@ interface Holder {
   readonly namespace: string;
   readonly socket: string;
   readonly hasFileLock: boolean;
+  /** True if the holder went without the file lock. False for release 1.0.0-rc.1. */
+  readonly sawLocalDisk: boolean;
 }
 
 /** The locks that this process has taken so far. */
@@ -158,12 +160,15 @@ async function close(own: OwnLocks): Promise<void> {
 async function takeFileLock(
   target: DataDirectory,
   own: OwnLocks,
-  { holder, hasFlockFile }: LockState,
+  { holder, hasFlockFile, dead }: LockState,
   { creates }: { readonly creates: boolean },
 ): Promise<AgentError | undefined> {
   if (own.file !== undefined) return undefined;
   const { directory, fileSystem } = target;
   const isLocal = await isOnLocalDisk(fileSystem, directory);
+  // Through NFS or FUSE, the socket of a living holder refuses connections, too.
+  if (isLocal === false && holder?.sawLocalDisk === true && dead.includes(holder.socket))
+    return cannotTell(target, `${lockName} names process ${holder.pid}, which saw a local disk here. ${removalHint}`);
   if (!hasFlockFile && !isLocal && holder?.hasFileLock === true)
     return cannotTell(target, `${fileLockName} was deleted, and ${lockName} names process ${holder.pid}. ${removalHint}`);
   if (!hasFlockFile && (isLocal || !creates)) return undefined;
@@ -239,7 +244,7 @@ async function readHolder({ directory, fileSystem }: DataDirectory): Promise<Hol
       const { buffer, bytesRead } = await file.read(Buffer.alloc(contentBytesMax), 0, contentBytesMax, 0);
       const fields = buffer.toString("latin1", 0, bytesRead).trim().split(" ");
       const [pid = "", start = "", namespace = "", socket = "", lockedFile] = fields;
-      return { pid, start, namespace, socket, hasFileLock: lockedFile === fileLockName };
+      return { pid, start, namespace, socket, hasFileLock: lockedFile === fileLockName, sawLocalDisk: lockedFile === "-" };
     });
   } catch (error) {
     if (errnoOf(error) === "ENOENT") return undefined;

@@ -97,11 +97,11 @@ function tryFlock(descriptor: number): boolean {
   return false;
 }
 
-/** False if that is unknown, as on other systems than Linux, where a file lock needs no library. */
-export async function isOnLocalDisk(fileSystem: FileSystem, path: string): Promise<boolean> {
-  if (process.platform !== "linux" || !isGranted({ name: "sys", kind: "statfs" })) return false;
+/** Undefined if unknown, as on other systems than Linux, where a file lock needs no library. */
+export async function isOnLocalDisk(fileSystem: FileSystem, path: string): Promise<boolean | undefined> {
+  if (process.platform !== "linux" || !isGranted({ name: "sys", kind: "statfs" })) return undefined;
   return fileSystem.statfs(path).then(
     ({ type }) => localTypes.includes(type >>> 0),
-    () => false,
+    () => undefined,
   );
 }

@@ -217,6 +217,17 @@ describe("the lock of a data directory", () => {
       await lock.release();
     }));
 
+  it("lockDirectory does not take the socket of a local holder for dead through a shared file system", needsFlock, () =>
+    inTemporary(async (directory) => {
+      await leaveDeadSocket(directory);
+      await writeFile(join(directory, lockName), `7 - - ${deadName} -\n`);
+      await assert.rejects(take(directory, { fileSystem: onNfs }), /Cannot tell whether .*process 7, which saw a local disk/);
+      await assert.rejects(requireUnlocked(directory, onNfs), /Cannot tell whether/);
+      const unknown = { ...nodeFileSystem, statfs: () => Promise.reject(new Error("denied")) };
+      await (await take(directory, { fileSystem: unknown })).release();
+    }),
+  );
+
   it("root gives a new proconsul.flock to the owner of the directory", { skip: process.getuid?.() !== 0 && "needs root" }, () =>
     inTemporary(async (directory) => {
       await chown(directory, 1234, 5678);
