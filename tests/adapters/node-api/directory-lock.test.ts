@@ -5,7 +5,7 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:fs";
-import { link, mkdir, mkdtemp, readdir, readlink, rm, symlink, writeFile } from "node:fs/promises";
+import { chown, link, mkdir, mkdtemp, readdir, readlink, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -216,6 +216,26 @@ describe("the lock of a data directory", () => {
       await assert.rejects(take(directory, onlyFileLock), /Cannot tell whether .*proconsul\.flock was deleted/);
       await lock.release();
     }));
+
+  it("lockDirectory does not take the socket of a local holder for dead through a shared file system", needsFlock, () =>
+    inTemporary(async (directory) => {
+      await leaveDeadSocket(directory);
+      await writeFile(join(directory, lockName), `7 - - ${deadName} -\n`);
+      await assert.rejects(take(directory, { fileSystem: onNfs }), /Cannot tell whether .*process 7, which saw a local disk/);
+      await assert.rejects(requireUnlocked(directory, onNfs), /Cannot tell whether/);
+      const unknown = { ...nodeFileSystem, statfs: () => Promise.reject(new Error("denied")) };
+      await (await take(directory, { fileSystem: unknown })).release();
+    }),
+  );
+
+  it("root gives a new proconsul.flock to the owner of the directory", { skip: process.getuid?.() !== 0 && "needs root" }, () =>
+    inTemporary(async (directory) => {
+      await chown(directory, 1234, 5678);
+      await (await take(directory, { fileSystem: onNfs })).release();
+      const { uid, gid } = await stat(join(directory, fileLockName));
+      assert.deepEqual([uid, gid], [1234, 5678]);
+    }),
+  );
 
   it("a child process does not inherit the file lock of a data directory", needsFlock, () =>
     inTemporary(async (directory) => {
