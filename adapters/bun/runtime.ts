@@ -14,9 +14,8 @@ declare const Bun: { shrink?(): void; gc(isSynchronous: boolean): void };
  * for headers or connections.
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
-  const runtime = createNodeApiRuntime({ name: "bun", createDatagrams }, options);
-  memory ??= createMemory(runtime.host);
-  return { ...runtime, memory, releaseMemory: () => Bun.shrink?.() };
+  const runtime = createNodeApiRuntime({ name: "bun", createDatagrams, createMemory: (host) => (memory ??= createMemory(host)) }, options);
+  return { ...runtime, releaseMemory: () => Bun.shrink?.() };
 }
 
 let memory: Memory | undefined;

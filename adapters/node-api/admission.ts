@@ -1,3 +1,4 @@
+import { type Account, type AccountOwner, type ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 
@@ -8,19 +9,25 @@ import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 const descriptorsAssumed = 8192;
 /** Most descriptors that are kept back for the agent's own work. */
 const keptBackMax = 1024;
+/** The memory of a socket with one small request that waits. */
+const connectionBytes = 16 * 1024;
 
 /**
  * Admits connections from others, at whatever port, so that they never take the last file
  * descriptors. A third of all, up to 1,024, is kept back for the log, snapshots, health checks and
- * connections to others. And no client can take so many that none are left for another.
+ * connections to others. And no client can take so many that none are left for another. Each
+ * connection also gets its account in the budget of memory.
  */
 export class ConnectionAdmission {
   readonly #descriptorsMax: () => number | undefined;
   readonly #resourceExhaustion: Pick<ExhaustionRetrier, "log">;
+  /** Throws `config-invalid`, so a listener calls it before it accepts connections. */
+  readonly budget: () => ConnectionBudget;
   #semaphore: FairSemaphore | undefined;
   #slotsMax: number | undefined;
 
-  constructor(descriptorsMax: () => number | undefined, resourceExhaustion: Pick<ExhaustionRetrier, "log">) {
+  constructor(descriptorsMax: () => number | undefined, resourceExhaustion: Pick<ExhaustionRetrier, "log">, budget: () => ConnectionBudget) {
+    this.budget = budget;
     this.#descriptorsMax = descriptorsMax;
     this.#resourceExhaustion = resourceExhaustion;
   }
@@ -41,6 +48,22 @@ export class ConnectionAdmission {
 
   leave(client: string): void {
     this.#semaphore?.leave(client);
+  }
+
+  /** Undefined: the connection must be closed at once. Otherwise `close` must follow. */
+  openAccount({ port, host, evict }: AccountOwner): Account | undefined {
+    const log = (): void =>
+      this.#resourceExhaustion.log(
+        "Closing connections, because too little memory is left for their client. A higher memory limit may help",
+        { client: host, port },
+      );
+    const evictAndLog = (): void => {
+      log();
+      evict();
+    };
+    const account = this.budget().open({ port, host, evict: evictAndLog }, connectionBytes);
+    if (account === undefined) log();
+    return account;
   }
 
   get descriptorsMax(): number {

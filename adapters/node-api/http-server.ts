@@ -8,6 +8,7 @@ import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
 import { capSlotsByDescriptors } from "../../core/time/unauthenticated.ts";
+import type { ConnectionAccount } from "../../core/types/connection-budget.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
 import { SocketIoBatcher } from "../shared/batches.ts";
@@ -53,6 +54,8 @@ export const timeoutSweepInterval: Millis = 500;
 
 /** Most requests at a time on one connection of HTTP/2. Go's server allows 250. */
 export const streamsPerConnectionMax = 1000;
+/** No more fits into the frames of one request, unless its headers repeat each other. */
+const streamHeaderBytesMax = 256 * 1024;
 /** Of all connections of HTTP/2. A single client can have at most half. Beyond that comes a 429. */
 const streamsMax = 65_536;
 
@@ -77,7 +80,8 @@ const net = lazyBuiltin<typeof import("node:net")>("node:net");
  *
  * There are limits for the size of headers (431), for the time that a head, a request, a pause
  * between requests and the reading of an answer may take, and for the
- * connections and the memory of one client (http-connection/clients.ts).
+ * connections of one client (http-connection/clients.ts). Memory is charged to the account of each
+ * connection (core/types/connection-budget.ts).
  */
 export function createHttpServer(
   clock: Clock,
@@ -91,9 +95,10 @@ export function createHttpServer(
   const streams = new FairSemaphore(streamsMax);
   return {
     async serve(options) {
+      admission.budget();
       const handshakes = new HttpsHandshakes(clock, admission.descriptorsMax);
       const rejections = new FairSemaphore(capSlotsByDescriptors(admission.descriptorsMax, rejectionsMax));
-      const connections = new Connections(clock, options, logger, { clients, turns, http2, streams, handshakes, rejections });
+      const connections = new Connections(clock, options, logger, { admission, clients, turns, http2, streams, handshakes, rejections });
       if ("path" in options.at && (await removeStaleSocket(options.at.path)))
         logger.child("agent").log("warn", "Replacing socket", { path: options.at.path });
       const listener = await open(
@@ -116,6 +121,7 @@ function addressOf(socket: Socket): Address {
 }
 
 interface Resources {
+  readonly admission: ConnectionAdmission;
   readonly clients: PerIpLimiter;
   readonly turns: SharedTurns;
   readonly http2: Http2;
@@ -138,6 +144,8 @@ class Connections implements SharedServerContext {
   /** Connections, and the streams of HTTP/2. */
   readonly #open = new Set<TimeoutTarget>();
   readonly #shakingHands = new Set<Socket>();
+  /** The layer of TLS above a socket. */
+  readonly #secured = new WeakMap<Socket, Socket>();
   /** By the address of a connection, which is one object for all its requests. */
   readonly #peers = new WeakMap<Address, PeerCertificate>();
   /**
@@ -178,16 +186,29 @@ class Connections implements SharedServerContext {
     }
     this.batches.onAccepted();
     socket.setKeepAlive(true, keepAliveDelay);
-    const client = this.#resources.clients.admit(from, this.#options.limits.connectionsPerClientMax());
-    const { tls } = this.#options;
-    if (tls !== undefined) void (client === undefined ? this.#refuseSecure(socket, tls()) : this.#secure(socket, client, tls()));
+    const { tls, at, limits } = this.#options;
+    const port = "path" in at ? at.path : String(socket.localPort);
+    const account = this.#resources.admission.openAccount({ port, host: from.host, evict: () => this.#evict(socket) });
+    if (account === undefined) {
+      if (tls === undefined) socket.end(tooManyConnections, () => socket.destroy());
+      else socket.destroy();
+      return;
+    }
+    socket.once("close", () => account.close());
+    const client = this.#resources.clients.admit({ address: from, account }, limits.connectionsPerClientMax());
+    if (tls !== undefined) void (client === undefined ? this.#refuseSecure(socket, account, tls()) : this.#secure(socket, client, tls()));
     else if (client === undefined) socket.end(tooManyConnections, () => socket.destroy());
     else this.#serve(socket, client);
   }
 
+  #evict(socket: Socket): void {
+    this.#secured.get(socket)?.destroy();
+    socket.destroy();
+  }
+
   /** The client's limit counts this connection already, so handshakes cannot pile up. */
   async #secure(socket: Socket, client: AdmittedClient, options: TlsOptions): Promise<void> {
-    const secured = await this.#handshake(socket, options);
+    const secured = await this.#handshake(socket, client.account, options);
     if (secured === undefined) return client.left();
     const { socket: secure, peer } = secured;
     this.#peers.set(client.address, peer);
@@ -197,11 +218,11 @@ class Connections implements SharedServerContext {
   }
 
   /** The handshake is paid from the same budget of time as all others. */
-  async #refuseSecure(socket: Socket, options: TlsOptions): Promise<void> {
+  async #refuseSecure(socket: Socket, account: ConnectionAccount, options: TlsOptions): Promise<void> {
     const { rejections } = this.#resources;
     const { host } = addressOf(socket);
     if (!rejections.take(host)) return void socket.destroy();
-    const secured = await this.#handshake(socket, { ...options, protocols: ["http/1.1"] });
+    const secured = await this.#handshake(socket, account, { ...options, protocols: ["http/1.1"] });
     if (secured === undefined) return rejections.leave(host);
     const secure = secured.socket;
     const forget = this.#track({ waitsFor: "end", since: this.#clock.monotonic(), destroy: () => secure.destroy() });
@@ -214,14 +235,15 @@ class Connections implements SharedServerContext {
   }
 
   /** Resolves with a paused socket. Closes the connection and returns undefined if that fails. */
-  async #handshake(socket: Socket, options: TlsOptions): Promise<Awaited<ReturnType<HttpsHandshakes["run"]>> | undefined> {
+  async #handshake(socket: Socket, account: ConnectionAccount, options: TlsOptions): Promise<Awaited<ReturnType<HttpsHandshakes["run"]>> | undefined> {
     const from = socket.remoteAddress ?? "";
     this.#shakingHands.add(socket);
     const secured = await this.#resources.handshakes
-      .run(socket, options)
+      .run(socket, options, account)
       .catch((error: unknown) => this.#logger.log("debug", "TLS handshake error", { from, error: messageOf(error) }));
     if (!this.#shakingHands.delete(socket) || !secured || secured.socket.destroyed) return void socket.destroy();
     secured.socket.on("error", ignored);
+    this.#secured.set(socket, secured.socket);
     // A paused layer reads nothing, so it would not learn of a reset.
     socket.once("error", () => secured.socket.destroy());
     return secured;
@@ -240,10 +262,10 @@ class Connections implements SharedServerContext {
     const { http2, streams } = this.#resources;
     const { host } = client.address;
     let activeRequests = 0;
-    const session = http2.serve(new SocketStream(socket), {
+    const session = http2.serve(new SocketStream(socket, { account: client.account }), {
       streamsMax: streamsPerConnectionMax,
       // So a client with somewhat too long headers gets a 431.
-      headerBytesMax: 2 * this.headerBytesMax,
+      headerBytesMax: Math.min(2 * this.headerBytesMax, streamHeaderBytesMax),
       headTimeout: readHeaderTimeout,
       handleRequest: async (stream) => {
         const exchange = new Exchange(this, stream, client);

@@ -5,7 +5,7 @@ import type { Bytes } from "../../core/types/bytes.ts";
 
 const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 const frameHeadBytes = 9;
-const frameType = { headers: 1, resetStream: 3, continuation: 9 } as const;
+const frameType = { data: 0, headers: 1, resetStream: 3, continuation: 9 } as const;
 const endHeaders = 0x4;
 
 /** The protocol's default, which the server does not raise. */
@@ -14,6 +14,13 @@ const frameBytesMax = 16_384;
 const framesAtOnceMax = 32;
 /** The most frames that continue the headers of one request. Node allows no more. */
 const continuationsMax = 8;
+
+/** The most headers of one request. */
+export const headersMax = 1024;
+/** One byte can refer to an entry of HPACK's dynamic table, which has at most this size. */
+const tableBytes = 4096;
+/** Compressed headers of this length count as one more frame, since they may grow so much. */
+const headerBytesPerFrame = 64;
 
 /** A client may cancel all its requests at once, twice, and then a tenth of them each second. */
 export function resetRateLimitOf(streamsMax: number): { readonly burst: number; readonly perSecond: number } {
@@ -25,6 +32,8 @@ export function resetRateLimitOf(streamsMax: number): { readonly burst: number; 
  * or leaves its headers unfinished. The runtime reads the contents.
  */
 export class FrameFloodDetector {
+  /** The stream of each DATA frame in the bytes that `take` has last taken. */
+  readonly dataStreams: number[] = [];
   readonly #clock: Clock;
   readonly #limits: Pick<Http2ServeOptions, "streamsMax" | "headTimeout">;
   readonly #fail: (reason: string) => void;
@@ -35,6 +44,8 @@ export class FrameFloodDetector {
   /** Bytes of the current frame that are still to come. */
   #left = 0;
   #continuations = 0;
+  /** The compressed length of the current headers. */
+  #blockBytes = 0;
   #headers: "none" | "unfinished" | "in-last-frame" = "none";
   #timer: Timer | undefined;
 
@@ -46,9 +57,15 @@ export class FrameFloodDetector {
     this.#awaitHead();
   }
 
+  /** The most memory that the runtime holds for headers which it has not reported yet. */
+  get unfinishedHeaderBytes(): number {
+    return this.#headers === "none" ? 0 : 2 * this.#blockBytes + Math.min(this.#blockBytes, headersMax) * tableBytes;
+  }
+
   /** Takes the next few frames from the position `from`, and returns the number of their bytes. */
   take(bytes: Bytes, from: number): number {
     let at = from;
+    this.dataStreams.length = 0;
     for (; at < bytes.length && this.#prefaceLength < preface.length; at++) {
       if (bytes[at] !== preface[this.#prefaceLength++]) this.#fail("the client does not speak HTTP/2");
       if (this.#prefaceLength === preface.length) this.stop();
@@ -59,12 +76,13 @@ export class FrameFloodDetector {
         if (this.#headLength < frameHeadBytes) continue;
         this.#beginFrame();
       }
+      if (this.#head[3] === frameType.data) this.dataStreams.push(this.#head.readUInt32BE(5) & 0x7fffffff);
       const skipped = Math.min(this.#left, bytes.length - at);
       at += skipped;
       this.#left -= skipped;
       if (this.#left > 0) break;
+      frames += this.#headers === "none" ? 1 : 1 + Math.floor(this.#blockBytes / headerBytesPerFrame);
       this.#endFrame();
-      frames++;
     }
     if (this.#headers !== "none") this.#awaitHead();
     return at - from;
@@ -84,6 +102,7 @@ export class FrameFloodDetector {
       if (!this.#resets.take(this.#clock.monotonic(), perSecond, burst)) this.#fail("the client resets too many streams");
     }
     if (type !== frameType.headers && type !== frameType.continuation) return;
+    this.#blockBytes = (type === frameType.headers ? 0 : this.#blockBytes) + this.#left;
     this.#continuations = type === frameType.headers ? 0 : this.#continuations + 1;
     if (this.#continuations > continuationsMax) this.#fail(`headers span more than ${continuationsMax} CONTINUATION frames`);
     this.#headers = (flags & endHeaders) === 0 ? "unfinished" : "in-last-frame";

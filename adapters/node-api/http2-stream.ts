@@ -4,6 +4,7 @@ import type { Http2Headers, Http2ServerStream, Http2Stream } from "../../core/po
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { unlessCancelled } from "../../core/types/cancel.ts";
+import type { ConnectionAccount } from "../../core/types/connection-budget.ts";
 import { AgentError } from "../../core/types/errors.ts";
 
 /** A runtime may copy what it is given. So a stream that is not read holds no more than this. */
@@ -79,8 +80,12 @@ export class ServerStream implements Http2ServerStream {
   readonly #incoming: NodeStream;
   #follows: Parameters<Http2ServerStream["respond"]>[1] | undefined;
   #written: Promise<unknown> | undefined;
+  readonly #account: ConnectionAccount;
+  /** The charge for the part of the body that waits in the runtime. */
+  #unreadBytes = 0;
 
-  constructor(stream: ServerHttp2Stream, headers: string[], hasBody: boolean) {
+  constructor(stream: ServerHttp2Stream, headers: string[], hasBody: boolean, account: ConnectionAccount) {
+    this.#account = account;
     this.hasBody = hasBody;
     this.#stream = stream;
     // Node ends the body of a stream that was reset, as if it were complete.
@@ -100,8 +105,21 @@ export class ServerStream implements Http2ServerStream {
     return this.#incoming.cancel;
   }
 
-  read(): Promise<Bytes | undefined> {
-    return this.#incoming.read();
+  async read(): Promise<Bytes | undefined> {
+    const bytes = await this.#incoming.read();
+    if (this.#stream.readableLength === 0) this.settle();
+    return bytes;
+  }
+
+  /** Charges a part of the body, until the handler has read all that has arrived. */
+  charge(length: number): void {
+    this.#unreadBytes += length;
+    this.#account.charge(length);
+  }
+
+  settle(): void {
+    this.#account.give(this.#unreadBytes);
+    this.#unreadBytes = 0;
   }
 
   reset(code?: number): void {

@@ -9,16 +9,18 @@
  */
 import type { ClientHttp2Session, Http2Session as NodeSession, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
-import type { Clock } from "../../core/ports/clock.ts";
+import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
 import type { Http2, Http2Client, Http2ServeOptions, Http2Session } from "../../core/ports/http2.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+import { bufferOverheadBytes, type ConnectionAccount, unlimitedAccount } from "../../core/types/connection-budget.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { FrameFloodDetector, resetRateLimitOf } from "./http2-meter.ts";
+import { headCopies } from "./http-connection/head.ts";
+import { FrameFloodDetector, headersMax, resetRateLimitOf } from "./http2-meter.ts";
 import { headersObject, NodeStream, ServerStream } from "./http2-stream.ts";
 
 const http2 = lazyBuiltin<typeof import("node:http2")>("node:http2");
@@ -26,7 +28,15 @@ const nodeStream = lazyBuiltin<typeof import("node:stream")>("node:stream");
 
 /** The runtime refuses streams beyond this, and counts the unsent pieces of answers in it. */
 const sessionMegabytesMax = 512;
-const headersMax = 1024;
+/** The memory of a session, of a stream with a request that waits, and of one of its headers. */
+const [sessionBytes, streamBytes, headerBytes] = [96 * 1024, 16 * 1024, 128];
+/** A connection is closed when its refused streams have cost so much more than its accepted ones. */
+const refusedBytesMax = 16 * 1024 * 1024;
+/**
+ * The most time in which a session takes no input although it could write. After some malformed
+ * frames, Node's session stops reading for ever, and reports no error.
+ */
+export const stallTimeout: Millis = 3_000;
 /** The time in which a peer can read the last frames, before its connection is closed. */
 const lingerTimeout: Millis = 1_000;
 
@@ -44,6 +54,11 @@ class ServerSession implements Http2Session {
   readonly #options: Http2ServeOptions;
   /** Answers go on for a moment after their streams were reset. */
   #activeRequests = 0;
+  readonly #account: ConnectionAccount;
+  /** The streams with a body, by their IDs. */
+  readonly #uploads = new Map<number, ServerStream>();
+  #unfinishedHeaderBytes = 0;
+  #refusedBytes = 0;
 
   constructor(connection: ByteStream, options: Http2ServeOptions, clock: Clock, turns: SharedTurns) {
     const { streamsMax, headerBytesMax } = options;
@@ -57,31 +72,61 @@ class ServerSession implements Http2Session {
     };
     const meter = new FrameFloodDetector(clock, options, (reason) => this.#link.fail(reason));
     this.#options = options;
-    this.#link = new Link(connection, { clock, turns, meter }, (duplex) => http2().performServerHandshake(duplex, settings));
+    this.#account = connection.account ?? unlimitedAccount;
+    const pacing = { clock, turns, meter, charge: (length: number) => this.#chargeFrames(meter, length) };
+    this.#link = new Link(connection, pacing, (duplex) => http2().performServerHandshake(duplex, settings));
     this.#link.session.on("stream", (stream: ServerHttp2Stream, _headers: unknown, flags: number, raw: string[]) => {
-      void this.#handleRequest(new ServerStream(stream, raw, (flags & http2().constants.NGHTTP2_FLAG_END_STREAM) === 0));
+      const hasBody = (flags & http2().constants.NGHTTP2_FLAG_END_STREAM) === 0;
+      void this.#handleRequest(new ServerStream(stream, raw, hasBody, this.#account), stream.id as number);
     });
     this.closed = this.#link.closed;
+    if (!this.#account.take(sessionBytes)) this.#link.fail("too little memory is left for this client");
   }
 
   close(): void {
     this.#link.session.close();
   }
 
-  /** A client must not start more work by resetting the streams that count (CVE-2023-44487). */
-  async #handleRequest(stream: ServerStream): Promise<void> {
-    this.#link.adopt(stream);
+  /** Charges what the runtime will keep of the next `length` bytes, before it gets them. */
+  #chargeFrames({ dataStreams, unfinishedHeaderBytes }: FrameFloodDetector, length: number): void {
+    // The content of a frame is a view, which keeps all bytes that came with it in memory.
+    for (let at = 0; at < dataStreams.length; at++) {
+      const id = dataStreams[at] as number;
+      this.#uploads.get(id)?.charge(bufferOverheadBytes + (id === dataStreams[at - 1] ? 0 : length));
+    }
+    if (unfinishedHeaderBytes === this.#unfinishedHeaderBytes) return;
+    this.#account.give(this.#unfinishedHeaderBytes);
+    this.#unfinishedHeaderBytes = unfinishedHeaderBytes;
+    this.#account.charge(unfinishedHeaderBytes);
+  }
+
+  async #handleRequest(stream: ServerStream, id: number): Promise<void> {
     const { streamsMax, headerBytesMax } = this.#options;
     const { NGHTTP2_REFUSED_STREAM, NGHTTP2_ENHANCE_YOUR_CALM } = http2().constants;
+    const length = stream.headers.reduce((sum, text) => sum + text.length, 0);
+    const cost = streamBytes + headCopies * length + (headerBytes * stream.headers.length) / 2;
     // A runtime may apply its settings only when the client has acknowledged them.
-    if (stream.headers.reduce((sum, text) => sum + text.length, 0) > headerBytesMax)
-      return stream.reset(NGHTTP2_ENHANCE_YOUR_CALM);
+    if (length > headerBytesMax) return this.#refuse(stream, NGHTTP2_ENHANCE_YOUR_CALM, cost);
+    // A client must not start more work by resetting the streams that count (CVE-2023-44487).
     if (this.#activeRequests >= 2 * streamsMax) return stream.reset(NGHTTP2_REFUSED_STREAM);
+    if (!this.#account.take(cost)) return this.#refuse(stream, NGHTTP2_REFUSED_STREAM, cost);
+    this.#refusedBytes = Math.max(0, this.#refusedBytes - streamBytes);
+    this.#link.adopt(stream);
+    if (stream.hasBody) this.#uploads.set(id, stream);
     this.#activeRequests++;
     // The client learns of a failure by the reset.
     await this.#options.handleRequest(stream).catch(() => {});
     this.#activeRequests--;
     stream.reset();
+    if (this.#uploads.delete(id)) stream.settle();
+    this.#account.give(cost);
+  }
+
+  /** A reset needs no window, so the client cannot make it wait. */
+  #refuse(stream: ServerStream, code: number, cost: number): void {
+    stream.reset(code);
+    this.#refusedBytes += cost;
+    if (this.#refusedBytes > refusedBytesMax) this.#link.fail("the client keeps exceeding its share of the memory");
   }
 }
 
@@ -117,8 +162,9 @@ class ClientSession implements Http2Client {
 interface Pacing {
   readonly clock: Clock;
   readonly turns: SharedTurns;
-  /** Only a server has one. */
+  /** Only a server has these. */
   readonly meter?: FrameFloodDetector;
+  readonly charge?: (length: number) => void;
 }
 
 /** Moves bytes between a connection and a session of the runtime, and ends them together. */
@@ -133,12 +179,14 @@ class Link<Session extends NodeSession> {
   #isClosing = false;
   /** Settles when the peer has read what was written. */
   #drained: Promise<void> | undefined;
+  /** Called when the session wants more input, or has ended. */
+  #whenWanted: (() => void) | undefined;
 
   constructor(connection: ByteStream, pacing: Pacing, open: (duplex: Duplex) => Session) {
     this.#connection = connection;
     this.#pacing = pacing;
     this.#duplex = new (nodeStream().Duplex)({
-      read() {},
+      read: () => this.#whenWanted?.(),
       writev: (pieces, done) => this.#write(Buffer.concat(pieces.map(({ chunk }) => chunk as Bytes)), done),
       write: (chunk: Bytes, _encoding, done) => this.#write(chunk, done),
     });
@@ -170,15 +218,16 @@ class Link<Session extends NodeSession> {
   }
 
   async #run(): Promise<Error | undefined> {
-    const { meter, turns } = this.#pacing;
+    const { meter, turns, charge } = this.#pacing;
     try {
       for (let bytes = await this.#connection.read(); bytes !== undefined; bytes = await this.#connection.read())
         for (let at = 0; at < bytes.length && !this.#isClosing; ) {
           const length = meter?.take(bytes, at) ?? bytes.length;
-          if (!this.#isClosing) this.#duplex.push(bytes.subarray(at, at + length));
+          charge?.(length);
+          if (!this.#isClosing && !this.#duplex.push(bytes.subarray(at, at + length))) await this.#wanted();
           at += length;
-          // A client that does not read must not make answers to its pings pile up.
-          if (meter !== undefined) await this.#drained;
+          // A peer that does not read must not make answers to its pings pile up.
+          await this.#drained;
           // A runtime may put the work for these frames off until the current turn ends.
           if (at < bytes.length || turns.over) await turns.next();
         }
@@ -196,10 +245,27 @@ class Link<Session extends NodeSession> {
     return this.#error;
   }
 
+  /** Waits until the session has taken its input. Ends a session that has stopped. */
+  async #wanted(): Promise<void> {
+    while (!this.#isClosing && this.#duplex.readableLength >= this.#duplex.readableHighWaterMark) {
+      // A session may wait with its input until it can write.
+      await this.#drained;
+      const [drained, length] = [this.#drained, this.#duplex.readableLength];
+      if (this.#isClosing || length === 0) return;
+      const wanted = new Promise<void>((resolve) => {
+        this.#whenWanted = resolve;
+      });
+      await withTimeout(pauseAwareClock(this.#pacing.clock), stallTimeout, wanted).catch(() => {
+        if (drained === this.#drained && length === this.#duplex.readableLength) this.fail("the session has stopped reading");
+      });
+    }
+  }
+
   /** Closing at once could reset the connection before the peer has read why. */
   async #end(): Promise<void> {
     if (this.#isClosing) return;
     this.#isClosing = true;
+    this.#whenWanted?.();
     const { clock, turns } = this.#pacing;
     await turns.next();
     const finished = this.#connection.closeWrite().then(() => this.closed);

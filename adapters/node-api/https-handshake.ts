@@ -11,6 +11,7 @@ import {
   TimeBudget,
 } from "../../core/time/unauthenticated.ts";
 import { utf8 } from "../../core/types/bytes.ts";
+import type { ConnectionAccount } from "../../core/types/connection-budget.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { handshake, handshakeTimeoutOf } from "./tls.ts";
 
@@ -44,9 +45,9 @@ export class HttpsHandshakes {
   }
 
   /** Starts TLS on an accepted connection, in bounded time. Resolves with a paused socket. */
-  async run(socket: Socket, options: TlsOptions): ReturnType<typeof handshake> {
+  async run(socket: Socket, options: TlsOptions, account: ConnectionAccount): ReturnType<typeof handshake> {
     const clock = this.#clock;
-    const stream = new SocketStream(socket);
+    const stream = new SocketStream(socket, { account });
     const { host } = stream.remote;
     const timer = clock.after(handshakeTimeoutOf(options), () => stream.abort(new Error("i/o timeout")));
     const leave = this.#slots.take(host, () => stream.abort(new Error("too many handshakes are under way")));
@@ -65,7 +66,10 @@ export class HttpsHandshakes {
         const secured = await (options.verifyPeer || options.requestsPeerCertificate
           ? meteredHandshake(stream, charge, runHandshake)
           : runHandshake(stream));
-        if (options.verifyPeer) charge.refund();
+        if (options.verifyPeer) {
+          charge.refund();
+          account.verify();
+        }
         return secured;
       });
     } finally {

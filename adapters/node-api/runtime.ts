@@ -14,12 +14,14 @@ import type { FileWatch } from "../../core/ports/file-watch.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpServer } from "../../core/ports/http.ts";
 import type { Http2 } from "../../core/ports/http2.ts";
+import type { Memory } from "../../core/ports/memory.ts";
 import type { Compression, Runtime } from "../../core/ports/mod.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { LogMonitor, LogLevel } from "../../core/ports/telemetry.ts";
+import { ConnectionBudget, connectionBytesMax } from "../../core/types/connection-budget.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { certificates } from "../shared/certificates.ts";
 import { createHttpClient } from "../shared/http-client.ts";
@@ -47,6 +49,9 @@ import { createTls } from "./tls.ts";
 
 /** How long resource exhaustion may delay a datagram socket. DNS clients soon ask again. */
 const bindTimeout: Millis = 1_000;
+
+/** All agents of a thread have one memory limit, and so one budget. */
+let threadBudget: ConnectionBudget | undefined;
 
 export interface RuntimeOptions {
   /** Receives the log lines. Default: standard output, indented by four spaces as in Consul. */
@@ -86,6 +91,8 @@ export interface RuntimeSpecificParts {
   readonly outputSink?: OutputSinkOptions;
   /** AES-GCM for keys of 24 bytes. Default: node:crypto. */
   readonly aes192?: Pick<Crypto, "seal" | "open">;
+  /** Default: that of V8. */
+  createMemory?(host: Host): Memory;
   /** Default: node:dgram. */
   createDatagrams?(clock: Clock): Datagrams;
   /** Default: plain listeners of node:net and node:tls. */
@@ -109,7 +116,10 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
   const { logger, metrics } = telemetry;
   const tls = createTls(clock);
   const sockets = parts.createDatagrams?.(clock) ?? createDatagrams(clock);
+  const memory = parts.createMemory?.(host) ?? v8Memory;
+  const budget = (): ConnectionBudget => (threadBudget ??= new ConnectionBudget(connectionBytesMax(memory.limits())));
   const datagrams: Datagrams = {
+    budget,
     bind: (at, receive, options) => resourceExhaustion.outlast(() => sockets.bind(at, receive, options), bindTimeout),
     joinGroup: (group, via, receive) => joinMulticastGroup(clock, group, via, receive),
     exchange: (to, payload, options) =>
@@ -119,7 +129,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
         options.timeout,
       ),
   };
-  const admission = new ConnectionAdmission(host.fileDescriptorsMax, resourceExhaustion);
+  const admission = new ConnectionAdmission(host.fileDescriptorsMax, resourceExhaustion, budget);
   const listeners = parts.createListeners?.(clock);
   let known: DnsResolver | undefined;
   const names = (): DnsResolver => {
@@ -133,7 +143,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
     random: new LateRandom(crypto),
     crypto,
     host,
-    memory: v8Memory,
+    memory,
     fileWatch: createFileWatchOfDisk(clock, resourceExhaustion),
     logger,
     logFollow: { follow: (options, take) => logger.addSink(take, options) },

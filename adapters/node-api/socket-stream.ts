@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { PeerCertificate, SecureStream } from "../../core/ports/streams.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+import { bufferOverheadBytes, type ConnectionAccount, pausedSocketBytes } from "../../core/types/connection-budget.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
 import { goErrorText } from "./go-errors.ts";
 
@@ -10,6 +11,8 @@ import { goErrorText } from "./go-errors.ts";
  * up, and the peer stops sending.
  */
 const readAheadBytesMax = 65_536;
+/** More writes than this in the socket's queue are charged, however short they are. */
+const uncountedWritesMax = 16;
 
 /**
  * `ByteStream` over a node:net or node:tls socket.
@@ -25,9 +28,14 @@ export class SocketStream implements SecureStream {
   readonly local: Address;
   readonly remote: Address;
   readonly peer?: PeerCertificate;
+  readonly account: ConnectionAccount | undefined;
   readonly #socket: Socket;
   readonly #chunks: Bytes[] = [];
   #readAheadBytes = 0;
+  /** The charges for what was read ahead, and for what waits to be sent. */
+  #readCharge = 0;
+  #writeCharge = 0;
+  #queuedWrites = 0;
   #ended = false;
   #failed: Error | undefined;
   #reader: { readonly resolve: (chunk: Bytes | undefined) => void; readonly reject: (error: Error) => void } | undefined;
@@ -39,7 +47,8 @@ export class SocketStream implements SecureStream {
    * `socket` must be connected and paused. `from` replaces its addresses if it is only a layer
    * above the real connection.
    */
-  constructor(socket: Socket, from?: { readonly local: Address; readonly remote: Address; readonly peer?: PeerCertificate }) {
+  constructor(socket: Socket, from?: Partial<Pick<SecureStream, "local" | "remote" | "peer" | "account">>) {
+    this.account = from?.account;
     this.#socket = socket;
     this.local = from?.local ?? { host: socket.localAddress ?? "", port: socket.localPort ?? 0 };
     this.remote = from?.remote ?? { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 };
@@ -58,6 +67,7 @@ export class SocketStream implements SecureStream {
     const chunk = this.#chunks.shift();
     if (chunk !== undefined) {
       this.#readAheadBytes -= chunk.length;
+      if (this.#chunks.length === 0) this.#settleReads();
       if (this.#chunks.length === 0 && !this.#ended) this.#socket.resume();
       return Promise.resolve(chunk);
     }
@@ -75,7 +85,11 @@ export class SocketStream implements SecureStream {
 
   write(chunk: Bytes): boolean {
     if (this.#failed !== undefined || this.#socket.writableEnded || this.#socket.destroyed) return false;
-    return this.#socket.write(chunk);
+    if (this.account === undefined) return this.#socket.write(chunk);
+    if (this.#socket.writableLength === 0) this.#settleWrites();
+    const hasRoom = this.#socket.write(chunk);
+    if (++this.#queuedWrites > uncountedWritesMax || !hasRoom) this.#chargeWrites(this.account);
+    return hasRoom;
   }
 
   drained(): Promise<void> {
@@ -122,7 +136,25 @@ export class SocketStream implements SecureStream {
     socket.off("drain", this.#onDrain);
     for (const chunk of this.#chunks.reverse()) socket.unshift(chunk);
     this.#chunks.length = 0;
+    this.#settleReads();
     return socket;
+  }
+
+  #chargeWrites(account: ConnectionAccount): void {
+    const before = this.#writeCharge;
+    this.#writeCharge = Math.max(before, this.#socket.writableLength + this.#queuedWrites * bufferOverheadBytes);
+    account.charge(this.#writeCharge - before);
+  }
+
+  #settleWrites(): void {
+    if (this.#writeCharge > 0) this.account?.give(this.#writeCharge);
+    this.#writeCharge = 0;
+    this.#queuedWrites = 0;
+  }
+
+  #settleReads(): void {
+    this.account?.give(this.#readCharge);
+    this.#readCharge = 0;
   }
 
   readonly #onData = (chunk: Bytes): void => {
@@ -134,7 +166,11 @@ export class SocketStream implements SecureStream {
     }
     this.#chunks.push(chunk);
     this.#readAheadBytes += chunk.length;
-    if (this.#readAheadBytes >= readAheadBytesMax) this.#socket.pause();
+    const isFull = this.#readAheadBytes + this.#chunks.length * bufferOverheadBytes >= readAheadBytesMax;
+    if (isFull) this.#socket.pause();
+    const length = chunk.length + bufferOverheadBytes + (isFull ? pausedSocketBytes : 0);
+    this.#readCharge += length;
+    this.account?.charge(length);
   };
 
   readonly #onEnd = (): void => {
@@ -159,6 +195,7 @@ export class SocketStream implements SecureStream {
   };
 
   readonly #onDrain = (): void => {
+    this.#settleWrites();
     const waiters = this.#drainWaiters;
     this.#drainWaiters = [];
     for (const waiter of waiters) waiter.resolve();

@@ -26,6 +26,8 @@ export type DialTarget = Address | { readonly path: string };
  */
 export const keepAliveDelay: Millis = 15_000;
 
+const evicted = new AgentError("connection-closed", { message: "too little memory is left for this connection" });
+
 /** `Streams` over node:net, on Node, Bun and Deno. */
 export function createStreams({ clock, names, admission, resourceExhaustion, open = openListener }: StreamsOptions): Streams {
   return {
@@ -155,6 +157,7 @@ async function listen(
   open: OpenListener,
   accept: (stream: ByteStream) => void,
 ): Promise<StreamListener> {
+  admission.budget();
   const accepted = new Set<SocketStream>();
   const listener = await open(at, createServer, (socket) => {
     const client = socket.remoteAddress ?? "";
@@ -162,11 +165,18 @@ async function listen(
       socket.destroy();
       return;
     }
+    const account = admission.openAccount({ port: String(socket.localPort), host: client, evict: () => stream.abort(evicted) });
+    if (account === undefined) {
+      admission.leave(client);
+      socket.destroy();
+      return;
+    }
     socket.setKeepAlive(true, keepAliveDelay);
-    const stream = new SocketStream(socket);
+    const stream = new SocketStream(socket, { account });
     accepted.add(stream);
     socket.once("close", () => {
       accepted.delete(stream);
+      account.close();
       admission.leave(client);
     });
     accept(stream);

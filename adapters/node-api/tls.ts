@@ -22,6 +22,9 @@ const nodeStream = lazyBuiltin<typeof import("node:stream")>("node:stream");
 /** The same as Consul's `limits.https_handshake_timeout` and `rpc_handshake_timeout`. */
 const handshakeTimeoutDefault: Millis = 5_000;
 
+/** The memory of TLS on one connection, and what the peer's messages may add in the handshake. */
+const [sessionBytes, handshakeBytes] = [48 * 1024, 128 * 1024];
+
 export interface ClientTlsOptions extends TlsOptions {
   /** `serverName` is only sent, because `rejectReason` checks the names. */
   readonly skipsNameCheck?: boolean;
@@ -53,7 +56,7 @@ export function createTls(clock: Clock, env = grantedEnvironment()): Tls {
         options,
         trustsMachine ? await trust.authorities() : undefined,
       );
-      return new SocketStream(socket, { local: stream.local, remote: stream.remote, peer });
+      return new SocketStream(socket, { local: stream.local, remote: stream.remote, peer, account: stream.account });
     },
   };
 }
@@ -66,6 +69,11 @@ export async function handshake(
   options: TlsOptions,
   trusted?: TrustedCaLists,
 ): Promise<{ readonly socket: TLSSocket; readonly peer: PeerCertificate }> {
+  if (stream.account?.take(sessionBytes + handshakeBytes) === false) {
+    const error = new AgentError("connection-closed", { message: "tls: too little memory is left for a handshake" });
+    stream.abort(error);
+    throw error;
+  }
   let secured: TLSSocket | undefined;
   const dependencies =
     stream instanceof SocketStream && handsSocketsOver && !options.endsWithoutAlert
@@ -94,6 +102,7 @@ export async function handshake(
     const rejectReason = options.verifyPeer ? options.rejectReason?.(peer) : undefined;
     if (rejectReason !== undefined) throw new Error(rejectReason);
     if (socket.destroyed) throw new Error("EOF");
+    stream.account?.give(handshakeBytes);
     return { socket, peer };
   } catch (error) {
     secured?.destroy();

@@ -24,30 +24,9 @@ export class ByteBudget {
   give(length: number): void {
     this.#used -= length;
   }
-
-  /**
-   * A part of the budget for one of several users. A user never holds more than what is left for
-   * all others. So a single one can hold half of the budget, and two can hold a third each. A new
-   * user always finds as much left as any of them has (Choudhury and Hahne, "Dynamic Queue Length
-   * Thresholds for Shared-Memory Packet Switches").
-   */
-  share(): ByteAllowance {
-    let held = 0;
-    return {
-      take: (length) => {
-        if (held + length > this.#bytesMax - this.#used - length) return false;
-        held += length;
-        return this.take(length);
-      },
-      give: (length) => {
-        held -= length;
-        this.give(length);
-      },
-    };
-  }
 }
 
-/** A budget, or one user's part of it. */
+/** A budget, or the account of a connection. */
 export type ByteAllowance = Pick<ByteBudget, "take" | "give">;
 
 /**

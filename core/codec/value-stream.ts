@@ -22,11 +22,16 @@ export function sourceFromBytes(content: Bytes): ByteSource {
 
 export interface ValueLimits extends DecodeLimits {
   /**
-   * Called with the length of each part of a value that has arrived, before more is awaited. If it
-   * throws, the reading ends with that error.
+   * Called with the memory for each part of a value that has arrived, before more is awaited. That
+   * includes its decoded form. If it throws, the reading ends with that error.
    */
   readonly charge?: (length: number) => void;
 }
+
+/** A buffer grows by doubling, and decoding copies the texts in it. */
+const bufferCopies = 2;
+/** The memory of a decoded value, and that of a map or a list. Each may arrive as one byte. */
+const [decodedValueBytes, decodedContainerBytes] = [32, 256];
 
 /**
  * Buffers what a source returns and cuts it into values. A length stated by the peer is checked
@@ -60,6 +65,11 @@ export class ValueReader {
   /** Number of bytes that have arrived and were not read yet. */
   get arrived(): number {
     return this.#end - this.#start;
+  }
+
+  /** The memory of the buffer, which may be much more than `arrived`. */
+  get capacity(): number {
+    return this.#buffer.buffer.byteLength;
   }
 
   /** Waits until `length` bytes have arrived. False if the source ends before. */
@@ -110,9 +120,9 @@ export class ValueReader {
     for (;;) {
       const isWhole = scan.advance(this.#buffer.subarray(this.#start, this.#end), bytesMax);
       if (scan.lengthMin > bytesMax) return Number.POSITIVE_INFINITY;
-      const arrived = Math.min(scan.at, this.#end - this.#start);
-      charge?.(arrived - charged);
-      charged = arrived;
+      const memory = bufferCopies * Math.min(scan.at, this.#end - this.#start) + scan.decodedBytes;
+      charge?.(memory - charged);
+      charged = memory;
       if (isWhole) {
         this.#measured = scan.at;
         return scan.at;
@@ -243,6 +253,8 @@ export class ValueReader {
 class Scan {
   /** How far the value is known to reach, which may be beyond the bytes that have arrived. */
   at: number;
+  /** The memory that the values so far will take when they are decoded, without their texts. */
+  decodedBytes = 0;
   #pending: number;
 
   constructor(from = 0, values = 1) {
@@ -269,6 +281,7 @@ class Scan {
   #head(bytes: Bytes): boolean {
     const code = bytes[this.at] as number;
     if (code < 0x80 || code >= 0xe0 || code === 0xc0 || code === 0xc2 || code === 0xc3) return this.#skip(1, 0);
+    if (code < 0xa0 || code >= 0xdc) this.decodedBytes += decodedContainerBytes;
     if (code < 0x90) return this.#skip(1, 2 * (code & 15));
     if (code < 0xa0) return this.#skip(1, code & 15);
     if (code < 0xc0) return this.#skip(1 + (code & 31), 0);
@@ -287,6 +300,7 @@ class Scan {
 
   #skip(length: number, children: number): true {
     this.at += length;
+    this.decodedBytes += decodedValueBytes;
     this.#pending += children - 1;
     return true;
   }

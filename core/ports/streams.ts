@@ -1,5 +1,6 @@
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
+import type { ConnectionAccount } from "../types/connection-budget.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { Address } from "./net.ts";
 
@@ -52,6 +53,8 @@ export interface StreamListener {
 export interface ByteStream {
   readonly local: Address;
   readonly remote: Address;
+  /** An accepted connection has it. Charge it with all that the peer makes this process hold. */
+  readonly account?: ConnectionAccount | undefined;
   /**
    * The next bytes, or undefined at the end. Only one read at a time. A caller that does not read
    * slows the sender down (backpressure). Rejects after an abort.

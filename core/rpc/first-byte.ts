@@ -75,6 +75,10 @@ class PrefixedStream implements ByteStream {
     return this.#stream.remote;
   }
 
+  get account(): ByteStream["account"] {
+    return this.#stream.account;
+  }
+
   read(): Promise<Bytes | undefined> {
     const prefix = this.#prefix;
     if (prefix === undefined) return this.#stream.read();

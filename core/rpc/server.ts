@@ -17,6 +17,7 @@ import type { ByteStream, PeerCertificate, SecureStream, StreamListener, Streams
 import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
+import { type ConnectionAccount, unlimitedAccount } from "../types/connection-budget.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { FairSemaphore } from "../types/fair-semaphore.ts";
@@ -90,11 +91,6 @@ interface RpcServerLimits {
   readonly connectionsMax?: number;
   /** The process's file descriptors, if known. Unauthenticated callers get only a share. */
   readonly descriptorsMax?: number | undefined;
-  /**
-   * The maximum memory that the unanswered requests of all connections may hold together. Default:
-   * 256 MiB.
-   */
-  readonly requestBytesInFlightMax?: number;
 }
 
 export interface RpcServer {
@@ -112,12 +108,12 @@ const connectionsMaxDefault = 16_384;
 const streamsMax = 131_072;
 /** A client agent needs one stream for each blocking query that it has under way. */
 const streamsPerClientMax = 16_384;
-/** One connection may use at most half of this, and less when many connections share it. */
-const requestBytesInFlightMaxDefault = 256 * 1024 * 1024;
+/** The memory of a stream with a call that waits, besides its arguments. */
+const streamBytes = 8 * 1024;
 /** Connections that the gate has not let in. All clients of a datacenter may arrive at once. */
 const unverifiedConnectionsMax = 8192;
 /** An unauthenticated request is so small that decoding it takes less than `unverifiedCallCost`. */
-const unverifiedRequestBytesMax = 16 * 1024;
+const unverifiedRequestBytesMax = 32 * 1024;
 const unverifiedCallCost: Millis = 2;
 const unverifiedTimeMax: Millis = 30_000;
 
@@ -134,7 +130,6 @@ class Server implements RpcServer {
   readonly #semaphore: FairSemaphore;
   /** Streams of all yamux sessions. Each may hold a call that waits. */
   readonly #streams = new FairSemaphore(streamsMax, streamsPerClientMax);
-  readonly #budget: ByteBudget;
   readonly #turns: SharedTurns;
   #stopped = false;
   readonly #accepted: Counter;
@@ -145,7 +140,6 @@ class Server implements RpcServer {
   constructor(options: RpcServerOptions) {
     this.#options = options;
     const { metrics = noMetrics, limits } = options;
-    this.#budget = new ByteBudget(limits.requestBytesInFlightMax ?? requestBytesInFlightMaxDefault);
     this.#turns = new SharedTurns(options.clock);
     this.#semaphore = new FairSemaphore(limits.connectionsMax ?? connectionsMaxDefault, limits.connectionsPerClientMax);
     this.#unauthenticated = new UnauthenticatedSlots(capSlotsByDescriptors(limits.descriptorsMax, unverifiedConnectionsMax));
@@ -201,6 +195,7 @@ class Server implements RpcServer {
     const admitted = first.type === firstByte.tls ? await this.#admitSecure(stream, first.rest) : this.#admit(stream, first);
     if (admitted === undefined) return;
     onAdmitted();
+    stream.account?.verify();
     return this.#serve(stream, admitted);
   }
 
@@ -244,7 +239,7 @@ class Server implements RpcServer {
     }
     switch (type) {
       case firstByte.consul:
-        await this.#serveCalls(rest, new CancelSource(), this.#budget.share());
+        await this.#serveCalls(rest, new CancelSource(), accountOf(rest));
         await finish(rest);
         return;
       case firstByte.multiplexV2:
@@ -286,6 +281,7 @@ class Server implements RpcServer {
         open.set(method, (args, call) => this.#unauthenticatedTime.spend(host, unverifiedCallCost, () => handler(args, call)));
     const timer = clock.after(unverifiedTimeMax, () => stream.abort(new AgentError("timeout", { message: "i/o timeout" })));
     try {
+      // The charge for TLS covers such a small request.
       await this.#serveCalls(stream, new CancelSource(), new ByteBudget(unverifiedRequestBytesMax), open);
       await finish(stream);
     } finally {
@@ -308,33 +304,35 @@ class Server implements RpcServer {
   }
 
   #serveSession(dependencies: ByteStream): Promise<void> {
-    const allowance = this.#budget.share();
     return new Promise((resolve) => {
       const session = new YamuxSession(dependencies, {
         side: "server",
         clock: this.#options.clock,
         turns: this.#turns,
-        accept: (stream) => void this.#serveStream(stream, stream.cancel, allowance),
+        accept: (stream) => void this.#serveStream(stream, stream.cancel),
       });
       if (session.closed.aborted) resolve();
       else session.closed.addEventListener("abort", resolve);
     });
   }
 
-  async #serveStream(stream: ByteStream, cancel: Cancel, allowance: ByteAllowance): Promise<void> {
+  async #serveStream(stream: ByteStream, cancel: Cancel): Promise<void> {
     const client = stream.remote.host;
-    if (!this.#streams.take(client)) {
+    const account = accountOf(stream);
+    if (!this.#streams.hasRoom(client) || !account.take(streamBytes)) {
       stream.abort(new AgentError("rate-limited", { message: "too many concurrent RPC streams" }));
       return;
     }
+    this.#streams.take(client);
     try {
-      await this.#serveCalls(stream, cancel, allowance);
+      await this.#serveCalls(stream, cancel, account);
       await finish(stream);
     } catch (error) {
       if (!this.#stopped && !isClosed(error))
         this.#options.logger.log("error", `rpc: ${messageOf(error)}`, { conn: from(stream) });
       stream.abort(error instanceof Error ? error : new AgentError("connection-closed", { message: messageOf(error) }));
     } finally {
+      account.give(streamBytes);
       this.#streams.leave(client);
     }
   }
@@ -350,27 +348,35 @@ class Server implements RpcServer {
     handlers = this.#options.handlers,
   ): Promise<void> {
     const held = new ByteReservation(allowance);
+    const reader = new ValueReader(stream);
+    const account = accountOf(stream);
+    // Bytes that came behind a request stay in the reader's buffer until the next one is complete.
+    let buffered = 0;
+    const serveNext = async (): Promise<boolean> => {
+      const request = await readRequest(reader, (length) => held.charge(length));
+      account.give(buffered);
+      buffered = reader.capacity;
+      account.charge(buffered);
+      return request !== undefined && this.#serveCall(request, stream, cancel, handlers);
+    };
     try {
-      const reader = new ValueReader(stream);
-      while (await this.#serveCall(reader, held, stream, cancel, handlers)) {
+      while (await serveNext()) {
         held.settle();
         if (reader.hasMore && this.#turns.over) await this.#turns.next();
       }
     } finally {
       held.settle();
+      account.give(buffered);
     }
   }
 
   /** Answers one call. Returns false if the stream ends after it. */
   async #serveCall(
-    reader: ValueReader,
-    held: ByteReservation,
+    request: RpcRequest,
     stream: ByteStream,
     cancel: Cancel,
     handlers: Handlers,
   ): Promise<boolean> {
-    const request = await readRequest(reader, (length) => held.charge(length));
-    if (request === undefined) return false;
     this.#requests.add(1);
     if (request.decodeError !== undefined) {
       await send(stream, this.#malformedResponse(request, request.decodeError, stream));
@@ -445,7 +451,24 @@ const rejectReasons: ReadonlyMap<number, string> = new Map([
  * pieces of one long answer, so it is in memory only once.
  */
 async function send(stream: ByteStream, pieces: readonly Bytes[]): Promise<void> {
-  for (const piece of pieces) if (!stream.write(piece)) await stream.drained();
+  const account = accountOf(stream);
+  /** The number of pieces that are charged. Most answers leave at once, and need no charge. */
+  let held = 0;
+  try {
+    for (const piece of pieces) {
+      if (stream.write(piece)) continue;
+      for (; held < pieces.length; held++)
+        if (!account.hold(pieces[held] as Bytes))
+          throw new AgentError("rate-limited", { message: "the caller has not read its earlier answers" });
+      await stream.drained();
+    }
+  } finally {
+    while (held > 0) account.release(pieces[--held] as Bytes);
+  }
+}
+
+function accountOf(stream: ByteStream): ConnectionAccount {
+  return stream.account ?? unlimitedAccount;
 }
 
 async function sendStreamed(stream: ByteStream, request: RpcRequest, { transfer }: StreamedBody): Promise<void> {

@@ -13,6 +13,7 @@
  *   - A stream buffers at most one window.
  *   - A session stops reading while its streams buffer more than `sessionBytesMax`.
  *   - It also stops while more than `controlBytesMax` of its control frames wait to be sent.
+ *   - The connection's account is charged with what the session and its streams buffer.
  */
 import { Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
@@ -159,7 +160,7 @@ export class YamuxSession {
         if (head.type === frameType.data || head.type === frameType.windowUpdate) {
           const stream = this.#streamOf(head);
           const length = head.type === frameType.data ? head.length : 0;
-          this.#streamFrame(head, stream, reader.arrived >= length ? reader.take(length) : await reader.exactly(length));
+          this.#streamFrame(head, stream, reader.arrived >= length ? reader.take(length) : await this.#content(length));
         } else this.#sessionFrame(head);
         if (this.#bufferedBytes > sessionBytesMax) await new Promise<void>((resolve) => this.#whenConsumed(resolve));
         if (this.#controlBytes > controlBytesMax) await this.#blocked;
@@ -170,6 +171,15 @@ export class YamuxSession {
       if (error instanceof ProtocolError) this.#control(frameType.goAway, 0, 0, goAwayReason.protocolError);
       this.close(error instanceof Error ? error : new AgentError("connection-closed", { message: String(error) }));
     }
+  }
+
+  /** Waits for the rest of a frame. The reader's buffer grows by doubling. */
+  async #content(length: number): Promise<Bytes> {
+    const { account } = this.#dependencies;
+    account?.charge(2 * length);
+    const content = await this.#reader.exactly(length);
+    account?.give(2 * length);
+    return content;
   }
 
   #sessionFrame({ type, flags, length }: Head): void {
@@ -202,7 +212,10 @@ export class YamuxSession {
   #streamFrame({ type, flags, length }: Head, stream: Stream | undefined, content: Bytes): void {
     if (stream === undefined) return;
     if (type === frameType.windowUpdate) stream.credited(length);
-    else if (length > 0 && stream.received(content)) this.#bufferedBytes += length + frameOverheadBytes;
+    else if (length > 0 && stream.received(content)) {
+      this.#bufferedBytes += length + frameOverheadBytes;
+      this.#dependencies.account?.charge(length + frameOverheadBytes);
+    }
     if (flags & flag.rst) {
       this.#forget(stream);
       stream.fail(new AgentError("connection-closed", { message: "connection reset" }));
@@ -228,12 +241,14 @@ export class YamuxSession {
     return {
       local: this.#dependencies.local,
       remote: this.#dependencies.remote,
+      account: this.#dependencies.account,
       turns: this.#turns,
       blocked: () => this.#blocked,
       data: (id, content) => this.#send(frame(frameType.data, 0, id, content.length, content), false),
       control: (flags, id, credit) => this.#control(frameType.windowUpdate, flags, id, credit),
       consumed: (length) => {
         this.#bufferedBytes -= length + frameOverheadBytes;
+        this.#dependencies.account?.give(length + frameOverheadBytes);
         if (this.#bufferedBytes <= sessionBytesMax) this.#consumed?.();
       },
       done: (stream) => this.#forget(stream),
@@ -297,6 +312,7 @@ class ProtocolError extends Malformed {}
 interface Link {
   readonly local: Address;
   readonly remote: Address;
+  readonly account: ByteStream["account"];
   readonly turns: SharedTurns;
   blocked(): Promise<void> | undefined;
   data(id: number, content: Bytes): void;
@@ -338,6 +354,10 @@ class Stream implements YamuxStream {
 
   get remote(): Address {
     return this.#link.remote;
+  }
+
+  get account(): ByteStream["account"] {
+    return this.#link.account;
   }
 
   get credit(): number {

@@ -2,7 +2,7 @@
  * Runs a gossip machine over ports: one datagram socket and one listener on the same port, a timer
  * for the machine's `wakeAt`, and the exchanges over streams. The machine decides everything else.
  */
-import { ByteBudget, BudgetedByteSource } from "../codec/byte-budget.ts";
+import { BudgetedByteSource } from "../codec/byte-budget.ts";
 import { Malformed } from "../codec/msgpack.ts";
 import { type Clock, runInMicrotask, type Timer } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
@@ -13,6 +13,7 @@ import type { Logger } from "../ports/telemetry.ts";
 import { UnauthenticatedSlots } from "../time/unauthenticated.ts";
 import { inTurns, Turns } from "../time/turns.ts";
 import { emptyBytes } from "../types/bytes.ts";
+import { unlimitedAccount } from "../types/connection-budget.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { FairSemaphore } from "../types/fair-semaphore.ts";
@@ -55,8 +56,8 @@ export interface DriverOptions {
 const inboundStreamsMax = 128;
 /** The maximum number of streams that have not come so far. */
 const unprovenStreamsMax = 128;
-/** The maximum number of bytes held for the streams that others have opened. */
-const inboundBytesMax = 128 * 1024 * 1024;
+/** A message is held in a buffer that grows by doubling, and then decrypted or decoded. */
+const messageCopies = 3;
 /** How often to try again when a port is free for streams but taken for datagrams. */
 const bindAttemptsMax = 16;
 /** Broken packets are logged at most this often, so that their sender cannot fill the log. */
@@ -82,7 +83,6 @@ export class GossipDriver {
   readonly #inbound = new Map<ByteStream, () => void>();
   readonly #unproven = new UnauthenticatedSlots(unprovenStreamsMax);
   readonly #semaphore = new FairSemaphore(inboundStreamsMax);
-  readonly #inboundBytes = new ByteBudget(inboundBytesMax);
   #complainedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The last complaint since then, and their number. Logged when the interval is over. */
   #kept: { text: string; count: number; readonly timer: Timer } | undefined;
@@ -258,32 +258,21 @@ export class GossipDriver {
     }
   }
 
-  /** Gives a new stream a slot and memory, if need be those of others that have proved nothing. */
+  /** Gives a new stream a slot, if need be that of another that has proved nothing. */
   #admit(stream: ByteStream): BudgetedByteSource {
-    let isEvicted = false;
-    const source = new BudgetedByteSource(stream, {
-      take: (length) => {
-        while (!isEvicted) {
-          if (this.#inboundBytes.take(length)) return true;
-          if (!this.#unproven.evict()) break;
-        }
-        return false;
-      },
-      give: (length) => this.#inboundBytes.give(length),
+    const { account = unlimitedAccount } = stream;
+    this.#inbound.set(stream, this.#unproven.take(stream.remote.host, () => stream.abort(tooManyStreams())));
+    return new BudgetedByteSource(stream, {
+      take: (length) => account.take(messageCopies * length),
+      give: (length) => account.give(messageCopies * length),
     });
-    const leave = this.#unproven.take(stream.remote.host, () => {
-      isEvicted = true;
-      source.settle();
-      stream.abort(tooManyStreams());
-    });
-    this.#inbound.set(stream, leave);
-    return source;
   }
 
   /** Moves a stream to the slots of members. Throws if they are all taken. */
   #promote(stream: ByteStream): void {
     const { host } = stream.remote;
     if (!this.#semaphore.take(host)) throw tooManyStreams();
+    stream.account?.verify();
     this.#inbound.get(stream)?.();
     this.#inbound.set(stream, () => this.#semaphore.leave(host));
   }

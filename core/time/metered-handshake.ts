@@ -45,6 +45,7 @@ export async function meteredHandshake<Result>(
     return await handshake({
       local: stream.local,
       remote: stream.remote,
+      account: stream.account,
       read,
       write: (chunk) => stream.write(chunk),
       drained: () => stream.drained(),

@@ -2,6 +2,7 @@
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { Clock, Logger, Metrics, Sample } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+import type { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
@@ -23,6 +24,15 @@ const rcodeMask = 0x0f;
  * Further questions are dropped, and their clients ask again.
  */
 const waitingMax = 4096;
+/** A longer question is dropped if it would have to wait. Real ones have a few hundred bytes. */
+const waitingPacketBytesMax = 4096;
+/** The memory of a question that waits, with its lookup. */
+const waitingBytes = 8192;
+/**
+ * The lookup of a dropped question goes on. The clients share this many, and one that has its share
+ * gets no further lookup.
+ */
+const abandonedMax = 4096;
 
 export interface DnsServerOptions {
   readonly agent: AgentApi;
@@ -31,6 +41,7 @@ export interface DnsServerOptions {
   readonly metrics: Metrics;
   readonly lookup: Lookup;
   readonly recursors: Recursors;
+  readonly budget?: ConnectionBudget | undefined;
 }
 
 export class DnsServer {
@@ -39,6 +50,8 @@ export class DnsServer {
   readonly #ptrQuery: Sample;
   #settings: Settings;
   readonly #waiting = new FairSemaphore(waitingMax);
+  /** The number of abandoned lookups, by client. */
+  readonly #abandoned = new Map<string, number>();
 
   constructor(options: DnsServerOptions) {
     this.#options = options;
@@ -75,11 +88,15 @@ export class DnsServer {
     settings: Settings,
   ): Promise<Bytes | undefined> {
     const counts = this.#waiting.take(client.host);
+    // A lookup cannot be cancelled, so the limits above bound what an evicted question still holds.
+    const account = this.#options.budget?.open({ port: "dns", host: client.host, evict() {} }, 0);
+    account?.charge(waitingBytes + query.packet.length);
     try {
       return await reply;
     } catch (error) {
       return this.#failed(error, query, client.transport, settings);
     } finally {
+      account?.close();
       if (counts) this.#waiting.leave(client.host);
     }
   }
@@ -92,6 +109,8 @@ export class DnsServer {
       if (settings.recursors.length === 0) return this.#write({ ...query, edns: undefined }, 0, refused, transport, settings);
       return this.#recurse(query, client, settings);
     }
+    const abandoned = this.#abandoned;
+    if (abandoned.size > 0 && (abandoned.get(client.host) ?? 0) * abandoned.size >= abandonedMax) return this.#drop();
     const question = {
       labels: query.labels,
       type: query.type,
@@ -107,8 +126,7 @@ export class DnsServer {
     const outcome = this.#options.lookup.find(target, question, settings);
     const kept = outcome instanceof Promise ? this.#wait(query, client) : query;
     if (kept === undefined) {
-      // Nobody waits for the outcome of a dropped question, so its failure must not go unhandled.
-      Promise.resolve(outcome).catch(() => {});
+      void this.#abandon(outcome, client.host);
       return undefined;
     }
     return then(outcome, (found) => {
@@ -127,6 +145,16 @@ export class DnsServer {
         settings,
       );
     });
+  }
+
+  async #abandon(lookup: MaybePromise<unknown>, host: string): Promise<void> {
+    const abandoned = this.#abandoned;
+    abandoned.set(host, (abandoned.get(host) ?? 0) + 1);
+    // Nobody waits for the outcome, so its failure must not go unhandled.
+    await Promise.resolve(lookup).catch(() => {});
+    const left = (abandoned.get(host) as number) - 1;
+    if (left > 0) abandoned.set(host, left);
+    else abandoned.delete(host);
   }
 
   /** The recursors do not know the addresses of the catalog, so they cannot deny their parents. */
@@ -158,7 +186,10 @@ export class DnsServer {
    * Copies a query, so that it can wait. Returns undefined if too many queries are waiting already.
    */
   #wait(query: DnsQuery, client: QuerySender): DnsQuery | undefined {
-    if (this.#waiting.hasRoom(client.host)) return cloneQuery(query);
+    return query.packet.length <= waitingPacketBytesMax && this.#waiting.hasRoom(client.host) ? cloneQuery(query) : this.#drop();
+  }
+
+  #drop(): undefined {
     this.#options.metrics.counter("dns.queries_dropped").add(1);
     return undefined;
   }

@@ -28,6 +28,9 @@ const idleMax = 8000;
 /** Answers that are ready together share one write, until they have so many bytes. */
 const batchBytesMax = 4096;
 
+/** A reader holds the beginning of one question, and the bytes of one read from the socket. */
+const readerBytes = 2 * 65_536;
+
 export interface TcpConnectionsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -78,6 +81,7 @@ export class TcpConnections {
   async #serve(accepted: ByteStream, secure: Secure | undefined): Promise<void> {
     let stream = accepted;
     try {
+      if (accepted.account?.take(readerBytes) === false) throw new Error("too little memory is left for this client");
       if (secure !== undefined)
         stream = await this.#handshakeTime.spend(accepted.remote.host, handshakeCost, () => secure(accepted));
       const reader: FrameReader = { stream, held: new Uint8Array(0) };

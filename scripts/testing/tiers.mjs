@@ -50,7 +50,7 @@ const rows = [
   { files: /^program\/deno-/, once: "all", only: "deno" },
   // It starts all three runtimes itself.
   { files: /^program\/client-network$/, once: "all", only: "node" },
-  { files: /^program\/(?:memory|memory-limit|large-lists)$/, once: "long", everywhere: "long" },
+  { files: /^program\/(?:memory|memory-limit|hostile-peers|large-lists)$/, once: "long", everywhere: "long" },
   // The turns of the event loop can be measured only on Node.
   { files: /^program\/(?:pipelined|large-pool)$/, once: "all", only: "node" },
   // This one asserts a duration, which a busy machine can exceed.

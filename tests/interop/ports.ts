@@ -1,6 +1,7 @@
 /** The ports that a pool and an RPC server need, over the platform's sockets. */
 import assert from "node:assert/strict";
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
+import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { createDatagrams } from "../../adapters/node-api/datagrams.ts";
@@ -32,7 +33,7 @@ export function realPorts(seed: string, lines: string[] = []) {
     streams: createStreams({
       clock,
       names: () => assert.fail("all addresses are literal"),
-      admission: new ConnectionAdmission(() => undefined, { log() {} }),
+      admission: new ConnectionAdmission(() => undefined, { log() {} }, () => new ConnectionBudget(Infinity)),
       resourceExhaustion: new ExhaustionRetrier(clock, keepingLogger(lines)),
     }),
     logger: keepingLogger(lines),

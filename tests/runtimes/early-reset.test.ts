@@ -3,6 +3,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
+import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
@@ -21,7 +22,7 @@ function sendAndReset(port: number): void {
 describe("an HTTP client that resets its connection at once", () => {
   it("the HTTP server does not mistake a TCP client that resets before accept for a Unix socket client", async () => {
     const hosts = new Set<string>();
-    const listener = await createHttpServer(createClock(), silent, new ConnectionAdmission(() => undefined, { log() {} })).serve({
+    const listener = await createHttpServer(createClock(), silent, new ConnectionAdmission(() => undefined, { log() {} }, () => new ConnectionBudget(Infinity))).serve({
       at: { host: "127.0.0.1", port: 0 },
       fetch: () => assert.fail("`direct` answers all"),
       direct({ from }) {

@@ -1,5 +1,6 @@
 /** The limits of the HTTP server. The test controls the clock. */
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
+import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import {
   createHttpServer,
@@ -66,7 +67,7 @@ async function serving(
   isSecure = false,
 ): Promise<void> {
   const clock = new HandClock();
-  const admission = new ConnectionAdmission(() => undefined, { log() {} });
+  const admission = new ConnectionAdmission(() => undefined, { log() {} }, () => new ConnectionBudget(Infinity));
   const streams = createStreams({
     clock: createClock(),
     names: () => assert.fail("all addresses are literal"),

@@ -2,13 +2,14 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
+import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { assert, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
 
 it("the HTTPS listener closes the oldest pre-handshake connection when they exceed 1/8 of file descriptors", async () => {
-  const admission = new ConnectionAdmission(() => 64, { log() {} });
+  const admission = new ConnectionAdmission(() => 64, { log() {} }, () => new ConnectionBudget(Infinity));
   const listener = await createHttpServer(createClock(), silent, admission).serve({
     at: { host: "127.0.0.1", port: 0 },
     fetch: () => assert.fail("no request comes"),

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
+import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
@@ -26,7 +27,7 @@ function timersOf(ports: readonly number[]): string[] {
 if (process.platform === "linux")
   describe("TCP keep-alive", () => {
     const clock = createClock();
-    const admission = new ConnectionAdmission(() => undefined, { log() {} });
+    const admission = new ConnectionAdmission(() => undefined, { log() {} }, () => new ConnectionBudget(Infinity));
     const resourceExhaustion = new ExhaustionRetrier(clock, silent);
     const streams = createStreams({
       clock,

@@ -4,8 +4,9 @@ import http2 from "node:http2";
 import type { Socket } from "node:net";
 import { Duplex, Readable } from "node:stream";
 import { setImmediate } from "node:timers";
+import type { Timer } from "../../../core/ports/clock.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { deferDestroy } from "../../node-api/http2.ts";
+import { deferDestroy, stallTimeout } from "../../node-api/http2.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { abortable } from "../waiting.ts";
 import { clock, type Route } from "./dial.ts";
@@ -21,7 +22,13 @@ const sessionMegabytesMax = 512;
 const frameHeaderBytes = 9;
 /** The default of SETTINGS_MAX_FRAME_SIZE. */
 const frameBytesMax = 16_384;
-const frameType = { data: 0, headers: 1, pushPromise: 5 };
+const frameType = { data: 0, headers: 1, pushPromise: 5, windowUpdate: 8 };
+/** Most frames that may need an answer, such as pings, from a server that does not read. */
+const unansweredFramesMax = 10_000;
+/** Most of a body that may wait in the runtime. The window of a stream has 64 KiB. */
+const unreadBytesMax = 1024 * 1024;
+/** The content of a frame keeps at most so many times its own length in memory. */
+const keptAlongMax = 8;
 const { NGHTTP2_FLAG_END_STREAM, NGHTTP2_FLAG_PADDED, NGHTTP2_REFUSED_STREAM } = http2.constants;
 
 /** Waits for the server's settings, which prove that it speaks HTTP/2 and limit the streams. */
@@ -166,6 +173,10 @@ class ResponseBody {
     return this.#hasLastFrame && this.#bytesExpected === 0;
   }
 
+  get isOverdrawn(): boolean {
+    return this.#bytesExpected > unreadBytesMax;
+  }
+
   /** Counts a frame that the session is about to get. */
   expect(bytes: number, isLast: boolean): void {
     this.#bytesExpected += bytes;
@@ -176,33 +187,62 @@ class ResponseBody {
 
 /**
  * Reads the header of each frame before the session does. Closes the connection if the server opens
- * a stream, whose errors nobody could catch on Bun.
+ * a stream, whose errors nobody could catch on Bun, or if it makes the session hold too much.
  */
 function inspectFrames(socket: Socket, bodies: ReadonlyMap<number, ResponseBody>): Duplex {
+  let stalled: Timer | undefined;
   const duplex = new Duplex({
-    read: () => socket.resume(),
+    read() {
+      stalled?.cancel();
+      socket.resume();
+    },
     writev: (pieces, done) => socket.write(Buffer.concat(pieces.map(({ chunk }) => chunk)), () => done()),
     final: (done) => socket.end(() => done()),
   });
+  const watchStall = (): void => {
+    stalled?.cancel();
+    // A session may wait with its input until it can write.
+    const hasWritten = duplex.writableLength === 0;
+    stalled = clock.after(stallTimeout, () => (hasWritten ? socket.destroy() : watchStall()));
+  };
+  const pass = (frames: Buffer): void => {
+    if (frames.length === 0 || duplex.push(frames)) return;
+    socket.pause();
+    watchStall();
+  };
   let bytes: Buffer = Buffer.alloc(0);
+  let unanswered = 0;
   socket.on("data", (piece) => {
     bytes = Buffer.concat([bytes, piece]);
-    let at = 0;
+    if (duplex.writableLength === 0) unanswered = 0;
+    let [from, at] = [0, 0];
     while (at + frameHeaderBytes <= bytes.length) {
       const length = bytes.readUIntBE(at, 3);
       const [type, flags, id] = [bytes[at + 3], bytes[at + 4]!, bytes.readUInt32BE(at + 5) & 0x7fffffff];
       if (length > frameBytesMax || type === frameType.pushPromise || (id > 0 && id % 2 === 0)) return void socket.destroy();
-      if (at + frameHeaderBytes + length > bytes.length) break;
+      const end = at + frameHeaderBytes + length;
+      if (end > bytes.length) break;
+      const isLast = (flags & NGHTTP2_FLAG_END_STREAM) !== 0;
       const padding = flags & NGHTTP2_FLAG_PADDED ? 1 + bytes[at + frameHeaderBytes]! : 0;
-      if (type === frameType.data || type === frameType.headers)
-        bodies.get(id)?.expect(type === frameType.data ? length - padding : 0, (flags & NGHTTP2_FLAG_END_STREAM) !== 0);
-      at += frameHeaderBytes + length;
+      const body = type === frameType.data || type === frameType.headers ? bodies.get(id) : undefined;
+      body?.expect(type === frameType.data ? length - padding : 0, isLast);
+      if (body === undefined && type !== frameType.windowUpdate) unanswered++;
+      if (body?.isOverdrawn || unanswered > unansweredFramesMax) return void socket.destroy();
+      // The content is a view, which keeps all bytes that the session got with it in memory.
+      if (type === frameType.data && !isLast && keptAlongMax * (end - at) < bytes.length) {
+        pass(bytes.subarray(from, at));
+        pass(Buffer.from(new Uint8Array(bytes.subarray(at, end)).buffer));
+        from = end;
+      }
+      at = end;
     }
-    const frames = bytes.subarray(0, at);
+    pass(bytes.subarray(from, at));
     bytes = bytes.subarray(at);
-    if (at > 0 && !duplex.push(frames)) socket.pause();
   });
-  // The session gets a turn for the last bytes.
-  socket.on("close", () => setImmediate(() => duplex.destroy()));
+  socket.on("close", () => {
+    stalled?.cancel();
+    // The session gets a turn for the last bytes.
+    setImmediate(() => duplex.destroy());
+  });
   return duplex.on("error", () => {});
 }

@@ -13,11 +13,6 @@ const readAheadBytesMax = 65_536;
  * on. The same as in Go.
  */
 const droppedBytesMax = 262_144;
-/**
- * Bodies count against the allowance of their client, except where the handler accepts more than
- * this. Such a handler must limit the number of these requests itself.
- */
-const ordinaryBytesMax = 16_777_216;
 
 /** The connection that a body comes from, as far as the body controls it. */
 export interface BodyFlowControl {
@@ -34,9 +29,6 @@ export interface Framing {
   read(bytes: Bytes, take: (data: Bytes) => void): number;
 }
 
-/** No client may hold memory through this. */
-const unlimited: ByteAllowance = { take: () => true, give: () => {} };
-
 /**
  * The body of a request that had not arrived completely when the request began.
  *
@@ -46,7 +38,7 @@ const unlimited: ByteAllowance = { take: () => true, give: () => {} };
 export class RequestBody {
   readonly #source: BodyFlowControl;
   readonly #chunks: Framing | undefined;
-  #bytes: GrowingBytes;
+  readonly #bytes: GrowingBytes;
   /** Bytes still to come, if the body has a length. Otherwise 0. */
   #left: number;
   #awaitsContinue: boolean;
@@ -103,7 +95,6 @@ export class RequestBody {
     this.#bytesMax = bytesMax;
     this.#continue();
     if (this.ended) return Promise.resolve(this.#content());
-    if (bytesMax > ordinaryBytesMax) this.#countNoLonger();
     return new Promise((resolve, reject) => {
       this.#waiter = { resolve, reject };
       this.#source.flowChanged();
@@ -165,13 +156,6 @@ export class RequestBody {
   #content(): Bytes {
     const { buffer, byteOffset, length } = this.#bytes.bytes;
     return new Uint8Array(buffer, byteOffset, length);
-  }
-
-  #countNoLonger(): void {
-    const counted = this.#bytes;
-    this.#bytes = new GrowingBytes(unlimited);
-    this.#bytes.add(counted.bytes);
-    counted.release();
   }
 
   #continue(): void {

@@ -29,7 +29,7 @@ import { IncomingRequest } from "./request.ts";
 /** These are about a connection of HTTP/1.1, and must not be sent in HTTP/2. */
 const hopByHop: ReadonlySet<string> = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
 
-/** The limit of streams bounds the memory of unread answers to writes up to this size. */
+/** The charge for a stream covers an answer up to this size. */
 const uncountedBytesMax = 4096;
 
 /** One request and its answer. */
@@ -45,6 +45,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
   #whenWanted: (() => void) | undefined;
   #isResponding = false;
   #isWriting = false;
+  #isRefused = false;
 
   constructor(owner: SharedServerContext, stream: Http2ServerStream, client: AdmittedClient) {
     this.#owner = owner;
@@ -54,6 +55,8 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
   }
 
   get waitsFor(): TimeoutTarget["waitsFor"] {
+    // A client cannot keep a refused request in memory by not reading the refusal.
+    if (this.#isRefused) return "end";
     return this.#isWriting ? "write" : this.#body === undefined ? "response" : "body";
   }
 
@@ -71,37 +74,34 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
 
   /** Resolves when the handler has ended, and its answer is sent or the client is gone. */
   async run(): Promise<void> {
-    const { allowance } = this.#client;
+    const { account } = this.#client;
     const head = headOf(this.#stream.headers, this.#owner.headerBytesMax);
     if ("reason" in head) return this.refuse(head);
-    // A few compressed bytes can stand for long headers.
-    if (!allowance.take(head.length)) return this.refuse(parseFailure(429, "too many concurrent requests from this client"));
     const request = new IncomingRequest(head, this.#client.address, this.#bodyOf(head));
     this.#stream.cancel.addEventListener("abort", () => request.clientGone());
     try {
       const response = await this.#dispatch(head, request).catch((error: unknown) => this.#failure(error));
-      const whole = response.body instanceof Uint8Array ? response.body : undefined;
+      const whole = response.body instanceof Uint8Array && response.body.length > uncountedBytesMax ? response.body : undefined;
       if (whole === undefined) await this.#send(response, head.method === "HEAD");
-      else if (!this.#client.unsent.hold(whole)) await this.#sendWithoutRoom(head, response, whole.length);
-      else await this.#send(response, head.method === "HEAD").finally(() => this.#client.unsent.release(whole));
+      else if (!account.hold(whole)) return this.#refuseResponse(head);
+      else await this.#send(response, head.method === "HEAD").finally(() => account.release(whole));
     } catch (error) {
       this.#failure(error);
       // The head may have been sent, so only a reset can show that the answer is incomplete.
       this.destroy();
     } finally {
       request.release();
-      allowance.give(head.length);
     }
   }
 
   refuse({ status, body }: Omit<ParseFailure, "reason">): Promise<void> {
+    this.#isRefused = !this.#isResponding;
     return this.#send({ status, headers: plainTextHeaders, body: utf8(body) }, false);
   }
 
   /** A write has been carried out by now, and a 429 would make its client repeat it. */
-  async #sendWithoutRoom({ method }: RequestHead, response: FetchResponse, bodyBytes: number): Promise<void> {
+  async #refuseResponse({ method }: RequestHead): Promise<void> {
     if (method === "GET" || method === "HEAD") await this.refuse(tooMuchUnread);
-    else if (bodyBytes <= uncountedBytesMax) await this.#send(response, false);
     else this.destroy();
   }
 
@@ -119,7 +119,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
   #bodyOf(head: RequestHead): Bytes | RequestBody {
     if (!this.#stream.hasBody) return emptyBytes;
     const framing = new StreamFraming();
-    const body = new RequestBody(head, this.#client.allowance, this, framing);
+    const body = new RequestBody(head, this.#client.account, this, framing);
     this.#body = body;
     // A refusal ends the stream, and that ends the handler.
     this.#receive(body, framing, head)
@@ -164,12 +164,12 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
 
   async #sendPieces(body: BodyStreamReader): Promise<void> {
     const stream = this.#stream;
-    const { unsent } = this.#client;
+    const { account } = this.#client;
     try {
       for (;;) {
         const { value: piece } = await unlessCancelled(body.read(), stream.cancel);
         if (piece === undefined) return;
-        if (unsent.hold(piece)) await this.#written(stream.write(piece)).finally(() => unsent.release(piece));
+        if (account.hold(piece)) await this.#written(stream.write(piece)).finally(() => account.release(piece));
         else this.destroy();
         if (this.#owner.turns.over) await this.#owner.turns.next();
       }

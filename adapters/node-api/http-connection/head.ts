@@ -21,6 +21,9 @@ export interface RequestHead {
   readonly isOld: boolean;
 }
 
+/** A head is held as text, as its parts, and as what the handler makes of these. */
+export const headCopies = 4;
+
 /**
  * The value of the first header with this name, without blanks around it. `name` must be in lower
  * case. The lines stay one text, because a table of many short headers would be far larger.

@@ -1,6 +1,7 @@
 import type { Socket } from "node:net";
 import { cancelledResponse, type DirectRequest, type DirectResponse } from "../../../core/ports/http.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import { bufferOverheadBytes, pausedSocketBytes } from "../../../core/types/connection-budget.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { SharedTurns } from "../../../core/time/turns.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -10,7 +11,7 @@ import type { Client } from "./clients.ts";
 import type { FetchResponse, BodyStreamReader } from "./fetch.ts";
 import { type ParseFailure, readHead, parseFailure } from "./grammar.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
-import type { RequestHead } from "./head.ts";
+import { headCopies, type RequestHead } from "./head.ts";
 import { IncomingRequest } from "./request.ts";
 import { continueLine, encodeChunk, encodeChunkedHead, encodeRejection, encodeResponse, lastChunk } from "./response.ts";
 
@@ -21,8 +22,8 @@ import { continueLine, encodeChunk, encodeChunkedHead, encodeRejection, encodeRe
 const sentAheadBytesMax = 65_536;
 /** A longer request joins no batch, because its further pieces would pile up meanwhile. */
 const batchedBytesMax = 4096;
-/** The limit of a client's connections bounds the memory of unread answers up to this size. */
-const uncountedBytesMax = 1_048_576;
+/** An answer up to this size is never refused. It is charged only if the socket is full. */
+const smallBodyBytesMax = 16_384;
 
 export const tooMuchUnread: ParseFailure = parseFailure(429, "this client has not read its earlier responses");
 
@@ -97,6 +98,12 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   #held: readonly Bytes[] | undefined;
   /** A large body that counts as unread until the system has accepted it. */
   #unsent: Bytes | undefined;
+  /** The memory of the current request, without a body that comes in pieces. */
+  #requestBytes = 0;
+  /** The writes since the socket's queue was last empty. */
+  #queuedWrites = 0;
+  /** What `#updateCharge` has charged. */
+  #charged = 0;
   /** A part of the current answer has been sent. */
   #isStreaming = false;
   since: Millis;
@@ -179,7 +186,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     if (held === undefined) return;
     this.#held = undefined;
     this.#write(held);
-    if (this.#blocked) this.flowChanged();
+    if (this.#blocked || this.#queuedWrites > 0) this.flowChanged();
   }
 
   /** Returns what follows the body. */
@@ -200,7 +207,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
       return;
     }
     if (this.#growing === undefined) {
-      this.#growing = new GrowingBytes(this.#client.allowance);
+      this.#growing = new GrowingBytes(this.#client.account);
       this.#growing.add(this.#unread);
     }
     this.#growing.add(chunk);
@@ -270,6 +277,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     }
     const request = new IncomingRequest(head, this.#client.address, body);
     this.#request = request;
+    this.#requestBytes = headCopies * head.length + (body instanceof Uint8Array ? body.buffer.byteLength : 0);
     if (this.#ended) request.clientGone();
     try {
       const response = serverWideResponse(head) ?? this.#owner.direct(request);
@@ -295,7 +303,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
       // `subarray` of a Buffer would make another Buffer, which costs several times as much.
       return new Uint8Array(unread.buffer, unread.byteOffset + length, contentLength);
     }
-    const body = new RequestBody(head, this.#client.allowance, this);
+    const body = new RequestBody(head, this.#client.account, this);
     this.#body = body;
     const begun = Buffer.from(unread.subarray(length));
     this.#forgetUnread();
@@ -379,12 +387,13 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     this.since = this.#owner.now();
     return new Promise((resolve) => {
       this.#whenDrained = resolve;
+      this.#updateCharge();
     });
   }
 
   #respond(request: IncomingRequest, wanted: DirectResponse): void {
     if (this.#request !== request) return;
-    const isRefused = wanted.body.length > uncountedBytesMax && request.method !== "HEAD" && !this.#holdUnsent(wanted.body);
+    const isRefused = wanted.body.length > smallBodyBytesMax && request.method !== "HEAD" && !this.#holdUnsent(wanted.body);
     // Any request but a GET may have been carried out, and a 429 would make its client repeat it.
     const isCut = isRefused && request.method !== "GET";
     const response =
@@ -403,6 +412,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   #write(pieces: readonly Bytes[]): void {
     const socket = this.#socket;
+    this.#queuedWrites = socket.writableLength === 0 ? 0 : this.#queuedWrites + 1;
     if (pieces.length > 1) socket.cork();
     let room = true;
     for (const piece of pieces) room = socket.write(piece);
@@ -413,13 +423,13 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   /** Returns false if the client has left too much unread. */
   #holdUnsent(body: Bytes): boolean {
-    if (!this.#client.unsent.hold(body)) return false;
+    if (!this.#client.account.hold(body)) return false;
     this.#unsent = body;
     return true;
   }
 
   #releaseUnsent(): void {
-    if (this.#unsent !== undefined) this.#client.unsent.release(this.#unsent);
+    if (this.#unsent !== undefined) this.#client.account.release(this.#unsent);
     this.#unsent = undefined;
   }
 
@@ -468,10 +478,25 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   flowChanged(): void {
     const isBusy = this.#request !== undefined || this.#waitsForTurn || this.#batchStep === "waiting";
     const aheadMax = isBusy ? sentAheadBytesMax : Number.POSITIVE_INFINITY;
-    const isFull = this.#blocked || this.#unread.length > aheadMax || this.#body?.isFull === true;
-    if (isFull === this.#socket.isPaused()) return;
-    if (isFull) this.#socket.pause();
-    else this.#socket.resume();
+    const isFull = (this.#blocked && this.#unread.length > 0) || this.#unread.length > aheadMax || this.#body?.isFull === true;
+    if (isFull !== this.#socket.isPaused()) {
+      if (isFull) this.#socket.pause();
+      else this.#socket.resume();
+    }
+    this.#updateCharge();
+  }
+
+  /** Charges what has no reservation of its own. After most requests, that is nothing. */
+  #updateCharge(): void {
+    const socket = this.#socket;
+    const queued = socket.writableLength;
+    const unsent = queued > 0 && this.#unsent === undefined ? queued + this.#queuedWrites * bufferOverheadBytes : 0;
+    const unread = this.#unread.length > 0 && this.#growing === undefined ? this.#unread.buffer.byteLength : 0;
+    const paused = socket.isPaused() ? pausedSocketBytes : 0;
+    const change = unsent + unread + paused + (this.#request === undefined ? 0 : this.#requestBytes) - this.#charged;
+    this.#charged += change;
+    if (change > 0) this.#client.account.charge(change);
+    else if (change < 0) this.#client.account.give(-change);
   }
 
   /**

@@ -19,21 +19,6 @@ describe("ByteBudget", () => {
     assert.equal(budget.take(1), false);
   });
 
-  it("a ByteBudget share may hold no more than remains free for the others", () => {
-    const budget = new ByteBudget(60);
-    const [first, second, third] = [budget.share(), budget.share(), budget.share()];
-    assert.equal(first.take(31), false);
-    assert.equal(first.take(30), true);
-    assert.equal(second.take(16), false);
-    assert.equal(second.take(15), true);
-    // A user that holds more than what is left now keeps it, but gets no more.
-    assert.equal(first.take(1), false);
-    first.give(30);
-    assert.equal(third.take(22), true);
-    assert.equal(second.take(4), true);
-    assert.equal(second.take(1), false);
-  });
-
   it("BudgetedByteSource reads end of stream with an empty budget", async () => {
     const source = new BudgetedByteSource({ read: () => Promise.resolve(undefined) }, new ByteBudget(0));
     assert.equal(await source.read(), undefined);

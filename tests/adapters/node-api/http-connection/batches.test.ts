@@ -3,14 +3,14 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { createClock } from "../../../../adapters/node-api/clock.ts";
 import { SocketIoBatcher } from "../../../../adapters/shared/batches.ts";
-import { UnsentResponses } from "../../../../adapters/node-api/http-connection/clients.ts";
+import { unlimitedAccount } from "../../../../core/types/connection-budget.ts";
 import { type SharedServerContext, HttpConnection } from "../../../../adapters/node-api/http-connection/http-connection.ts";
 import { SharedTurns } from "../../../../core/time/turns.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { turnMax } from "../../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
-const client = { address: { host: "", port: 0 }, allowance: { take: () => true, give() {} }, unsent: new UnsentResponses() };
+const client = { address: { host: "", port: 0 }, account: unlimitedAccount };
 const get = (target: string, more = ""): string => `GET ${target} HTTP/1.1\r\nHost: x\r\n${more}\r\n`;
 const last = "Connection: close\r\n";
 
