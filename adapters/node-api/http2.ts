@@ -105,11 +105,14 @@ class ServerSession implements Http2Session {
     const { NGHTTP2_REFUSED_STREAM, NGHTTP2_ENHANCE_YOUR_CALM } = http2().constants;
     const length = stream.headers.reduce((sum, text) => sum + text.length, 0);
     const cost = streamBytes + headCopies * length + (headerBytes * stream.headers.length) / 2;
-    // A runtime may apply its settings only when the client has acknowledged them.
-    if (length > headerBytesMax) return this.#refuse(stream, NGHTTP2_ENHANCE_YOUR_CALM, cost);
     // A client must not start more work by resetting the streams that count (CVE-2023-44487).
     if (this.#activeRequests >= 2 * streamsMax) return stream.reset(NGHTTP2_REFUSED_STREAM);
     if (!this.#account.take(cost)) return this.#refuse(stream, NGHTTP2_REFUSED_STREAM, cost);
+    // A runtime may apply its settings only when the client has acknowledged them.
+    if (length > headerBytesMax) {
+      this.#account.give(cost);
+      return this.#refuse(stream, NGHTTP2_ENHANCE_YOUR_CALM, cost);
+    }
     this.#refusedBytes = Math.max(0, this.#refusedBytes - streamBytes);
     this.#link.adopt(stream);
     if (stream.hasBody) this.#uploads.set(id, stream);

@@ -36,6 +36,7 @@ import { exchange, createDatagrams, joinMulticastGroup } from "./datagrams.ts";
 import { createFileWatchOfDisk } from "./file-watch.ts";
 import { createHttpServer } from "./http-server.ts";
 import { createHttp2 } from "./http2.ts";
+import { garbageLimiter } from "./garbage.ts";
 import { createHost } from "./host.ts";
 import { v8Memory } from "./memory.ts";
 import { createDnsResolver } from "./names.ts";
@@ -117,7 +118,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
   const tls = createTls(clock);
   const sockets = parts.createDatagrams?.(clock) ?? createDatagrams(clock);
   const memory = parts.createMemory?.(host) ?? v8Memory;
-  const budget = (): ConnectionBudget => (threadBudget ??= new ConnectionBudget(connectionBytesMax(memory.limits())));
+  const budget = (): ConnectionBudget => (threadBudget ??= new ConnectionBudget(connectionBytesMax(memory.limits()), garbageLimiter(memory)));
   const datagrams: Datagrams = {
     budget,
     bind: (at, receive, options) => resourceExhaustion.outlast(() => sockets.bind(at, receive, options), bindTimeout),

@@ -59,12 +59,17 @@ export interface AccountOwner {
   readonly evict: () => void;
 }
 
+/** Hears of each request for memory. All that is given back or refused becomes garbage. */
+export type DemandListener = (length: number, isFull: boolean) => void;
+
 export class ConnectionBudget {
   readonly #root = new Usage(undefined, undefined);
   readonly #bytesMax: number;
+  readonly #onDemand: DemandListener;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, onDemand: DemandListener = () => {}) {
     this.#bytesMax = bytesMax;
+    this.#onDemand = onDemand;
   }
 
   get bytes(): number {
@@ -73,7 +78,7 @@ export class ConnectionBudget {
 
   /** Takes `length` for a new connection. Undefined if there is no room; else `close` must follow. */
   open(owner: AccountOwner, length: number): Account | undefined {
-    const account = new Account(this.#root, this.#bytesMax, owner);
+    const account = new Account(this.#root, this.#bytesMax, this.#onDemand, owner);
     if (account.take(length)) return account;
     account.close();
     return undefined;
@@ -83,11 +88,13 @@ export class ConnectionBudget {
 export class Account implements ConnectionAccount {
   readonly #root: Usage;
   readonly #bytesMax: number;
+  readonly #onDemand: DemandListener;
   readonly #owner: AccountOwner;
   /** Undefined once it is closed. */
   #usage: Usage | undefined;
 
-  constructor(root: Usage, bytesMax: number, owner: AccountOwner) {
+  constructor(root: Usage, bytesMax: number, onDemand: DemandListener, owner: AccountOwner) {
+    this.#onDemand = onDemand;
     this.#root = root;
     this.#bytesMax = bytesMax;
     this.#owner = owner;
@@ -102,6 +109,7 @@ export class Account implements ConnectionAccount {
 
   charge(length: number): void {
     this.#usage?.add(length);
+    this.#onDemand(length, this.#root.bytes > this.#bytesMax);
     while (this.#root.bytes > this.#bytesMax) Account.#evictFrom(this.#root);
   }
 
@@ -132,7 +140,9 @@ export class Account implements ConnectionAccount {
 
   #makeRoom(length: number): boolean {
     const address = this.#usage?.parent;
-    if (address === undefined || address.bytes + length > Math.min(this.#bytesMax * addressShare, addressBytesMax)) return false;
+    const isOverShare = address === undefined || address.bytes + length > Math.min(this.#bytesMax * addressShare, addressBytesMax);
+    this.#onDemand(length, isOverShare || this.#root.bytes + length > this.#bytesMax);
+    if (isOverShare) return false;
     while (this.#root.bytes + length > this.#bytesMax) {
       const larger = address.parent?.largerSibling(length) ?? address.largerSibling(length);
       if (larger === undefined) return false;

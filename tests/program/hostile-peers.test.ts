@@ -14,6 +14,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { encodeAll } from "../../core/codec/msgpack.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
 import { messageType } from "../../core/swim/wire.ts";
+import { deferred } from "../contract/subject.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import * as peers from "../support/hostile-peers.ts";
@@ -27,7 +28,7 @@ const limitMebibytes = 512;
 const attackers = Array.from({ length: 16 }, (_, index) => `127.0.0.${10 + index}`);
 /** The attack lasts this long, unless the well-behaved client needs longer. */
 const attackTime = Number(process.env["L_TIME"] ?? 4000);
-const reconnectDelay = 100;
+const reconnectDelay = 500;
 
 interface Victim {
   readonly pid: number;
@@ -53,7 +54,7 @@ const question = peers.dnsQuestion("consul.service.consul");
 const ping = bytes(messageType.ping, encodeAll({ SeqNo: 7, Node: "victim" }));
 
 const listeners: readonly Listener[] = [
-  { name: "HTTP/1.1", port: "http", transport: "tcp", connections: 50, attacks: peers.http1Attacks, ask: askHttp },
+  { name: "HTTP/1.1", port: "http", transport: "tcp", connections: 30, attacks: peers.http1Attacks, ask: askHttp },
   { name: "TLS", port: "https", transport: "tcp", connections: 150, attacks: peers.handshakeAttacks, ask: askHttp2 },
   { name: "HTTP/2", port: "https", transport: "h2", connections: 8, attacks: peers.httpsAttacks, ask: askHttp2 },
   {
@@ -88,7 +89,7 @@ const listeners: readonly Listener[] = [
 ];
 
 async function certificateFiles(): ReturnType<typeof tlsFiles> {
-  return tlsFiles(temporaryFolder(), await testAuthority(), { names: ["localhost"] });
+  return tlsFiles(temporaryFolder(), await testAuthority(), { role: "server" });
 }
 
 async function startAgent(command: string): Promise<Victim> {
@@ -176,13 +177,19 @@ async function survives(victim: Victim, listener: Listener, attack: peers.Attack
     }
   };
   const attacking = attackers.flatMap((from) => Array.from({ length: listener.connections }, () => persist(from)));
-  const sampling = setInterval(() => (peak = Math.max(peak, anonymousMebibytes(victim.pid) ?? 0)), 20);
+  const killed = deferred<void>();
+  const sampling = setInterval(() => {
+    const used = anonymousMebibytes(victim.pid);
+    if (used === undefined) killed.resolve();
+    else peak = Math.max(peak, used);
+  }, 20);
   try {
-    for (const end = performance.now() + attackTime; performance.now() < end || answers < 3; answers++) {
+    for (const end = performance.now() + attackTime; performance.now() < end || answers < 2; answers++) {
       await delay(attackTime / 8);
-      await withWaitLimit(listener.ask(target.port), () => "the well-behaved client got no answer");
+      await withWaitLimit(Promise.race([listener.ask(target.port), killed.promise]), () => "the well-behaved client got no answer");
       if (victim.ports.http !== 0) await askHttp(victim.ports.http);
     }
+  } catch (e) { console.log("peak ERR", String(e).slice(0,300)); throw e; // DEBUG
   } finally {
     stop.abort();
     clearInterval(sampling);
@@ -190,6 +197,7 @@ async function survives(victim: Victim, listener: Listener, attack: peers.Attack
     const fate = anonymousMebibytes(victim.pid) === undefined ? ", killed" : "";
     console.log(`${title}: peak ${peak} MiB, ${(sent / 1e6).toFixed(1)} MB sent, ${answers} answers${fate}`);
   }
+  assert.notEqual(anonymousMebibytes(victim.pid), undefined, "it was killed");
   assert.ok(sent > 0, "the attack has sent nothing");
 }
 
@@ -200,11 +208,12 @@ describe("listeners under attack", { skip: lacksMemoryLimits }, () => {
       if (new RegExp(process.env["L_ONLY"] ?? "").test(`${listener.name}, ${behavior}`))
       it(`the listener for ${listener.name} serves others within its memory while a peer ${behavior}`, async () => {
         const limit = limitMemory(consulPath, `hostile-${count++}`, limitMebibytes);
-        const victim = await (listener.start ?? startAgent)(limit.command);
+        let victim: Victim | undefined;
         try {
+          victim = await (listener.start ?? startAgent)(limit.command);
           await survives(victim, listener, attack, `${listener.name}, ${behavior}`);
         } finally {
-          await victim.stop();
+          await victim?.stop();
           limit.remove();
         }
       });

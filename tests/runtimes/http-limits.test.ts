@@ -67,7 +67,9 @@ async function serving(
   isSecure = false,
 ): Promise<void> {
   const clock = new HandClock();
-  const admission = new ConnectionAdmission(() => undefined, { log() {} }, () => new ConnectionBudget(Infinity));
+  // One address may hold 150 MB of it, which is seven large responses.
+  const budget = new ConnectionBudget(200_000_000);
+  const admission = new ConnectionAdmission(() => undefined, { log() {} }, () => budget);
   const streams = createStreams({
     clock: createClock(),
     names: () => assert.fail("all addresses are literal"),
@@ -226,7 +228,7 @@ describe("responses that a client of HTTP/2 has not read", () => {
       for (let id = 1; id < 15; id += 2) peer.send(requestFrame(id, { ":path": "/own" }));
       await peer.until(() => statusOn(13) !== undefined);
       peer.send(
-        requestFrame(15),
+        requestFrame(15, { ":path": "/own" }),
         requestFrame(17, { ":method": "POST" }),
         requestFrame(19, { ":method": "POST", ":path": "/own" }),
       );

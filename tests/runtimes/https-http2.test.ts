@@ -181,7 +181,7 @@ describe("the streams of an HTTP/2 connection", () => {
   });
 
   it("the HTTP/2 server returns 429 while a client leaves too many distinct large responses unread", async (test) => {
-    const memory = new Uint8Array(50_000_000);
+    const memory = new Uint8Array(80_000_000);
     const direct = ({ target }: DirectRequest) => plain(target === "/shared" ? memory : memory.subarray(1));
     const client = await (await serving(test, { direct })).peer();
     client.send(...ids(8).map((id) => requestFrame(id, { ":path": id < 10 ? "/shared" : "/own" })));

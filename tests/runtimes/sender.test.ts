@@ -398,6 +398,44 @@ describe("the sender before unusual servers", () => {
       await assert.rejects(site.read());
     });
 
+  const repeated = (count: number, piece: Buffer): Buffer[] => Array(count).fill(piece);
+  for (const [what, respond] of Object.entries({
+    "goes on sending after a malformed frame": (id: number) => [
+      frame(frameType.headers, 12, id, Buffer.of(200, 0x88)),
+      ...repeated(64, frame(0x55, 0, 0, Buffer.alloc(16_384))),
+    ],
+    "ignores the window of a body that nobody reads": (id: number) => [
+      status200(id),
+      ...repeated(512, frame(frameType.data, 0, id, Buffer.alloc(16_384))),
+    ],
+  }))
+    it(`A connection of HTTP/2 is closed if the server ${what}`, async () => {
+      using site = await listenWithFrames(respond);
+      const response = await site.send().catch(() => undefined);
+      await until(() => site.sockets[0]?.destroyed);
+      await assert.rejects(response?.text() ?? Promise.reject(new Error("no response")));
+    });
+
+  it("A connection of HTTP/2 is closed if the server sends pings and reads nothing", async () => {
+    const pings = Buffer.concat(repeated(500, frame(frameType.ping, 0, 0, Buffer.alloc(8))));
+    const server = net.createServer((socket) => {
+      const flood = (error?: Error | null): unknown => error || socket.write(pings, (failed) => setImmediate(flood, failed));
+      socket.write(frame(frameType.settings, 0, 0), flood);
+    });
+    using site = await listen(server, { isHttp2: true });
+    await assert.rejects(site.send());
+  });
+
+  it("A call over HTTP/2 reads a body of single bytes between long frames", async () => {
+    const filler = frame(0x55, 0, 0, Buffer.alloc(16_384));
+    using site = await listenWithFrames((id) => [
+      status200(id),
+      ...[..."body"].flatMap((letter) => [frame(frameType.data, 0, id, utf8(letter)), filler]),
+      frame(frameType.data, flag.endStream, id),
+    ]);
+    assert.equal(await site.read(), "body");
+  });
+
   it("A call over HTTP/2 fails, and the process survives, if the server opens a stream", async () => {
     for (const code of [0, 2]) {
       using site = await listenWithFrames(() => [status200(2), goAway(0, code)]);

@@ -89,10 +89,11 @@ const filler = Buffer.alloc(65_536, "x");
 const malformed = "goes on sending after malformed input";
 
 /** The attacks expect values of 400 KB below this prefix, which everybody may read. */
-export const largeKeys = "large/";
+export const largeKeys = `${"large".repeat(40)}/`;
 let serial = 0;
-/** Each has a response of its own, which it shares with no other request. */
-const largePath = (): string => `/v1/kv/${largeKeys}?recurse&pretty&separator=${serial++}`;
+/** Readers share the response for all keys, but each prefix has its own. */
+const largePrefix = (): string => largeKeys.slice(0, 1 + (serial++ % largeKeys.length));
+const largePath = (): string => `/v1/kv/${largePrefix()}?recurse`;
 const blockingPath = (): string => `/v1/kv/absent/${serial++}?index=999999999`;
 const get = (path: string, lines = ""): string => `GET ${path} HTTP/1.1\r\nHost: a\r\n${lines}\r\n`;
 
@@ -166,7 +167,7 @@ export function rpcCall(method: string, args: object): Uint8Array {
 /** Opens a stream of yamux, and sends `content` on it. */
 const onStream = (index: number, content: Piece): Buffer => join("\0\0\0\x01", word(2 * index + 1), word(content.length), content);
 const yamux = Uint8Array.of(firstByte.multiplexV2);
-const largeCall = (): Uint8Array => rpcCall("KVS.List", { Key: largeKeys });
+const largeCall = (): Uint8Array => rpcCall("KVS.List", { Key: largePrefix() });
 const blockingCall = (more: object = {}): Uint8Array =>
   rpcCall("KVS.Get", { Key: `absent/${serial++}`, MinQueryIndex: 999_999_999, ...more });
 const emptyMaps = rpcCall("KVS.Get", { Key: "absent", MinQueryIndex: 999_999_999, X: Array(100_000).fill({}) });

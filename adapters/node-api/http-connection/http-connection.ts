@@ -20,10 +20,14 @@ import { continueLine, encodeChunk, encodeChunkedHead, encodeRejection, encodeRe
  * paused.
  */
 const sentAheadBytesMax = 65_536;
+/** After its last answer, a connection reads this much, so that its client gets to read. */
+const droppedBytesMax = 1_048_576;
 /** A longer request joins no batch, because its further pieces would pile up meanwhile. */
 const batchedBytesMax = 4096;
 /** An answer up to this size is never refused. It is charged only if the socket is full. */
 const smallBodyBytesMax = 16_384;
+/** Bun and TLS copy what a socket is given, so a client that does not read gets no more at once. */
+const pieceBytesMax = 65_536;
 
 export const tooMuchUnread: ParseFailure = parseFailure(429, "this client has not read its earlier responses");
 
@@ -85,6 +89,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   /** The client has closed its side, or the whole connection. */
   #ended = false;
   #closing = false;
+  #droppedBytes = 0;
   #closed = false;
   /** Everything has been written, and the system has accepted it. */
   #flushed = false;
@@ -98,6 +103,8 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   #held: readonly Bytes[] | undefined;
   /** A large body that counts as unread until the system has accepted it. */
   #unsent: Bytes | undefined;
+  /** The part of that body which the socket has not been given yet. */
+  #rest: Bytes = emptyBytes;
   /** The memory of the current request, without a body that comes in pieces. */
   #requestBytes = 0;
   /** The writes since the socket's queue was last empty. */
@@ -149,8 +156,11 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     this.#forgetUnread();
     this.#body?.drop();
     this.#body = undefined;
+    // `#onDrain` comes back here.
+    if (this.#rest.length > 0) return;
     this.#socket.end(() => {
       this.#flushed = true;
+      this.#blocked = false;
       this.#releaseUnsent();
       this.since = this.#owner.now();
     });
@@ -158,7 +168,11 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   }
 
   readonly #onData = (chunk: Bytes): void => {
-    if (this.#closing && this.#request === undefined) return;
+    if (this.#closing && this.#request === undefined) {
+      this.#droppedBytes += chunk.length;
+      this.flowChanged();
+      return;
+    }
     try {
       const rest = this.#body === undefined ? chunk : this.#takeBody(this.#body, chunk);
       if (rest.length > 0) this.#append(rest);
@@ -413,12 +427,31 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   #write(pieces: readonly Bytes[]): void {
     const socket = this.#socket;
     this.#queuedWrites = socket.writableLength === 0 ? 0 : this.#queuedWrites + 1;
-    if (pieces.length > 1) socket.cork();
-    let room = true;
-    for (const piece of pieces) room = socket.write(piece);
-    if (pieces.length > 1) socket.uncork();
-    if (room) this.#releaseUnsent();
-    else if (!this.#closing) this.#blocked = true;
+    const [head, body] = pieces as [Bytes, Bytes | undefined];
+    if (body === undefined) {
+      this.#written(socket.write(head));
+      return;
+    }
+    this.#rest = body;
+    socket.cork();
+    socket.write(head);
+    const hasRoom = this.#writePiece();
+    socket.uncork();
+    this.#written(hasRoom);
+  }
+
+  #writePiece(): boolean {
+    const rest = this.#rest;
+    this.#rest = rest.length > pieceBytesMax ? rest.subarray(pieceBytesMax) : emptyBytes;
+    return this.#socket.write(rest.length > pieceBytesMax ? rest.subarray(0, pieceBytesMax) : rest);
+  }
+
+  /** Goes on with the rest of a body while the system accepts it. */
+  #written(hadRoom: boolean): void {
+    let hasRoom = hadRoom;
+    while (this.#rest.length > 0 && (hasRoom || this.#socket.writableLength === 0)) hasRoom = this.#writePiece();
+    if (hasRoom) this.#releaseUnsent();
+    else this.#blocked = true;
   }
 
   /** Returns false if the client has left too much unread. */
@@ -452,7 +485,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     this.#request = undefined;
     request?.clientGone();
     // Within another answer, the client would take this one for a part of it.
-    if (this.#isStreaming) this.#socket.destroy();
+    if (this.#isStreaming || this.#rest.length > 0) this.#socket.destroy();
     else this.#socket.write(encodeRejection(status, reason, body));
     this.#end();
   }
@@ -478,7 +511,8 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   flowChanged(): void {
     const isBusy = this.#request !== undefined || this.#waitsForTurn || this.#batchStep === "waiting";
     const aheadMax = isBusy ? sentAheadBytesMax : Number.POSITIVE_INFINITY;
-    const isFull = (this.#blocked && this.#unread.length > 0) || this.#unread.length > aheadMax || this.#body?.isFull === true;
+    const isAhead = this.#unread.length > (this.#blocked ? 0 : aheadMax);
+    const isFull = isAhead || this.#droppedBytes > droppedBytesMax || this.#body?.isFull === true;
     if (isFull !== this.#socket.isPaused()) {
       if (isFull) this.#socket.pause();
       else this.#socket.resume();
@@ -490,7 +524,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   #updateCharge(): void {
     const socket = this.#socket;
     const queued = socket.writableLength;
-    const unsent = queued > 0 && this.#unsent === undefined ? queued + this.#queuedWrites * bufferOverheadBytes : 0;
+    const unsent = queued > 0 ? queued + this.#queuedWrites * bufferOverheadBytes : 0;
     const unread = this.#unread.length > 0 && this.#growing === undefined ? this.#unread.buffer.byteLength : 0;
     const paused = socket.isPaused() ? pausedSocketBytes : 0;
     const change = unsent + unread + paused + (this.#request === undefined ? 0 : this.#requestBytes) - this.#charged;
@@ -529,6 +563,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     request?.clientGone();
     this.#body?.drop();
     this.#forgetUnread();
+    this.#rest = emptyBytes;
     this.#releaseUnsent();
     this.#whenDrained?.();
   };
@@ -536,7 +571,12 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   readonly #onDrain = (): void => {
     if (!this.#blocked) return;
     this.#blocked = false;
-    this.#releaseUnsent();
+    this.#written(true);
+    if (this.#closing && this.#request === undefined) this.#end();
+    if (this.#blocked) {
+      this.#updateCharge();
+      return;
+    }
     this.since = this.#owner.now();
     if (this.#request !== undefined) this.#whenDrained?.();
     else if (this.#ended && this.#unread.length === 0) this.#end();

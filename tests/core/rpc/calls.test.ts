@@ -8,6 +8,8 @@ import { firstByte } from "../../../core/rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler, type RpcServerOptions } from "../../../core/rpc/server.ts";
 import { type Bytes, concat, text, toHex } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import type { ByteStream } from "../../../core/ports/streams.ts";
+import { ConnectionBudget } from "../../../core/types/connection-budget.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
@@ -15,8 +17,11 @@ import { bytesOf, vectors } from "../swim/support.ts";
 
 const at = { host: "127.0.0.1", port: 8300 };
 
-async function serving(handlers: Record<string, RpcHandler>, options: Partial<RpcServerOptions> = {}) {
+async function serving(handlers: Record<string, RpcHandler>, options: Partial<RpcServerOptions> = {}, budget?: ConnectionBudget) {
   const world = new VirtualWorld();
+  const streams = world.streams(at.host);
+  const withAccount = (stream: ByteStream): ByteStream =>
+    Object.assign(stream, { account: budget?.open({ port: "rpc", host: stream.remote.host, evict() {} }, 0) });
   const lines: string[] = [];
   const logger: Logger = {
     log: (level, message) => void lines.push(`${level}: ${message}`),
@@ -24,7 +29,7 @@ async function serving(handlers: Record<string, RpcHandler>, options: Partial<Rp
     child: () => logger,
   };
   const server = createRpcServer({
-    streams: world.streams(at.host),
+    streams: { ...streams, listen: (address, accept) => streams.listen(address, (stream) => accept(withAccount(stream))) },
     clock: world.clock,
     logger,
     at,
@@ -213,11 +218,11 @@ describe("the server port", () => {
   });
 
   it("the RPC server rate-limits a connection that holds too many request bytes, and still serves others", async () => {
-    const limits = { connectionsPerClientMax: () => 4, handshakeTimeout: 5000, requestBytesInFlightMax: 1_000_000 };
+    const limits = { connectionsPerClientMax: () => 4, handshakeTimeout: 5000 };
     const hold: RpcHandler = (_args, { cancel }) =>
       new Promise((_resolve, reject) => cancel.addEventListener("abort", () => reject(new Error("nobody waits"))));
     const size: RpcHandler = async (args) => args.bytes("Value")?.length ?? 0;
-    const { world, client: greedy, lines } = await serving({ "Test.Hold": hold, "Test.Size": size }, { limits });
+    const { world, client: greedy, lines } = await serving({ "Test.Hold": hold, "Test.Size": size }, { limits }, new ConnectionBudget(1_400_000));
     const other = new RpcClient({ streams: world.streams("127.0.0.8"), clock: world.clock });
     const args = { Value: new Uint8Array(150_000) };
     const calls = Array.from({ length: 8 }, () => {

@@ -1,0 +1,35 @@
+import type { Memory } from "../../core/ports/memory.ts";
+import type { DemandListener } from "../../core/types/connection-budget.ts";
+
+/** The memory in use is measured whenever the connections have asked for so much. */
+const demandBetweenMeasurements = 4 * 1024 * 1024;
+/** While the connections have room, nothing is collected below this share of the limit. */
+const usedShareMax = 0.4;
+/** Garbage may take this share of the limit. */
+const garbageShare = 1 / 8;
+/** Under a high limit, peers beyond their share may leave this much, or half of the live data. */
+const floodGarbageBytes = 64 * 1024 * 1024;
+
+/**
+ * Collects the garbage that peers leave. An engine lets it grow to a multiple of the live data, and
+ * Bun and Deno do not know the container's limit. So a flood that stays within the budget of
+ * connections could still get the process killed.
+ */
+export function garbageLimiter(memory: Memory): DemandListener {
+  const limit = memory.limits().total;
+  let [demand, live, wasFull] = [0, 0, false];
+  return (length, isFull) => {
+    demand += length;
+    wasFull ||= isFull;
+    if (demand < demandBetweenMeasurements) return;
+    const usedMax = wasFull
+      ? live + Math.min(limit * garbageShare, Math.max(floodGarbageBytes, live / 2))
+      : Math.max(limit * usedShareMax, live + limit * garbageShare);
+    [demand, wasFull] = [0, false];
+    const used = memory.used().total;
+    live = Math.min(live, used);
+    if (used <= usedMax) return;
+    memory.collect();
+    live = memory.used().total;
+  };
+}

@@ -1,0 +1,75 @@
+import { ConnectionBudget, connectionBytesMax } from "../../../core/types/connection-budget.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+function budgetOf(bytesMax: number) {
+  const budget = new ConnectionBudget(bytesMax);
+  const evicted: string[] = [];
+  const tryOpen = (port: string, host: string, length: number) =>
+    budget.open({ port, host, evict: () => evicted.push(`${port} ${host} ${length}`) }, length);
+  const open = (port: string, host: string, length: number) => tryOpen(port, host, length) ?? assert.fail("it was refused");
+  return { budget, evicted, tryOpen, open };
+}
+
+describe("the budget of connections", () => {
+  it("the connection budget is a quarter of the memory, or a third of the heap if that is less", () => {
+    assert.equal(connectionBytesMax({ heap: Infinity, total: 1200 }), 300);
+    assert.equal(connectionBytesMax({ heap: 600, total: 1200 }), 200);
+  });
+
+  it("one address gets three quarters of the connection budget at a port, and at most 256 MiB", () => {
+    for (const [bytesMax, share] of [
+      [100, 75],
+      [2 ** 40, 2 ** 28],
+    ] as const) {
+      const { open, tryOpen, evicted } = budgetOf(bytesMax);
+      assert.equal(open("http", "a", share - 1).take(2), false);
+      open("http", "a", 1);
+      assert.deepEqual([tryOpen("http", "a", 1), evicted], [undefined, []]);
+    }
+  });
+
+  it("a full connection budget closes the largest connection of the largest address for a smaller one", () => {
+    const { open, evicted, budget } = budgetOf(100);
+    for (const length of [10, 30, 20]) open("http", "a", length);
+    const second = open("http", "b", 40);
+    assert.deepEqual([second.take(21), evicted], [false, []]);
+    open("http", "c", 5);
+    assert.deepEqual([evicted, budget.bytes], [["http a 30"], 75]);
+  });
+
+  it("many small addresses at one port cannot take the connection budget from a large one at another", () => {
+    const { open, tryOpen, evicted } = budgetOf(100);
+    for (let host = 0; host < 100; host++) open("http", `h${host}`, 1);
+    open("gossip", "a", 45);
+    for (let host = 100; host < 300; host++) tryOpen("http", `h${host}`, 1);
+    assert.ok(evicted.every((each) => each.startsWith("http")));
+  });
+
+  it("verified peers keep four fifths of the connection budget against strangers at the same port", () => {
+    const { open, tryOpen, evicted } = budgetOf(100);
+    open("rpc", "a", 70).verify();
+    for (let host = 0; host < 200; host++) tryOpen("rpc", `h${host}`, 1);
+    assert.equal(evicted.includes("rpc a 70"), false);
+  });
+
+  it("a charge beyond the connection budget closes the largest connection, even the charged one", () => {
+    const { open, evicted, budget } = budgetOf(100);
+    const [first] = [open("http", "a", 10), open("http", "b", 20)];
+    first.charge(65);
+    assert.deepEqual(evicted, []);
+    first.charge(10);
+    first.give(75);
+    assert.deepEqual([evicted, budget.bytes, first.take(1)], [["http a 10"], 20, false]);
+  });
+
+  it("the connection budget counts a shared buffer once, until its last holder has released it or ended", () => {
+    const { open, budget } = budgetOf(100);
+    const [first, second, body] = [open("http", "a", 1), open("rpc", "b", 1), new Uint8Array(60)];
+    assert.deepEqual([first.hold(body), first.hold(body), second.hold(body), second.hold(body.slice())], [true, true, true, false]);
+    second.verify();
+    first.close();
+    assert.equal(budget.bytes, 61);
+    second.release(body);
+    assert.equal(budget.bytes, 1);
+  });
+});
