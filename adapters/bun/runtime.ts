@@ -14,7 +14,10 @@ declare const Bun: { shrink?(): void; gc(isSynchronous: boolean): void };
  * for headers or connections.
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
-  const runtime = createNodeApiRuntime({ name: "bun", createDatagrams, createMemory: (host) => (memory ??= createMemory(host)) }, options);
+  const runtime = createNodeApiRuntime(
+    { name: "bun", createDatagrams, createMemory: (host) => (memory ??= createMemory(host)) },
+    options,
+  );
   return { ...runtime, releaseMemory: () => Bun.shrink?.() };
 }
 

@@ -27,9 +27,10 @@ const busyInterval: Millis = 500;
 const quietInterval: Millis = 10_000;
 /**
  * The wait for a listener to accept the connection that tries it. Deno needs several turns of the
- * event loop for that, however long they take, and each pause lets at least one pass.
+ * event loop for that, however long they take, and each pause lets at least one pass. A busy
+ * process was seen to need more than 50, and a replacement resets all connections that wait.
  */
-const trialPausesMax = 50;
+const trialPausesMax = 300;
 const trialPause: Millis = 10;
 
 export function selfHealingListeners(clock: Clock): OpenListener {

@@ -26,7 +26,11 @@ export class ConnectionAdmission {
   #semaphore: FairSemaphore | undefined;
   #slotsMax: number | undefined;
 
-  constructor(descriptorsMax: () => number | undefined, resourceExhaustion: Pick<ExhaustionRetrier, "log">, budget: () => ConnectionBudget) {
+  constructor(
+    descriptorsMax: () => number | undefined,
+    resourceExhaustion: Pick<ExhaustionRetrier, "log">,
+    budget: () => ConnectionBudget,
+  ) {
     this.budget = budget;
     this.#descriptorsMax = descriptorsMax;
     this.#resourceExhaustion = resourceExhaustion;

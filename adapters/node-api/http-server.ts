@@ -98,7 +98,15 @@ export function createHttpServer(
       admission.budget();
       const handshakes = new HttpsHandshakes(clock, admission.descriptorsMax);
       const rejections = new FairSemaphore(capSlotsByDescriptors(admission.descriptorsMax, rejectionsMax));
-      const connections = new Connections(clock, options, logger, { admission, clients, turns, http2, streams, handshakes, rejections });
+      const connections = new Connections(clock, options, logger, {
+        admission,
+        clients,
+        turns,
+        http2,
+        streams,
+        handshakes,
+        rejections,
+      });
       if ("path" in options.at && (await removeStaleSocket(options.at.path)))
         logger.child("agent").log("warn", "Replacing socket", { path: options.at.path });
       const listener = await open(
@@ -196,7 +204,8 @@ class Connections implements SharedServerContext {
     }
     socket.once("close", () => account.close());
     const client = this.#resources.clients.admit({ address: from, account }, limits.connectionsPerClientMax());
-    if (tls !== undefined) void (client === undefined ? this.#refuseSecure(socket, account, tls()) : this.#secure(socket, client, tls()));
+    if (tls !== undefined)
+      void (client === undefined ? this.#refuseSecure(socket, account, tls()) : this.#secure(socket, client, tls()));
     else if (client === undefined) socket.end(tooManyConnections, () => socket.destroy());
     else this.#serve(socket, client);
   }
@@ -235,7 +244,11 @@ class Connections implements SharedServerContext {
   }
 
   /** Resolves with a paused socket. Closes the connection and returns undefined if that fails. */
-  async #handshake(socket: Socket, account: ConnectionAccount, options: TlsOptions): Promise<Awaited<ReturnType<HttpsHandshakes["run"]>> | undefined> {
+  async #handshake(
+    socket: Socket,
+    account: ConnectionAccount,
+    options: TlsOptions,
+  ): Promise<Awaited<ReturnType<HttpsHandshakes["run"]>> | undefined> {
     const from = socket.remoteAddress ?? "";
     this.#shakingHands.add(socket);
     const secured = await this.#resources.handshakes

@@ -118,7 +118,8 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
   const tls = createTls(clock);
   const sockets = parts.createDatagrams?.(clock) ?? createDatagrams(clock);
   const memory = parts.createMemory?.(host) ?? v8Memory;
-  const budget = (): ConnectionBudget => (threadBudget ??= new ConnectionBudget(connectionBytesMax(memory.limits()), garbageLimiter(memory)));
+  const budget = (): ConnectionBudget =>
+    (threadBudget ??= new ConnectionBudget(connectionBytesMax(memory.limits()), garbageLimiter(memory)));
   const datagrams: Datagrams = {
     budget,
     bind: (at, receive, options) => resourceExhaustion.outlast(() => sockets.bind(at, receive, options), bindTimeout),

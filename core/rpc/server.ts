@@ -371,12 +371,7 @@ class Server implements RpcServer {
   }
 
   /** Answers one call. Returns false if the stream ends after it. */
-  async #serveCall(
-    request: RpcRequest,
-    stream: ByteStream,
-    cancel: Cancel,
-    handlers: Handlers,
-  ): Promise<boolean> {
+  async #serveCall(request: RpcRequest, stream: ByteStream, cancel: Cancel, handlers: Handlers): Promise<boolean> {
     this.#requests.add(1);
     if (request.decodeError !== undefined) {
       await send(stream, this.#malformedResponse(request, request.decodeError, stream));

@@ -261,7 +261,10 @@ export class GossipDriver {
   /** Gives a new stream a slot, if need be that of another that has proved nothing. */
   #admit(stream: ByteStream): BudgetedByteSource {
     const { account = unlimitedAccount } = stream;
-    this.#inbound.set(stream, this.#unproven.take(stream.remote.host, () => stream.abort(tooManyStreams())));
+    this.#inbound.set(
+      stream,
+      this.#unproven.take(stream.remote.host, () => stream.abort(tooManyStreams())),
+    );
     return new BudgetedByteSource(stream, {
       take: (length) => account.take(messageCopies * length),
       give: (length) => account.give(messageCopies * length),

@@ -140,11 +140,13 @@ export class Account implements ConnectionAccount {
 
   #makeRoom(length: number): boolean {
     const address = this.#usage?.parent;
-    const isOverShare = address === undefined || address.bytes + length > Math.min(this.#bytesMax * addressShare, addressBytesMax);
+    const isOverShare =
+      address === undefined || address.bytes + length > Math.min(this.#bytesMax * addressShare, addressBytesMax);
     this.#onDemand(length, isOverShare || this.#root.bytes + length > this.#bytesMax);
     if (isOverShare) return false;
     while (this.#root.bytes + length > this.#bytesMax) {
-      const larger = address.parent?.largerSibling(length) ?? address.largerSibling(length);
+      // Addresses of about the same size would close each other's connections without end.
+      const larger = address.parent?.largerSibling(length) ?? address.largerSibling(address.bytes + length);
       if (larger === undefined) return false;
       Account.#evictFrom(larger);
     }

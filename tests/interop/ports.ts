@@ -33,7 +33,11 @@ export function realPorts(seed: string, lines: string[] = []) {
     streams: createStreams({
       clock,
       names: () => assert.fail("all addresses are literal"),
-      admission: new ConnectionAdmission(() => undefined, { log() {} }, () => new ConnectionBudget(Infinity)),
+      admission: new ConnectionAdmission(
+        () => undefined,
+        { log() {} },
+        () => new ConnectionBudget(Infinity),
+      ),
       resourceExhaustion: new ExhaustionRetrier(clock, keepingLogger(lines)),
     }),
     logger: keepingLogger(lines),

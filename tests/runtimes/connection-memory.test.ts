@@ -120,7 +120,7 @@ describe("the memory of HTTP/2", () => {
 
   it("the HTTP/2 server resets a refused request whose client has no window for the refusal", async (test) => {
     const client = await (await servingHttp(test, mebibyte, true)).peer(0);
-    client.send(requestFrame(1, { ":authority": "a,b\"" }));
+    client.send(requestFrame(1, { ":authority": 'a,b"' }));
     assert.notEqual((await client.response(1)).reset, undefined);
   });
 

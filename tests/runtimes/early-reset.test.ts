@@ -22,7 +22,15 @@ function sendAndReset(port: number): void {
 describe("an HTTP client that resets its connection at once", () => {
   it("the HTTP server does not mistake a TCP client that resets before accept for a Unix socket client", async () => {
     const hosts = new Set<string>();
-    const listener = await createHttpServer(createClock(), silent, new ConnectionAdmission(() => undefined, { log() {} }, () => new ConnectionBudget(Infinity))).serve({
+    const listener = await createHttpServer(
+      createClock(),
+      silent,
+      new ConnectionAdmission(
+        () => undefined,
+        { log() {} },
+        () => new ConnectionBudget(Infinity),
+      ),
+    ).serve({
       at: { host: "127.0.0.1", port: 0 },
       fetch: () => assert.fail("`direct` answers all"),
       direct({ from }) {

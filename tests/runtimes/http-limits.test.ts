@@ -69,7 +69,11 @@ async function serving(
   const clock = new HandClock();
   // One address may hold 150 MB of it, which is seven large responses.
   const budget = new ConnectionBudget(200_000_000);
-  const admission = new ConnectionAdmission(() => undefined, { log() {} }, () => budget);
+  const admission = new ConnectionAdmission(
+    () => undefined,
+    { log() {} },
+    () => budget,
+  );
   const streams = createStreams({
     clock: createClock(),
     names: () => assert.fail("all addresses are literal"),

@@ -9,7 +9,11 @@ import { assert, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
 
 it("the HTTPS listener closes the oldest pre-handshake connection when they exceed 1/8 of file descriptors", async () => {
-  const admission = new ConnectionAdmission(() => 64, { log() {} }, () => new ConnectionBudget(Infinity));
+  const admission = new ConnectionAdmission(
+    () => 64,
+    { log() {} },
+    () => new ConnectionBudget(Infinity),
+  );
   const listener = await createHttpServer(createClock(), silent, admission).serve({
     at: { host: "127.0.0.1", port: 0 },
     fetch: () => assert.fail("no request comes"),

@@ -27,7 +27,11 @@ function timersOf(ports: readonly number[]): string[] {
 if (process.platform === "linux")
   describe("TCP keep-alive", () => {
     const clock = createClock();
-    const admission = new ConnectionAdmission(() => undefined, { log() {} }, () => new ConnectionBudget(Infinity));
+    const admission = new ConnectionAdmission(
+      () => undefined,
+      { log() {} },
+      () => new ConnectionBudget(Infinity),
+    );
     const resourceExhaustion = new ExhaustionRetrier(clock, silent);
     const streams = createStreams({
       clock,

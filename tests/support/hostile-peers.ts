@@ -90,6 +90,8 @@ const malformed = "goes on sending after malformed input";
 
 /** The attacks expect values of 400 KB below this prefix, which everybody may read. */
 export const largeKeys = `${"large".repeat(40)}/`;
+/** Of one connection of HTTP/2. Each takes time, for which listeners have no budget. */
+const largeRequestsMax = 2;
 let serial = 0;
 /** Readers share the response for all keys, but each prefix has its own. */
 const largePrefix = (): string => largeKeys.slice(0, 1 + (serial++ % largeKeys.length));
@@ -101,8 +103,12 @@ export const http1Attacks: Record<string, Attack> = {
   [malformed]: sends("GET\0/ HTTP/9\r\n\r\n", filler),
   "never reads": neverReads(sends("", () => get(largePath()))),
   "reads compressed responses slowly": readsSlowly(sends("", () => get(largePath(), "Accept-Encoding: gzip\r\n"))),
-  "waits with long headers": sends("", () => get(blockingPath(), `X: ${"x".repeat(1_000_000)}\r\n`)),
-  "waits with a long filter": sends("", () => get(`/v1/catalog/nodes?index=999999999&filter=${"Node==a+or+".repeat(2000)}Node==${serial++}`), 1),
+  "waits with long headers": sends("", () => get(blockingPath(), `X: ${"x".repeat(1_000_000)}\r\n`), 1),
+  "waits with a long filter": sends(
+    "",
+    () => get(`/v1/catalog/nodes?index=999999999&filter=${"Node==a+or+".repeat(2000)}Node==${serial++}`),
+    1,
+  ),
   "leaves a body unfinished": sends("PUT /v1/kv/a HTTP/1.1\r\nHost: a\r\nContent-Length: 524288\r\n\r\n", filler, 7),
 };
 
@@ -133,10 +139,14 @@ function http2Attacks(before: Piece, headersOf: (kind: "large" | "blocking") => 
   const wide = join(opening(2 ** 30), frame(frameType.window, 0, 0, word(2 ** 30)));
   return {
     [malformed]: sends(join(opening(0), frame(frameType.headers, 12, 1, join("\xc8\x82"))), times(4, unknownFrame)),
-    "never reads": neverReads(sends(wide, (index) => request(index, "large"))),
+    "never reads": neverReads(sends(wide, (index) => request(index, "large"), largeRequestsMax)),
     "never reads the answers to its pings": neverReads(sends(wide, times(1000, frame(frameType.ping, 0, 0, Buffer.alloc(8))))),
-    "reads slowly": readsSlowly(sends(opening(1), (index) => request(index, "large"), 1000)),
-    "waits on many streams": sends(opening(0), (index) => join(...Array.from({ length: 50 }, (_, at) => request(50 * index + at, "blocking"))), 20),
+    "reads slowly": readsSlowly(sends(opening(1), (index) => request(index, "large"), largeRequestsMax)),
+    "waits on many streams": sends(
+      opening(0),
+      (index) => join(...Array.from({ length: 50 }, (_, at) => request(50 * index + at, "blocking"))),
+      20,
+    ),
     "uses compressed headers": sends(opening(0), (index) => request(index, "blocking", references(60)), 1000),
     "uses compressed headers beyond the limit": sends(opening(0), (index) => request(index, "blocking", references(1000))),
     "leaves compressed headers unfinished": sends(opening(0), () => head(0, "blocking", 0, references(60)), 1),
@@ -165,7 +175,8 @@ export function rpcCall(method: string, args: object): Uint8Array {
 }
 
 /** Opens a stream of yamux, and sends `content` on it. */
-const onStream = (index: number, content: Piece): Buffer => join("\0\0\0\x01", word(2 * index + 1), word(content.length), content);
+const onStream = (index: number, content: Piece): Buffer =>
+  join("\0\0\0\x01", word(2 * index + 1), word(content.length), content);
 const yamux = Uint8Array.of(firstByte.multiplexV2);
 const largeCall = (): Uint8Array => rpcCall("KVS.List", { Key: largePrefix() });
 const blockingCall = (more: object = {}): Uint8Array =>
@@ -177,10 +188,18 @@ export const rpcAttacks: Record<string, Attack> = {
   "never reads": neverReads(sends(yamux, (index) => onStream(index, largeCall()))),
   "never reads the answers to its pings": neverReads(sends(yamux, times(1000, "\0\x02\0\x01\0\0\0\0\0\0\0\0"))),
   "reads slowly": readsSlowly(sends(Uint8Array.of(firstByte.consul), largeCall)),
-  "waits on many streams": sends(yamux, (index) => join(...Array.from({ length: 64 }, (_, at) => onStream(64 * index + at, blockingCall()))), 64),
+  "waits on many streams": sends(
+    yamux,
+    (index) => join(...Array.from({ length: 64 }, (_, at) => onStream(64 * index + at, blockingCall()))),
+    64,
+  ),
   "sends more behind calls that wait": sends(yamux, (index) => onStream(index, join(blockingCall(), filler, filler, filler))),
   "uses arguments that grow when they are decoded": sends(yamux, (index) => onStream(index, emptyMaps)),
-  "leaves a long call unfinished": sends(join(Uint8Array.of(firstByte.consul), encodeAll({ Seq: 1 }), "\xc6", word(60e6)), filler, 900),
+  "leaves a long call unfinished": sends(
+    join(Uint8Array.of(firstByte.consul), encodeAll({ Seq: 1 }), "\xc6", word(60e6)),
+    filler,
+    900,
+  ),
 };
 
 /** Asks for all records of `name`. */

@@ -222,7 +222,11 @@ describe("the server port", () => {
     const hold: RpcHandler = (_args, { cancel }) =>
       new Promise((_resolve, reject) => cancel.addEventListener("abort", () => reject(new Error("nobody waits"))));
     const size: RpcHandler = async (args) => args.bytes("Value")?.length ?? 0;
-    const { world, client: greedy, lines } = await serving({ "Test.Hold": hold, "Test.Size": size }, { limits }, new ConnectionBudget(1_400_000));
+    const {
+      world,
+      client: greedy,
+      lines,
+    } = await serving({ "Test.Hold": hold, "Test.Size": size }, { limits }, new ConnectionBudget(1_400_000));
     const other = new RpcClient({ streams: world.streams("127.0.0.8"), clock: world.clock });
     const args = { Value: new Uint8Array(150_000) };
     const calls = Array.from({ length: 8 }, () => {

@@ -65,7 +65,10 @@ describe("the budget of connections", () => {
   it("the connection budget counts a shared buffer once, until its last holder has released it or ended", () => {
     const { open, budget } = budgetOf(100);
     const [first, second, body] = [open("http", "a", 1), open("rpc", "b", 1), new Uint8Array(60)];
-    assert.deepEqual([first.hold(body), first.hold(body), second.hold(body), second.hold(body.slice())], [true, true, true, false]);
+    assert.deepEqual(
+      [first.hold(body), first.hold(body), second.hold(body), second.hold(body.slice())],
+      [true, true, true, false],
+    );
     second.verify();
     first.close();
     assert.equal(budget.bytes, 61);

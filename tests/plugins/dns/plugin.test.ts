@@ -3,6 +3,7 @@ import dnsPacket from "dns-packet";
 import type { Lifecycle, PluginContext } from "../../../core/plugin/plugin.ts";
 import type { Crypto } from "../../../core/ports/mod.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
+import { ConnectionBudget } from "../../../core/types/connection-budget.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { dnsPlugin } from "../../../plugins/dns/plugin.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -372,5 +373,45 @@ describe("DNS recursion", () => {
     assert.match(printReply(answers[0]?.payload as Bytes)[0] as string, /^SERVFAIL/);
     await bench.clock.advance(2000);
     assert.equal(bench.datagrams.sockets.size, 1);
+  });
+});
+
+describe("DNS questions that wait", () => {
+  async function withHangingStore() {
+    const bench = new Bench();
+    const budget = new ConnectionBudget(Infinity);
+    Object.assign(bench.datagrams, { budget: () => budget });
+    const port = await bench.start();
+    const failures: (() => void)[] = [];
+    bench.fake.store.readShared = () => new Promise((_, reject) => failures.push(() => reject(new Error("no servers"))));
+    const ask = (host: string, padding = 0): void =>
+      bench.datagrams.deliver(
+        port,
+        { host, port: 5000 },
+        Buffer.concat([encodeQuery("web.service.consul", "A"), Buffer.alloc(padding)]),
+      );
+    return { bench, budget, failures, ask };
+  }
+
+  it("the DNS server charges a question while it waits, and drops a long one that would wait", async () => {
+    const { bench, budget, failures, ask } = await withHangingStore();
+    ask("10.0.0.1");
+    ask("10.0.0.1", 5000);
+    assert.ok(budget.bytes > 0);
+    for (const fail of failures) fail();
+    await settle();
+    assert.deepEqual([budget.bytes, bench.datagrams.sent.length], [0, 1]);
+  });
+
+  it("the DNS server begins no further lookups for a client with too many dropped questions, but does for others", async () => {
+    const { failures, ask } = await withHangingStore();
+    for (let count = 0; count < 7000; count++) ask("10.0.0.1");
+    assert.equal(failures.length, 2048 + 4096);
+    ask("10.0.0.2");
+    assert.equal(failures.length, 2048 + 4096 + 1);
+    for (const fail of failures.splice(0)) fail();
+    await settle();
+    ask("10.0.0.1");
+    assert.equal(failures.length, 1);
   });
 });
