@@ -1,4 +1,4 @@
-import { type Account, type AccountOwner, type ConnectionBudget } from "../../core/types/connection-budget.ts";
+import type { Account, AccountOwner, ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 

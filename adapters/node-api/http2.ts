@@ -30,7 +30,7 @@ const nodeStream = lazyBuiltin<typeof import("node:stream")>("node:stream");
 const sessionMegabytesMax = 512;
 /** The memory of a session, of a stream with a request that waits, and of one of its headers. */
 const [sessionBytes, streamBytes, headerBytes] = [96 * 1024, 16 * 1024, 128];
-/** A connection is closed when its refused streams have cost so much more than its accepted ones. */
+/** A connection ends when its refused streams have cost so much more than its accepted ones. */
 const refusedBytesMax = 16 * 1024 * 1024;
 /**
  * The most time in which a session takes no input although it could write. After some malformed

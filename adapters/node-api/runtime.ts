@@ -107,21 +107,17 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
     log: (level, message, fields) => logger.log(level, message, fields),
   });
   const host = createHost(clock, resourceExhaustion, parts.outputSink);
-  const telemetry = createTelemetry({
+  const { logger, metrics } = createTelemetry({
     clock,
     level: options.logLevel ?? "info",
     json: options.logJson === true,
     sink: options.logSink ?? ((line) => host.stdout(`    ${line}\n`)),
     gated: options.gated === true,
   });
-  const { logger, metrics } = telemetry;
   const tls = createTls(clock);
   const sockets = parts.createDatagrams?.(clock) ?? createDatagrams(clock);
   const memory = parts.createMemory?.(host) ?? v8Memory;
-  const budget = (): ConnectionBudget =>
-    (threadBudget ??= new ConnectionBudget(connectionBytesMax(memory.limits()), garbageLimiter(memory)));
   const datagrams: Datagrams = {
-    budget,
     bind: (at, receive, options) => resourceExhaustion.outlast(() => sockets.bind(at, receive, options), bindTimeout),
     joinGroup: (group, via, receive) => joinMulticastGroup(clock, group, via, receive),
     exchange: (to, payload, options) =>
@@ -131,7 +127,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
         options.timeout,
       ),
   };
-  const admission = new ConnectionAdmission(host.fileDescriptorsMax, resourceExhaustion, budget);
+  const admission = new ConnectionAdmission(host.fileDescriptorsMax, resourceExhaustion, () => budgetOf(memory));
   const listeners = parts.createListeners?.(clock);
   let known: DnsResolver | undefined;
   const names = (): DnsResolver => {
@@ -171,6 +167,11 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
       return openStorage({ dataDirectory, clock, crypto, logger });
     },
   };
+}
+
+function budgetOf(memory: Memory): ConnectionBudget {
+  threadBudget ??= new ConnectionBudget(connectionBytesMax(memory.limits()), garbageLimiter(memory));
+  return threadBudget;
 }
 
 /**

@@ -40,6 +40,7 @@ export function createStreams({ clock, names, admission, resourceExhaustion, ope
       ),
     resolve: (name) => names().resolve(name),
     portOf: (service, network) => names().port(service, network),
+    budget: admission.budget,
     listen: (at, accept) => listen(at, admission, open, accept),
   };
 }

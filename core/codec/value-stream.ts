@@ -31,7 +31,7 @@ export interface ValueLimits extends DecodeLimits {
 /** A buffer grows by doubling, and decoding copies the texts in it. */
 const bufferCopies = 2;
 /** The memory of a decoded value, and that of a map or a list. Each may arrive as one byte. */
-const [decodedValueBytes, decodedContainerBytes] = [32, 256];
+const [decodedValueBytes, decodedContainerBytes] = [80, 512];
 
 /**
  * Buffers what a source returns and cuts it into values. A length stated by the peer is checked

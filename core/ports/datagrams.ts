@@ -1,14 +1,11 @@
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
-import type { ConnectionBudget } from "../types/connection-budget.ts";
 import type { Millis } from "../types/ids.ts";
 import type { NetworkAddress } from "./host.ts";
 import type { Address } from "./net.ts";
 
 /** Opens UDP sockets. */
 export interface Datagrams {
-  /** The budget of all listeners. Charge it with each packet that waits for its answer. */
-  readonly budget?: () => ConnectionBudget;
   /**
    * Port 0 picks a free port. Rejects with `address-in-use` when the port is taken, and with
    * `exhausted`.

@@ -1,6 +1,6 @@
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
-import type { ConnectionAccount } from "../types/connection-budget.ts";
+import type { ConnectionAccount, ConnectionBudget } from "../types/connection-budget.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { Address } from "./net.ts";
 
@@ -25,6 +25,8 @@ export interface Streams {
    * connection then replaces it, as soon as that loses nothing.
    */
   readonly edition?: () => number;
+  /** The budget of all listeners, in which each accepted connection has its account. */
+  readonly budget?: () => ConnectionBudget;
   /** Port 0 picks a free port. Rejects with `address-in-use`. */
   listen(at: Address, accept: (stream: ByteStream) => void): Promise<StreamListener>;
 }

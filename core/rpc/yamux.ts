@@ -173,12 +173,12 @@ export class YamuxSession {
     }
   }
 
-  /** Waits for the rest of a frame. The reader's buffer grows by doubling. */
+  /** Waits for the rest of a frame. */
   async #content(length: number): Promise<Bytes> {
     const { account } = this.#dependencies;
-    account?.charge(2 * length);
+    account?.charge(memoryOf(length));
     const content = await this.#reader.exactly(length);
-    account?.give(2 * length);
+    account?.give(memoryOf(length));
     return content;
   }
 
@@ -214,7 +214,7 @@ export class YamuxSession {
     if (type === frameType.windowUpdate) stream.credited(length);
     else if (length > 0 && stream.received(content)) {
       this.#bufferedBytes += length + frameOverheadBytes;
-      this.#dependencies.account?.charge(length + frameOverheadBytes);
+      this.#dependencies.account?.charge(memoryOf(length));
     }
     if (flags & flag.rst) {
       this.#forget(stream);
@@ -248,7 +248,7 @@ export class YamuxSession {
       control: (flags, id, credit) => this.#control(frameType.windowUpdate, flags, id, credit),
       consumed: (length) => {
         this.#bufferedBytes -= length + frameOverheadBytes;
-        this.#dependencies.account?.give(length + frameOverheadBytes);
+        this.#dependencies.account?.give(memoryOf(length));
         if (this.#bufferedBytes <= sessionBytesMax) this.#consumed?.();
       },
       done: (stream) => this.#forget(stream),
@@ -490,6 +490,11 @@ class Stream implements YamuxStream {
     this.#link.control(0, this.id, this.#consumedBytes);
     this.#consumedBytes = 0;
   }
+}
+
+/** The content of a frame may be a view of a buffer that has grown by doubling. */
+function memoryOf(length: number): number {
+  return 2 * length + frameOverheadBytes;
 }
 
 interface Head {

@@ -76,7 +76,7 @@ export class ConnectionBudget {
     return this.#root.bytes;
   }
 
-  /** Takes `length` for a new connection. Undefined if there is no room; else `close` must follow. */
+  /** Takes `length` for a new connection. Undefined without room; else `close` must follow. */
   open(owner: AccountOwner, length: number): Account | undefined {
     const account = new Account(this.#root, this.#bytesMax, this.#onDemand, owner);
     if (account.take(length)) return account;
@@ -226,7 +226,8 @@ class Usage {
 
   /** The largest sibling, if it holds at least as much as this one would with `length` more. */
   largerSibling(length: number): Usage | undefined {
-    const largest = this.parent && this.parent.#largestChild();
+    if (this.parent === undefined) return undefined;
+    const largest = this.parent.#largestChild();
     const isLarger = largest !== undefined && largest.bytes / largest.#weight >= (this.bytes + length) / this.#weight;
     return isLarger && largest !== this ? largest : undefined;
   }

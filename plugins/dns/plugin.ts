@@ -50,7 +50,7 @@ export const dnsPlugin: Plugin = {
           executor,
           resolve: (name, types, settings) => recursors.resolve(name, types, settings),
         });
-        const server = new DnsServer({ ...parts, lookup, recursors, budget: datagrams.budget?.() });
+        const server = new DnsServer({ ...parts, lookup, recursors, budget: streams.budget?.() });
         const connections = new TcpConnections({
           clock,
           logger,

@@ -46,25 +46,25 @@ interface Listener {
   readonly connections: number;
   readonly attacks: Record<string, peers.Attack>;
   /** A well-behaved client. Rejects unless it is answered. */
-  readonly ask: (port: number) => Promise<unknown>;
+  readonly probe: (port: number) => Promise<unknown>;
 }
 
 const bytes = (...parts: readonly (number | Uint8Array)[]): Buffer =>
   Buffer.concat(parts.map((part) => (typeof part === "number" ? Uint8Array.of(part) : part)));
-const question = peers.dnsQuestion("consul.service.consul");
+const query = peers.dnsQuery("consul.service.consul");
 const ping = bytes(messageType.ping, encodeAll({ SeqNo: 7, Node: "victim" }));
 
 const listeners: readonly Listener[] = [
-  { name: "HTTP/1.1", port: "http", transport: "tcp", connections: 16, attacks: peers.http1Attacks, ask: askHttp },
-  { name: "TLS", port: "https", transport: "tcp", connections: 100, attacks: peers.handshakeAttacks, ask: askHttp2 },
-  { name: "HTTP/2", port: "https", transport: "h2", connections: 4, attacks: peers.httpsAttacks, ask: askHttp2 },
+  { name: "HTTP/1.1", port: "http", transport: "tcp", connections: 16, attacks: peers.http1Attacks, probe: probeHttp },
+  { name: "TLS", port: "https", transport: "tcp", connections: 100, attacks: peers.handshakeAttacks, probe: probeHttp2 },
+  { name: "HTTP/2", port: "https", transport: "h2", connections: 4, attacks: peers.httpsAttacks, probe: probeHttp2 },
   {
     name: "gRPC",
     port: "server",
     transport: "tcp",
     connections: 8,
     attacks: peers.grpcAttacks,
-    ask: overTcp(
+    probe: overTcp(
       bytes(firstByte.grpc, preface, frame(frameType.settings, 0, 0), frame(frameType.ping, 0, 0, Buffer.from("answered"))),
       /answered/,
     ),
@@ -75,7 +75,7 @@ const listeners: readonly Listener[] = [
     transport: "tcp",
     connections: 8,
     attacks: peers.rpcAttacks,
-    ask: overTcp(bytes(firstByte.consul, peers.rpcCall("Status.Leader", {})), /127\.0\.0\.1:/),
+    probe: overTcp(bytes(firstByte.consul, peers.rpcCall("Status.Leader", {})), /127\.0\.0\.1:/),
   },
   {
     name: "DNS over TCP",
@@ -83,7 +83,7 @@ const listeners: readonly Listener[] = [
     transport: "tcp",
     connections: 60,
     attacks: peers.dnsStreamAttacks,
-    ask: overTcp(peers.withLength(question), /service/),
+    probe: overTcp(peers.withLength(query), /service/),
   },
   {
     name: "DNS over UDP",
@@ -91,7 +91,7 @@ const listeners: readonly Listener[] = [
     transport: "udp",
     connections: 1,
     attacks: peers.dnsPacketAttacks,
-    ask: overUdp(question),
+    probe: overUdp(query),
   },
   {
     name: "gossip over TCP",
@@ -99,7 +99,7 @@ const listeners: readonly Listener[] = [
     transport: "tcp",
     connections: 4,
     attacks: peers.gossipStreamAttacks,
-    ask: overTcp(ping, /./s),
+    probe: overTcp(ping, /./s),
   },
   {
     name: "gossip over UDP",
@@ -107,7 +107,7 @@ const listeners: readonly Listener[] = [
     transport: "udp",
     connections: 1,
     attacks: peers.gossipPacketAttacks,
-    ask: overUdp(ping),
+    probe: overUdp(ping),
   },
   {
     name: "rendezvous",
@@ -116,7 +116,7 @@ const listeners: readonly Listener[] = [
     transport: "h2",
     connections: 4,
     attacks: peers.httpsAttacks,
-    ask: (port) => askHttp2(port, "/v1/health"),
+    probe: (port) => probeHttp2(port, "/v1/health"),
   },
 ];
 
@@ -129,14 +129,14 @@ async function startAgent(command: string): Promise<Victim> {
   const { cert_file, key_file } = await certificateFiles();
   const settings = `ports { https = ${https} } cert_file = "${cert_file}" key_file = "${key_file}" performance { raft_multiplier = 1 }`;
   // A busy machine must not fail the well-behaved client.
-  const patience = 'limits { https_handshake_timeout = "3m" rpc_handshake_timeout = "3m" }';
+  const timeouts = 'limits { https_handshake_timeout = "3m" rpc_handshake_timeout = "3m" }';
   const args = [
     "-server",
     "-bootstrap",
     "-node=victim",
     "-bind=127.0.0.1",
     `-data-dir=${temporaryFolder()}`,
-    `-hcl=${settings} ${patience}`,
+    `-hcl=${settings} ${timeouts}`,
   ];
   const agent = await RunningAgent.start({ command, args });
   agent.discardOutput();
@@ -160,13 +160,13 @@ async function startRendezvous(command: string): Promise<Victim> {
 }
 
 /** Writes and reads a value of the largest size. */
-async function askHttp(port: number): Promise<void> {
+async function probeHttp(port: number): Promise<void> {
   const value = "v".repeat(512 * 1024);
   assert.equal((await request(port, "PUT", "/v1/kv/largest", value)).body, "true");
   assert.equal((await request(port, "GET", "/v1/kv/largest?raw")).body.length, value.length);
 }
 
-async function askHttp2(port: number, path = "/v1/status/leader"): Promise<void> {
+async function probeHttp2(port: number, path = "/v1/status/leader"): Promise<void> {
   const session = http2.connect(`https://127.0.0.1:${port}`, { rejectUnauthorized: false }).on("error", () => {});
   try {
     const stream = session.request({ ":path": path }).end();
@@ -177,21 +177,21 @@ async function askHttp2(port: number, path = "/v1/status/leader"): Promise<void>
   }
 }
 
-function overTcp(message: Uint8Array, answer: RegExp): Listener["ask"] {
+function overTcp(message: Uint8Array, response: RegExp): Listener["probe"] {
   return async (port) => {
     const socket = net.connect(port, "127.0.0.1");
     socket.write(message);
     let received = "";
     for await (const piece of socket) {
       received += piece.toString("latin1");
-      if (answer.test(received)) return;
+      if (response.test(received)) return;
     }
     assert.fail(`the connection ended after ${JSON.stringify(received)}`);
   };
 }
 
 /** The system drops packets while a socket's buffer is full, so a client repeats its own. */
-function overUdp(packet: Uint8Array): Listener["ask"] {
+function overUdp(packet: Uint8Array): Listener["probe"] {
   return async (port) => {
     const socket = dgram.createSocket("udp4").unref();
     const repeating = setInterval(() => socket.send(packet, port, "127.0.0.1"), repeatInterval).unref();
@@ -215,7 +215,7 @@ async function survives(victim: Victim, listener: Listener, attack: peers.Attack
   const target = { port: victim.ports[listener.port] as number, transport: listener.transport };
   const stop = new AbortController();
   setMaxListeners(0, stop.signal);
-  let [sent, peak, answers] = [0, 0, 0];
+  let [sent, peak, responses] = [0, 0, 0];
   const persist = async (from: string): Promise<void> => {
     while (!stop.signal.aborted) {
       const length = await peers.attackOnce(from, target, attack, stop.signal);
@@ -231,20 +231,20 @@ async function survives(victim: Victim, listener: Listener, attack: peers.Attack
     else peak = Math.max(peak, used);
   }, 20);
   try {
-    for (const end = performance.now() + attackTime; performance.now() < end || answers < 2; answers++) {
+    for (const end = performance.now() + attackTime; performance.now() < end || responses < 2; responses++) {
       await delay(attackTime / 8);
       await withWaitLimit(
-        Promise.race([listener.ask(target.port), killed.promise]),
+        Promise.race([listener.probe(target.port), killed.promise]),
         () => "the well-behaved client got no answer",
       );
-      if (victim.ports.http !== 0) await askHttp(victim.ports.http);
+      if (victim.ports.http !== 0) await probeHttp(victim.ports.http);
     }
   } finally {
     stop.abort();
     clearInterval(sampling);
     await Promise.all(attacking);
     const fate = anonymousMebibytes(victim.pid) === undefined ? ", killed" : "";
-    console.log(`${title}: peak ${peak} MiB, ${(sent / 1e6).toFixed(1)} MB sent, ${answers} answers${fate}`);
+    console.log(`${title}: peak ${peak} MiB, ${(sent / 1e6).toFixed(1)} MB sent, ${responses} responses${fate}`);
   }
   assert.notEqual(anonymousMebibytes(victim.pid), undefined, "it was killed");
   assert.ok(sent > 0, "the attack has sent nothing");
@@ -266,4 +266,31 @@ describe("listeners under attack", { skip: lacksMemoryLimits }, () => {
             limit.remove();
           }
         });
+});
+
+describe("a heavy user", { skip: lacksMemoryLimits }, () => {
+  it("an agent with 512 MiB holds and wakes 5,000 blocking queries from one address", async () => {
+    const limit = limitMemory(consulPath, "heavy", limitMebibytes);
+    let agent: Victim | undefined;
+    try {
+      agent = await startAgent(limit.command);
+      const { http, https } = agent.ports;
+      const index = (await request(http, "GET", "/v1/kv/watched")).headers["x-consul-index"];
+      const statuses: Promise<unknown>[] = [];
+      for (let connection = 0; connection < 10; connection++) {
+        const session = http2.connect(`https://127.0.0.1:${https}`, { rejectUnauthorized: false }).on("error", () => {});
+        const statusOf = (path: string): Promise<unknown> =>
+          once(session.request({ ":path": path }).end().resume(), "response").then(([headers]) => headers[":status"], String);
+        for (let stream = 0; stream < 500; stream++) statuses.push(statusOf(`/v1/kv/watched?index=${index}`));
+        // The agent has read the others when it responds to this one.
+        assert.equal(await statusOf("/v1/status/leader"), 200);
+      }
+      await probeHttp(http);
+      await request(http, "PUT", "/v1/kv/watched", "changed");
+      assert.deepEqual(new Set(await Promise.all(statuses)), new Set([200]));
+    } finally {
+      await agent?.stop();
+      limit.remove();
+    }
+  });
 });

@@ -1,4 +1,4 @@
-/** What listeners charge to the budget. tests/program/hostile-peers.test.ts measures the result. */
+/** The charges of each listener. tests/program/hostile-peers.test.ts measures their effect. */
 import { Buffer } from "node:buffer";
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
@@ -103,7 +103,7 @@ describe("the memory of HTTP/2", () => {
   it("the HTTP/2 server resets streams for which no memory is left, and accepts others when some have ended", async (test) => {
     const client = await (await servingHttp(test, mebibyte, true)).peer();
     client.send(...ids(60).map((id) => requestFrame(id, wait)));
-    assert.equal((await client.response(119)).reset, 7);
+    await client.until(() => client.stream(119).reset === 7);
     client.send(...ids(10).map((id) => frame(frameType.reset, 0, id, word(8))));
     await client.ping();
     client.send(requestFrame(121));
@@ -120,8 +120,9 @@ describe("the memory of HTTP/2", () => {
 
   it("the HTTP/2 server resets a refused request whose client has no window for the refusal", async (test) => {
     const client = await (await servingHttp(test, mebibyte, true)).peer(0);
-    client.send(requestFrame(1, { ":authority": 'a,b"' }));
-    assert.notEqual((await client.response(1)).reset, undefined);
+    client.send(requestFrame(1, { expect: "much" }));
+    await client.until(() => client.stream(1).reset !== undefined);
+    assert.equal(client.stream(1).headers[":status"], "417");
   });
 
   it("the HTTP/2 server charges compressed headers before their last frame", async (test) => {

@@ -90,7 +90,7 @@ const malformed = "goes on sending after malformed input";
 
 /** The attacks expect values of 400 KB below this prefix, which everybody may read. */
 export const largeKeys = `${"large".repeat(40)}/`;
-/** Of one connection of HTTP/2. Each takes time, for which listeners have no budget. */
+/** Of one connection of HTTP. Each takes time, for which listeners have no budget. */
 const largeRequestsMax = 2;
 let serial = 0;
 /** Readers share the response for all keys, but each prefix has its own. */
@@ -101,8 +101,10 @@ const get = (path: string, lines = ""): string => `GET ${path} HTTP/1.1\r\nHost:
 
 export const http1Attacks: Record<string, Attack> = {
   [malformed]: sends("GET\0/ HTTP/9\r\n\r\n", filler),
-  "never reads": neverReads(sends("", () => get(largePath()))),
-  "reads compressed responses slowly": readsSlowly(sends("", () => get(largePath(), "Accept-Encoding: gzip\r\n"))),
+  "never reads": neverReads(sends("", () => get(largePath()), largeRequestsMax)),
+  "reads compressed responses slowly": readsSlowly(
+    sends("", () => get(largePath(), "Accept-Encoding: gzip\r\n"), largeRequestsMax),
+  ),
   "waits with long headers": sends("", () => get(blockingPath(), `X: ${"x".repeat(1_000_000)}\r\n`), 1),
   "waits with a long filter": sends(
     "",
@@ -203,25 +205,25 @@ export const rpcAttacks: Record<string, Attack> = {
 };
 
 /** Asks for all records of `name`. */
-export function dnsQuestion(name: string, padding = 0): Buffer {
+export function dnsQuery(name: string, padding = 0): Buffer {
   const labels = name.split(".").map((label) => join(Uint8Array.of(label.length), label));
   return join("\0\x01\x01\0\0\x01\0\0\0\0\0\0", ...labels, "\0\0\xff\0\x01", Buffer.alloc(padding));
 }
 
 export const withLength = (packet: Uint8Array): Buffer => join(word(packet.length).subarray(2), packet);
-const questions = times(1000, withLength(dnsQuestion("consul.service.consul")));
+const queries = times(1000, withLength(dnsQuery("consul.service.consul")));
 const pointerLoop = join("\0\x01\x01\0\0\x01\0\0\0\0\0\0\xc0\x0c\0\x01\0\x01");
 
 export const dnsStreamAttacks: Record<string, Attack> = {
   [malformed]: sends(withLength(Buffer.alloc(20, 0xff)), filler),
-  "never reads": neverReads(sends("", questions)),
-  "reads slowly": readsSlowly(sends("", questions)),
+  "never reads": neverReads(sends("", queries)),
+  "reads slowly": readsSlowly(sends("", queries)),
   "uses compressed names that loop": sends("", times(1000, withLength(pointerLoop))),
 };
 
 export const dnsPacketAttacks: Record<string, Attack> = {
   [malformed]: sends("", filler.subarray(0, 60_000)),
-  "never reads the answers to long questions": sends("", () => dnsQuestion(`s${serial++}.service.consul`, 60_000)),
+  "never reads the answers to long questions": sends("", () => dnsQuery(`s${serial++}.service.consul`, 60_000)),
   "uses compressed names that loop": sends("", pointerLoop),
 };
 

@@ -24,7 +24,7 @@ const frameHeaderBytes = 9;
 const frameBytesMax = 16_384;
 const frameType = { data: 0, headers: 1, pushPromise: 5, windowUpdate: 8 };
 /** Most frames that may need an answer, such as pings, from a server that does not read. */
-const unansweredFramesMax = 10_000;
+const controlFramesMax = 10_000;
 /** Most of a body that may wait in the runtime. The window of a stream has 64 KiB. */
 const unreadBytesMax = 1024 * 1024;
 /** The content of a frame keeps at most so many times its own length in memory. */
@@ -211,10 +211,10 @@ function inspectFrames(socket: Socket, bodies: ReadonlyMap<number, ResponseBody>
     watchStall();
   };
   let bytes: Buffer = Buffer.alloc(0);
-  let unanswered = 0;
+  let controlFrames = 0;
   socket.on("data", (piece) => {
     bytes = Buffer.concat([bytes, piece]);
-    if (duplex.writableLength === 0) unanswered = 0;
+    if (duplex.writableLength === 0) controlFrames = 0;
     let [from, at] = [0, 0];
     while (at + frameHeaderBytes <= bytes.length) {
       const length = bytes.readUIntBE(at, 3);
@@ -226,8 +226,8 @@ function inspectFrames(socket: Socket, bodies: ReadonlyMap<number, ResponseBody>
       const padding = flags & NGHTTP2_FLAG_PADDED ? 1 + bytes[at + frameHeaderBytes]! : 0;
       const body = type === frameType.data || type === frameType.headers ? bodies.get(id) : undefined;
       body?.expect(type === frameType.data ? length - padding : 0, isLast);
-      if (body === undefined && type !== frameType.windowUpdate) unanswered++;
-      if (body?.isOverdrawn || unanswered > unansweredFramesMax) return void socket.destroy();
+      if (body === undefined && type !== frameType.windowUpdate) controlFrames++;
+      if (body?.isOverdrawn || controlFrames > controlFramesMax) return void socket.destroy();
       // The content is a view, which keeps all bytes that the session got with it in memory.
       if (type === frameType.data && !isLast && keptAlongMax * (end - at) < bytes.length) {
         pass(bytes.subarray(from, at));

@@ -109,7 +109,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   #requestBytes = 0;
   /** The writes since the socket's queue was last empty. */
   #queuedWrites = 0;
-  /** What `#updateCharge` has charged. */
+  /** The bytes that `#updateCharge` has charged. */
   #charged = 0;
   /** A part of the current answer has been sent. */
   #isStreaming = false;
@@ -413,7 +413,8 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     const response =
       isRefused && !isCut ? { status: tooMuchUnread.status, headers: plainTextHeaders, body: utf8(tooMuchUnread.body) } : wanted;
     const saysClose = response.status === 400 && response.headers.includes("Connection");
-    const close = saysClose || isCut || this.#mustClose(request);
+    // Each further request of this client would be carried out only to be refused.
+    const close = saysClose || isRefused || this.#mustClose(request);
     const options = { head: isCut || request.method === "HEAD", close: close && !saysClose, isOld: request.isOld };
     const pieces = encodeResponse(response, options);
     this.#finish(request);

@@ -131,7 +131,8 @@ function createReplica(options: RoleOptions, logger: Logger, peers: Peers, socke
   const storeMetrics = new RequestAndApplyMetrics(metrics, cacheBudget);
   const state = new StateMachine({ catalog, clock, metrics: storeMetrics });
   // The budget limits the Raft log, and leaves that log out of its figures.
-  const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, cacheBudget, logBytes: () => raft.logBytes });
+  const apart = { logBytes: () => raft.logBytes, connectionBytes: () => runtime.streams?.budget?.().bytes ?? 0 };
+  const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, cacheBudget, ...apart });
   const { logBytesMax } = budget;
   const disk = new DiskBudget({
     storage,

@@ -62,6 +62,8 @@ export interface MemoryBudgetOptions {
   readonly catalog: Pick<Catalog, "isGrownBy" | "unsharedBytes">;
   /** The size of Raft's log in memory. It does not count, because no deletion makes it smaller. */
   readonly logBytes: () => number;
+  /** The memory of connections. It does not count, or any caller could have writes refused. */
+  readonly connectionBytes: () => number;
 }
 
 export class MemoryBudget {
@@ -255,10 +257,10 @@ export class MemoryBudget {
    * chunks.
    */
   #used(): MemorySizes {
-    const { memory, catalog, logBytes } = this.#options;
+    const { memory, catalog, logBytes, connectionBytes } = this.#options;
     const { heap, total } = (memory as Memory).used();
     const { indexes, values } = catalog.unsharedBytes;
-    return { heap: heap + indexes, total: Math.max(0, total - logBytes()) + values };
+    return { heap: heap + indexes, total: Math.max(0, total - logBytes() - connectionBytes()) + values };
   }
 
   /** The figures of the budget that is nearer to its end. */

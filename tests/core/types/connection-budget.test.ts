@@ -45,7 +45,7 @@ describe("the budget of connections", () => {
     assert.ok(evicted.every((each) => each.startsWith("http")));
   });
 
-  it("verified peers keep four fifths of the connection budget against strangers at the same port", () => {
+  it("verified peers keep four fifths of the connection budget against unverified ones at the same port", () => {
     const { open, tryOpen, evicted } = budgetOf(100);
     open("rpc", "a", 70).verify();
     for (let host = 0; host < 200; host++) tryOpen("rpc", `h${host}`, 1);

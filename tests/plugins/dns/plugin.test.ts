@@ -380,23 +380,23 @@ describe("DNS questions that wait", () => {
   async function withHangingStore() {
     const bench = new Bench();
     const budget = new ConnectionBudget(Infinity);
-    Object.assign(bench.datagrams, { budget: () => budget });
+    Object.assign(bench.streams, { budget: () => budget });
     const port = await bench.start();
     const failures: (() => void)[] = [];
     bench.fake.store.readShared = () => new Promise((_, reject) => failures.push(() => reject(new Error("no servers"))));
-    const ask = (host: string, padding = 0): void =>
+    const send = (host: string, padding = 0): void =>
       bench.datagrams.deliver(
         port,
         { host, port: 5000 },
         Buffer.concat([encodeQuery("web.service.consul", "A"), Buffer.alloc(padding)]),
       );
-    return { bench, budget, failures, ask };
+    return { bench, budget, failures, send };
   }
 
   it("the DNS server charges a question while it waits, and drops a long one that would wait", async () => {
-    const { bench, budget, failures, ask } = await withHangingStore();
-    ask("10.0.0.1");
-    ask("10.0.0.1", 5000);
+    const { bench, budget, failures, send } = await withHangingStore();
+    send("10.0.0.1");
+    send("10.0.0.1", 5000);
     assert.ok(budget.bytes > 0);
     for (const fail of failures) fail();
     await settle();
@@ -404,14 +404,14 @@ describe("DNS questions that wait", () => {
   });
 
   it("the DNS server begins no further lookups for a client with too many dropped questions, but does for others", async () => {
-    const { failures, ask } = await withHangingStore();
-    for (let count = 0; count < 7000; count++) ask("10.0.0.1");
+    const { failures, send } = await withHangingStore();
+    for (let count = 0; count < 7000; count++) send("10.0.0.1");
     assert.equal(failures.length, 2048 + 4096);
-    ask("10.0.0.2");
+    send("10.0.0.2");
     assert.equal(failures.length, 2048 + 4096 + 1);
     for (const fail of failures.splice(0)) fail();
     await settle();
-    ask("10.0.0.1");
+    send("10.0.0.1");
     assert.equal(failures.length, 1);
   });
 });

@@ -24,7 +24,7 @@ const web = (status: string, output: string) =>
 
 /** A container of 300 MiB, of which the data may take 100. Sizes are in MiB. */
 function server() {
-  const state = { live: 10, garbage: 0, log: 0, now: 0, collections: 0 };
+  const state = { live: 10, garbage: 0, log: 0, connections: 0, now: 0, collections: 0 };
   const levels: string[] = [];
   const catalog = new Catalog();
   const cacheBudget = new CacheBudget({ clock: { monotonic: () => state.now } });
@@ -33,7 +33,7 @@ function server() {
   const budget = new MemoryBudget({
     memory: {
       limits: () => ({ heap: Number.POSITIVE_INFINITY, total: 300 * mebibyte }),
-      used: () => ({ heap: 0, total: (state.live + state.garbage + state.log) * mebibyte + cache.bytes }),
+      used: () => ({ heap: 0, total: (state.live + state.garbage + state.log + state.connections) * mebibyte + cache.bytes }),
       collect: () => Object.assign(state, { garbage: 0, collections: state.collections + 1 }),
     },
     clock: { monotonic: () => state.now },
@@ -42,6 +42,7 @@ function server() {
     catalog,
     cacheBudget,
     logBytes: () => state.log * mebibyte,
+    connectionBytes: () => state.connections * mebibyte,
   });
   const tickAfter = (millis: number) => {
     state.now += millis;
@@ -79,6 +80,14 @@ describe("MemoryBudget", () => {
       budget.admit(put(`${round}`, ""), mebibyte);
       tickAfter(1000);
     }
+    assert.deepEqual(levels, []);
+  });
+
+  it("MemoryBudget does not count the memory of connections as data", () => {
+    const { state, budget, levels, tickAfter } = server();
+    Object.assign(state, { live: 30, connections: 75 });
+    tickAfter(5000);
+    budget.admit(put("a", ""), mebibyte);
     assert.deepEqual(levels, []);
   });
 
