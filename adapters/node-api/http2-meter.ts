@@ -16,7 +16,7 @@ const framesAtOnceMax = 32;
 const continuationsMax = 8;
 
 /** The most headers of one request. */
-export const headersMax = 1024;
+export const headersMax = 256;
 /** One byte can refer to an entry of HPACK's dynamic table, which has at most this size. */
 const tableBytes = 4096;
 /** Compressed headers of this length count as one more frame, since they may grow so much. */
@@ -34,6 +34,9 @@ export function resetRateLimitOf(streamsMax: number): { readonly burst: number; 
 export class FrameFloodDetector {
   /** The stream of each DATA frame in the bytes that `take` has last taken. */
   readonly dataStreams: number[] = [];
+  /** The number of requests whose headers are complete. */
+  requests = 0;
+  #lastStream = 0;
   readonly #clock: Clock;
   readonly #limits: Pick<Http2ServeOptions, "streamsMax" | "headTimeout">;
   readonly #fail: (reason: string) => void;
@@ -112,6 +115,9 @@ export class FrameFloodDetector {
     this.#headLength = 0;
     if (this.#headers !== "in-last-frame") return;
     this.#headers = "none";
+    const stream = this.#head.readUInt32BE(5) & 0x7fffffff;
+    if (stream > this.#lastStream) this.requests++;
+    this.#lastStream = Math.max(this.#lastStream, stream);
     this.stop();
   }
 

@@ -31,12 +31,14 @@ const sessionMegabytesMax = 512;
 /** The memory of a session, of a stream with a request that waits, and of one of its headers. */
 const [sessionBytes, streamBytes, headerBytes] = [96 * 1024, 16 * 1024, 128];
 /** A connection ends when its refused streams have cost so much more than its accepted ones. */
-const refusedBytesMax = 16 * 1024 * 1024;
+const refusedBytesMax = 8 * 1024 * 1024;
 /**
  * The most time in which a session takes no input although it could write. After some malformed
  * frames, Node's session stops reading for ever, and reports no error.
  */
 export const stallTimeout: Millis = 3_000;
+/** The turns of the event loop that a runtime gets to report a request. */
+const reportTurnsMax = 4;
 /** The time in which a peer can read the last frames, before its connection is closed. */
 const lingerTimeout: Millis = 1_000;
 
@@ -59,6 +61,9 @@ class ServerSession implements Http2Session {
   readonly #uploads = new Map<number, ServerStream>();
   #unfinishedHeaderBytes = 0;
   #refusedBytes = 0;
+  /** The requests that the runtime has reported, or that are known to be dropped. */
+  #knownRequests = 0;
+  #isCounting = false;
 
   constructor(connection: ByteStream, options: Http2ServeOptions, clock: Clock, turns: SharedTurns) {
     const { streamsMax, headerBytesMax } = options;
@@ -73,9 +78,18 @@ class ServerSession implements Http2Session {
     const meter = new FrameFloodDetector(clock, options, (reason) => this.#link.fail(reason));
     this.#options = options;
     this.#account = connection.account ?? unlimitedAccount;
-    const pacing = { clock, turns, meter, charge: (length: number) => this.#chargeFrames(meter, length) };
+    const pacing = {
+      clock,
+      turns,
+      meter,
+      charge: (length: number) => {
+        this.#chargeFrames(meter, length);
+        if (!this.#isCounting && meter.requests > this.#knownRequests) void this.#countDropped(meter.requests);
+      },
+    };
     this.#link = new Link(connection, pacing, (duplex) => http2().performServerHandshake(duplex, settings));
     this.#link.session.on("stream", (stream: ServerHttp2Stream, _headers: unknown, flags: number, raw: string[]) => {
+      this.#knownRequests++;
       const hasBody = (flags & http2().constants.NGHTTP2_FLAG_END_STREAM) === 0;
       void this.#handleRequest(new ServerStream(stream, raw, hasBody, this.#account), stream.id as number);
     });
@@ -100,19 +114,30 @@ class ServerSession implements Http2Session {
     this.#account.charge(unfinishedHeaderBytes);
   }
 
+  /**
+   * A runtime drops some requests without a report, such as those with too many headers. Deno keeps
+   * their memory for a while, so they count as refused ones of the largest size.
+   */
+  async #countDropped(requests: number): Promise<void> {
+    this.#isCounting = true;
+    for (let turn = 0; turn < reportTurnsMax; turn++) await new Promise((resolve) => setImmediate(resolve));
+    this.#isCounting = false;
+    const dropped = requests - this.#knownRequests;
+    if (dropped <= 0 || this.#link.isBusy || this.#link.session.closed) return;
+    this.#knownRequests = requests;
+    this.#countRefusal(dropped * headCopies * this.#options.headerBytesMax);
+  }
+
   async #handleRequest(stream: ServerStream, id: number): Promise<void> {
     const { streamsMax, headerBytesMax } = this.#options;
-    const { NGHTTP2_REFUSED_STREAM, NGHTTP2_ENHANCE_YOUR_CALM } = http2().constants;
+    const { NGHTTP2_REFUSED_STREAM } = http2().constants;
     const length = stream.headers.reduce((sum, text) => sum + text.length, 0);
     const cost = streamBytes + headCopies * length + (headerBytes * stream.headers.length) / 2;
+    // A runtime may apply its settings only when the client has acknowledged them.
+    if (length > headerBytesMax) return this.#fail(`headers have more than ${headerBytesMax} bytes`, cost);
     // A client must not start more work by resetting the streams that count (CVE-2023-44487).
     if (this.#activeRequests >= 2 * streamsMax) return stream.reset(NGHTTP2_REFUSED_STREAM);
-    if (!this.#account.take(cost)) return this.#refuse(stream, NGHTTP2_REFUSED_STREAM, cost);
-    // A runtime may apply its settings only when the client has acknowledged them.
-    if (length > headerBytesMax) {
-      this.#account.give(cost);
-      return this.#refuse(stream, NGHTTP2_ENHANCE_YOUR_CALM, cost);
-    }
+    if (!this.#account.take(cost)) return this.#refuse(stream, cost);
     this.#refusedBytes = Math.max(0, this.#refusedBytes - streamBytes);
     this.#link.adopt(stream);
     if (stream.hasBody) this.#uploads.set(id, stream);
@@ -126,10 +151,20 @@ class ServerSession implements Http2Session {
   }
 
   /** A reset needs no window, so the client cannot make it wait. */
-  #refuse(stream: ServerStream, code: number, cost: number): void {
-    stream.reset(code);
+  #refuse(stream: ServerStream, cost: number): void {
+    stream.reset(http2().constants.NGHTTP2_REFUSED_STREAM);
+    this.#countRefusal(cost);
+  }
+
+  #countRefusal(cost: number): void {
     this.#refusedBytes += cost;
-    if (this.#refusedBytes > refusedBytesMax) this.#link.fail("the client keeps exceeding its share of the memory");
+    if (this.#refusedBytes > refusedBytesMax) this.#fail("the client keeps exceeding its share of the memory", cost);
+  }
+
+  /** The runtime may keep the last headers until the connection has ended. */
+  #fail(reason: string, cost: number): void {
+    this.#link.fail(reason);
+    this.#account.charge(cost);
   }
 }
 
@@ -199,6 +234,11 @@ class Link<Session extends NodeSession> {
     deferDestroy(this.session);
     this.session.on("error", (error) => this.fail(messageOf(error)));
     this.closed = this.#run();
+  }
+
+  /** The session may not have seen all of its input yet. */
+  get isBusy(): boolean {
+    return this.#duplex.readableLength > 0 || this.#duplex.writableLength > 0;
   }
 
   adopt(stream: NodeStream | ServerStream): void {

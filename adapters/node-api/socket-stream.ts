@@ -13,6 +13,8 @@ import { goErrorText } from "./go-errors.ts";
 const readAheadBytesMax = 65_536;
 /** More writes than this in the socket's queue are charged, however short they are. */
 const uncountedWritesMax = 16;
+/** The charge for a connection covers a chunk of this size. */
+const uncountedChunkBytesMax = 4096;
 
 /**
  * `ByteStream` over a node:net or node:tls socket.
@@ -35,6 +37,8 @@ export class SocketStream implements SecureStream {
   /** The charges for what was read ahead, and for what waits to be sent. */
   #readCharge = 0;
   #writeCharge = 0;
+  /** The charge for the last chunk, which the consumer works on until it reads again. */
+  #consumerCharge = 0;
   #queuedWrites = 0;
   #ended = false;
   #failed: Error | undefined;
@@ -65,6 +69,7 @@ export class SocketStream implements SecureStream {
     assert(this.#reader === undefined, "one read at a time");
     assert(this.#above === undefined, "a stream wrapped by another stream is not read directly");
     const chunk = this.#chunks.shift();
+    this.#chargeConsumer(chunk);
     if (chunk !== undefined) {
       this.#readAheadBytes -= chunk.length;
       if (this.#chunks.length === 0) this.#settleReads();
@@ -137,7 +142,15 @@ export class SocketStream implements SecureStream {
     for (const chunk of this.#chunks.reverse()) socket.unshift(chunk);
     this.#chunks.length = 0;
     this.#settleReads();
+    this.#chargeConsumer(undefined);
     return socket;
+  }
+
+  /** Bun reads up to 512 KiB at once, and a consumer may join them with what it had before. */
+  #chargeConsumer(chunk: Bytes | undefined): void {
+    if (this.#consumerCharge > 0) this.account?.give(this.#consumerCharge);
+    this.#consumerCharge = chunk === undefined || chunk.length <= uncountedChunkBytesMax ? 0 : 2 * chunk.length;
+    if (this.#consumerCharge > 0) this.account?.charge(this.#consumerCharge);
   }
 
   #chargeWrites(account: ConnectionAccount): void {
@@ -162,13 +175,14 @@ export class SocketStream implements SecureStream {
     if (reader !== undefined) {
       this.#reader = undefined;
       reader.resolve(chunk);
+      this.#chargeConsumer(chunk);
       return;
     }
     this.#chunks.push(chunk);
     this.#readAheadBytes += chunk.length;
     const isFull = this.#readAheadBytes + this.#chunks.length * bufferOverheadBytes >= readAheadBytesMax;
     if (isFull) this.#socket.pause();
-    const length = chunk.length + bufferOverheadBytes + (isFull ? pausedSocketBytes : 0);
+    const length = chunk.length + bufferOverheadBytes + (isFull ? Math.max(pausedSocketBytes, chunk.length) : 0);
     this.#readCharge += length;
     this.account?.charge(length);
   };

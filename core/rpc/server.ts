@@ -240,7 +240,6 @@ class Server implements RpcServer {
     switch (type) {
       case firstByte.consul:
         await this.#serveCalls(rest, new CancelSource(), accountOf(rest));
-        await finish(rest);
         return;
       case firstByte.multiplexV2:
         return this.#serveSession(rest);
@@ -283,7 +282,6 @@ class Server implements RpcServer {
     try {
       // The charge for TLS covers such a small request.
       await this.#serveCalls(stream, new CancelSource(), new ByteBudget(unverifiedRequestBytesMax), open);
-      await finish(stream);
     } finally {
       timer.cancel();
     }
@@ -326,7 +324,6 @@ class Server implements RpcServer {
     this.#streams.take(client);
     try {
       await this.#serveCalls(stream, cancel, account);
-      await finish(stream);
     } catch (error) {
       if (!this.#stopped && !isClosed(error))
         this.#options.logger.log("error", `rpc: ${messageOf(error)}`, { conn: from(stream) });
@@ -339,7 +336,7 @@ class Server implements RpcServer {
 
   /**
    * Answers calls until the other side ends the stream, or until it calls an unknown method. Go's
-   * server closes the stream in that case too.
+   * server closes the stream in that case too. Resolves when both sides have ended.
    */
   async #serveCalls(
     stream: ByteStream,
@@ -364,6 +361,9 @@ class Server implements RpcServer {
         held.settle();
         if (reader.hasMore && this.#turns.over) await this.#turns.next();
       }
+      held.settle();
+      // The buffer of a refused request stays charged, for as long as the caller keeps its stream.
+      await finish(stream);
     } finally {
       held.settle();
       account.give(buffered);

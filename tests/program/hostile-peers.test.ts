@@ -1,6 +1,6 @@
 /**
  * Each listener under attack from several addresses, with a limit of memory that the kernel
- * enforces. The limit is the Helm chart's for a client agent, which is half of that for a server.
+ * enforces. The limits are the Helm chart's: a server's at the server port, and else a client's.
  * The output has the peaks of anonymous memory.
  */
 import { spawn } from "node:child_process";
@@ -24,7 +24,7 @@ import { consulPath, freePorts, type Ports, RunningAgent, request, temporaryFold
 import { tlsFiles } from "../support/tls-files.ts";
 import { withWaitLimit } from "../support/wait-limit.ts";
 
-const limitMebibytes = 512;
+const [clientMebibytes, serverMebibytes] = [512, 1024];
 const attackers = Array.from({ length: 16 }, (_, index) => `127.0.0.${10 + index}`);
 /** The attack lasts this long, unless the well-behaved client needs longer. */
 const attackTime = 3000;
@@ -254,23 +254,26 @@ describe("listeners under attack", { skip: lacksMemoryLimits }, () => {
   let count = 0;
   for (const listener of listeners)
     for (const [behavior, attack] of Object.entries(listener.attacks))
-      if (new RegExp(process.env["L_ONLY"] ?? "").test(`${listener.name}, ${behavior}`))
-        it(`the listener for ${listener.name} serves others within its memory while a peer ${behavior}`, async () => {
-          const limit = limitMemory(consulPath, `hostile-${count++}`, limitMebibytes);
-          let victim: Victim | undefined;
-          try {
-            victim = await (listener.start ?? startAgent)(limit.command);
-            await survives(victim, listener, attack, `${listener.name}, ${behavior}`);
-          } finally {
-            await victim?.stop();
-            limit.remove();
-          }
-        });
+      it(`the listener for ${listener.name} serves others within its memory while a peer ${behavior}`, async () => {
+        const limit = limitMemory(
+          consulPath,
+          `hostile-${count++}`,
+          listener.port === "server" ? serverMebibytes : clientMebibytes,
+        );
+        let victim: Victim | undefined;
+        try {
+          victim = await (listener.start ?? startAgent)(limit.command);
+          await survives(victim, listener, attack, `${listener.name}, ${behavior}`);
+        } finally {
+          await victim?.stop();
+          limit.remove();
+        }
+      });
 });
 
 describe("a heavy user", { skip: lacksMemoryLimits }, () => {
   it("an agent with 512 MiB holds and wakes 5,000 blocking queries from one address", async () => {
-    const limit = limitMemory(consulPath, "heavy", limitMebibytes);
+    const limit = limitMemory(consulPath, "heavy", clientMebibytes);
     let agent: Victim | undefined;
     try {
       agent = await startAgent(limit.command);
@@ -280,7 +283,14 @@ describe("a heavy user", { skip: lacksMemoryLimits }, () => {
       for (let connection = 0; connection < 10; connection++) {
         const session = http2.connect(`https://127.0.0.1:${https}`, { rejectUnauthorized: false }).on("error", () => {});
         const statusOf = (path: string): Promise<unknown> =>
-          once(session.request({ ":path": path }).end().resume(), "response").then(([headers]) => headers[":status"], String);
+          once(
+            session
+              .request({ ":path": path })
+              .on("error", () => {})
+              .end()
+              .resume(),
+            "response",
+          ).then(([headers]) => headers[":status"], String);
         for (let stream = 0; stream < 500; stream++) statuses.push(statusOf(`/v1/kv/watched?index=${index}`));
         // The agent has read the others when it responds to this one.
         assert.equal(await statusOf("/v1/status/leader"), 200);

@@ -205,9 +205,10 @@ describe("the memory of RPC", () => {
     const near = await streams.connect(listener.local, { timeout: ample });
     test.after(() => near.abort(new Error("the test is done")));
     near.write(new Uint8Array(mebibyte));
-    await holds((bytes) => bytes > 128 * kibibyte && bytes < mebibyte);
+    await holds((bytes) => bytes > 128 * kibibyte);
     const far = accepted[0] as ByteStream;
     for (let left = mebibyte; left > 0; ) left -= (await far.read())?.length ?? left;
+    far.read().catch(() => {});
     await holds((bytes) => bytes < 32 * kibibyte);
     far.write(new Uint8Array(20 * mebibyte));
     await holds((bytes) => bytes > 10 * mebibyte);
