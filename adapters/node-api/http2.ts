@@ -125,7 +125,7 @@ class ServerSession implements Http2Session {
     const dropped = requests - this.#knownRequests;
     if (dropped <= 0 || this.#link.isBusy || this.#link.session.closed) return;
     this.#knownRequests = requests;
-    this.#countRefusal(dropped * headCopies * this.#options.headerBytesMax);
+    this.#countRefused(dropped * headCopies * this.#options.headerBytesMax);
   }
 
   async #handleRequest(stream: ServerStream, id: number): Promise<void> {
@@ -153,10 +153,10 @@ class ServerSession implements Http2Session {
   /** A reset needs no window, so the client cannot make it wait. */
   #refuse(stream: ServerStream, cost: number): void {
     stream.reset(http2().constants.NGHTTP2_REFUSED_STREAM);
-    this.#countRefusal(cost);
+    this.#countRefused(cost);
   }
 
-  #countRefusal(cost: number): void {
+  #countRefused(cost: number): void {
     this.#refusedBytes += cost;
     if (this.#refusedBytes > refusedBytesMax) this.#fail("the client keeps exceeding its share of the memory", cost);
   }

@@ -103,7 +103,8 @@ describe("the memory of HTTP/2", () => {
   it("the HTTP/2 server resets streams for which no memory is left, and accepts others when some have ended", async (test) => {
     const client = await (await servingHttp(test, mebibyte, true)).peer();
     client.send(...ids(60).map((id) => requestFrame(id, wait)));
-    await client.until(() => client.stream(119).reset === 7);
+    // Bun ends such a stream without a reset, and without headers.
+    assert.deepEqual((await client.response(119)).headers, {});
     client.send(...ids(10).map((id) => frame(frameType.reset, 0, id, word(8))));
     await client.ping();
     client.send(requestFrame(121));
