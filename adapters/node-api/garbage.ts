@@ -9,6 +9,8 @@ const usedShareMax = 0.4;
 const garbageShare = 1 / 8;
 /** Under a high limit, peers beyond their share may leave this much, or half of the live data. */
 const floodGarbageBytes = 64 * 1024 * 1024;
+/** Charges are estimates from above, so they stand for less garbage. */
+const demandPerGarbage = 2;
 
 /**
  * Collects the garbage that peers leave. An engine lets it grow to a multiple of the live data, and
@@ -17,19 +19,21 @@ const floodGarbageBytes = 64 * 1024 * 1024;
  */
 export function garbageLimiter(memory: Memory): DemandListener {
   const limit = memory.limits().total;
-  let [demand, live, wasFull] = [0, 0, false];
+  let [demand, uncollected, live, wasFull] = [0, 0, 0, false];
   return (length, isFull) => {
     demand += length;
     wasFull ||= isFull;
     if (demand < demandBetweenMeasurements) return;
-    const usedMax = wasFull
-      ? live + Math.min(limit * garbageShare, Math.max(floodGarbageBytes, live / 2))
-      : Math.max(limit * usedShareMax, live + limit * garbageShare);
+    const floodMax = Math.min(limit * garbageShare, Math.max(floodGarbageBytes, live / 2));
+    const usedMax = wasFull ? live + floodMax : Math.max(limit * usedShareMax, live + limit * garbageShare);
+    uncollected += demand;
+    // The engine's figure lags, and lacks what the runtime keeps for streams that have ended.
+    const isOverdue = wasFull && uncollected > demandPerGarbage * floodMax;
     [demand, wasFull] = [0, false];
     const used = memory.used().total;
     live = Math.min(live, used);
-    if (used <= usedMax) return;
+    if (used <= usedMax && !isOverdue) return;
     memory.collect();
-    live = memory.used().total;
+    [live, uncollected] = [memory.used().total, 0];
   };
 }

@@ -22,7 +22,7 @@ export interface RequestHead {
 }
 
 /** A head is held as text, as its parts, and as what the handler makes of these. */
-export const headCopies = 4;
+export const headCopies = 6;
 
 /**
  * The value of the first header with this name, without blanks around it. `name` must be in lower
