@@ -3,14 +3,22 @@
  *
  *   list ──► watch ──ended by the server──► watch from the last version …
  *     ▲────────┴── any failure, such as an expired version
+ *
+ * A namespace that exceeds its quota loses its copy, and gets a list and watch of its own, which
+ * starts again until the namespace fits. The watch of the whole cluster ignores it from then on.
  */
 import type { Cancel, Json, KubernetesClient, KubernetesCollection, Logger, Millis, Runtime } from "../../core/plugin/mod.ts";
-import { AgentError, inTurns, messageOf, pause, randomBetween, type Steps, type StringMap } from "../../core/plugin/mod.ts";
+import { abortWith, CancelSource, messageOf, pause, randomBetween, type StringMap } from "../../core/plugin/mod.ts";
+import { namespaceOf } from "./queue.ts";
 
 const retryFirst: Millis = 500;
 const retryMax: Millis = 15_000;
 /** A proxy may end every watch at once. */
 const watchSpacingMin: Millis = 1000;
+/** All namespaces together may have this many times the quota of one. */
+const quotasMax = 2;
+/** Beyond this, a namespace that exceeds its quota stays halted until the next leader. */
+const addedWatchesMax = 100;
 
 export interface KubernetesObject {
   readonly metadata: {
@@ -24,8 +32,7 @@ export interface KubernetesObject {
 export interface Cached {
   /** "NAMESPACE/NAME" of the Service whose rows depend on this object. */
   readonly serviceKey: string;
-  readonly indexKey: string;
-  /** Counts towards `sizeMax`. */
+  /** Counts towards the quota of its namespace. */
   readonly size: number;
 }
 
@@ -36,93 +43,138 @@ export interface InformerContext {
   readonly openClient: (collection: KubernetesCollection, cancel: Cancel) => Promise<KubernetesClient>;
 }
 
-interface InformerOptions<Item> extends InformerContext, KubernetesCollection {
-  readonly sizeMax: number;
+interface InformerOptions<Item> extends InformerContext, Omit<KubernetesCollection, "namespace"> {
+  /** Empty for the whole cluster. */
+  readonly namespaces: readonly string[];
+  readonly quota: number;
   /** Returns undefined for an object that need not be kept. */
   read(object: KubernetesObject): Item | undefined;
   onChange(serviceKey: string): void;
-  onState(): void;
+  /** Any number of objects may have changed. */
+  onListed(): void;
+}
+
+/** The objects of one namespace. */
+interface Copy<Item> {
+  readonly byName: Map<string, Item>;
+  readonly byService: Map<string, Set<Item>>;
+  size: number;
+}
+
+interface Watch {
+  readonly cancel: CancelSource;
+  isCurrent: boolean;
 }
 
 export class Informer<Item extends Cached> {
-  /** Unless it is current, the copy may be incomplete or old. */
-  state: "starting" | "current" | "failed" = "starting";
-  /** By "NAMESPACE/NAME". */
-  readonly items = new Map<string, Item>();
-  readonly #index = new Map<string, Set<Item>>();
   readonly #options: InformerOptions<Item>;
+  readonly #copies = new Map<string, Copy<Item>>();
+  /** By namespace, or under undefined for the whole cluster. */
+  readonly #watches = new Map<string | undefined, Watch>();
   #size = 0;
 
+  /** Runs until it is cancelled. */
   constructor(options: InformerOptions<Item>) {
     this.#options = options;
+    for (const namespace of options.namespaces.length > 0 ? options.namespaces : [undefined]) void this.#run(namespace, 0);
   }
 
-  byIndex(indexKey: string): readonly Item[] {
-    return [...(this.#index.get(indexKey) ?? [])];
+  get isAllCurrent(): boolean {
+    return [...this.#watches.values()].every(({ isCurrent }) => isCurrent);
   }
 
-  /** Resolves when it is cancelled. */
-  async run(): Promise<void> {
-    const { runtime, logger, cancel, openClient, resource, onState } = this.#options;
-    const client = await openClient(this.#options, cancel);
+  /** Undefined while the copy may be incomplete or old. An unwatched namespace is empty. */
+  itemsOf(serviceKey: string): readonly Item[] | undefined {
+    const namespace = namespaceOf(serviceKey);
+    if (this.#watchOf(namespace)?.isCurrent === false) return undefined;
+    return [...(this.#copies.get(namespace)?.byService.get(serviceKey) ?? [])];
+  }
+
+  *serviceKeys(): Iterable<string> {
+    for (const { byService } of this.#copies.values()) yield* byService.keys();
+  }
+
+  #watchOf(namespace: string): Watch | undefined {
+    return this.#watches.get(namespace) ?? this.#watches.get(undefined);
+  }
+
+  /** Replaces the watch of the namespace, if it has one. */
+  async #run(namespace: string | undefined, firstDelay: Millis): Promise<void> {
+    const { runtime, logger, openClient, kubeconfig, apiVersion, resource, onListed } = this.#options;
+    const cancel = new CancelSource();
+    const detach = abortWith(this.#options.cancel, cancel);
+    const watch = { cancel, isCurrent: false };
+    this.#watches.get(namespace)?.cancel.abort();
+    this.#watches.set(namespace, watch);
+    const visit = (object: Json, isDeleted = false) => this.#store(watch, object as unknown as KubernetesObject, isDeleted);
+    const fields = { resource, namespace: namespace ?? "*" };
+    if (firstDelay > 0) await pause(runtime.clock, firstDelay, cancel);
     for (let delay = retryFirst; !cancel.aborted; delay = Math.min(2 * delay, retryMax)) {
       try {
-        const missing = new Set(this.items.keys());
-        let version = await client.list((object) => missing.delete(this.#store(object, false)));
-        await inTurns(runtime.clock, this.#removeAll(missing));
-        logger.log("info", "Watching Kubernetes", { resource });
-        this.state = "current";
-        onState();
+        const client = await openClient({ kubeconfig, apiVersion, resource, namespace }, cancel);
+        for (const one of this.#copies.keys()) if (this.#watchOf(one) === watch) this.#drop(one);
+        let version = await client.list(visit);
+        if (cancel.aborted) break;
+        logger.log("info", "Watching Kubernetes", fields);
+        watch.isCurrent = true;
+        onListed();
         while (!cancel.aborted) {
-          const watching = client.watch(version, (object, isDeleted) => this.#store(object, isDeleted));
-          [version] = await Promise.all([watching, pause(runtime.clock, watchSpacingMin, cancel)]);
+          [version] = await Promise.all([client.watch(version, visit), pause(runtime.clock, watchSpacingMin, cancel)]);
           delay = retryFirst;
         }
       } catch (error) {
-        if (cancel.aborted) return;
-        logger.log("warn", "Cannot watch Kubernetes. The catalog keeps its instances", { resource, error: messageOf(error) });
-        this.state = "failed";
-        onState();
-        // Otherwise objects that are deleted meanwhile would count against the next list.
-        if (this.#size > this.#options.sizeMax) await inTurns(runtime.clock, this.#removeAll(this.items.keys()));
+        if (cancel.aborted) break;
+        logger.log("warn", "Cannot watch Kubernetes. The catalog keeps its instances", { ...fields, error: messageOf(error) });
+        watch.isCurrent = false;
         await pause(runtime.clock, randomBetween(runtime.random, delay / 2, delay), cancel);
       }
     }
+    detach();
   }
 
-  /** Returns the key of the object. */
-  #store(json: Json, isDeleted: boolean): string {
-    const { read, onChange, resource, sizeMax } = this.#options;
-    const object = json as unknown as KubernetesObject;
-    const key = `${object.metadata.namespace}/${object.metadata.name}`;
-    const item = isDeleted ? undefined : read(object);
-    this.#remove(key);
-    if (item === undefined) return key;
-    this.items.set(key, item);
-    this.#index.set(item.indexKey, (this.#index.get(item.indexKey) ?? new Set<Item>()).add(item));
-    this.#size += item.size;
-    if (this.#size > sizeMax)
-      throw new AgentError("too-large", {
-        message: `the ${resource} have more than ${sizeMax} entries. Select fewer with watch_namespaces`,
-      });
-    onChange(item.serviceKey);
-    return key;
-  }
+  #store(watch: Watch, object: KubernetesObject, isDeleted: boolean): void {
+    const { read, onChange, quota } = this.#options;
+    const { namespace, name } = object.metadata;
+    if (this.#watchOf(namespace) !== watch) return;
+    const copy: Copy<Item> = this.#copies.get(namespace) ?? { byName: new Map(), byService: new Map(), size: 0 };
+    const [before, item] = [copy.byName.get(name), isDeleted ? undefined : read(object)];
+    if (before !== undefined) {
+      copy.byName.delete(name);
+      const siblings = copy.byService.get(before.serviceKey);
+      if (siblings?.delete(before) && siblings.size === 0) copy.byService.delete(before.serviceKey);
+    }
+    if (item !== undefined) {
+      copy.byName.set(name, item);
+      copy.byService.set(item.serviceKey, (copy.byService.get(item.serviceKey) ?? new Set<Item>()).add(item));
+    }
+    const growth = (item?.size ?? 0) - (before?.size ?? 0);
+    copy.size += growth;
+    this.#size += growth;
+    if (copy.byName.size > 0) this.#copies.set(namespace, copy);
+    else this.#copies.delete(namespace);
+    if (watch.isCurrent) for (const one of [before, item]) if (one !== undefined) onChange(one.serviceKey);
 
-  *#removeAll(keys: Iterable<string>): Steps<void> {
-    for (const key of keys) {
-      this.#remove(key);
-      yield;
+    if (copy.size > quota) this.#halt(namespace, `it has more than ${quota} entries`);
+    while (this.#size > quotasMax * quota) {
+      const [largest] = [...this.#copies].reduce((a, b) => (b[1].size > a[1].size ? b : a));
+      this.#halt(largest, `it is the largest, and all together have more than ${quotasMax * quota} entries`);
     }
   }
 
-  #remove(key: string): void {
-    const item = this.items.get(key);
-    if (item === undefined) return;
-    this.items.delete(key);
-    const indexed = this.#index.get(item.indexKey);
-    if (indexed?.delete(item) && indexed.size === 0) this.#index.delete(item.indexKey);
-    this.#size -= item.size;
-    this.#options.onChange(item.serviceKey);
+  #halt(namespace: string, reason: string): void {
+    const { logger, resource } = this.#options;
+    logger.log("warn", "Cannot sync a Kubernetes namespace. The catalog keeps its instances", {
+      resource,
+      namespace,
+      error: `${reason}. Delete some, or leave it out of watch_namespaces`,
+    });
+    this.#drop(namespace);
+    if (this.#watches.has(namespace) || this.#watches.size <= addedWatchesMax) void this.#run(namespace, retryMax);
+    else this.#watches.set(namespace, { cancel: new CancelSource(), isCurrent: false });
+  }
+
+  #drop(namespace: string): void {
+    this.#size -= this.#copies.get(namespace)?.size ?? 0;
+    this.#copies.delete(namespace);
   }
 }

@@ -5,7 +5,8 @@
 import { validateMetadata } from "../../core/agent/extension.ts";
 import { AgentError, messageOf, parseBool, type StringMap } from "../../core/plugin/mod.ts";
 import type { Cached, KubernetesObject } from "./informer.ts";
-import { dnsLabelRule, isDnsLabel } from "./settings.ts";
+import { defaultName } from "./names.ts";
+import { dnsLabelRule, isDnsLabel, type Settings } from "./settings.ts";
 
 const prefix = "consul.hashicorp.com/service-";
 /** Every instance repeats the annotations of its Service. */
@@ -15,11 +16,11 @@ const [metaPairsMax, portPairsMax] = [32, 16];
 const podNamePattern = /^[a-z0-9.-]{1,253}$/;
 
 export interface ServiceObject extends KubernetesObject {
-  readonly spec?: { readonly ports?: readonly { readonly name?: string }[] };
+  readonly spec?: { readonly type?: string; readonly ports?: readonly { readonly name?: string }[] };
 }
 
 export interface SliceObject extends KubernetesObject {
-  readonly addressType: string;
+  readonly addressType: Slice["family"];
   readonly ports?: readonly { readonly name?: string; readonly port?: number }[] | null;
   readonly endpoints?: readonly EndpointObject[] | null;
 }
@@ -40,44 +41,46 @@ export interface Template {
   readonly weight: number;
 }
 
-/** Has a template or an error. It is indexed by the name that it asks for in the catalog. */
+/** Has a template or an error, unless it is of the type ExternalName. */
 export interface Service extends Cached {
   readonly template?: Template;
   readonly error?: string;
+  /** It asks to be synced, and is not only in a synced namespace. */
+  readonly isAnnotated: boolean;
 }
 
-/** It is indexed by its Service. */
 export interface Slice extends Cached {
-  readonly family: "IPv4" | "IPv6";
+  readonly family: "IPv4" | "IPv6" | "FQDN";
+  /** The ports that an instance lists, besides its default one. */
+  readonly portNames: readonly string[];
   readonly ports: ReadonlyMap<string, number>;
   readonly meta: StringMap;
   readonly endpoints: readonly { readonly address: string; readonly pod: string | undefined; readonly isReady: boolean }[];
 }
 
 /** Undefined if the Service has not opted in. */
-export function readService(object: ServiceObject, namespaces: readonly string[]): Service | undefined {
+export function readService(object: ServiceObject, settings: Settings): Service | undefined {
   const { namespace, name, annotations } = object.metadata;
-  const common = { serviceKey: `${namespace}/${name}`, size: 1 };
+  const { namespaces } = settings;
+  const given = annotations?.[`${prefix}sync`];
+  const common = { serviceKey: `${namespace}/${name}`, size: 1, isAnnotated: given !== undefined };
   try {
-    const isSynced = parseBool(
-      annotations?.[`${prefix}sync`] ?? String(namespaces.includes("*") || namespaces.includes(namespace)),
-    );
+    const isSynced = parseBool(given ?? String(namespaces.includes("*") || namespaces.includes(namespace)));
     if ("error" in isSynced) throwInvalid("sync", 'must be "true" or "false"');
     if (!isSynced.value) return undefined;
-    const template = readTemplate(object);
-    return { ...common, indexKey: template.name, template };
+    return object.spec?.type === "ExternalName" ? common : { ...common, template: readTemplate(object, settings) };
   } catch (error) {
-    return { ...common, indexKey: "", error: messageOf(error) };
+    return { ...common, error: messageOf(error) };
   }
 }
 
-function readTemplate({ metadata, spec }: ServiceObject): Template {
+function readTemplate({ metadata, spec }: ServiceObject, settings: Settings): Template {
   const pairs = pairsAfter(prefix, metadata.annotations ?? {});
   if (pairs.flat().join("").length > annotationsLengthMax)
     throwInvalid("*", `must have at most ${annotationsLengthMax} characters together`);
   const given = Object.fromEntries(pairs);
-  const name = given.name?.trim() ?? metadata.name;
-  if (!isDnsLabel(name)) throwInvalid("name", `must be ${dnsLabelRule}`);
+  const name = given.name?.trim() ?? defaultName(settings, metadata);
+  if (given.name !== undefined && !isDnsLabel(name)) throwInvalid("name", `must be ${dnsLabelRule}`);
   const portNames = spec?.ports?.map((port) => port.name ?? "") ?? [];
   const port =
     given.port === undefined ? (portNames[0] ?? 0) : (parseUint16(given.port) ?? portNames.find((one) => one === given.port));
@@ -93,15 +96,15 @@ function readTemplate({ metadata, spec }: ServiceObject): Template {
   return { name, port, weight, meta, tags: [...new Set(["k8s", ...tags.filter(Boolean)])] };
 }
 
-/** Leaves out terminating endpoints. Undefined for a slice without a Service, or of host names. */
+/** Leaves out terminating endpoints. Undefined for a slice without a Service. */
 export function readSlice(object: SliceObject): Slice | undefined {
   const { metadata, addressType: family } = object;
   const service = metadata.labels?.["kubernetes.io/service-name"];
-  if (service === undefined || (family !== "IPv4" && family !== "IPv6")) return undefined;
+  if (service === undefined) return undefined;
   // The API server does not check the range of these numbers.
   const ports = new Map(object.ports?.flatMap(({ name = "", port = 0 }) => (parseUint16(String(port)) ? [[name, port]] : [])));
-  const named = [...ports.keys()].filter(Boolean).sort().slice(0, portPairsMax);
-  const meta = Object.fromEntries(named.map((name) => [`port-${name}`, String(ports.get(name))]));
+  const portNames = [...ports.keys()].filter(Boolean).sort().slice(0, portPairsMax);
+  const meta = Object.fromEntries(portNames.map((name) => [`port-${name}`, String(ports.get(name))]));
   const endpoints = (object.endpoints ?? []).flatMap(({ addresses: [address], conditions, targetRef }) => {
     if (address === undefined || conditions?.terminating === true) return [];
     const pod = targetRef?.kind === "Pod" && podNamePattern.test(targetRef.name ?? "") ? targetRef.name : undefined;
@@ -109,7 +112,7 @@ export function readSlice(object: SliceObject): Slice | undefined {
     return { address, pod, isReady: conditions?.ready !== false };
   });
   const serviceKey = `${metadata.namespace}/${service}`;
-  return { serviceKey, indexKey: serviceKey, size: 1 + ports.size + endpoints.length, family, ports, meta, endpoints };
+  return { serviceKey, size: 1 + ports.size + endpoints.length, family, ports, portNames, meta, endpoints };
 }
 
 function pairsAfter(start: string, map: StringMap): readonly (readonly [string, string])[] {

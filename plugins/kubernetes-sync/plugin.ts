@@ -3,7 +3,9 @@
  * user's side.
  *
  *   settings.ts   the block `kubernetes_sync`
- *   sync.ts       the leader's loop, and the rules for the names that a Service may use
+ *   names.ts      the names that a namespace may use
+ *   sync.ts       the leader's loop
+ *   queue.ts      the order in which that loop compares Services
  *   informer.ts   a copy of the API server's objects, by list and watch
  *   objects.ts    reads Services, their annotations, and EndpointSlices
  *   rows.ts       the rows of a Service, and the operations that write them

@@ -56,6 +56,8 @@ export function* desiredInstances(
   const weights = { passing: template.weight, warning: 1 };
   const families = { IPv4: new Map<string, Desired>(), IPv6: new Map<string, Desired>() };
   for (const slice of slices) {
+    if (slice.family === "FQDN") continue;
+    const ports = portsOf(slice, template.port);
     const common = { ...template.meta, ...slice.meta, ...source };
     for (const { address, pod, isReady } of slice.endpoints) {
       yield;
@@ -71,6 +73,7 @@ export function* desiredInstances(
         service: template.name,
         address,
         port,
+        ports,
         tags,
         meta,
         weights,
@@ -91,6 +94,17 @@ export function* desiredInstances(
     desired.set(id, four === undefined ? six : { ...four, service: { ...four.service, taggedAddresses } });
   }
   return desired;
+}
+
+/** Undefined unless the slice has several ports, and the template's port is one of them. */
+function portsOf({ ports, portNames }: Slice, wanted: Template["port"]): ServiceFields["ports"] {
+  const [first] = [...ports].find(([name, port]) => name === wanted || port === wanted) ?? [];
+  if (!first || ports.size < 2) return undefined;
+  return [...new Set([first, ...portNames])].map((name) => ({
+    name,
+    port: ports.get(name) as number,
+    isDefault: name === first,
+  }));
 }
 
 /** An endpoint may be in two slices. The ready one wins, and their order never counts. */
@@ -130,9 +144,13 @@ export function* diffInstances(
     if (desired.has(id)) continue;
     const check = readinessCheckOf(instance);
     if (isSynced && !hasReady && lastFailed === undefined && check?.status === "critical" && check.output !== "") lastFailed = id;
-    else removals.push([{ on: "service", verb: "delete-cas", node, service: instance.service }]);
+    else removals.push(removalOf(instance));
   }
   return { updates, statuses, removals, lastFailed };
+}
+
+export function removalOf({ service }: Instance): TxnOp[] {
+  return [{ on: "service", verb: "delete-cas", node: service.node, service }];
 }
 
 function readinessCheckOf({ service: { id }, checks }: Instance): Check | undefined {

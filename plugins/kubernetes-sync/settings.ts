@@ -6,13 +6,15 @@ export interface Settings {
   readonly namespaces: readonly string[];
   /** Empty for the whole cluster. */
   readonly watchNamespaces: readonly string[];
+  /** Their Services have no namespace in their names. */
+  readonly bareNameNamespaces: readonly string[];
   /** "NAMESPACE/NAME", where NAME is a service of the catalog. */
   readonly sharedServices: readonly string[];
   readonly kubeconfig: string | undefined;
   readonly nodeName: string;
 }
 
-const keys = ["enabled", "namespaces", "watch_namespaces", "shared_services", "kubeconfig", "node_name"];
+const keys = ["enabled", "namespaces", "watch_namespaces", "bare_name_namespaces", "shared_services", "kubeconfig", "node_name"];
 
 /** Undefined unless the sync is enabled. Throws `config-invalid`. */
 export function parseSettings(section: unknown): Settings | undefined {
@@ -33,10 +35,14 @@ export function parseSettings(section: unknown): Settings | undefined {
   };
   const namespaces = readList("namespaces", 'namespaces, or ["*"] for all', (name) => name === "*" || isDnsLabel(name));
   const watchNamespaces = readList("watch_namespaces", "namespaces, or [] for all", isDnsLabel);
+  const bareNameNamespaces = readList("bare_name_namespaces", "namespaces", isDnsLabel);
   const sharedServices = readList("shared_services", '"NAMESPACE/NAME"', (pair) => /^[a-z0-9-]+\/[a-z0-9-]+$/.test(pair));
-  const unwatched = namespaces.find((name) => name !== "*" && watchNamespaces.length > 0 && !watchNamespaces.includes(name));
-  if (unwatched !== undefined) throwInvalidSetting(".namespaces", `has "${unwatched}". Add it to watch_namespaces, too`);
-  return enabled ? { namespaces, watchNamespaces, sharedServices, kubeconfig: kubeconfig || undefined, nodeName } : undefined;
+  for (const [key, list] of Object.entries({ namespaces, bare_name_namespaces: bareNameNamespaces })) {
+    const unwatched = list.find((name) => name !== "*" && watchNamespaces.length > 0 && !watchNamespaces.includes(name));
+    if (unwatched !== undefined) throwInvalidSetting(`.${key}`, `has "${unwatched}". Add it to watch_namespaces, too`);
+  }
+  if (!enabled) return undefined;
+  return { namespaces, watchNamespaces, bareNameNamespaces, sharedServices, kubeconfig: kubeconfig || undefined, nodeName };
 }
 
 export const dnsLabelRule = "a DNS label: at most 63 lower-case letters, digits and inner hyphens";

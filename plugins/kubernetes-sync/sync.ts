@@ -2,13 +2,18 @@
  * The sync during one leadership. A change queues its Service, and one loop compares each queued
  * Service with the catalog. The catalog is the only record of what was written, so a new leader, a
  * restore and a row that was deleted by hand need no code of their own.
+ *
+ * Each resync first evicts the rows that have a name which they may not have. That needs only the
+ * catalog, so a tenant cannot prevent it by halting the sync or filling the queue.
  */
-import type { ServerContext } from "../../core/agent/extension.ts";
+import { foldCase, type ServerContext } from "../../core/agent/extension.ts";
 import type { Millis, Query, Steps, TxnOp } from "../../core/plugin/mod.ts";
 import { AgentError, abortWith, CancelSource, cancelledError, inTurns, messageOf, pause } from "../../core/plugin/mod.ts";
 import { Informer, type InformerContext } from "./informer.ts";
+import { isShared, validateName } from "./names.ts";
 import { readService, readSlice, type Service, type Slice } from "./objects.ts";
-import { desiredInstances, diffInstances, hasFields, nodeMeta, serviceKeyOf, templateOf } from "./rows.ts";
+import { namespaceOf, ServiceQueue } from "./queue.ts";
+import { desiredInstances, diffInstances, hasFields, nodeMeta, removalOf, serviceKeyOf, templateOf } from "./rows.ts";
 import type { Diff, Instance, Writes } from "./rows.ts";
 import type { Settings } from "./settings.ts";
 
@@ -18,8 +23,8 @@ const resyncInterval: Millis = 10_000;
 const gaugeInterval: Millis = 5000;
 /** A transaction has at most 128 operations. */
 const instancesPerTxnMax = 64;
-const services = { apiVersion: "v1", resource: "services", sizeMax: 10_000 };
-const slices = { apiVersion: "discovery.k8s.io/v1", resource: "endpointslices", sizeMax: 200_000 };
+const services = { apiVersion: "v1", resource: "services", quota: 10_000 };
+const slices = { apiVersion: "discovery.k8s.io/v1", resource: "endpointslices", quota: 200_000 };
 
 interface SyncOptions extends InformerContext {
   readonly settings: Settings;
@@ -29,49 +34,54 @@ interface SyncOptions extends InformerContext {
 
 interface Plan extends Diff {
   readonly key: string;
-  readonly error: string | undefined;
+  readonly notice: Notice | undefined;
+}
+
+interface Notice {
+  readonly reason: string;
+  /** False for a Service that never asked to be synced, and has nothing that could be. */
+  readonly isFailure: boolean;
+}
+
+/** The instances of one name in the catalog. */
+interface Holders {
+  readonly synced: readonly (readonly [key: string, instance: Instance])[];
+  /** An instance that the sync has not made: one that can serve, if there is any. */
+  readonly registered: { readonly node: string; readonly canServe: boolean } | undefined;
 }
 
 /** A `key` is the "NAMESPACE/NAME" of a Service, and a `name` that of a service in the catalog. */
 export class Sync {
   readonly #options: SyncOptions;
-  /** By namespace, or under undefined for the whole cluster. */
-  readonly #informers = new Map<string | undefined, readonly [Informer<Service>, Informer<Slice>]>();
-  readonly #queue = new Set<string>();
-  /** By key: the name that a Service was granted, and those under which it still has rows. */
+  readonly #services: Informer<Service>;
+  readonly #slices: Informer<Slice>;
+  readonly #queue = new ServiceQueue();
+  /** By key: the names under which a Service may have rows. */
   readonly #names = new Map<string, Set<string>>();
-  readonly #errors = new Map<string, string>();
+  readonly #notices = new Map<string, Notice>();
   #hasFailed = false;
   #resyncAt: Millis = 0;
   #wake = (): void => {};
 
   constructor(options: SyncOptions) {
     this.#options = options;
-  }
-
-  /** Resolves when it is cancelled. */
-  async run(): Promise<void> {
-    const { namespaces, watchNamespaces, kubeconfig } = this.#options.settings;
+    const { settings } = options;
     const onChange = (key: string): void => {
       this.#queue.add(key);
       this.#wake();
     };
-    const onState = (): void => {
+    const onListed = (): void => {
       this.#resyncAt = 0;
       this.#wake();
     };
-    for (const namespace of watchNamespaces.length > 0 ? watchNamespaces : [undefined]) {
-      const common = { ...this.#options, kubeconfig, namespace, onChange, onState };
-      this.#informers.set(namespace, [
-        new Informer({ ...common, ...services, read: (object) => readService(object, namespaces) }),
-        new Informer({ ...common, ...slices, read: readSlice }),
-      ]);
-    }
-    await Promise.all([this.#reconcile(), this.#emitGauges(), ...this.#allInformers().map((informer) => informer.run())]);
+    const common = { ...options, kubeconfig: settings.kubeconfig, namespaces: settings.watchNamespaces, onChange, onListed };
+    this.#services = new Informer({ ...common, ...services, read: (object) => readService(object, settings) });
+    this.#slices = new Informer({ ...common, ...slices, read: readSlice });
   }
 
-  #allInformers(): readonly (Informer<Service> | Informer<Slice>)[] {
-    return [...this.#informers.values()].flat();
+  /** Resolves when it is cancelled. */
+  async run(): Promise<void> {
+    await Promise.all([this.#reconcile(), this.#emitGauges()]);
   }
 
   async #emitGauges(): Promise<void> {
@@ -79,9 +89,8 @@ export class Sync {
     const healthy = runtime.metrics.gauge("kubernetes_sync.healthy");
     const failing = runtime.metrics.gauge("kubernetes_sync.failing_services");
     while (!cancel.aborted) {
-      const isHealthy = !this.#hasFailed && this.#allInformers().every(({ state }) => state === "current");
-      healthy.set(Number(isHealthy));
-      failing.set(this.#errors.size);
+      healthy.set(Number(!this.#hasFailed && this.#services.isAllCurrent && this.#slices.isAllCurrent));
+      failing.set([...this.#notices.values()].filter(({ isFailure }) => isFailure).length);
       await pause(runtime.clock, gaugeInterval, cancel);
     }
     // The last values of a former leader would keep an alert firing.
@@ -92,6 +101,7 @@ export class Sync {
     const { runtime, logger, cancel } = this.#options;
     while (!cancel.aborted) {
       try {
+        if (this.#isResyncDue()) await this.#write(await inTurns(runtime.clock, this.#resync()));
         await this.#claimNode();
         const plan = await inTurns(runtime.clock, this.#nextPlan());
         this.#hasFailed = false;
@@ -99,8 +109,8 @@ export class Sync {
           // New instances come first, so that a deploy never leaves the service empty.
           const errors = [await this.#write(plan.updates), await this.#write(plan.statuses), await this.#write(plan.removals)];
           if (plan.lastFailed !== undefined) await this.#removeWithOutage(plan.lastFailed);
-          this.#report(plan.key, plan.error ?? errors.find(Boolean));
-        } else if (this.#queue.size === 0) {
+          this.#report(plan.key, failureOf(errors.find(Boolean)) ?? plan.notice);
+        } else if (this.#queue.isEmpty && !this.#isResyncDue()) {
           const idle = new CancelSource();
           this.#wake = abortWith(cancel, idle);
           await pause(runtime.clock, this.#resyncAt - runtime.clock.monotonic(), idle);
@@ -136,92 +146,111 @@ export class Sync {
     if (message !== undefined) throw new AgentError("rejected", { message });
   }
 
-  /** Takes Services from the queue until one needs a write. */
+  #isResyncDue(): boolean {
+    return this.#options.runtime.clock.monotonic() >= this.#resyncAt;
+  }
+
+  /** Takes Services from the queue until one needs a write, or a resync is due. */
   *#nextPlan(): Steps<Plan | undefined> {
-    if (this.#options.runtime.clock.monotonic() >= this.#resyncAt) yield* this.#queueAll();
-    // A namespace must not win a name because its list was the first to arrive.
-    if (this.#allInformers().some(({ state }) => state === "starting")) this.#queue.clear();
-    // Services that are queued meanwhile wait for the next call, so that no resync is put off.
-    let left = this.#queue.size;
-    for (const key of this.#queue) {
-      if (left-- === 0 || this.#options.cancel.aborted) break;
-      this.#queue.delete(key);
+    for (let key = this.#queue.take(); key !== undefined; key = this.#queue.take()) {
       const plan = yield* this.#plan(key);
       if (plan && (plan.lastFailed || plan.updates.length + plan.statuses.length + plan.removals.length > 0)) return plan;
-      if (plan !== undefined) this.#report(key, plan.error);
+      this.#report(key, plan?.notice);
+      if (this.#isResyncDue() || this.#options.cancel.aborted) break;
       yield;
     }
     return undefined;
   }
 
-  *#queueAll(): Steps<void> {
+  /** Queues all Services, and returns the evictions. */
+  *#resync(): Steps<Writes> {
     const { settings, runtime } = this.#options;
     this.#resyncAt = runtime.clock.monotonic() + resyncInterval;
     const [node] = yield* this.#read<{ services: readonly Instance["service"][] }>({
       kind: "nodeServices",
       node: settings.nodeName,
     });
+    const names = new Set<string>();
+    this.#names.clear();
     for (const row of node?.services ?? []) {
-      const key = serviceKeyOf(row, settings.nodeName);
-      if (key !== undefined) this.#names.set(key, (this.#names.get(key) ?? new Set<string>()).add(row.service));
+      const [key, name] = [serviceKeyOf(row, settings.nodeName), foldCase(row.service)];
       yield;
+      if (key === undefined) continue;
+      names.add(name);
+      this.#names.set(key, (this.#names.get(key) ?? new Set<string>()).add(name));
     }
-    for (const known of [this.#names, this.#errors, ...[...this.#informers.values()].map(([{ items }]) => items)])
-      for (const key of known.keys()) this.#queue.add(key);
+    const evictions: TxnOp[][] = [];
+    for (const name of names) {
+      const { synced, registered } = yield* this.#readHolders(name);
+      for (const [key, instance] of synced) {
+        if (this.#findConflict(key, name, registered?.canServe ? registered : undefined)) evictions.push(removalOf(instance));
+        yield;
+      }
+    }
+    for (const keys of [this.#names.keys(), this.#notices.keys(), this.#services.serviceKeys()])
+      for (const key of keys) {
+        this.#queue.add(key);
+        yield;
+      }
+    return evictions;
   }
 
   /** Undefined while the state of the Service is not known. */
   *#plan(key: string): Steps<Plan | undefined> {
-    const { nodeName } = this.#options.settings;
-    const informers = this.#informers.get(undefined) ?? this.#informers.get(namespaceOf(key));
-    if ((informers ?? this.#allInformers()).some(({ state }) => state !== "current")) return undefined;
-    const [service, ownSlices = []] = [informers?.[0].items.get(key), informers?.[1].byIndex(key)];
+    const [found, ownSlices] = [this.#services.itemsOf(key), this.#slices.itemsOf(key)];
+    if (found === undefined || ownSlices === undefined) return undefined;
+    const [service] = found;
+    const wanted = service?.template;
 
-    const [held, names] = [new Map<string, Instance>(), new Set<string>()];
-    /** By name: somebody outside of this namespace who has an instance. */
-    const others = new Map<string, string>();
-    /** The names for which one of those is another Service, or is not critical. */
-    const taken = new Set<string>();
-    for (const name of new Set([...(this.#names.get(key) ?? []), ...(service?.template ? [service.template.name] : [])]))
-      for (const instance of yield* this.#read<Instance>({ kind: "checkedInstances", service: name, passingOnly: false })) {
-        const owner = serviceKeyOf(instance.service, nodeName);
-        if (owner === key) {
-          held.set(instance.service.id, instance);
-          names.add(name);
-        } else if (owner === undefined || namespaceOf(owner) !== namespaceOf(key)) {
-          others.set(name, owner ? `the Service ${owner}` : `an instance on the node ${instance.service.node}`);
-          if (owner || instance.checks.every(({ status }) => status !== "critical")) taken.add(name);
-        }
+    const [held, names, refused] = [new Map<string, Instance>(), new Set<string>(), new Set<string>()];
+    let error = service?.error;
+    for (const name of new Set([...(this.#names.get(key) ?? []), ...(wanted ? [wanted.name] : [])])) {
+      const { synced, registered } = yield* this.#readHolders(name);
+      for (const [owner, instance] of synced) {
         yield;
+        if (owner !== key) continue;
+        held.set(instance.service.id, instance);
+        names.add(name);
       }
+      if (name === wanted?.name) error = this.#findConflict(key, name, registered);
+      // Pods are not removed in favour of registrations that cannot serve.
+      if (this.#findConflict(key, name, registered?.canServe || !names.has(name) ? registered : undefined)) refused.add(name);
+    }
 
     // A mistake in an annotation must neither remove the instances nor let their addresses age.
     const [first] = held.values();
-    const candidates = service === undefined ? [] : [service.template, first && templateOf(first)];
-    const conflict = service?.template && this.#findConflict(key, service.template.name, others.get(service.template.name));
-    // Pods are not removed in favour of registrations that cannot serve.
-    for (const name of names) if (!taken.has(name)) others.delete(name);
-    const template = candidates.find((one) => one && !this.#findConflict(key, one.name, others.get(one.name)));
-    if (template !== undefined) names.add(template.name);
+    const candidates = [wanted, error !== undefined && first && templateOf(first)];
+    const template = candidates.find((one) => one && !refused.has(foldCase(one.name))) || undefined;
+    if (template !== undefined) names.add(foldCase(template.name));
     if (names.size > 0) this.#names.set(key, names);
     else this.#names.delete(key);
     const desired = template === undefined ? new Map() : yield* desiredInstances(key, template, ownSlices, held);
-    const diff = yield* diffInstances(nodeName, held, desired, template !== undefined);
-    return { key, error: service?.error ?? conflict, ...diff };
+    const diff = yield* diffInstances(this.#options.settings.nodeName, held, desired, template !== undefined);
+    const skipped = service && desired.size === 0 ? explainSkip(service, ownSlices) : undefined;
+    return { key, notice: failureOf(error) ?? skipped, ...diff };
   }
 
   /** Why a Service may not use `name`. Its author has no token that could decide. */
-  #findConflict(key: string, name: string, other: string | undefined): string | undefined {
+  #findConflict(key: string, name: string, registered: Holders["registered"]): string | undefined {
+    const { settings } = this.#options;
     const namespace = namespaceOf(key);
-    const advice = "Choose another with the annotation consul.hashicorp.com/service-name";
-    if (name === "consul") return `the name consul belongs to the servers. ${advice}`;
-    const listed = this.#options.settings.sharedServices.filter((pair) => pair.endsWith(`/${name}`));
-    if (listed.includes(`${namespace}/${name}`)) return undefined;
-    const claimants = [...this.#informers.values()].flatMap(([informer]) => informer.byIndex(name)).map((one) => one.serviceKey);
-    const isGranted = [key, ...claimants].some((one) => namespaceOf(one) === namespace && this.#names.get(one)?.has(name));
-    const duplicate = isGranted ? undefined : claimants.find((one) => namespaceOf(one) !== namespace);
-    const user = listed[0] ? `the namespace ${namespaceOf(listed[0])}` : (other ?? (duplicate && `the Service ${duplicate}`));
-    return user && `the name ${name} is claimed by ${user}. ${advice}, or add "${namespace}/${name}" to shared_services`;
+    const error = validateName(settings, { namespace, name });
+    if (error !== undefined || registered === undefined || isShared(settings, { namespace, name })) return error;
+    const advice = `Choose another with the annotation consul.hashicorp.com/service-name, or add "${namespace}/${name}" to shared_services`;
+    return `the name ${name} is claimed by an instance on the node ${registered.node}. ${advice}`;
+  }
+
+  *#readHolders(name: string): Steps<Holders> {
+    const synced: Holders["synced"][number][] = [];
+    let registered: Holders["registered"];
+    for (const instance of yield* this.#read<Instance>({ kind: "checkedInstances", service: name, passingOnly: false })) {
+      const key = serviceKeyOf(instance.service, this.#options.settings.nodeName);
+      if (key !== undefined) synced.push([key, instance]);
+      else if (!registered?.canServe)
+        registered = { node: instance.service.node, canServe: instance.checks.every(({ status }) => status !== "critical") };
+      yield;
+    }
+    return { synced, registered };
   }
 
   *#read<Item>(query: Query): Steps<readonly Item[]> {
@@ -270,12 +299,12 @@ export class Sync {
     await server.store.write({ ...removal, recordsOutage: true, now: server.store.now() }, { cancel });
   }
 
-  #report(key: string, error: string | undefined): void {
-    if (error === undefined) this.#errors.delete(key);
-    else if (error !== this.#errors.get(key)) {
-      this.#errors.set(key, error);
-      this.#options.logger.log("warn", "Cannot sync a Kubernetes Service", { service: key, error });
-    }
+  #report(key: string, notice: Notice | undefined): void {
+    if (notice === undefined) return void this.#notices.delete(key);
+    const [level, message] = notice.isFailure ? (["warn", "Cannot sync"] as const) : (["info", "Skipping"] as const);
+    if (notice.reason !== this.#notices.get(key)?.reason)
+      this.#options.logger.log(level, `${message} a Kubernetes Service`, { service: key, error: notice.reason });
+    this.#notices.set(key, notice);
   }
 
   #throwIfCancelled(): void {
@@ -283,6 +312,17 @@ export class Sync {
   }
 }
 
-function namespaceOf(key: string): string {
-  return key.slice(0, key.indexOf("/"));
+function failureOf(reason: string | undefined): Notice | undefined {
+  return reason === undefined ? undefined : { reason, isFailure: true };
+}
+
+/** Why a Service has no instances. Undefined if it just has no endpoints. */
+function explainSkip({ template, isAnnotated: isFailure }: Service, ownSlices: readonly Slice[]): Notice | undefined {
+  const advice = 'To leave it out, set the annotation consul.hashicorp.com/service-sync to "false"';
+  if (template === undefined) return { isFailure, reason: `a Service of the type ExternalName has no Pods. ${advice}` };
+  const slice = ownSlices.find(({ endpoints }) => endpoints.length > 0);
+  if (slice === undefined) return undefined;
+  if (slice.family === "FQDN") return { isFailure, reason: `its endpoints are host names, and not IP addresses. ${advice}` };
+  const reason = `its endpoints have no port "${template.port}". Choose one with the annotation consul.hashicorp.com/service-port`;
+  return { isFailure, reason };
 }

@@ -116,7 +116,7 @@ describe("the Helm chart under a counter", { skip: missingForPods() }, () => {
       kubectl expose deployment web --port=8080`);
     type Instances = readonly { Service: { Address: string } }[];
     const addressesOf = (instances: Instances) => instances.map(({ Service }) => Service.Address).sort();
-    const path = "/v1/health/service/web?passing";
+    const path = "/v1/health/service/web-default?passing";
     const old = addressesOf(await release.until<Instances>(path, ({ length }) => length === 3));
     await shell("kubectl rollout restart deployment web");
     const current = await release.until<Instances>(path, (instances) => {

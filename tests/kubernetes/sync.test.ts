@@ -19,7 +19,7 @@ import { createAccount } from "./accounts.ts";
 import { ControlPlane, missingControlPlane } from "./control-plane.ts";
 
 interface Entry {
-  readonly Service: { readonly Address: string; readonly Tags: readonly string[] };
+  readonly Service: { readonly Address: string; readonly Tags: readonly string[]; readonly Ports?: unknown };
   readonly Checks: readonly { readonly Status: string }[];
 }
 
@@ -41,7 +41,7 @@ const pathOf = (object: Resource) => `${collectionOf(object)}/${object.metadata.
 const remove = (object: Resource) => plane.request("DELETE", pathOf(object));
 const update = (object: Resource) => plane.request("PUT", pathOf(object), object);
 
-const namespaces = new Set<string>();
+const namespaces = new Set(["default", "kube-system"]);
 async function create(...objects: readonly Resource[]): Promise<void> {
   for (const object of objects) {
     const name = object.metadata.namespace;
@@ -52,13 +52,22 @@ async function create(...objects: readonly Resource[]): Promise<void> {
 }
 const deploy = (key: string, address: string, annotations = {}) => create(service(key, annotations), slice(key, [address]));
 
-/** Each test watches namespaces of its own. */
+/** Each test watches namespaces of its own. Unless names are its subject, they are bare. */
 function syncBlock(watched: readonly string[], settings = {}, { server = plane.url, user = { token } as object } = {}): string {
   const path = join(temporaryFolder(), "kubeconfig");
   writeFileSync(path, kubeconfig({ server, "certificate-authority-data": btoa(plane.ca) }, user));
-  const all = { enabled: true, kubeconfig: path, namespaces: ["*"], watch_namespaces: watched, ...settings };
+  const all = {
+    enabled: true,
+    kubeconfig: path,
+    namespaces: ["*"],
+    watch_namespaces: watched,
+    bare_name_namespaces: watched,
+    ...settings,
+  };
   return `kubernetes_sync { ${Object.entries(all).map(([key, value]) => `${key} = ${JSON.stringify(value)}`)} }`;
 }
+
+const suffixed = { bare_name_namespaces: [] };
 
 async function startAgent(test: TestContext, ...hcl: readonly string[]): Promise<RunningAgent> {
   const agent = await RunningAgent.start({ args: ["-dev", "-log-level=info", ...hcl.map((text) => `-hcl=${text}`)] });
@@ -123,7 +132,7 @@ describe("the sync of Kubernetes Services", { skip: missingControlPlane() }, () 
       slice("found/web", [endpoint("fd00::1", {}, "a")], { ports, suffix: 6, addressType: "IPv6" }),
     );
     const acl = 'acl { enabled = true, default_policy = "deny", tokens { initial_management = "root", dns = "root" } }';
-    const agent = await startAgent(test, syncBlock([], { namespaces: [] }), acl);
+    const agent = await startAgent(test, syncBlock([], { namespaces: [], bare_name_namespaces: ["found"] }), acl);
     await untilInstances(agent, "web?token=root&passing", address);
     assert.deepEqual(await agent.json("/v1/catalog/services?token=root"), { consul: [], web: ["k8s"] });
     assert.equal(await instances(agent, "web"), "");
@@ -191,28 +200,116 @@ describe("the sync of Kubernetes Services", { skip: missingControlPlane() }, () 
   });
 
   it("a Kubernetes Service cannot join consul, a registered service, or another namespace's service", async (test) => {
-    for (const name of ["web", "both"]) await deploy(`owner/${name}`, "10.0.0.1");
-    for (const name of ["both", "early"]) await deploy(`thief/${name}`, "10.6.6.6");
-    const agent = await startAgent(test, syncBlock(["thief", "owner"]));
-    await untilInstances(agent, "web", "10.0.0.1");
+    await deploy("owner/web", "10.0.0.1");
+    await deploy("thief/early", "10.6.6.6");
+    const agent = await startAgent(test, syncBlock(["thief", "owner"], { bare_name_namespaces: ["thief"] }));
+    await untilInstances(agent, "web-owner", "10.0.0.1");
     await untilInstances(agent, "early", "10.6.6.6");
-    for (const Service of ["db", "early"])
+    for (const Service of ["DB", "early"])
       await put(agent, "register", { Node: "vm", Address: "10.0.0.2", Service: { Service } });
-    for (const name of ["consul", "db", "web"]) await deploy(`thief/${name}`, "10.6.6.6");
-    await untilLogged(agent, /thief\/web.*claimed by the Service owner\/web/);
-    // The owner keeps its name without pods, too.
-    await update(slice("owner/web", []));
-    await untilInstances(agent, "web", "");
-    await update(slice("thief/web", ["10.6.6.7"]));
-    for (const name of ["consul", "db", "both", "early"])
-      await untilLogged(agent, new RegExp(`thief/${name}.*the name ${name} `));
-    assert.doesNotMatch(JSON.stringify(await agent.json("/v1/catalog/node/k8s-sync")), /thief/);
+    const names = ["consul", "db", "web-owner", "unused-owner"];
+    for (const name of names) await deploy(`thief/${name}`, "10.6.6.6");
+    await deploy("owner/annotated", "10.6.6.6", { name: "free" });
+    await untilLogged(agent, /owner\/annotated.*the name free must be NAME-owner/);
+    for (const name of [...names, "early"]) await untilLogged(agent, new RegExp(`thief/${name}.*the name ${name} `));
+    assert.doesNotMatch(JSON.stringify(await agent.json("/v1/catalog/node/k8s-sync")), /10\.6\.6\.6/);
+  });
+
+  it("a Service that is deleted and made again has its name, and no equal Service has had it meanwhile", async (test) => {
+    await deploy("c/a-b", "10.0.0.1");
+    const agent = await startAgent(test, syncBlock(["c", "b-c", "staging"], suffixed));
+    await untilInstances(agent, "a-b-c", "10.0.0.1");
+    await remove(service("c/a-b"));
+    await untilInstances(agent, "a-b-c", "");
+    await deploy("b-c/a", "10.0.0.2");
+    await deploy("staging/a-b", "10.0.0.3");
+    await untilInstances(agent, "a--b-c", "10.0.0.2");
+    await untilInstances(agent, "a-b-staging", "10.0.0.3");
+    assert.equal(await instances(agent, "a-b-c"), "");
+    await create(service("c/a-b"), slice("c/a-b", ["10.0.0.4"], { suffix: 1 }));
+    await until<Entry[]>(agent, "/v1/health/service/a-b-c", (entries) => format(entries).includes("10.0.0.4"));
+  });
+
+  it("the sync removes rows whose name the settings no longer allow, also where it cannot watch", async (test) => {
+    await deploy("upgrade/web", "10.0.0.1");
+    await deploy("unreadable/db", "10.0.0.2");
+    const watched = ["upgrade", "unreadable"];
+    const old = await startAgent(test, syncBlock(watched));
+    await untilInstances(old, "web", "10.0.0.1");
+    await untilInstances(old, "db", "10.0.0.2");
+    const file = join(temporaryFolder(), "bare.snap");
+    await old.retryConsul(["snapshot", "save", file]);
+    const user = { token: await createAccount(plane, "upgrade", rules, "upgrade") };
+    const agent = await startAgent(test, syncBlock(watched, suffixed, { user }));
+    await agent.retryConsul(["snapshot", "restore", file]);
+    await until<object>(agent, "/v1/catalog/services", (all) => Object.keys(all).join() === "consul,web-upgrade");
+  });
+
+  it("a namespace over its quota halts only itself, still yields to a registration, and recovers", async (test) => {
+    for (const key of ["greedy/pay", "greedy/web", "modest/web"]) await deploy(key, "10.0.0.1");
+    const agent = await startAgent(test, syncBlock([], { namespaces: ["greedy", "modest"] }));
+    for (const name of ["pay-greedy", "web-greedy", "web-modest"]) await untilInstances(agent, name, "10.0.0.1");
+    const addresses = Array.from({ length: 1000 }, (_, at) => `10.2.${at >> 8}.${at & 255}`);
+    const flood = Array.from({ length: 200 }, (_, suffix) => slice("greedy/flood", addresses, { suffix }));
+    test.after(() => plane.request("DELETE", collectionOf(flood[0]!)));
+    await create(...flood);
+    await untilLogged(agent, /Cannot sync a Kubernetes namespace.*greedy.*more than 200000/);
+    for (const key of ["greedy/web", "modest/web"]) await update(slice(key, ["10.0.0.2"]));
+    await untilInstances(agent, "web-modest", "10.0.0.2");
+    const Address = "10.0.0.9";
+    await put(agent, "register", { Node: "vm", Address, Service: { Service: "pay-greedy", Address } });
+    await untilInstances(agent, "pay-greedy", Address);
+    await untilGauge(agent, "healthy", 0);
+    assert.equal(await instances(agent, "web-greedy"), "10.0.0.1");
+    await remove(flood[0]!);
+    await untilInstances(agent, "web-greedy", "10.0.0.2");
+    await untilGauge(agent, "healthy", 1);
+  });
+
+  it("a synced Service with several ports has Ports, which are written once", async (test) => {
+    const ports = [
+      { name: "http", port: 8080 },
+      { name: "admin", port: 9090 },
+    ];
+    await create(service("ports/web", {}, { ports }), slice("ports/web", ["10.0.0.1"], { ports }));
+    const agent = await startAgent(test, syncBlock(["ports"]), countsTransactions);
+    const [entry] = await untilInstances(agent, "web", "10.0.0.1");
+    assert.deepEqual(entry?.Service.Ports, [
+      { Name: "http", Port: 8080, Default: true },
+      { Name: "admin", Port: 9090, Default: false },
+    ]);
+    const written = await transactions(agent);
+    await update(service("ports/web", { sync: "true" }, { ports }));
+    await create(service("ports/z", { weight: "heavy" }));
+    await untilLogged(agent, /ports\/z/);
+    assert.equal(await transactions(agent), written);
+  });
+
+  it("a Service that is skipped says why, and fails only if its annotation asks for the sync", async (test) => {
+    const external = { type: "ExternalName", externalName: "a.example", clusterIP: undefined };
+    await create(service("skip/alias", {}, external), service("skip/hosts"), service("skip/portless"));
+    await create(
+      slice("skip/hosts", ["a.example"], { addressType: "FQDN" }),
+      slice("skip/portless", ["10.0.0.1"], { ports: [] }),
+    );
+    await deploy("skip/consul", "10.0.0.1", { sync: "false" });
+    await deploy("kube-system/kube-dns", "10.0.0.2");
+    await create(slice("default/kubernetes", ["10.0.0.3"], { ports: [{ name: "https", port: 6443 }] }));
+    const agent = await startAgent(test, syncBlock(["skip", "default", "kube-system"], { bare_name_namespaces: ["skip"] }));
+    await untilInstances(agent, "kube-dns--kube-system", "10.0.0.2");
+    await untilInstances(agent, "kubernetes-default", "10.0.0.3");
+    for (const reason of ["alias.*ExternalName", "hosts.*host names", "portless.*no port"])
+      await untilLogged(agent, new RegExp(`Skipping.*skip/${reason}`));
+    assert.doesNotMatch(agent.output, /Cannot sync/);
+    await create(service("skip/asks", { sync: "true" }, external));
+    await untilLogged(agent, /Cannot sync.*skip\/asks.*ExternalName/);
+    await untilGauge(agent, "failing_services", 1);
   });
 
   it("shared_services opens a name to the listed namespaces, and to no other", async (test) => {
     const agent = await startAgent(test, syncBlock(["blue", "green", "red"], { shared_services: ["blue/web", "green/web"] }));
     await deploy("red/web", "10.6.6.6");
-    await untilLogged(agent, /red\/web.*claimed by the namespace blue/);
+    await untilLogged(agent, /red\/web.*reserved by .*blue\/web/);
     await put(agent, "register", { Node: "vm", Address: "10.0.0.1", Service: { Service: "web", Address: "10.0.0.1" } });
     await deploy("blue/web", "10.0.0.2");
     await deploy("green/web", "10.0.0.3");
@@ -236,6 +333,8 @@ describe("the sync of Kubernetes Services", { skip: missingControlPlane() }, () 
     await remove(service("rows/web"));
     await untilLogged(agent, /somebody else has registered the node pods/);
     assert.deepEqual([await instances(agent, "db"), await instances(agent, "web")], ["10.0.0.9", "10.0.0.3"]);
+    await put(agent, "register", { Node: "vm", Address: "10.0.0.8", Service: { Service: "web", Address: "10.0.0.8" } });
+    await untilInstances(agent, "web", "10.0.0.8");
   });
 
   it("the sync repairs the catalog after a deregistration by hand and after a restore", async (test) => {

@@ -1,5 +1,6 @@
 /** Services and EndpointSlices that a real API server accepts. A `key` is "NAMESPACE/NAME". */
 import type { StringMap } from "../../../core/types/json.ts";
+import type { SliceObject } from "../../../plugins/kubernetes-sync/objects.ts";
 
 function metadataOf(key: string) {
   const [namespace, name] = key.split("/") as [string, string];
@@ -22,7 +23,7 @@ export function endpoint(address: string, conditions: object = {}, pod?: string)
 export function slice(
   key: string,
   endpoints: readonly (string | ReturnType<typeof endpoint>)[],
-  { suffix = 0, addressType = "IPv4", ports = [{ name: "http", port: 8080 }] } = {},
+  { suffix = 0, addressType = "IPv4" as SliceObject["addressType"], ports = [{ name: "http", port: 8080 }] } = {},
 ) {
   const { namespace, name } = metadataOf(key);
   return {

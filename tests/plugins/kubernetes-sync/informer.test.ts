@@ -1,0 +1,53 @@
+/** The quotas, with small numbers. tests/kubernetes/sync.test.ts exceeds a real one. */
+import { CancelSource, type Json, type Runtime } from "../../../core/plugin/mod.ts";
+import { Informer, type InformerContext } from "../../../plugins/kubernetes-sync/informer.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
+
+/** `sizes` has the number of objects in each namespace. The quota is 10. */
+async function setUp(sizes: Record<string, number>) {
+  const clock = new VirtualClock();
+  const listed: (string | undefined)[] = [];
+  const openClient: InformerContext["openClient"] = async ({ namespace: selected }) => ({
+    async list(visit) {
+      listed.push(selected);
+      for (const [namespace, size] of Object.entries(sizes))
+        for (let at = 0; at < size && (selected ?? namespace) === namespace; at++)
+          visit({ metadata: { namespace, name: `${at}` } } as Json);
+      return "1";
+    },
+    watch: () => new Promise(() => {}),
+  });
+  const informer = new Informer({
+    ...{ apiVersion: "v1", resource: "services", kubeconfig: undefined, namespaces: [], quota: 10 },
+    ...{ runtime: { clock } as unknown as Runtime, cancel: new CancelSource(), openClient, onChange() {}, onListed() {} },
+    logger: { log() {} } as unknown as InformerContext["logger"],
+    read: ({ metadata }) => ({ serviceKey: `${metadata.namespace}/${metadata.name}`, size: 1 }),
+  });
+  await clock.advance(1000);
+  const halted = () => Object.keys(sizes).filter((namespace) => informer.itemsOf(`${namespace}/0`) === undefined);
+  return { clock, listed, halted, kept: () => [...informer.serviceKeys()].length };
+}
+
+describe("the quotas of the sync", () => {
+  it("an informer keeps nothing of a namespace over its quota, and lists only that one until it fits", async () => {
+    const sizes = { greedy: 1000, modest: 10 };
+    const { clock, listed, halted, kept } = await setUp(sizes);
+    await clock.advance(15_000);
+    assert.deepEqual([halted(), kept(), listed], [["greedy"], 10, [undefined, "greedy"]]);
+    sizes.greedy = 10;
+    await clock.advance(15_000);
+    assert.deepEqual([halted(), kept()], [[], 20]);
+  });
+
+  it("an informer halts the largest namespace if all together exceed two quotas", async () => {
+    const { halted, kept } = await setUp({ large: 10, medium: 8, small: 5 });
+    assert.deepEqual([halted(), kept()], [["large"], 13]);
+  });
+
+  it("an informer lists at most 100 halted namespaces by themselves", async () => {
+    const { clock, listed, halted } = await setUp(Object.fromEntries(Array.from({ length: 110 }, (_, at) => [`n${at}`, 11])));
+    await clock.advance(15_000);
+    assert.deepEqual([halted().length, listed.length], [110, 101]);
+  });
+});
